@@ -44,7 +44,6 @@ export {
   collectionSize,
   collectionStep,
   collectionStepped,
-  collectionWritten,
 } from "./kernel/types/host";
 export { endReading as collectionRelease } from "./kernel/collections/readers";
 export { tell as collectionTell, tellingOf, toldEnd } from "./kernel/commands/elements";

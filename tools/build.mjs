@@ -26,9 +26,9 @@ const modules = ["codec", "kernel", "lua", "relay", "scripts", "types"];
 export const stages = [
   [commandsPart()],
   [
-    wasmPart("types", { transform: "tools/no-inline.mjs" }),
-    wasmPart("kernel", { transform: "tools/no-inline.mjs" }),
-    wasmPart("codec", { transform: "tools/no-inline.mjs" }),
+    wasmPart("types", ["tools/no-inline.mjs", "tools/packed-texts.mjs"]),
+    wasmPart("kernel", ["tools/no-inline.mjs", "tools/packed-texts.mjs"]),
+    wasmPart("codec", ["tools/no-inline.mjs"]),
     wasmPart("scripts"),
     wasmPart("relay"),
     luaPart(),
@@ -88,9 +88,8 @@ function commandsPart() {
   };
 }
 
-function wasmPart(name, { transform } = {}) {
-  const tools = ["asconfig.json", "node_modules/assemblyscript/package.json"];
-  if (transform !== undefined) tools.push(transform);
+function wasmPart(name, transforms = []) {
+  const tools = ["asconfig.json", "node_modules/assemblyscript/package.json", ...transforms];
   return {
     name,
     outputs: [`build/${name}.wasm`],
@@ -106,7 +105,7 @@ function wasmPart(name, { transform } = {}) {
         await runScript("node_modules/assemblyscript/bin/asc.js", [
           `assembly/${name}.ts`,
           ...["--target", name, "--outFile", `${draft}.wasm`, "--textFile", `${draft}.wat`],
-          ...(transform === undefined ? [] : ["--transform", `./${transform}`]),
+          ...transforms.flatMap((transform) => ["--transform", `./${transform}`]),
         ]);
         for (const ending of ["wasm", "wat"]) {
           renameSync(join(root, `${draft}.${ending}`), join(root, `build/${name}.${ending}`));

@@ -128,11 +128,12 @@ export function replySet(length: u32): void {
   replyHead(126, length, length);
 }
 
-/** Writes the characters of `text`, which are ASCII, as they are. */
+/** Writes the letters of `text`. The build keeps two of them in each unit of a string, and fills the last one with a 0 (tools/packed-texts.mjs). */
 export function replyText(text: string): void {
   const from = changetype<usize>(text);
-  const length = text.length;
-  for (let i = 0; i < length; i++) store<u8>(outNext + i, <u8>load<u16>(from + (i << 1)));
+  let length = <u32>text.length << 1;
+  if (length != 0 && load<u8>(from + length - 1) == 0) length--;
+  memory.copy(outNext, from, length);
   outNext += length;
 }
 

@@ -1,6 +1,7 @@
 // md5 (RFC 1321): the first four bytes of the digest as a little-endian word.
 
-// prettier-ignore
+// @ts-ignore: decorator
+@lazy
 const SINES: u32 = <u32>memory.data<u32>([
   0xd76aa478, 0xe8c7b756, 0x242070db, 0xc1bdceee, 0xf57c0faf, 0x4787c62a, 0xa8304613, 0xfd469501,
   0x698098d8, 0x8b44f7af, 0xffff5bb1, 0x895cd7be, 0x6b901122, 0xfd987193, 0xa679438e, 0x49b40821,

@@ -40,7 +40,7 @@ export function collectionSize(): u32 {
   return size();
 }
 
-/** Writes up to `count` elements from a rank on to `to`, as far as `room` goes; how many. See collectionWritten(). */
+/** Writes up to `count` elements from a rank on to `to`, as far as `room` goes; how many. */
 export function collectionRead(rank: u32, count: u32, to: u32, room: u32): u32 {
   begin(to, room);
   const last = min(count, size() - min(rank, size()));
@@ -54,11 +54,6 @@ export function collectionFind(name: u32, length: u32, to: u32, room: u32): u32 
   begin(to, room);
   if (kind == STREAM ? !findEntry(name, length) : kind == SORTED_SET ? !findMember(name, length) : find(name, length) == 0) return 0;
   return putOpened(name, length) ? 1 : 0;
-}
-
-/** Bytes that were written last. */
-export function collectionWritten(to: u32): u32 {
-  return out - to;
 }
 
 /** Bytes that the element needs for which there was no room. */

@@ -42,8 +42,6 @@ export interface TypesKernelExports {
   collectionForget(): number;
   /** Writes the element with a name; 0: there is none, or no room. */
   collectionFind(name: number, length: number, to: number, room: number): number;
-  /** Bytes that were written from `to` on. */
-  collectionWritten(to: number): number;
   /** Bytes that the next element needs; 0: there was room for all. */
   collectionNeeds(): number;
   /** Writes the next few elements of a walk; the cursor to go on from, 0 at the end. */
