@@ -74,10 +74,10 @@ export class DiskFolder implements Disk {
     trying(path, () => renameSync(path, join(this.place, to)));
   }
 
-  remove(name: string): void {
+  remove(name: string, isRoomNeeded = false): void {
     const path = join(this.place, name);
-    if (process.platform === "win32") {
-      // A file that is open there keeps its name until it is closed.
+    // On Windows, a file that is open keeps its name until it is closed.
+    if (isRoomNeeded || process.platform === "win32") {
       trying(path, () => rmSync(path));
       return;
     }

@@ -23,7 +23,8 @@ export interface Disk {
   read(name: string, offset: number, into: Uint8Array): number;
   /** Gives a file another name, in the place of what has it. */
   rename(from: string, to: string): void;
-  remove(name: string): void;
+  /** `isRoomNeeded`: what it took is free when this returns; else soon after. */
+  remove(name: string, isRoomNeeded?: boolean): void;
   /** As DiskFile.sync(), of a file that an earlier process has written. */
   sync(name: string): Promise<void>;
   /** Resolves when the names outlive a loss of power. Rejects with RingletError DISK_FAILED. */

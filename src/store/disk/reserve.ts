@@ -47,7 +47,7 @@ export class Reserve {
   release(): boolean {
     try {
       if (!this.#isKept) return false;
-      this.#disk.remove(NAME);
+      this.#disk.remove(NAME, true);
       return true;
     } catch {
       return false;
