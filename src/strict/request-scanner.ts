@@ -13,6 +13,9 @@ interface Known {
 }
 
 const [STAR, DOLLAR, CR, LF, ZERO] = [42, 36, 13, 10, 48];
+const CR_LF = CR | (LF << 8);
+/** Bytes of an empty one. */
+const SHORTEST_ARGUMENT = 6;
 const LOWER = 0x20;
 /** Digits of a length that is looked at. */
 const MAX_DIGITS = 9;
@@ -32,6 +35,9 @@ export class RequestScanner {
   writes = false;
   /** Where the number ends that was read last. */
   #at = 0;
+  /** The memory that was scanned last: chunks of sockets all lie in the same. */
+  #buffer: ArrayBufferLike = new ArrayBuffer(0);
+  #view = new DataView(this.#buffer);
 
   constructor(commands: Iterable<PlainCommand>) {
     for (const { name, writes } of commands) {
@@ -41,38 +47,54 @@ export class RequestScanner {
     }
   }
 
-  /** `maxBulkBytes`: longest argument. */
+  /** `maxBulkBytes`: longest argument, which is 99 or more. */
   scan(bytes: Uint8Array, from: number, maxBulkBytes: number): void {
-    this.end = from;
-    this.count = 0;
-    this.writes = false;
+    const { length, buffer, byteOffset: offset } = bytes;
+    if (buffer !== this.#buffer) {
+      this.#buffer = buffer;
+      this.#view = new DataView(buffer);
+    }
+    const view = this.#view;
+    let end = from;
+    let count = 0;
+    let anyWrites = false;
     // What the command before began with, up to its first argument: the next one often does, too.
     let headLength = 0;
     let before = from;
     let argc = 0;
     let writes = false;
-    while (this.end < bytes.length) {
-      const start = this.end;
-      let at = start + headLength;
-      if (headLength === 0 || !isRepeated(bytes, before, start, headLength)) {
-        argc = this.#number(bytes, start, STAR);
-        if (argc < 1 || argc > MAX_ARGUMENTS) return;
+    commands: while (end < length) {
+      let at = end + headLength;
+      if (
+        headLength === 0 ||
+        at > length ||
+        !isRepeated(view, offset + before, offset + end, headLength)
+      ) {
+        argc = this.#number(bytes, end, STAR);
+        if (argc < 1 || argc > MAX_ARGUMENTS) break;
         at = this.#endOfArgument(bytes, this.#at, maxBulkBytes);
-        if (at < 0) return;
+        if (at < 0) break;
         const known = this.#find(bytes, this.#at, at - 2 - this.#at);
-        if (known === undefined) return;
+        if (known === undefined) break;
         writes = known.writes;
-        headLength = at - start;
+        headLength = at - end;
       }
       for (let index = 1; index < argc; index++) {
-        at = this.#endOfArgument(bytes, at, maxBulkBytes);
-        if (at < 0) return;
+        const next =
+          at + SHORTEST_ARGUMENT <= length ? at + shortArgumentBytes(view, offset + at) : at;
+        if (next !== at && next <= length && view.getUint16(offset + next - 2, true) === CR_LF)
+          at = next;
+        else at = this.#endOfArgument(bytes, at, maxBulkBytes);
+        if (at < 0) break commands;
       }
-      before = start;
-      this.end = at;
-      this.count++;
-      if (writes) this.writes = true;
+      before = end;
+      end = at;
+      count++;
+      if (writes) anyWrites = true;
     }
+    this.end = end;
+    this.count = count;
+    this.writes = anyWrites;
   }
 
   /** Where the next argument begins, -1 where this one is not whole, or none; #at is where its bytes do. */
@@ -94,6 +116,8 @@ export class RequestScanner {
       value = value * 10 + digit;
     }
     if (at === from + 1 || bytes[at] !== CR || bytes[at + 1] !== LF) return -1;
+    // The kernel takes no 0 in front.
+    if (bytes[from + 1] === ZERO && at !== from + 2) return -1;
     this.#at = at + 2;
     return value;
   }
@@ -111,13 +135,25 @@ export class RequestScanner {
   }
 }
 
-/** Whether `length` bytes at `at` are those at `from`. */
-function isRepeated(bytes: Uint8Array, from: number, at: number, length: number): boolean {
-  if (at + length > bytes.length) return false;
-  for (let index = 0; index < length; index++) {
-    if (bytes[from + index] !== bytes[at + index]) return false;
+/** Whether `length` bytes at `at`, four or more, are those at `from`. */
+function isRepeated(view: DataView, from: number, at: number, length: number): boolean {
+  const last = length - 4;
+  for (let index = 0; index < last; index += 4) {
+    if (view.getInt32(from + index, true) !== view.getInt32(at + index, true)) return false;
   }
-  return true;
+  return view.getInt32(from + last, true) === view.getInt32(at + last, true);
+}
+
+/** Bytes of an argument whose length has one digit or two, with all that is around it; 0 for any other. */
+function shortArgumentBytes(view: DataView, at: number): number {
+  const head = view.getInt32(at, true);
+  const first = ((head >> 8) & 0xff) - ZERO;
+  if ((head & 0xff) !== DOLLAR || first < 0 || first > 9) return 0;
+  if (head >> 16 === CR_LF) return first + SHORTEST_ARGUMENT;
+  const second = ((head >> 16) & 0xff) - ZERO;
+  const isShort =
+    first !== 0 && second >= 0 && second <= 9 && view.getUint16(at + 3, true) === CR_LF;
+  return isShort ? first * 10 + second + SHORTEST_ARGUMENT + 1 : 0;
 }
 
 function hashOf(bytes: Uint8Array, start: number, length: number): number {

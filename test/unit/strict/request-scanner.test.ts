@@ -35,9 +35,22 @@ it.each([
   ["no length", "*1\r\n$\r\n"],
   ["a length that is longer than the argument", "*2\r\n$3\r\nget\r\n$1\r\nab\r\n"],
   ["an argument that is too long", request("get", "x".repeat(101))],
+  // The kernel refuses these, and would run nothing of the other clients behind them where a member runs all as one.
+  ["a count that begins with 0", "*02\r\n$3\r\nget\r\n$1\r\na\r\n"],
+  ["a length of a name that begins with 0", "*2\r\n$03\r\nget\r\n$1\r\na\r\n"],
+  ["a length that begins with 0", "*2\r\n$3\r\nget\r\n$01\r\na\r\n"],
+  ["a length of two 0", "*2\r\n$3\r\nget\r\n$00\r\n\r\n"],
+  ["a length of two digits that is too long", "*2\r\n$3\r\nget\r\n$11\r\n0123456789\r\n"],
   ["a very long number", "*00000000000002\r\n$3\r\nget\r\n$1\r\na\r\n"],
 ])("stops in front of %s", (_, text) => {
   expect(scan(FIRST + text + FIRST)).toEqual({ end: FIRST.length, count: 1, writes: false });
+});
+
+it("takes arguments of every length, wherever the chunk lies in its memory", () => {
+  const text = Array.from({ length: 101 }, (_, n) => request("set", "k", "\r".repeat(n))).join("");
+  const memory = new TextEncoder().encode(`abc${text}${FIRST}`);
+  scanner.scan(memory.subarray(3, 3 + text.length), 0, 100);
+  expect([scanner.end, scanner.count]).toEqual([text.length, 101]);
 });
 
 it("stops in front of a command that came in part, wherever it is cut", () => {
