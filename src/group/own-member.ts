@@ -47,6 +47,8 @@ export interface OwnMemberParts {
   readonly lease?: LeaseTerms | undefined;
   /** Where the log has its commands; left out: packets keep them. */
   readonly memory?: EntryMemory | undefined;
+  /** Those that differ from the usual ones. */
+  readonly limits?: Partial<RaftLimits>;
   readonly states: States;
   /** For the log of the node: that the group begins, and that a node belongs to another group of the same name. */
   readonly texts: { begins(founders: readonly string[]): string; foreign(node: string): string };
@@ -261,8 +263,9 @@ export class OwnMember {
     this.#owner.resume(kept);
     const random = runtime.randomBytes(8);
     const seed = new DataView(random.buffer, random.byteOffset).getUint32(4);
+    const limits = { ...limitsOf(settings), ...this.#parts.limits };
     this.#raft = new Raft({
-      ...{ id, seed, lease, memory, state, snapshot, entries, limits: limitsOf(settings) },
+      ...{ id, seed, lease, memory, state, snapshot, entries, limits },
       isVolatile: store === undefined,
     });
     this.#owner.joined(this.#raft);

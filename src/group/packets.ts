@@ -192,10 +192,8 @@ function readMessage(reader: FieldReader): Message {
       const durable = reader.integer();
       const entries: Entry[] = [];
       for (let left = reader.u32(); left > 0; left--) entries.push(readEntry(reader));
-      return addressed(
-        { type, previous, committed, durable, entries },
-        ...([head.from, head.to, head.term] as const),
-      );
+      const body = { type, previous, committed, durable, entries };
+      return addressed(body, head.from, head.to, head.term);
     }
     case "appended":
       return addressed({ type, matches: reader.integer() }, head.from, head.to, head.term);

@@ -11,37 +11,13 @@ import {
   membersOf,
   settled,
 } from "./configuration.ts";
-import { type Entry, type Snapshot, sizeOf } from "./entry.ts";
-import { Lease, type LeaseTerms } from "./lease.ts";
-import type { RaftLimits } from "./limits.ts";
-import type { Log } from "./log.ts";
-import type { Message, MessageBody } from "./message.ts";
-import type { LogIndex, NodeId, Position, Term } from "./position.ts";
+import { type Entry, sizeOf } from "./entry.ts";
+import type { LeadingMember, Proposed } from "./leading-member.ts";
+import { Lease } from "./lease.ts";
+import type { Message } from "./message.ts";
+import type { LogIndex, NodeId, Position } from "./position.ts";
 import { Progress } from "./progress.ts";
 import { type ConfirmedRead, type Reader, Reads } from "./reads.ts";
-
-/** What a leader needs of the member that it is. */
-export interface LeadingMember {
-  readonly id: NodeId;
-  readonly term: Term;
-  readonly log: Log;
-  readonly limits: RaftLimits;
-  /** The newest one that others can take over. */
-  readonly snapshot: Snapshot;
-  /** Undefined: there are no leases. */
-  readonly leaseTerms: LeaseTerms | undefined;
-  send(to: NodeId, body: MessageBody): void;
-  confirmed(read: ConfirmedRead): void;
-}
-
-/** What became of a proposal: its place in the log, where it is committed or lost with its leader; or why it surely is in none. */
-export type Proposed =
-  | { readonly outcome: "appended"; readonly at: Position }
-  | { readonly outcome: "not-leader"; readonly leader: NodeId | undefined }
-  /** Too much waits to be committed, or the leadership is being handed over. */
-  | { readonly outcome: "busy" }
-  /** Another change of the members is under way. */
-  | { readonly outcome: "changing" };
 
 type Answer = Extract<Message, { type: "appended" | "mismatch" | "alive" }>;
 
@@ -61,15 +37,17 @@ export class Leadership {
   #hasNews = false;
   /** The others were not told of commits, and need not be before the next entries: with leases they learn of them from the leader alone. */
   #hasSilentCommits = false;
-  /** The others are told of commits though no entries follow. */
-  #tellsCommits = false;
+  /** Entries wait for members that commits do not need: see Progress.mayWait(). */
+  #holdsEntries = false;
+  /** The others are told all, though they could wait. */
+  #tellsAll = false;
 
   constructor(member: LeadingMember) {
     this.#member = member;
     this.#reads = new Reads(member.id);
     this.#lease = member.leaseTerms && new Lease(member.leaseTerms);
     this.#followConfiguration();
-    this.#append({ kind: "empty" });
+    this.#append({ index: this.#next, term: member.term, kind: "empty" });
     if (this.#lease !== undefined) this.#beat();
   }
 
@@ -84,14 +62,14 @@ export class Leadership {
     return this.#hasCommitted && this.#lease?.holds(id, log.configuration) === true;
   }
 
-  get hasSilentCommits(): boolean {
-    return this.#hasSilentCommits;
+  get hasUntold(): boolean {
+    return this.#hasSilentCommits || this.#holdsEntries;
   }
 
-  /** The others are told of commits now. */
-  tellCommits(): void {
-    if (!this.#hasSilentCommits) return;
-    this.#tellsCommits = true;
+  /** The others are told of commits and entries now. */
+  tellAll(): void {
+    if (!this.hasUntold) return;
+    this.#tellsAll = true;
     this.#hasNews = true;
   }
 
@@ -104,7 +82,7 @@ export class Leadership {
     const progress = this.#progress.get(id);
     if (progress === undefined || this.#lease === undefined) return;
     progress.awaits = Math.max(progress.awaits, index);
-    if (progress.told < this.#newsFor(progress)) this.#hasNews = true;
+    if (this.#holdsEntries || progress.told < this.#newsFor(progress)) this.#hasNews = true;
   }
 
   /** Whether a member that answers still needs entries up to `index`, or will when it has the state that it takes over. */
@@ -123,9 +101,12 @@ export class Leadership {
     // One that is longer than the limit passes alone.
     if (this.#heir !== undefined || (isFull && this.#uncommittedBytes > 0))
       return { outcome: "busy" };
-    const first = this.#member.log.last.index + 1;
-    for (const command of commands) this.#append({ kind: "command", command });
-    return { outcome: "appended", at: { index: first, term: this.#member.term } };
+    const { term } = this.#member;
+    const at = { index: this.#next, term };
+    for (const command of commands) {
+      this.#append({ index: this.#next, term, kind: "command", command });
+    }
+    return { outcome: "appended", at };
   }
 
   /** Begins to change who the members are. */
@@ -226,8 +207,9 @@ export class Leadership {
   flush(): void {
     if (!this.#hasNews) return;
     this.#hasNews = false;
+    this.#holdsEntries = false;
     for (const [id, progress] of this.#progress) this.#sendTo(id, progress);
-    this.#tellsCommits = false;
+    this.#tellsAll = false;
     this.#hasSilentCommits = false;
     if (this.#lease === undefined) return;
     const { committed } = this.#member.log;
@@ -247,17 +229,23 @@ export class Leadership {
     return log.termAt(log.committed) === term;
   }
 
-  #append(content: EntryContent): Position {
-    const { log, term } = this.#member;
-    const entry: Entry = { ...content, index: log.last.index + 1, term };
+  get #next(): LogIndex {
+    return this.#member.log.last.index + 1;
+  }
+
+  /** `entry`: with the index #next, and the term of this member. */
+  #append(entry: Entry): Position {
+    const { log } = this.#member;
     log.append([entry]);
     this.#uncommittedBytes += sizeOf(entry);
+    for (const progress of this.#progress.values()) progress.unsentBytes += sizeOf(entry);
     this.#hasNews = true;
     return entry;
   }
 
   #configure(configuration: Configuration): Position {
-    const at = this.#append({ kind: "configuration", configuration });
+    const { term } = this.#member;
+    const at = this.#append({ index: this.#next, term, kind: "configuration", configuration });
     this.#followConfiguration();
     return at;
   }
@@ -289,7 +277,10 @@ export class Leadership {
     log.commit(index);
     if (this.#lease === undefined) this.#hasNews = true;
     else this.#hasSilentCommits = true;
-    for (const { awaits } of this.#progress.values()) if (awaits > before) this.#hasNews = true;
+    for (const progress of this.#progress.values()) {
+      if (progress.awaits > before) this.#hasNews = true;
+      progress.isSpare = progress.matches < index;
+    }
     if (isJoint(log.configuration) && log.configurationIndex <= index) {
       this.#configure(settled(log.configuration));
     }
@@ -302,6 +293,11 @@ export class Leadership {
   /** Sends what a member has not been sent; `always`: a message at least. */
   #sendTo(id: NodeId, progress: Progress, always = false): void {
     const { log, limits, snapshot } = this.#member;
+    const isUrgent = always || this.#tellsAll || id === this.#heir;
+    if (!isUrgent && progress.mayWait(limits.maxHeldBytes)) {
+      this.#holdsEntries ||= progress.unsentBytes !== 0;
+      return;
+    }
     while (!progress.isPaused) {
       const previous = progress.next - 1;
       const term = log.termAt(previous);
@@ -315,15 +311,18 @@ export class Leadership {
       const entries = log.slice(progress.next, limits.maxAppendBytes);
       const committed = this.#newsFor(progress);
       const isProbe = progress.state === "probe" && progress.matches < log.last.index;
-      const mayWait = this.#hasSilentCommits && !this.#tellsCommits;
+      const mayWait = this.#hasSilentCommits && !this.#tellsAll;
       const knows = progress.told >= committed || (mayWait && progress.awaits <= progress.told);
       if (entries.length === 0 && knows && !isProbe && !always) return;
       progress.told = Math.max(committed, this.#committedBy(id, previous + entries.length));
       progress.sent(previous + entries.length);
+      progress.unsentBytes = progress.next > log.last.index ? 0 : Number.POSITIVE_INFINITY;
       this.#member.send(id, {
         type: "append",
         previous: { index: previous, term },
-        ...{ entries, committed, durable: log.durable },
+        entries,
+        committed,
+        durable: log.durable,
       });
       if (entries.length === 0) return;
     }
@@ -387,9 +386,3 @@ export class Leadership {
     this.#member.send(heir, { type: "take-over" });
   }
 }
-
-type EntryContent = Entry extends infer One
-  ? One extends Entry
-    ? Omit<One, keyof Position>
-    : never
-  : never;

@@ -13,6 +13,8 @@ export interface RaftLimits {
   readonly maxUncommittedBytes: number;
   /** Bytes of committed entries that are handed out at a time. */
   readonly maxAppliedBytes: number;
+  /** Bytes of entries that wait for a member without which the last ones were committed, until Raft.tellAll(); 0: none do. */
+  readonly maxHeldBytes: number;
 }
 
 export const DEFAULT_RAFT_LIMITS: RaftLimits = {
@@ -22,4 +24,5 @@ export const DEFAULT_RAFT_LIMITS: RaftLimits = {
   maxAppendsInFlight: 256,
   maxUncommittedBytes: 64 * 1024 * 1024,
   maxAppliedBytes: 4 * 1024 * 1024,
+  maxHeldBytes: 0,
 };

@@ -132,7 +132,8 @@ export class Log {
     const isNew = (entry: Entry): boolean => !this.holds(entry);
     const first = entries.findIndex(isNew);
     if (first === -1) return;
-    this.#truncate(entries[first]!.index);
+    const { index } = entries[first]!;
+    if (index <= this.last.index) this.#truncate(index);
     this.#push(entries.slice(first));
   }
 

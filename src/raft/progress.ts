@@ -18,6 +18,10 @@ export class Progress {
   answers = 0;
   /** Up to there somebody at it waits for commits. */
   awaits: LogIndex = 0;
+  /** The last commit has not waited for it. */
+  isSpare = false;
+  /** Bytes of entries that it was not sent; Infinity: it lacks more than those that came last. */
+  unsentBytes = Number.POSITIVE_INFINITY;
   /** It has said something since the leader looked last. */
   isActive = true;
   #wasActive = true;
@@ -43,6 +47,15 @@ export class Progress {
   get isPaused(): boolean {
     if (this.#state === "probe") return this.#isWaiting;
     return this.#state === "snapshot" || this.#inFlight.length >= this.#maxInFlight;
+  }
+
+  /**
+   * Whether new entries may wait for more, up to `mostBytes`: the others commit them, and nobody at it waits. Many in one message cost both sides
+   * little more than one.
+   */
+  mayWait(mostBytes: number): boolean {
+    const isNeeded = !this.isSpare || this.awaits > this.told;
+    return !isNeeded && this.#state === "replicate" && this.unsentBytes < mostBytes;
   }
 
   /** The leader looks whether it says something. */

@@ -20,7 +20,8 @@ import { Elections, type NewLog } from "./elections.ts";
 import type { Entry, Snapshot } from "./entry.ts";
 import { RaftError } from "./error.ts";
 import { type LeaderMessage, takeFromLeader } from "./following.ts";
-import { Leadership, type Proposed } from "./leadership.ts";
+import { Leadership } from "./leadership.ts";
+import type { Proposed } from "./leading-member.ts";
 import type { LeaseTerms } from "./lease.ts";
 import { DEFAULT_RAFT_LIMITS, type RaftLimits } from "./limits.ts";
 import { type DurableMark, type EntryMemory, Log } from "./log.ts";
@@ -150,16 +151,16 @@ export class Raft {
   }
 
   /**
-   * Of a leader with a lease: whether the others learn of commits with the next entries only, unless tellCommits() is called. Under load entries
-   * follow at once, and a message less is sent for each.
+   * Of a leader with a lease: whether others learn of commits, or get entries, only when more follow or tellAll() is called. Under load they follow
+   * at once, and fewer messages are sent.
    */
-  get hasSilentCommits(): boolean {
-    return this.#leadership?.hasSilentCommits === true;
+  get hasUntold(): boolean {
+    return this.#leadership?.hasUntold === true;
   }
 
-  /** No entries have followed for a while: the others are told of commits. */
-  tellCommits(): void {
-    this.#leadership?.tellCommits();
+  /** Nothing has followed for a while, or the members that are asked do not answer: all are told all. */
+  tellAll(): void {
+    this.#leadership?.tellAll();
   }
 
   /** Of a leader: a member waits for the commit of what is in the log now, and is told of it at once. */

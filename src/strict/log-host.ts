@@ -43,6 +43,10 @@ export interface LogHostParts {
 
 /** How long nothing may follow a commit until the others are told of it, in ms. */
 const SILENT_MS = 2;
+/** How often that may pass under load, until they are told anyway. */
+const MOST_SILENCES = 4;
+/** Of a raft member with this host, which sees to it that what is held back follows. */
+export const LIMITS = { maxHeldBytes: 192 * 1024 };
 /** See LogHostParts. */
 const MAX_LOG_BYTES = 64 * 1024 * 1024;
 /** Bytes of the log of a member with a disk, after which it writes its state there. */
@@ -134,20 +138,21 @@ export class LogHost {
     // What has waited for a batch that is done now.
     begin();
     this.#doWhatIsReady();
-    if (this.#telling === undefined && raft.hasSilentCommits) this.#tellLater();
+    if (this.#telling === undefined && raft.hasUntold) this.#tellLater();
     flush();
   }
 
-  /** The others learn of commits with the next entries; where none follow, they are told. */
-  #tellLater(): void {
+  /** What the others are not told at once, they are told when no entries follow, when nothing is committed without them, and now and then. */
+  #tellLater(times = 1): void {
     const { raft, runtime } = this.#parts;
-    const { index } = raft.log.last;
+    const { log } = raft;
+    const [last, committed] = [log.last.index, log.committed];
     this.#telling = runtime.after(SILENT_MS, () => {
       this.#telling = undefined;
-      if (raft.log.last.index === index) {
-        raft.tellCommits();
+      if (log.last.index === last || log.committed === committed || times === MOST_SILENCES) {
+        raft.tellAll();
         this.touch();
-      } else if (raft.hasSilentCommits) this.#tellLater();
+      } else if (raft.hasUntold) this.#tellLater(times + 1);
     });
   }
 

@@ -22,7 +22,7 @@ import type { Unit } from "./entry.ts";
 import type { StrictError } from "./error.ts";
 import { KnownLeader } from "./known-leader.ts";
 import { LogClock } from "./log-clock.ts";
-import { LogHost } from "./log-host.ts";
+import { LIMITS, LogHost } from "./log-host.ts";
 import { LogMemory } from "./log-memory.ts";
 import { LogWriter } from "./log-writer.ts";
 import type { StrictMachine } from "./machine.ts";
@@ -107,7 +107,7 @@ export class StrictMember {
     return new OwnMember(
       {
         ...this.#parts,
-        ...{ linkName: fullName, lease, states, texts, memory: this.#memory },
+        ...{ linkName: fullName, lease, states, texts, memory: this.#memory, limits: LIMITS },
         mayBegin: () => store?.hasUnsure !== true,
       },
       {

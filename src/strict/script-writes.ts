@@ -19,7 +19,7 @@ export interface EntryScripts {
 }
 
 /** Entries that are remembered at most, and bytes of their writes: who lags behind further runs the scripts. */
-const MOST_ENTRIES = 64;
+const MOST_ENTRIES = 256;
 const MOST_BYTES = 8 * 1024 * 1024;
 
 export class ScriptWrites {

@@ -136,8 +136,8 @@ const RULES: Record<string, Rule> = {
   "a follower commits with its leader what that one holds for good": {
     broken: {
       file: "raft/leadership.ts",
-      from: "durable: log.durable }",
-      to: "durable: log.last.index }",
+      from: "durable: log.durable,",
+      to: "durable: log.last.index,",
     },
     history(raft) {
       const on = group(raft, "a", "b", "c");

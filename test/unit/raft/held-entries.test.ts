@@ -1,0 +1,68 @@
+/** A leader sends entries at once to those that commit them, and many together to the others. */
+import { expect, test } from "vitest";
+import { Raft } from "../../../src/raft/raft.ts";
+import { Group, text } from "./group.ts";
+
+/** "a" leads, and has committed its last entry with "b". */
+function begin() {
+  const configuration = { voters: ["a", "b", "c"], outgoing: [], learners: [] };
+  const lease = { ms: 300, now: () => 1000 };
+  const limits = { maxHeldBytes: 1000 };
+  const on = new Group({ raft: Raft, configuration, isVolatile: true, lease, limits });
+  on.elect("a");
+  const [a, b, c] = ["a", "b", "c"].map((id) => on.member(id).raft) as [Raft, Raft, Raft];
+  a.tellAll();
+  on.settle();
+  const write = (command = "x", isCut: Parameters<Group["settle"]>[0] = undefined) => {
+    a.propose([text(command)]);
+    on.settle(isCut);
+  };
+  const lacks = ({ log }: Raft) => a.log.last.index - log.last.index;
+  return { on, a, b, c, write, lacks };
+}
+
+test("who is not needed gets the entries in one message when all are told", () => {
+  const { on, a, b, c, write, lacks } = begin();
+  for (let n = 0; n < 5; n++) write();
+  expect([a.log.committed, lacks(b), lacks(c)]).toEqual([a.log.last.index, 0, 5]);
+  expect(a.hasUntold).toBe(true);
+  a.tellAll();
+  on.handleAll();
+  expect(on.network.filter(({ to }) => to === "c")).toHaveLength(1);
+  on.settle();
+  expect([c.log.committed, a.hasUntold]).toEqual([a.log.last.index, false]);
+});
+
+test("no more than the limit waits", () => {
+  const { c, write, lacks } = begin();
+  write("x".repeat(600));
+  expect(lacks(c)).toBe(1);
+  write("x".repeat(600));
+  expect(lacks(c)).toBe(0);
+});
+
+test("it takes the place of one that does not answer", () => {
+  const { on, a, write } = begin();
+  const isOfB = ({ to }: { to: string }) => to === "b";
+  write("x", isOfB);
+  expect([a.log.last.index - a.log.committed, a.hasUntold]).toEqual([1, true]);
+  a.tellAll();
+  on.settle(isOfB);
+  expect(a.log.committed).toBe(a.log.last.index);
+  write("y", isOfB);
+  expect(a.log.committed).toBe(a.log.last.index);
+});
+
+test.each<[string, (raft: Record<"a" | "c", Raft>) => void]>([
+  ["a client of it writes", ({ a }) => a.hurry("c")],
+  ["a client of it reads", ({ c }) => c.readIndex(1)],
+  ["it is to lead", ({ a }) => a.transfer("c")],
+  ["it has answered a heartbeat", ({ a }) => a.tick()],
+])("nothing waits when %s", (_, happen) => {
+  const { on, a, c, write } = begin();
+  write();
+  const { index } = a.log.last;
+  happen({ a, c });
+  on.settle();
+  expect(c.log.last.index).toBeGreaterThanOrEqual(index);
+});
