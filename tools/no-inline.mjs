@@ -143,7 +143,6 @@ const RARELY_CALLED = {
     "kernel/commands/stream-ids/letterAt",
     "kernel/commands/stream-ids/readNumber",
     "kernel/commands/stream-trimming/nodeEntries",
-    "kernel/commands/streams/putLength",
     "kernel/context/releaseBigIndex",
     "kernel/disk/elements/close",
     "kernel/memory/bytes/copyCalled",

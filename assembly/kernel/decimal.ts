@@ -1,8 +1,8 @@
 // Decimal numbers of 64 bits: scores. Those with up to 15 digits, whole ones with up to 19, are read here, exactly; for others the host is asked (see `unread`). Written as Redis
 // writes them, with the fewest digits that mean the same number.
 
-import { dtoa_buffered } from "util/number";
-import { writeInteger } from "./number";
+import { putInteger } from "./number";
+import { digitCount, digitPower, digits, findDigits } from "./shortest-digits";
 
 /** What parseDecimal() has read. */
 export let parsedDecimal: f64 = 0;
@@ -49,14 +49,22 @@ export function parseDecimal(at: u32, length: u32, as: u32): i32 {
     return DECIMAL;
   }
   let mantissa: u64 = 0;
-  let digits: u32 = 0;
+  let count: u32 = 0;
   let behindPoint: u32 = 0;
   let hasPoint = false;
+  // Times have 10 digits and more: eight of them at once.
+  const eight = load<u64>(next) ^ 0x3030303030303030;
+  if (end - next >= 8 && ((eight | (eight + 0x0606060606060606)) & 0xf0f0f0f0f0f0f0f0) == 0) {
+    const pairs = ((eight * 2561) >> 8) & 0x00ff00ff00ff00ff;
+    mantissa = ((((pairs * 6553601) >> 16) & 0x0000ffff0000ffff) * 42949672960001) >> 32;
+    count = 8;
+    next += 8;
+  }
   for (; next < end; next++) {
     const digit = <u32>load<u8>(next) - 48;
     if (digit <= 9) {
       mantissa = mantissa * 10 + <u64>digit;
-      digits++;
+      count++;
       if (hasPoint) behindPoint++;
     } else if (digit == 46 - 48 && !hasPoint) {
       hasPoint = true;
@@ -64,25 +72,22 @@ export function parseDecimal(at: u32, length: u32, as: u32): i32 {
       break;
     }
   }
-  if (next != end || digits == 0 || digits > (hasPoint ? 15 : 19)) {
+  if (next != end || count == 0 || count > (hasPoint ? 15 : 19)) {
     unread = at;
     unreadAs = as;
     return UNREAD;
   }
   // Both are exact, so their quotient is the nearest number; and so is that of a longer whole number, whose mantissa has 64 bits.
-  const value = <f64>mantissa / load<f64>(powers + (behindPoint << 3));
+  let value = <f64>mantissa;
+  if (hasPoint) value /= load<f64>(powers + (behindPoint << 3));
   parsedDecimal = isNegative ? -value : value;
   return DECIMAL;
 }
 
-/** Text of AssemblyScript's, two bytes a letter; and the digits of a number. */
-const text: u32 = <u32>memory.data(64, 8);
-const digits: u32 = <u32>memory.data(32, 8);
+/** Whole numbers up to this one are written with all their digits. */
+const MOST_WHOLE: f64 = 4611686018427387904;
 
-/** Most bytes of a decimal. */
-export const DECIMAL_BYTES: u32 = 32;
-
-/** Writes a number at `at`, and returns the address behind it. */
+/** Writes a number at `at`, and returns the address behind it. It may write up to 7 bytes more. */
 export function writeDecimal(at: u32, value: f64): u32 {
   if (isNaN(value)) return put(at, 0x6e616e, 3);
   let to = at;
@@ -91,7 +96,7 @@ export function writeDecimal(at: u32, value: f64): u32 {
     value = -value;
   }
   if (value == Infinity) return put(to, 0x666e69, 3);
-  if (value < 4.6e18 && value == Math.floor(value)) return writeInteger(to, <i64>value);
+  if (value <= MOST_WHOLE && value == Math.floor(value)) return putInteger(to, <i64>value);
   return layOut(to, value);
 }
 
@@ -102,25 +107,9 @@ function put(at: u32, letters: u32, count: u32): u32 {
 
 /** Digits and the power of ten that the last one stands for, laid out as Redis does. */
 function layOut(at: u32, value: f64): u32 {
-  const length = dtoa_buffered(text, value);
-  let count: u32 = 0;
-  let power: i32 = 0;
-  let hasPoint = false;
-  for (let i: u32 = 0; i < length; i++) {
-    const letter = <u32>load<u16>(text + (i << 1));
-    if (letter == 101) {
-      power += readExponent(text + (i << 1) + 2, length - i - 1);
-      break;
-    }
-    if (letter == 46) {
-      hasPoint = true;
-      continue;
-    }
-    if (hasPoint) power--;
-    if (count == 0 && letter == 48) continue;
-    store<u8>(digits + count, <u8>letter);
-    count++;
-  }
+  findDigits(value);
+  let count = digitCount;
+  let power = digitPower;
   while (count > 1 && load<u8>(digits + count - 1) == 48) {
     count--;
     power++;
@@ -153,11 +142,5 @@ function layOut(at: u32, value: f64): u32 {
     to += count - 1;
   }
   store<u16>(to, exponent < 0 ? 0x2d65 : 0x2b65);
-  return writeInteger(to + 2, size);
-}
-
-function readExponent(at: u32, length: u32): i32 {
-  let value: i32 = 0;
-  for (let i: u32 = 1; i < length; i++) value = value * 10 + load<u16>(at + (i << 1)) - 48;
-  return load<u16>(at) == 45 ? -value : value;
+  return putInteger(to + 2, size);
 }

@@ -77,6 +77,7 @@ import {
 import { DONE, FULL, HOST, LARGE, largeLength, largePointer, setDatabase } from "./commands/command";
 import { OUTPUT_BYTES } from "./commands/get";
 import { hashed, run } from "./generated/commands";
+import { sameBytesOfEach } from "./memory/bytes";
 import { identify } from "./names";
 import { clientBegin, clientEnd, PEERS } from "./ring/coordinate/client";
 import { coordinate } from "./ring/coordinate/coordinate";
@@ -202,6 +203,9 @@ function parseBatch(context: u32, connection: u32, unauthenticated: bool): void 
   let count: u32 = 0;
   let entry = context + CTX_BATCH;
   let status = REQUEST_COMPLETE;
+  let key: u32 = 0;
+  let keyLength: u32 = 0;
+  let hash: u32 = 0;
   while (count < BATCH_COMMANDS && at < end && room >= INLINE_ARGUMENTS) {
     requestResume(at, 0);
     status = parseRequest(end, argv, room, unauthenticated);
@@ -234,7 +238,11 @@ function parseBatch(context: u32, connection: u32, unauthenticated: bool): void 
     store<u32>(entry, command, BATCH_COMMAND);
     store<u32>(entry, at, BATCH_END);
     if (hashed(command)) {
-      const hash = keyHash(load<u32>(argv, 8), load<u32>(argv, 12));
+      // Commands on collections often have the key of the one before.
+      const length = load<u32>(argv, 12);
+      if (RING || key == 0 || length != keyLength || !sameBytesOfEach(key, load<u32>(argv, 8), length)) hash = keyHash(load<u32>(argv, 8), length);
+      key = load<u32>(argv, 8);
+      keyLength = length;
       batchNote(context, count, hash, tableHome(database, hash));
     } else {
       batchNote(context, count, 0, 0);

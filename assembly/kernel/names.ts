@@ -1,6 +1,6 @@
 // Which command a name is. Each name has a place of its own in an index, so one look is enough.
 
-import { word } from "./commands/command";
+import { word, wordOfEach } from "./commands/command";
 import { NAME_FACTOR, names } from "./generated/commands";
 
 const INDEX_BITS: u64 = 10;
@@ -19,7 +19,7 @@ function placeOf(first: u64, last: u64): usize {
 
 /** The number of a command that the kernel runs with this many arguments, 0 for any other: that is the host's. */
 export function identify(name: u32, length: u32, argc: u32): u32 {
-  let first = word(name, length);
+  let first = wordOfEach(name, length);
   let last: u64 = 0;
   if (length > 8) {
     first = word(name, 8);

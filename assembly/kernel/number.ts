@@ -52,30 +52,40 @@ export function integerLength(value: i64): u32 {
   return length;
 }
 
-const digits: u32 = <u32>memory.data(24, 8);
+const digits: u32 = <u32>memory.data(32, 8);
 
 /** Writes the decimal of `value` at `pointer`, and returns the address behind it. */
 export function writeInteger(pointer: u32, value: i64): u32 {
-  let rest: u64 = <u64>value;
-  if (value < 0) {
-    store<u8>(pointer++, 45);
-    rest = 0 - rest;
-  }
-  if (rest < 10) {
-    store<u8>(pointer, <u8>(48 + rest));
+  if (<u64>value < 10) return putNumber(pointer, value);
+  const length = putInteger(digits, value) - digits;
+  copyCalled(pointer, digits, length);
+  return pointer + length;
+}
+
+/** The same where up to 7 bytes more may be written. */
+export function putInteger(pointer: u32, value: i64): u32 {
+  if (value >= 0) return putNumber(pointer, value);
+  store<u8>(pointer, 45);
+  return putNumber(pointer + 1, 0 - value);
+}
+
+/** The same of a number without a sign. */
+export function putNumber(pointer: u32, value: u64): u32 {
+  if (value < 10) {
+    store<u8>(pointer, <u8>(48 + value));
     return pointer + 1;
   }
-  let at = digits + 24;
-  while (rest >= 10) {
-    const left = rest / 100;
-    const pair = <u32>(rest - left * 100);
-    const tens = (pair * 103) >> 10;
-    at -= 2;
-    store<u16>(at, <u16>(0x3030 + tens + ((pair - tens * 10) << 8)));
-    rest = left;
-  }
-  if (rest != 0) store<u8>(--at, <u8>(48 + rest));
-  const length = digits + 24 - at;
-  copyCalled(pointer, at, length);
-  return pointer + length;
+  const above = value < 100_000_000 ? 0 : value / 100_000_000;
+  // Its last eight digits, a byte each: two numbers of four digits become four of two, and eight of one.
+  const eight = value - above * 100_000_000;
+  const high = (eight * 109951163) >> 40;
+  const fours = high | ((eight - high * 10_000) << 32);
+  const hundreds = ((fours * 10486) >> 20) & 0x7f_0000007f;
+  const twos = hundreds | ((fours - hundreds * 100) << 16);
+  const tens = ((twos * 103) >> 10) & 0x000f_000f_000f_000f;
+  const ones = tens | ((twos - tens * 10) << 8);
+  const at = above == 0 ? pointer : putNumber(pointer, above);
+  const zeros = above == 0 ? ctz(ones) & 56 : 0;
+  store<u64>(at, (ones | 0x3030303030303030) >> zeros);
+  return at + 8 - (<u32>zeros >> 3);
 }

@@ -1,8 +1,9 @@
 // Replies of the kernel's own commands, RESP 2 and 3, appended at `outNext`. The caller has made sure of the room.
 
 import { writeDecimal } from "./decimal";
+import { RING } from "./features";
 import { copyBytes } from "./memory/bytes";
-import { writeInteger } from "./number";
+import { putInteger, writeInteger } from "./number";
 import { isSharedFull } from "./table/room";
 
 /** Where the next reply byte goes, and the end of the output region. */
@@ -75,7 +76,14 @@ export function replyInteger(value: i64): void {
     return;
   }
   store<u8>(outNext, 58);
-  endLine(writeInteger(outNext + 1, value));
+  endLine(writeNumber(outNext + 1, value));
+}
+
+/** A ring writes replies into places that are just as large as they are. */
+// @ts-ignore: decorator
+@inline
+function writeNumber(at: u32, value: i64): u32 {
+  return RING ? writeInteger(at, value) : putInteger(at, value);
 }
 
 // @ts-ignore: decorator
@@ -94,7 +102,7 @@ export function replyBulk(pointer: u32, length: u32): void {
     at += 4;
   } else {
     store<u8>(at, 36);
-    at = writeInteger(at + 1, length);
+    at = writeNumber(at + 1, length);
     store<u16>(at, 0x0a0d);
     at += 2;
   }
@@ -109,13 +117,13 @@ export function replyBulkCalled(pointer: u32, length: u32): void {
 
 export function replyArray(length: u32): void {
   store<u8>(outNext, 42);
-  endLine(writeInteger(outNext + 1, length));
+  endLine(writeNumber(outNext + 1, length));
 }
 
 /** The head of an aggregate: its letter in RESP 3, and how many items follow; in RESP 2 an array with `items` of them. */
 function replyHead(letter: u32, count: u32, items: u32): void {
   store<u8>(outNext, <u8>(resp3 ? letter : 42));
-  endLine(writeInteger(outNext + 1, resp3 ? count : items));
+  endLine(writeNumber(outNext + 1, resp3 ? count : items));
 }
 
 /** Followed by so many pairs. */

@@ -13,6 +13,7 @@ export const KERNEL_ORDER: FolderOrder = {
     "clock.ts",
     "random.ts",
     "number.ts",
+    "shortest-digits.ts",
     "decimal.ts",
     // Records, and how they look on links and disks.
     "records",

@@ -95,10 +95,20 @@ function wholeBytes(first: u32, second: u32, pairs: bool): u32 {
 
 /** Bytes that an element takes where it lies. */
 export function bytesInPlace(element: u32, pairs: bool): u32 {
+  return bytesOfEach(element, pairs);
+}
+
+/** The same for loops over many elements, which get a copy of it. */
+// @ts-ignore: decorator
+@inline
+export function bytesOfEach(element: u32, pairs: bool): u32 {
   const first = <u32>load<u8>(element);
   const second = pairs ? <u32>load<u8>(element, 1) : 0;
-  if (first < LONG && second < LONG) return ((pairs ? 5 : 4) + first + second) & ~3;
-  if (first == ELSEWHERE) return REFERENCE_BYTES;
+  return first < LONG && second < LONG ? (4 + <u32>pairs + first + second) & ~3 : bytesOfLong(element, pairs);
+}
+
+function bytesOfLong(element: u32, pairs: bool): u32 {
+  if (load<u8>(element) == ELSEWHERE) return REFERENCE_BYTES;
   openElement(element, pairs);
   return (valueAt + valueLength - element + 3) & ~3;
 }

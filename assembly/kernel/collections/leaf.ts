@@ -7,9 +7,9 @@
 // A tag is 8 bits of the hash of the element's name, so that eight elements are looked at together: trees need that, and larger ones of the small
 // collections. An element that is removed leaves its bytes dead until the leaf has no room otherwise.
 
-import { copyBytes, moveDown, moveUp } from "../memory/bytes";
+import { copyBytes, loadBytes, moveDown, moveUp, sameBytesOfEach } from "../memory/bytes";
 import { elementHash } from "../records/key-hash";
-import { bytesElsewhere, bytesInPlace, copyElsewhere, freeElement, isNamed, nameAt, nameLength, openElement } from "./element";
+import { bytesElsewhere, bytesInPlace, bytesOfEach, copyElsewhere, freeElement, nameAt, nameLength, openEach, openElement } from "./element";
 
 export const LEAF_HEADER: u32 = 4;
 /** In byte 0: there are tags; some elements have blocks of their own. */
@@ -79,7 +79,8 @@ export function leafFind(leaf: u32, end: u32, tag: u32, name: u32, length: u32, 
     while (equal != 0) {
       const index = first + ctz(equal);
       if (index >= count) return -1;
-      if (isNamed(eachAt(leaf, end, index), pairs, name, length)) return <i32>index;
+      openEach(eachAt(leaf, end, index), pairs);
+      if (nameLength == length && sameBytesOfEach(nameAt, name, length)) return <i32>index;
       equal &= equal - 1;
     }
   }
@@ -93,7 +94,7 @@ export function leafLikely(leaf: u32, end: u32, tag: u32): u32 {
   for (let first: u32 = 0; first < count; first += 8) {
     const tags = i16x8.shr_u(v128.load(leaf + (first << 1), LEAF_HEADER), 8);
     const equal = <u32>i16x8.bitmask(i16x8.eq(tags, wanted));
-    if (equal != 0 && first + ctz(equal) < count) return elementAt(leaf, end, first + ctz(equal));
+    if (equal != 0 && first + ctz(equal) < count) return eachAt(leaf, end, first + ctz(equal));
   }
   return 0;
 }
@@ -146,11 +147,12 @@ export function leafMove(to: u32, toEnd: u32, from: u32, fromEnd: u32, first: u3
     store<u16>(to, <u16>(data >> 2), 2);
     return;
   }
+  if (last - first > 1) loadBytes(fromEnd - data, fromEnd);
   let taken = dataBytes(to);
   let count = leafCount(to);
   for (let index = first; index < last; index++) {
-    const element = elementAt(from, fromEnd, index);
-    const bytes = bytesInPlace(element, pairs);
+    const element = eachAt(from, fromEnd, index);
+    const bytes = bytesOfEach(element, pairs);
     const slot = to + LEAF_HEADER + (count++ << shift);
     taken += bytes;
     // Nothing may ever be written beside it.

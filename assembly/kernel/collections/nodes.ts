@@ -6,6 +6,7 @@
 //
 // A child has no element below its key, and none from the key of the next child on. The key of the first one does not count.
 
+import { loadBytes } from "../memory/bytes";
 import { leafCount, leafMove, WIDE } from "./leaf";
 import { giveBlock, takeBlock } from "./blocks";
 import { forgetReaders, isRead, mark } from "./readers";
@@ -86,14 +87,9 @@ export function pass(level: u32, node: u32, index: u32): void {
   store<u32>(path + (level << 3), index, 4);
 }
 
-/** Keeps the loads from being optimised away. */
-let loaded: u32 = 0;
-
-/** Loads all of the leaf at the end of the way at once: a search in it would wait for one part after the other. */
-export function loadLeaf(): void {
-  let seen: u32 = 0;
-  for (let at = block; at < leafEnd; at += 64) seen ^= load<u32>(at);
-  loaded = seen;
+/** Loads all of a leaf at once: a search in it would wait for one part after the other. */
+export function loadBlock(block: u32): void {
+  loadBytes(block + 64, block + load<u32>(block));
 }
 
 /** The top of the tree that seekHash() went down last, 0 where another way was gone since. */

@@ -1,7 +1,7 @@
 // The order of what is sorted: by a key of 64 bits, then by name. Of a sorted set the key is the score; of a stream it is the first half of
 // the id, which is the name, 16 bytes, the highest first.
 
-import { copyCalled } from "../memory/bytes";
+import { compareBytes, copyCalled } from "../memory/bytes";
 import { nameAt, nameLength, openEach, valueAt, valueLength } from "./element";
 import { SORTED_SET } from "./kinds";
 
@@ -81,6 +81,8 @@ export function openedKey(kind: u32): u64 {
 }
 
 /** 1 if an element is before what is sought, else 0. */
+// @ts-ignore: decorator
+@inline
 export function isBefore(element: u32, kind: u32): u32 {
   openEach(element, true);
   const key = kind == SORTED_SET ? scoreKey(readEach(valueAt, valueLength)) : bswap(load<u64>(nameAt));
@@ -97,7 +99,5 @@ export function orderOf(element: u32, kind: u32): i32 {
 /** The same of one that is open, and has the key that is sought. */
 function orderOfOpened(): i32 {
   if (soughtEdge != 0) return -soughtEdge;
-  const shared = nameLength < soughtLength ? nameLength : soughtLength;
-  const order = memory.compare(nameAt, soughtName, shared);
-  return order != 0 ? order : <i32>nameLength - <i32>soughtLength;
+  return compareBytes(nameAt, nameLength, soughtName, soughtLength);
 }

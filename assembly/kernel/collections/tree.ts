@@ -1,14 +1,14 @@
 // A counted tree of leaves: finding, adding and removing elements by name, by order, or by rank. Its layout is in nodes.ts.
 
-import { knownHash } from "../records/key-hash";
 import { blockTurns, giveBlock } from "./blocks";
 import { isPreparedElsewhere, nameAt, nameLength, newBytes, openElement } from "./element";
 import { hasValues, isHashed, LIST } from "./kinds";
 import { joinLeaf } from "./join";
 import { eachAt, elementAt, LEAF_HEADER, leafCount, leafFree, leafInsert, leafLive, leafMove, leafRemove, leafTakes, noteLong } from "./leaf";
-import { addLeaf, arrive, block, childAt, childCount, childElements, childKey, countElements, dropLeaf, highestKey, isFirstLeaf, isLastLeaf, leaf, LEAF_AT, leafEnd, keepWay, loadLeaf, lowestKey, MAX_LEAF, newLeaf, ownWay, pass, pathLength, readKeys, replaceLeaf, resizeLeaf, TREE_COUNT, TREE_HEIGHT, wayTop } from "./nodes";
+import { addLeaf, arrive, block, childAt, childCount, childElements, childKey, countElements, dropLeaf, highestKey, isFirstLeaf, isLastLeaf, leaf, LEAF_AT, leafEnd, keepWay, loadBlock, lowestKey, MAX_LEAF, newLeaf, ownWay, pass, pathLength, readKeys, replaceLeaf, resizeLeaf, TREE_COUNT, TREE_HEIGHT, wayTop } from "./nodes";
 import { nameHash } from "./name-hash";
 import { isBefore, openedKey, orderOf, soughtKey } from "./order";
+import { AT, onward, SEARCH_BYTES, TOP, TURNS, WAY } from "./searches";
 
 /** Instead of an element's address: there is no memory for it. */
 export const NO_MEMORY: u32 = 1;
@@ -20,52 +20,39 @@ const LEAST_BYTES: u32 = 128;
 /** The place that is meant in the leaf that seek() or seekRank() has come to. */
 export let place: u32 = 0;
 
-/** The child in which a key belongs. Which half it is in cannot be foreseen, so there is no branch for it, nor a select, which becomes one. */
-// @ts-ignore: decorator
-@inline
-export function childFor(node: u32, key: u64): u32 {
-  let index: u32 = 0;
-  let left = childCount(node);
-  while (left > 1) {
-    const half = left >> 1;
-    index += half & (0 - <u32>(childKey(node, index + half) <= key));
-    left -= half;
-  }
-  return index;
-}
-
-/**
- * Of the name whose hash is known (knowHash()): the likely way to its leaf, with the place of the child at the top in the lowest byte, and so on; the top of
- * the tree, and the leaf, which is sure as long as blockTurns is `knownTurns`.
- */
-let knownWay: u32 = 0;
-let knownTop: u32 = 0;
-let knownLeaf: u32 = 0;
-let knownTurns: u32 = 0;
-
-// @ts-ignore: decorator
-@inline
-export function knowWay(way: u32, top: u32, leaf: u32, turns: u32): void {
-  knownWay = way;
-  knownTop = top;
-  knownLeaf = leaf;
-  knownTurns = turns;
-}
-
-/** As seekHash(), but only to look at the leaf of a name, or to change bytes in it: the way there may be unknown. */
-export function seekToLook(tree: u32, hash: u64): void {
-  if (load<u32>(tree) == knownTop && hash == knownHash && blockTurns == knownTurns) arrive(knownLeaf, 0);
-  else seekHash(tree, hash);
-}
-
 /** The child in which a key belongs, which is most likely the one at `index`. */
 // @ts-ignore: decorator
 @inline
-function nearChild(node: u32, index: u32, key: u64): u32 {
+function childFor(node: u32, index: u32, key: u64): u32 {
   const next = index + 1;
   const count = childCount(node);
-  const isIt = next <= count && (index == 0 || childKey(node, index) <= key) && (next == count || key < childKey(node, next));
-  return isIt ? index : childFor(node, key);
+  if (next <= count && (index == 0 || childKey(node, index) <= key) && (next == count || key < childKey(node, next))) return index;
+  let from = node;
+  for (let left = count; left > 1; left -= left >> 1) from = onward(from, left >> 1, key);
+  return (from - node) >> 4;
+}
+
+/**
+ * What was searched for the command that runs (searches.ts): its name, and two scores. The leaf of the name is sure as long as blockTurns is
+ * that of the search. The ways are likely ones. There is no search at address 0, where nothing is ever written.
+ */
+let byName: u32 = 0;
+let byScore: u32 = 0;
+
+// @ts-ignore: decorator
+@inline
+export function knowSearches(name: u32, scores: u32): void {
+  byName = name;
+  byScore = scores;
+}
+
+/** As seekHash(), but only to look at the leaf of a name, or to change bytes in it: the way there may be unknown. */
+// @ts-ignore: decorator
+@inline
+export function seekToLook(tree: u32, hash: u64): void {
+  const isKnown = load<u32>(tree) == load<u32>(byName, TOP) && hash == load<u64>(byName) && blockTurns == load<u32>(byName, TURNS);
+  if (isKnown) arrive(load<u32>(byName, AT), 0);
+  else seekHash(tree, hash);
 }
 
 /** Of the last seekHash(): the hash, and blockTurns. */
@@ -79,9 +66,9 @@ export function seekHash(tree: u32, hash: u64): void {
   if (top == wayTop && hash == wayHash && blockTurns == wayTurns) return;
   let at = top;
   const height = load<u32>(tree, TREE_HEIGHT);
-  let likely = hash == knownHash ? knownWay : 0;
+  let likely = load<u32>(byName, WAY);
   for (let level: u32 = 0; level < height; level++) {
-    const index = nearChild(at, likely & 0xff, hash);
+    const index = childFor(at, likely & 0xff, hash);
     likely >>= 8;
     pass(level, at, index);
     at = childAt(at, index);
@@ -94,25 +81,32 @@ export function seekHash(tree: u32, hash: u64): void {
 
 /** Goes to where sought() belongs: `place` is that of the first element in the leaf that is not before it. */
 export function seek(tree: u32, kind: u32): void {
+  seekLeaf(tree, kind);
+  if (load<u32>(byScore, AT) != block) loadBlock(block);
+  place = leafPlace(leaf, leafEnd, kind);
+}
+
+/** Goes to the leaf where sought() belongs. */
+export function seekLeaf(tree: u32, kind: u32): void {
   let at = load<u32>(tree);
   const height = load<u32>(tree, TREE_HEIGHT);
+  let likely = load<u32>(load<u64>(byScore) == soughtKey ? byScore : byScore + SEARCH_BYTES, WAY);
   for (let level: u32 = 0; level < height; level++) {
-    let index = childFor(at, soughtKey);
+    let index = childFor(at, likely & 0xff, soughtKey);
+    likely >>= 8;
     if (index != 0 && childKey(at, index) == soughtKey) index = childAmongEqual(at, index, height - level - 1, kind);
     pass(level, at, index);
     at = childAt(at, index);
   }
   arrive(at, height);
-  loadLeaf();
-  place = leafPlace(leaf, leafEnd, kind);
 }
 
-/** The same in one leaf. */
+/** The place of the first element in a leaf that is not before sought(). */
 export function leafPlace(leaf: u32, end: u32, kind: u32): u32 {
   let first: u32 = 0;
   let left = leafCount(leaf);
   while (left != 0) {
-    // As in childFor().
+    // As in onward().
     const half = (left + 1) >> 1;
     first += half & (0 - isBefore(eachAt(leaf, end, first + half - 1), kind));
     left -= half;

@@ -2,7 +2,6 @@
 
 import { bytesInLeaf } from "../collections/element";
 import { hasValues } from "../collections/kinds";
-import { kindOf } from "../collections/shape";
 import { hasPages, PAGE_BYTES } from "../memory/pages";
 import {
   BULK_OVERHEAD,
@@ -18,7 +17,7 @@ import {
 } from "../reply";
 import { forgetHit, noteHit } from "../table/lookups";
 import { makeRoom } from "../table/room";
-import { create, openRecord, record, settle, size } from "../types/collection";
+import { create, kind as openKind, openRecord, record, settle, size } from "../types/collection";
 import { find, remove } from "../types/named";
 import {
   answer,
@@ -62,12 +61,12 @@ export function setAnew(anew: bool): void {
 export function openKey(argv: u32, index: u32, hash: u32, kind: u32): i32 {
   isCounted = false;
   const found = isAnew ? 0 : findKey(argv, index, hash);
-  if (found != 0 && !(isObject(found) && kindOf(found) == kind)) {
+  openRecord(found != 0 && isObject(found) ? found : 0, database, hash, argument(argv, index), argumentLength(argv, index));
+  if (found == 0) return NOTHING;
+  if (record == 0 || openKind != kind) {
     replyError(WRONG_TYPE);
     return OTHER;
   }
-  openRecord(found, database, hash, argument(argv, index), argumentLength(argv, index));
-  if (found == 0) return NOTHING;
   touch(found);
   return THERE;
 }

@@ -100,6 +100,13 @@ export function answer(value: i64): i32 {
 
 /** Up to eight letters in lower case as one number, 0 for longer words; equal for equal words whatever their case. */
 export function word(pointer: u32, length: u32): u64 {
+  return wordOfEach(pointer, length);
+}
+
+/** The same for what every command needs, which gets a copy of it. */
+// @ts-ignore: decorator
+@inline
+export function wordOfEach(pointer: u32, length: u32): u64 {
   if (length - 1 > 7) return 0;
   const shift = (8 - length) << 3;
   return ((load<u64>(pointer) | 0x2020202020202020) << shift) >> shift;

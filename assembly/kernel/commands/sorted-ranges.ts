@@ -4,6 +4,7 @@ import { nameAt, nameLength, openElement, valueAt, valueLength } from "../collec
 import { SORTED_SET } from "../collections/kinds";
 import { BEFORE, BEHIND, openedKey, readScore, scoreKey, sought } from "../collections/order";
 import { NO_DECIMAL, parsedDecimal, parseDecimal, READ_AS_BOUND, UNREAD } from "../decimal";
+import { compareBytes } from "../memory/bytes";
 import { parsedInteger } from "../number";
 import { NOT_AN_INTEGER, outNext, replyArray, replyDouble, resp3, SYNTAX_ERROR } from "../reply";
 import { removeKey, settle, size } from "../types/collection";
@@ -138,9 +139,8 @@ function rankOfName(name: u32, length: u32, edge: i32): u32 {
     const middle = (first + last) >> 1;
     walkFrom(middle);
     openElement(walkOn(), true);
-    const order = memory.compare(nameAt, name, min(nameLength, length));
-    const isBefore = order != 0 ? order < 0 : nameLength < length || (nameLength == length && edge == BEHIND);
-    if (isBefore) first = middle + 1;
+    const order = compareBytes(nameAt, nameLength, name, length);
+    if (order < 0 || (order == 0 && edge == BEHIND)) first = middle + 1;
     else last = middle;
   }
   return first;

@@ -1,6 +1,6 @@
 // Ids of stream entries, as clients write them: "ms-sequence", "ms", and the bounds of ranges.
 
-import { writeInteger } from "../number";
+import { putNumber } from "../number";
 import { replyError } from "../reply";
 import { ID_BYTES } from "../types/streams";
 import { replyItem } from "./collection";
@@ -73,19 +73,12 @@ function readNumber(at: u32, length: u32): bool {
 /** An id as the name of an element, for putId(). */
 export const name: u32 = <u32>memory.data(ID_BYTES, 8);
 
-const text: u32 = <u32>memory.data(48, 8);
-
-function writeNumber(at: u32, value: u64): u32 {
-  if (<i64>value >= 0) return writeInteger(at, <i64>value);
-  const end = writeInteger(at, <i64>(value / 10));
-  store<u8>(end, <u8>(48 + (value % 10)));
-  return end + 1;
-}
+const text: u32 = <u32>memory.data(56, 8);
 
 export function replyId(ofMs: u64, ofSequence: u64): void {
-  const hyphen = writeNumber(text, ofMs);
+  const hyphen = putNumber(text, ofMs);
   store<u8>(hyphen, 45);
-  replyItem(text, writeNumber(hyphen + 1, ofSequence) - text);
+  replyItem(text, putNumber(hyphen + 1, ofSequence) - text);
 }
 
 /** Reads a bound of a range; false: the error is written. */

@@ -4,7 +4,7 @@ import { now } from "../clock";
 import { giveBlock, takeBlock } from "../collections/blocks";
 import { STREAM } from "../collections/kinds";
 import { sought } from "../collections/order";
-import { copyCalled } from "../memory/bytes";
+import { copyBytes } from "../memory/bytes";
 import { parsedInteger } from "../number";
 import { NOT_AN_INTEGER, outNext, replyArray, replyNull, replyNullArray, SYNTAX_ERROR } from "../reply";
 import { settle, size } from "../types/collection";
@@ -73,15 +73,14 @@ export function commandXadd(argv: u32, argc: u32, hash: u32): i32 {
   return DONE;
 }
 
-/** Where putLength() writes. */
-let next: u32 = 0;
-
-/** A length is a byte, or 0xfd and a u32. */
-function putLength(length: u32): void {
-  store<u8>(next++, <u8>min(length, 0xfd));
-  if (length < 0xfd) return;
-  store<u32>(next, length);
-  next += 4;
+/** A length is a byte, or 0xfd and a u32. Returns the address behind it. */
+// @ts-ignore: decorator
+@inline
+function putLength(at: u32, length: u32): u32 {
+  store<u8>(at, <u8>min(length, 0xfd));
+  if (length < 0xfd) return at + 1;
+  store<u32>(at, length, 1);
+  return at + 5;
 }
 
 /** Where the value of a short entry is put together. */
@@ -94,12 +93,11 @@ function add(argv: u32, argc: u32, first: u32, isNew: bool, addedMs: u64, addedS
   const block = bytes <= 512 ? 0 : takeBlock(bytes + 8);
   if (block == 0 && bytes > 512) return false;
   const value = block == 0 ? short : block + 8;
-  next = value;
-  putLength(argc - first);
+  let next = putLength(value, argc - first);
   for (let i = first; i < argc; i++) {
     const length = argumentLength(argv, i);
-    putLength(length);
-    copyCalled(next, argument(argv, i), length);
+    next = putLength(next, length);
+    copyBytes(next, argument(argv, i), length);
     next += length;
   }
   const length = next - value;

@@ -66,6 +66,13 @@ export function moveDown(at: u32, length: u32, by: u32): void {
 
 /** Whether two byte strings of one length are equal. */
 export function sameBytes(a: u32, b: u32, length: u32): bool {
+  return sameBytesOfEach(a, b, length);
+}
+
+/** The same for loops over many, which get a copy of it. */
+// @ts-ignore: decorator
+@inline
+export function sameBytesOfEach(a: u32, b: u32, length: u32): bool {
   if (length >= 8) {
     const last = length - 8;
     for (let i: u32 = 0; i < last; i += 8) {
@@ -76,4 +83,26 @@ export function sameBytes(a: u32, b: u32, length: u32): bool {
   // Fewer than eight bytes: reading over the end is harmless, comparing over it is not.
   const shift = (8 - length) << 3;
   return length == 0 || load<u64>(a) << shift == load<u64>(b) << shift;
+}
+
+/** Less than 0 if the first byte string comes before the second, 0 if they are equal, else more. Reads up to 7 bytes behind them. */
+export function compareBytes(a: u32, aLength: u32, b: u32, bLength: u32): i32 {
+  const shared = min(aLength, bLength);
+  for (let i: u32 = 0; i < shared; i += 8) {
+    const unlike = load<u64>(a + i) ^ load<u64>(b + i);
+    if (unlike == 0) continue;
+    const at = i + (<u32>ctz(unlike) >> 3);
+    if (at < shared) return <i32>load<u8>(a + at) - <i32>load<u8>(b + at);
+  }
+  return <i32>aLength - <i32>bLength;
+}
+
+/** Keeps the loads from being optimised away. */
+let loaded: u32 = 0;
+
+/** Brings bytes into the cache, all at once, and up to 192 behind them. */
+export function loadBytes(from: u32, end: u32): void {
+  let seen: u32 = 0;
+  for (let at = from; at < end; at += 256) seen ^= load<u32>(at) ^ load<u32>(at, 64) ^ load<u32>(at, 128) ^ load<u32>(at, 192);
+  loaded = seen;
 }

@@ -40,7 +40,7 @@ export function uneven(word: u32): u32 {
 
 /** An argument of the command that runs whose hash is known, 0 for none, and that hash. */
 let knownName: u32 = 0;
-export let knownHash: u64 = 0;
+let knownHash: u64 = 0;
 
 /** Has elementHash() know the hash of what lies at `name`, which stays there until this is called anew. */
 // @ts-ignore: decorator

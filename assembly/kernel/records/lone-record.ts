@@ -117,6 +117,13 @@ export function isLoneKey(record: u32, key: u32, length: u32): bool {
 }
 
 export function loneValue(record: u32): u32 {
+  return loneValueOfEach(record);
+}
+
+/** The same for what every command on a collection needs, which gets a copy of it. */
+// @ts-ignore: decorator
+@inline
+export function loneValueOfEach(record: u32): u32 {
   return loneKey(record) + loneKeyLength(record);
 }
 

@@ -10,8 +10,8 @@ import { flagsAt, KIND_MASK, LARGE, MARK_AT, ROOT_BYTES, SCORES_AT, setFlagsAt, 
 import { lastStamp } from "../clock";
 import { noteFreed, noteWhole } from "../disk/changes";
 import { elementHash } from "../records/key-hash";
-import { formOf, headerOf } from "../records/lone-record";
-import { FLAG_OBJECT, recordExpiry, recordValue, recordValueLength } from "../records/record";
+import { formOf, headerOf, loneValueLength, loneValueOfEach } from "../records/lone-record";
+import { FLAG_OBJECT, recordExpiry, recordValue } from "../records/record";
 import { entryChanged, entryFind, entryRemove, entryWrite, foundSlot } from "../table/entries";
 
 /** The number of the first element when a list becomes large: others come on both sides. */
@@ -46,7 +46,7 @@ export function openRecord(at: u32, ofDatabase: u32, hash: u32, keyAt: u32, leng
 }
 
 function attach(at: u32): void {
-  openRoot(recordValue(at), recordValueLength(at));
+  setRoot(loneValueOfEach(at), loneValueLength(at));
   record = at;
   if (isLarge) openMark(load<u32>(root, MARK_AT));
 }
@@ -54,6 +54,12 @@ function attach(at: u32): void {
 /** Opens the collection whose root of `bytes` bytes lies at an address, only to read it. */
 export function openRoot(at: u32, bytes: u32): void {
   record = 0;
+  setRoot(at, bytes);
+}
+
+// @ts-ignore: decorator
+@inline
+function setRoot(at: u32, bytes: u32): void {
   root = at;
   rootEnd = at + bytes;
   kind = <u32>load<u8>(root) & KIND_MASK;

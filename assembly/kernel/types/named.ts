@@ -2,7 +2,7 @@
 
 import { expiryOf, newExpiry, prepare, putPrepared, setNewExpiry, unprepare, valueAt, valueLength } from "../collections/element";
 import { hasValues } from "../collections/kinds";
-import { elementAt, leafCount, leafFind } from "../collections/leaf";
+import { eachAt, elementAt, leafCount, leafFind } from "../collections/leaf";
 import { nameHash } from "../collections/name-hash";
 import { leaf, leafEnd } from "../collections/nodes";
 import { mark } from "../collections/readers";
@@ -23,7 +23,7 @@ export function findIn(tree: u32, kind: u32, name: u32, length: u32): u32 {
   foundHash = nameHash(kind, name, length);
   seekToLook(tree, foundHash);
   foundIndex = leafFind(leaf, leafEnd, <u32>foundHash & 0xff, name, length, hasValues(kind));
-  return foundIndex < 0 ? 0 : elementAt(leaf, leafEnd, foundIndex);
+  return foundIndex < 0 ? 0 : eachAt(leaf, leafEnd, foundIndex);
 }
 
 let foundIndex: i32 = 0;

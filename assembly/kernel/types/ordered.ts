@@ -1,6 +1,7 @@
 // Elements in an order of their own (collections/order.ts): members by their scores, entries of streams by their ids.
 
-import { putPrepared, unprepare } from "../collections/element";
+import { preparedHash, putPrepared, unprepare } from "../collections/element";
+import { SORTED_SET } from "../collections/kinds";
 import { leafPlace, NO_MEMORY, place, placeIn, seek, seekEnd } from "../collections/tree";
 import { isLarge, kind, putSmall, root, rootEnd, tree } from "./collection";
 
@@ -18,10 +19,12 @@ export function putOrdered(atEnd: bool): bool {
 
 /** The same in a tree. */
 export function putOrderedIn(tree: u32, kind: u32, atEnd: bool): bool {
+  // Members are found by it.
+  const tag = kind == SORTED_SET ? <u32>preparedHash() : 0;
   while (true) {
     if (atEnd) seekEnd(tree, true);
     else seek(tree, kind);
-    const at = placeIn(tree, kind, place, 0);
+    const at = placeIn(tree, kind, place, tag);
     if (at == 0) continue;
     if (at == NO_MEMORY) {
       unprepare();

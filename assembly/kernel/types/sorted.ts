@@ -2,12 +2,13 @@
 
 import { nameAt, nameLength, openElement, prepare, valueAt, valueLength } from "../collections/element";
 import { SORTED_SET } from "../collections/kinds";
-import { elementAt, leafCount } from "../collections/leaf";
+import { elementAt, leafFind } from "../collections/leaf";
 import { elementsBefore, leaf, leafEnd } from "../collections/nodes";
-import { orderOf, putScore, putScoreOver, readScore, scoreKey, scoreLength, sought } from "../collections/order";
+import { putScore, putScoreOver, readScore, scoreKey, scoreLength, sought } from "../collections/order";
 import { mark } from "../collections/readers";
 import { GONE_AT } from "../collections/shape";
-import { leafPlace, place, removeAt, seek, seekRank } from "../collections/tree";
+import { leafPlace, place, removeAt, seek, seekLeaf, seekRank } from "../collections/tree";
+import { elementHash } from "../records/key-hash";
 import { findSmall, isLarge, removeSmall, root, rootEnd, tree } from "./collection";
 import { noteElement, noteGoneElement } from "./notes";
 import { putOrdered } from "./ordered";
@@ -30,18 +31,22 @@ export function findMember(member: u32, length: u32): bool {
 
 /** Whether a member whose score was found is there: it may have gone with many others (gone-members.ts). */
 function isStill(member: u32, length: u32): bool {
-  sought(scoreKey(readScore(valueAt, valueLength)), member, length, 0);
-  seek(tree, SORTED_SET);
-  const isThere = place < leafCount(leaf) && orderOf(elementAt(leaf, leafEnd, place), SORTED_SET) == 0;
-  return isThere && findScore(member, length);
+  return seekMember(member, length, readScore(valueAt, valueLength)) >= 0 && findScore(member, length);
 }
 
 /** The rank of a member that is there with this score. */
 export function rankOf(member: u32, length: u32, score: f64): u32 {
   if (!isLarge) return findSmall(member, length);
+  const index = seekMember(member, length, score);
+  return elementsBefore() + index;
+}
+
+/** Goes to the leaf of a large sorted set where a member with this score belongs: its place there, -1 where it is not. */
+function seekMember(member: u32, length: u32, score: f64): i32 {
   sought(scoreKey(score), member, length, 0);
-  seek(tree, SORTED_SET);
-  return elementsBefore() + place;
+  seekLeaf(tree, SORTED_SET);
+  // By its tag it is found without a look at the others.
+  return leafFind(leaf, leafEnd, <u32>elementHash(member, length) & 0xff, member, length, true);
 }
 
 /** Elements in front of a place in the order: see sought(). */
@@ -84,9 +89,7 @@ export function removeMember(member: u32, length: u32, score: f64): void {
 }
 
 function removeFromTree(member: u32, length: u32, score: f64): void {
-  sought(scoreKey(score), member, length, 0);
-  seek(tree, SORTED_SET);
-  removeAt(tree, SORTED_SET, place);
+  removeAt(tree, SORTED_SET, seekMember(member, length, score));
 }
 
 /** Gives the member that findMember() has just found another score. False: there is no memory. */
@@ -108,15 +111,12 @@ export function removeRank(rank: u32): void {
     removeSmall(rank);
     return;
   }
-  seekMember(rank);
-  noteGoneElement(nameAt, nameLength);
-  openElement(elementAt(leaf, leafEnd, place), true);
-  forgetScore(nameAt, nameLength);
-  seekMember(rank);
-  removeAt(tree, SORTED_SET, place);
-}
-
-function seekMember(rank: u32): void {
   seekRank(tree, rank);
   openElement(elementAt(leaf, leafEnd, place), true);
+  const name = nameAt;
+  const length = nameLength;
+  noteGoneElement(name, length);
+  forgetScore(name, length);
+  seekRank(tree, rank);
+  removeAt(tree, SORTED_SET, place);
 }

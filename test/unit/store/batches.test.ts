@@ -155,3 +155,26 @@ test("a command that names no element, where the chunk before named the one that
     expect(replies).toBe(`$3\r\n299\r\n${popped}$-1\r\n`);
   }
 });
+
+test("members that go to other scores in trees of three levels, with many equal scores", () => {
+  const harness = new Harness({ types: true });
+  const random = new RandomSource(8);
+  const scores = new Map<string, number>();
+  for (let chunk = 0; chunk < 600; chunk++) {
+    const commands = Array.from({ length: COMMANDS }, () => {
+      const member = `member:${random.below(8000)}`.padEnd(random.pick([12, 30]), "x");
+      const score = random.chance(0.2) ? 7 : random.below(5000) / 4;
+      scores.set(member, score);
+      return ["ZADD", "sorted", score, member];
+    });
+    harness.chunk(commands);
+  }
+  const order = [...scores].sort(([a, x], [b, y]) => x - y || (a < b ? -1 : 1));
+  expect(order.map(([member]) => harness.run("ZRANK", "sorted", member))).toEqual([
+    ...order.keys(),
+  ]);
+  const bulk = (text: string) => `$${text.length}\r\n${text}\r\n`;
+  expect(harness.chunk(order.map(() => ["ZPOPMIN", "sorted"]))).toBe(
+    order.map(([member, score]) => `*2\r\n${bulk(member)}${bulk(String(score))}`).join(""),
+  );
+});
