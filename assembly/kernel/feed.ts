@@ -74,7 +74,7 @@ import {
   requestResume,
   requestWanted,
 } from "../codec/resp-request";
-import { DONE, FULL, HOST, LARGE, largeLength, largePointer, setDatabase } from "./commands/command";
+import { DONE, FULL, HOST, LARGE, largeLength, largePointer, setDatabase, wordAt } from "./commands/command";
 import { OUTPUT_BYTES } from "./commands/get";
 import { hashed, run } from "./generated/commands";
 import { sameBytesOfEach } from "./memory/bytes";
@@ -237,11 +237,13 @@ function parseBatch(context: u32, connection: u32, unauthenticated: bool): void 
     store<u32>(entry, argc, BATCH_ARGC);
     store<u32>(entry, command, BATCH_COMMAND);
     store<u32>(entry, at, BATCH_END);
-    if (hashed(command)) {
+    // A script is run by the host, and most likely asks for its first key.
+    const first = hashed(command) ? argv + 8 : !RING && argc > 3 && isScript(argv) ? argv + 24 : 0;
+    if (first != 0) {
       // Commands on collections often have the key of the one before.
-      const length = load<u32>(argv, 12);
-      if (RING || key == 0 || length != keyLength || !sameBytesOfEach(key, load<u32>(argv, 8), length)) hash = keyHash(load<u32>(argv, 8), length);
-      key = load<u32>(argv, 8);
+      const length = load<u32>(first, 4);
+      if (RING || key == 0 || length != keyLength || !sameBytesOfEach(key, load<u32>(first), length)) hash = keyHash(load<u32>(first), length);
+      key = load<u32>(first);
       keyLength = length;
       batchNote(context, count, hash, tableHome(database, hash));
     } else {
@@ -265,6 +267,14 @@ function parseBatch(context: u32, connection: u32, unauthenticated: bool): void 
   store<u32>(context, count, CTX_BATCH_COUNT);
   store<u32>(context, 0, CTX_BATCH_NEXT);
   batchLookUp(context, count);
+}
+
+const WORD_EVALSHA: u64 = 0x6168736c617665;
+
+// @ts-ignore: decorator
+@inline
+function isScript(argv: u32): bool {
+  return wordAt(argv, 0) == WORD_EVALSHA;
 }
 
 /** Runs what is left of the batch; STATUS_DONE when it is through. */

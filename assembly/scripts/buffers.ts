@@ -135,3 +135,16 @@ export function putText(text: string): void {
 export function putTo(end: u32): void {
   textNext = end;
 }
+
+/** Copies bytes, which are few as a rule, where up to 32 more may be read and written. */
+// @ts-ignore: decorator
+@inline
+export function copyOver(to: u32, from: u32, length: u32): void {
+  // Nothing is read behind the end of the memory.
+  if (length > 32 || (from + 32) >> 16 >= <u32>memory.size()) {
+    memory.copy(to, from, length);
+    return;
+  }
+  v128.store(to, v128.load(from));
+  v128.store(to, v128.load(from, 16), 16);
+}

@@ -2,7 +2,7 @@
 //
 //   request   address and length of each argument (u32), as they will be in the kernel's memory, then their bytes, with one between two
 
-import { beginText, requestRoom, setRaiser, textLength, textStart } from "./buffers";
+import { beginText, copyOver, requestRoom, setRaiser, textLength, textStart } from "./buffers";
 import { runInKernel } from "./kernel-call";
 import { createtable, error, gettop, NUMBER, pushboolean, STRING, stringLength, stringText, tonumber, typeAt, valueAt } from "./lua";
 import { pushReply } from "./replies-in";
@@ -97,7 +97,7 @@ function gather(state: u32, count: i32): u32 {
     const pair = request + (index << 3);
     store<u32>(pair, target + at);
     store<u32>(pair, length, 4);
-    copy(request + at, text, length);
+    copyOver(request + at, text, length);
     // An address tells which argument is meant (readNumber() of the host), so none begins where another ends.
     at += length + 1;
   }
@@ -111,17 +111,6 @@ function moveTo(state: u32, count: i32, bytes: u32): void {
   const address = placeRequest(bytes);
   if (address == 0) fail(state, "the node has no memory for the arguments of this command");
   for (let pair = request, end = request + (count << 3); pair < end; pair += 8) store<u32>(pair, load<u32>(pair) - target + address);
-}
-
-/** Arguments are short as a rule. */
-// @ts-ignore: decorator
-@inline
-function copy(to: u32, from: u32, length: u32): void {
-  if (length > 32) {
-    memory.copy(to, from, length);
-    return;
-  }
-  for (let i: u32 = 0; i < length; i++) store<u8>(to + i, load<u8>(from + i));
 }
 
 function refuse(state: u32, text: string, raises: bool): i32 {

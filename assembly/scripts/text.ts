@@ -61,13 +61,24 @@ export function badArgumentWithText(state: u32, argument: i32): i32 {
 
 /** Writes a whole number in decimals; where it ends. */
 export function writeInteger(to: u32, value: i64): u32 {
+  if (<u64>value < 10) {
+    store<u8>(to, <u8>(48 + value));
+    return to + 1;
+  }
+  if (<u64>value < 100) {
+    const tens = (<u32>value * 103) >> 10;
+    store<u16>(to, <u16>(0x3030 + tens + ((<u32>value - tens * 10) << 8)));
+    return to + 2;
+  }
   if (value < 0) store<u8>(to++, 45);
   let left = value < 0 ? 0 - <u64>value : <u64>value;
   let digits = 1;
-  for (let rest = left / 10; rest != 0; rest /= 10) digits++;
+  // No number has 20 digits, where this would go round.
+  for (let power: u64 = 10; power <= left; power *= 10) digits++;
   for (let at = to + digits - 1; at >= to; at--) {
-    store<u8>(at, <u8>(48 + (left % 10)));
-    left /= 10;
+    const above = left / 10;
+    store<u8>(at, <u8>(48 + left - above * 10));
+    left = above;
   }
   return to + digits;
 }

@@ -1,5 +1,6 @@
 // What a script writes, noted as commands in RESP: other members of a strict database do these without the script.
 
+import { copyOver } from "./buffers";
 import { realloc } from "./lua";
 import { writeInteger } from "./text";
 
@@ -44,12 +45,12 @@ export function noteWrite(count: i32, request: u32): void {
   const texts = request + (count << 3);
   const first = load<u32>(request);
   const bytes = load<u32>(texts - 8) + load<u32>(texts - 4) - first;
-  if (!hasRoomFor(bytes + (count + 1) * HEAD_BYTES)) return;
+  if (!hasRoomFor(bytes + (count + 1) * HEAD_BYTES + 32)) return;
   let to = putHead(start + length, STAR, count);
   for (let pair = request; pair < texts; pair += 8) {
     const size = load<u32>(pair, 4);
     to = putHead(to, DOLLAR, size);
-    memory.copy(to, texts + load<u32>(pair) - first, size);
+    copyOver(to, texts + load<u32>(pair) - first, size);
     store<u16>(to + size, LINE_END);
     to += size + 2;
   }

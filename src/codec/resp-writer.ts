@@ -11,6 +11,7 @@ const LF = 10;
 
 /** Capacity that an empty writer goes back to, in bytes. */
 const KEPT_BYTES = 64 * 1024;
+const SHORT_BYTES = 48;
 
 /** A reply is longer than its writer's limit (REPLY_TOO_LONG); what has been written of it must be taken back. */
 export class ReplyTooLong extends RingletError {}
@@ -37,6 +38,15 @@ export class RespWriter {
   /** What has been written; valid until the next write or clear(). */
   view(): Uint8Array<ArrayBuffer> {
     return this.#bytes.subarray(0, this.#length);
+  }
+
+  /** Copies what has been written to a place. */
+  copyTo(target: Uint8Array, at: number): void {
+    const bytes = this.#bytes;
+    const length = this.#length;
+    // A view takes longer to make than a few bytes to copy.
+    if (length > SHORT_BYTES) target.set(this.view(), at);
+    else for (let index = 0; index < length; index++) target[at + index] = bytes[index]!;
   }
 
   /** Forgets what has been written. */

@@ -1,6 +1,8 @@
 /** Runs code in an instance of Lua that is made when it is needed, and made anew when it has become too large or cannot go on. */
+import { Copies } from "../base/copies.ts";
 import { latin1 } from "../base/latin1.ts";
 import type { Logger } from "../base/logger.ts";
+import { Views } from "../base/views.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/commands/command.ts";
 import { readDouble } from "../store/commands/strtod.ts";
@@ -53,6 +55,9 @@ export class LuaRunner {
   /** Of a log: whether it is noted what scripts write, for members that need not run them. */
   notesWrites = false;
   #hasRun = false;
+  /** Of the place where the last result was. */
+  #results: { bytes: Uint8Array; at: number; views: Views<Uint8Array> } | undefined;
+  readonly #writes = new Copies();
   readonly #parts: LuaRunnerParts;
   #lua: LuaInstance | undefined;
   #commands: NestedCommands | undefined;
@@ -107,6 +112,7 @@ export class LuaRunner {
     this.#commands?.close();
     this.#commands = undefined;
     this.#lua = undefined;
+    this.#results = undefined;
   }
 
   /** The digest of an argument that is code. */
@@ -177,7 +183,11 @@ export class LuaRunner {
     const { memory, scripts } = this.#open();
     scripts.putResult(protocol === 3 ? 1 : 0, this.rights.protocol === 3 ? 1 : 0);
     const at = scripts.textAt() >>> 0;
-    return memory.bytes.subarray(at, at + scripts.textLength());
+    const { bytes } = memory;
+    if (this.#results?.bytes !== bytes || this.#results.at !== at) {
+      this.#results = { bytes, at, views: new Views(bytes.subarray(at)) };
+    }
+    return this.#results.views.first(scripts.textLength());
   }
 
   /** The error that has ended a script. */
@@ -244,7 +254,7 @@ export class LuaRunner {
     const length = lua?.scripts.writesLength() ?? -1;
     if (length < 0) return undefined;
     const at = lua!.scripts.writesAt() >>> 0;
-    return lua!.memory.bytes.slice(at, at + length);
+    return this.#writes.of(lua!.memory.bytes.subarray(at, at + length));
   }
 
   /** Has Lua ask for the first time after INTERVAL instructions, whatever ran before. */

@@ -178,7 +178,10 @@ export class Scripts implements ScriptRunner {
     const { digest, flags } = script;
     if (onlyReads && flags?.noWrites === false) throw new CommandError(MAY_WRITE);
     this.#run(call, {
-      ...{ name: digest, reference: this.#referenceOf(script), way: WAY.script, keys },
+      name: digest,
+      reference: this.#referenceOf(script),
+      way: WAY.script,
+      keys,
       flags: flags ?? NO_FLAGS,
       onlyReads: onlyReads || flags?.noWrites === true,
     });
@@ -192,10 +195,8 @@ export class Scripts implements ScriptRunner {
     const keys = keyCount(args, () => new CommandError("ERR Bad number of keys provided"));
     const { name, flags, reference } = found;
     if (onlyReads && !flags.noWrites) throw new CommandError(MAY_WRITE);
-    this.#run(call, {
-      ...{ name, reference, way: WAY.function, keys, flags },
-      onlyReads: onlyReads || flags.noWrites,
-    });
+    const reads = onlyReads || flags.noWrites;
+    this.#run(call, { name, reference, way: WAY.function, keys, flags, onlyReads: reads });
   }
 
   #run(call: Call, job: Job): void {
@@ -380,7 +381,7 @@ const TOO_LONG = `ERR the script ran for too long where it cannot be suspended (
 function keyCount(args: Arguments, error: () => CommandError): number {
   // Most scripts have few keys.
   if (args.size(2) === 1) {
-    const digit = args.view(2)[0]! - ZERO;
+    const digit = args.firstByte(2) - ZERO;
     if (digit >= 0 && digit <= 9 && digit <= args.length - 3) return digit;
   }
   const count = readInteger(args, 2, error);

@@ -41,6 +41,21 @@ export class Arguments {
     return this.#memory.words[this.#argv + index * 2 + 1]!;
   }
 
+  /** Of an argument that is not empty. */
+  firstByte(index: number): number {
+    return this.#memory.bytes[this.pointer(index)]!;
+  }
+
+  /** Whether an argument has just these bytes. */
+  is(index: number, wanted: Uint8Array): boolean {
+    const { length } = wanted;
+    if (this.size(index) !== length) return false;
+    const { bytes } = this.#memory;
+    const start = this.pointer(index);
+    for (let at = 0; at < length; at++) if (bytes[start + at] !== wanted[at]) return false;
+    return true;
+  }
+
   /** The argument itself: valid until the next call into the kernel, and not to be changed. */
   view(index: number): Uint8Array<ArrayBuffer> {
     const pointer = this.pointer(index);

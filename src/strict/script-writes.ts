@@ -2,6 +2,7 @@
  * What scripts write. A leader notes it of each entry that it applies, and tells the others together with the news that the entry is committed. They do
  * these writes in the place of the script, which takes much less time. Who has not heard of them, or wants the replies, runs the script.
  */
+import { Copies } from "../base/copies.ts";
 import { nodeOf } from "../group/member-id.ts";
 import type { OwnMember } from "../group/own-member.ts";
 import type { WrittenEntry } from "../group/written-entry.ts";
@@ -26,6 +27,7 @@ export class ScriptWrites {
   /** What this member has noted as a leader, and what it was told, each with the oldest first. */
   readonly #noted = new Remembered();
   readonly #heard = new Remembered();
+  readonly #copies = new Copies();
   /** Up to where each member was told of commits. */
   readonly #toldTo = new Map<NodeId, LogIndex>();
 
@@ -61,7 +63,7 @@ export class ScriptWrites {
 
   /** The leader has told what the scripts of an entry have written. The bytes need not stay. */
   heard({ at, scripts }: WrittenEntry): void {
-    this.#heard.add({ at, scripts: scripts.map((one) => one?.slice()) });
+    this.#heard.add({ at, scripts: scripts.map((one) => one && this.#copies.of(one)) });
   }
 }
 

@@ -31,12 +31,19 @@ const MAX_NAME_BYTES = 64;
 /** Characters of a name, and of all arguments together, that an error repeats. */
 const SHOWN_CHARACTERS = 128;
 
+/** A power of two. */
+const RECENT = 512;
+
 export class CommandTable implements Catalogue {
   /** Makes the row of each command: a node at its start has no use for hundreds of them. */
   readonly #makers = new Map<string, () => CommandRow>();
   readonly #rows = new Map<string, CommandRow>();
   /** Why there are not more; undefined: these are all. */
   refusal: CommandError | undefined;
+  /** Names as clients have written them, by their first letter and length: to make a text of one takes longer than many a command. */
+  readonly #recent = new Array<{ letters: Uint8Array; row: CommandRow } | undefined>(RECENT).fill(
+    undefined,
+  );
 
   constructor(keyspace: readonly Command[], session: readonly SessionCommand[]) {
     this.take(keyspace, session);
@@ -94,8 +101,15 @@ export class CommandTable implements Catalogue {
   /** The command that an argument names, or the subcommand of `parent`. */
   #named(args: Arguments, index: number, parent?: CommandRow): CommandRow | undefined {
     if (args.size(index) > MAX_NAME_BYTES) return undefined;
-    const name = args.word(index);
-    return parent === undefined ? this.#row(name) : parent.subcommands?.get(name);
+    if (parent !== undefined) return parent.subcommands?.get(args.word(index));
+    const place = (args.firstByte(index) + args.size(index) * 27) & (RECENT - 1);
+    const recent = this.#recent[place];
+    if (recent !== undefined && args.is(index, recent.letters)) return recent.row;
+    const row = this.#row(args.word(index));
+    if (row !== undefined && recent === undefined) {
+      this.#recent[place] = { letters: args.bytes(index), row };
+    }
+    return row;
   }
 
   #row(name: string): CommandRow | undefined {

@@ -280,7 +280,7 @@ export class Feeder {
     const length = writer.length;
     const before = this.#field(CONTEXT.outLength);
     if (before + length <= this.#outputBytes) {
-      this.#memory.bytes.set(writer.view(), this.#output + before);
+      writer.copyTo(this.#memory.bytes, this.#output + before);
       this.#setOutLength(before + length);
     } else {
       this.#sendOutput(client);
