@@ -2,6 +2,7 @@
  * The whole state on its way to a disk or another member while the log goes on: pages of the table, what has changed in it since the first one, and a head that says
  * what the state is when the last change is taken. Who reads the pages first and the changes behind them has the state of that moment.
  */
+import { GrowingBytes } from "../base/growing-bytes.ts";
 import { putValuesIn } from "../store/disk/host-values.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
@@ -23,6 +24,7 @@ export class MovingState {
   readonly #store: EmbeddedStore;
   readonly #head: () => Uint8Array | undefined;
   readonly #closed: () => void;
+  readonly #changed = new GrowingBytes();
   #isWhole = true;
 
   /**
@@ -43,7 +45,7 @@ export class MovingState {
     try {
       let bytesSince = 0;
       for (let place: PagePlace = { database: 0, cursor: 0 }; place.database < DATABASES; ) {
-        const page = pages.read(place, { ...wishes, isForDisk: true });
+        const page = pages.read(place, { ...wishes, isForDisk: true, isBrief: true });
         place = page.next;
         for (const bytes of page.parts) {
           if (bytes.length === 0) continue;
@@ -79,8 +81,9 @@ export class MovingState {
     if (kernel.changesLeftOut() !== -1) putValuesIn(this.#store);
     const length = kernel.changesGather() >>> 0;
     const address = kernel.changesFrames() >>> 0;
-    const bytes = memory.bytes.slice(address, address + length);
+    this.#changed.length = 0;
+    this.#changed.add(memory.bytes.subarray(address, address + length));
     if (!changes.forget()) this.#isWhole = false;
-    if (length !== 0) yield { kind: "change", bytes };
+    if (length !== 0) yield { kind: "change", bytes: this.#changed.taken };
   }
 }

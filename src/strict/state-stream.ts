@@ -7,6 +7,7 @@
  * A part is a u8, its kind (KINDS), and its bytes. The last one says what all of it stands for.
  */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
+import { GrowingBytes } from "../base/growing-bytes.ts";
 import { nodeOf } from "../group/member-id.ts";
 import { type Packet, readSnapshot, type StatePacket, writeSnapshot } from "../group/packets.ts";
 import type { States } from "../group/received.ts";
@@ -24,6 +25,7 @@ export interface StreamParts {
   readonly runtime: SlicesRuntime;
   /** Runs what may end the membership by an error. */
   guard(task: () => void): void;
+  /** Copies the bytes of the packet before it returns. */
   send(to: string, packet: Packet): void;
   /** Other members that are there, those first who are to be asked first. */
   peers(): readonly string[];
@@ -52,6 +54,8 @@ interface Giving {
   readonly at: Position;
   readonly state: MovingState;
   readonly parts: Iterator<StatePart, void>;
+  /** The one that is being sent. */
+  readonly part: GrowingBytes;
   sent: number;
   taken: number;
   heardAt: number;
@@ -171,6 +175,7 @@ export class StateStream implements States {
       }
       this.#giving = {
         ...{ to, at, state, parts: state.parts(), sent: 0, taken: 0, heardAt: this.#now },
+        part: new GrowingBytes(),
         isResting: false,
         isOver: false,
       };
@@ -215,12 +220,12 @@ export class StateStream implements States {
     this.#endGiving();
   }
 
-  #sendPart({ to, at, sent }: Giving, kind: (typeof KINDS)[number], bytes: Uint8Array): void {
-    const part = new Uint8Array(1 + bytes.length);
-    part[0] = KINDS.indexOf(kind);
-    part.set(bytes, 1);
-    this.#giving!.sent++;
-    this.#parts.send(to, { type: "part", at, part: sent, bytes: part });
+  #sendPart(giving: Giving, kind: (typeof KINDS)[number], bytes: Uint8Array): void {
+    const { to, at, part } = giving;
+    part.length = 0;
+    part.view.setUint8(part.take(1), KINDS.indexOf(kind));
+    part.add(bytes);
+    this.#parts.send(to, { type: "part", at, part: giving.sent++, bytes: part.taken });
   }
 
   /** Where memory lacks for it, another member is asked. */

@@ -1,5 +1,6 @@
 // The records of a store's own table, tombstones too, page by page as WRITE and FLOOR frames: for range copies and snapshots.
 
+import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { decodeWrite, encodeFloor, frameHead } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { DATABASES } from "../kernel/kernel.ts";
@@ -30,6 +31,8 @@ export interface PageWishes {
   readonly pageBytes: number;
   /** Whether it is for a disk of this release: collections are told by element then, else hashes as other nodes know them. */
   readonly isForDisk?: boolean;
+  /** The parts are needed only until the next page is read. */
+  readonly isBrief?: boolean;
 }
 
 /** Frames of records, whole ones in each part, and where the next page begins. */
@@ -42,6 +45,7 @@ const PAGE_BYTES = 65536;
 
 export class TablePages {
   readonly #store: EmbeddedStore;
+  readonly #brief = new GrowingBytes();
   /** Where the kernel writes what it copies. */
   #area: number;
   #areaBytes: number;
@@ -74,16 +78,25 @@ export class TablePages {
     }
   }
 
+  /** V8 collects all garbage for each few MB of fresh buffers, and clients wait meanwhile. */
+  #briefCopy(frames: Uint8Array): Uint8Array {
+    const at = this.#brief.length;
+    this.#brief.add(frames);
+    return this.#brief.bytes.subarray(at, this.#brief.length);
+  }
+
   #read({ database, cursor }: PagePlace, wishes: PageWishes): TablePage {
     const { pageBytes } = wishes;
     const { kernel, memory } = this.#store;
     const parts: Uint8Array[] = [];
+    this.#brief.length = 0;
     let bytes = 0;
     for (let steps = 0; steps < MAX_STEPS && database < DATABASES && bytes < pageBytes; steps++) {
       if (cursor === 0) parts.push(...this.#floor(database));
       cursor = this.#walk(database, cursor, wishes);
       const length = kernel.copiedBytes() >>> 0;
-      const frames = memory.bytes.slice(this.#area, this.#area + length);
+      const walked = memory.bytes.subarray(this.#area, this.#area + length);
+      const frames = wishes.isBrief === true ? this.#briefCopy(walked) : walked.slice();
       const filled = this.#fillIn(frames, parts, wishes);
       bytes += filled.bytes;
       if (filled.stoppedAt !== undefined) {

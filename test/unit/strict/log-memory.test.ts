@@ -30,3 +30,13 @@ it("leaves alone what messages still have", () => {
   for (let index = 200; index < 400; index++) memory.keep(command(index), index);
   expect(Buffer.compare(sent, command(1))).toBe(0);
 });
+
+it("takes memory for a long log in few parts, and not much more than it needs", () => {
+  const memory = new LogMemory();
+  const entry = new Uint8Array(256 * 1024);
+  const buffers = new Set<ArrayBufferLike>();
+  for (let index = 1; index <= 400; index++) buffers.add(memory.keep(entry, index).buffer);
+  expect(buffers.size).toBeLessThan(25);
+  const bytes = [...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0);
+  expect(bytes).toBeLessThanOrEqual((100 + 32) * 1024 * 1024);
+});

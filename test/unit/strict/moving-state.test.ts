@@ -73,7 +73,8 @@ it("comes whole where it has more keys than a small index", () => {
   const moved = new Member();
   const mover = moved.machine.restore();
   mover.begin(one.machine.beginning);
-  for (const part of [...state.parts(), ...state.end()!]) mover.takeMoving(part);
+  for (const part of state.parts()) mover.takeMoving(part);
+  for (const part of state.end()!) mover.takeMoving(part);
   state.close();
   while (mover.takeChange());
   mover.finish(one.machine.index);
