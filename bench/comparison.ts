@@ -1,7 +1,7 @@
 // One load on two sides in turns: the servers of both run all the time, and one side is measured while the other is idle.
 
 import type { BenchOptions } from "./options.ts";
-import { cpuMicroseconds } from "./process-figures.ts";
+import { childrenCpuMicroseconds, cpuMicroseconds } from "./process-figures.ts";
 import type { Processes } from "./processes.ts";
 import { median } from "./quantile.ts";
 import { KEYS, type Load, type Measured, redisBenchmark } from "./redis-benchmark.ts";
@@ -19,6 +19,8 @@ export interface Side {
 export interface Run extends Measured {
   /** Processor time per command in µs: that of the server, then those of the others. */
   readonly cpuUs: readonly number[];
+  /** That of redis-benchmark. */
+  readonly clientUs: number;
 }
 
 export type CellLoad = Omit<Load, "keys">;
@@ -45,9 +47,10 @@ export async function compare(
   const run = async ({ server, others }: Side, count: number): Promise<Run> => {
     const cpu = () => [server, ...others].map(({ pid }) => cpuMicroseconds(pid));
     const before = cpu();
+    const clientBefore = childrenCpuMicroseconds();
     const measured = await redisBenchmark(processes, server.port, { ...load, keys }, count);
     const cpuUs = cpu().map((after, i) => (after - before[i]!) / count);
-    return { ...measured, cpuUs };
+    return { ...measured, cpuUs, clientUs: (childrenCpuMicroseconds() - clientBefore) / count };
   };
   const countFor = async (side: Side) => {
     const { perSecond } = await run(side, warmUpCommands(load));
@@ -136,6 +139,13 @@ export function busyCell(runs: readonly Run[], process = 0): string {
     (share) => `${(share * 100).toFixed(0)} %`,
   );
 }
+
+/** Whether redis-benchmark had all of a core: no server could have made it send more. */
+export function isClientTheLimit(runs: readonly Run[]): boolean {
+  return middle(runs, ({ clientUs, perSecond }) => (clientUs * perSecond) / 1e6) >= ALL_OF_A_CORE;
+}
+
+const ALL_OF_A_CORE = 0.95;
 
 function rate({ perSecond }: Run): number {
   return perSecond;

@@ -24,6 +24,7 @@ import {
 } from "./options.ts";
 import { partitionBench } from "./partition.ts";
 import { MissingProgramError, needPrograms, Processes } from "./processes.ts";
+import { programsBench } from "./programs.ts";
 import { proxyBench } from "./proxy-throughput.ts";
 import { publish } from "./published.ts";
 import { moment, resultsPage } from "./results.ts";
@@ -48,6 +49,7 @@ const RESULTS = "build/RESULTS.md";
 const NEEDING_REDIS: ReadonlySet<SectionName> = new Set([
   "throughput",
   "types",
+  "programs",
   "memory",
   "pause",
   "durable",
@@ -113,6 +115,8 @@ async function run(
       return throughputBench(processes, options, say);
     case "types":
       return typesBench(processes, options, say);
+    case "programs":
+      return programsBench(processes, options, say);
     case "memory":
       return memoryBench(processes, options, say);
     case "pause":

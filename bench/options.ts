@@ -6,6 +6,7 @@ import { parseArgs } from "node:util";
 export const SECTIONS = [
   "throughput",
   "types",
+  "programs",
   "memory",
   "pause",
   "durable",
@@ -62,7 +63,7 @@ export const USAGE = `npm run bench -- [flags]
   --reps <number>         interleaved repetitions, 7 by default
   --sizes <bytes>         value sizes of a node alone: 3,100,1024,16384 by default
   --pipelines <numbers>   pipelines, of a ring and of a proxy too: 1,16,128 by default
-  --publish               puts what "types", "moving" and "strict-…" measure into docs/performance.md
+  --publish               puts what "types", "programs", "moving" and "strict…" measure into docs/performance.md
 The results go to build/RESULTS.md; docs/performance.md has the published ones.
 `;
 

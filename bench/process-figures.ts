@@ -6,11 +6,16 @@ import { readFileSync } from "node:fs";
 const TICK_US = 10_000;
 
 /** Processor time in microseconds, in user and kernel mode together. */
-export function cpuMicroseconds(pid: number): number {
+export const cpuMicroseconds = (pid: number): number => timesAt(pid, 11);
+
+/** The same of all processes that this one has started, and that have ended. */
+export const childrenCpuMicroseconds = (): number => timesAt(process.pid, 13);
+
+function timesAt(pid: number, field: number): number {
   const stat = read(`/proc/${pid}/stat`);
   // The second field is the name, in parentheses, and may hold anything.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return (Number(fields[11]) + Number(fields[12])) * TICK_US;
+  return (Number(fields[field]) + Number(fields[field + 1])) * TICK_US;
 }
 
 /** How long a process's main thread was ready to run but had no core, in milliseconds since it began; 0 where unknown. */

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { BenchOptions } from "./options.ts";
 import { cpuMicroseconds } from "./process-figures.ts";
 import { isInstalled, type Processes } from "./processes.ts";
+import { measuredBy, type Published, plainTable } from "./published.ts";
 import { median } from "./quantile.ts";
 import { KEYS, type Load, redisBenchmark } from "./redis-benchmark.ts";
 import { withRing } from "./ring-servers.ts";
@@ -50,20 +51,15 @@ interface Result {
   readonly cpuUs: readonly number[];
 }
 
-/** There are many rows and servers: with these, all of it takes five minutes. */
-const MOST_REPETITIONS = 3;
-const LONGEST_RUN_MS = 1100;
+/** There are many rows and servers: with runs of this length, all of it takes six minutes. */
+const LONGEST_RUN_MS = 500;
 
 export async function strictBench(
   processes: Processes,
   given: BenchOptions,
   say: (line: string) => void,
 ): Promise<BenchSection> {
-  const options = {
-    ...given,
-    repetitions: Math.min(given.repetitions, MOST_REPETITIONS),
-    runMs: Math.min(given.runMs, LONGEST_RUN_MS),
-  };
+  const options = { ...given, runMs: Math.min(given.runMs, LONGEST_RUN_MS) };
   const goals: Goal[] = [];
   const rows = options.quick ? ROWS.filter(({ name }) => /^(SET|INCR|GET)$/.test(name)) : ROWS;
   const inMemory = await withSides(processes, undefined, (sides) =>
@@ -78,10 +74,33 @@ export async function strictBench(
         rows: [{ ...first!, limits: SYNCED, isForRings: false }],
       }),
     );
-    return { tables: [inMemory, synced], goals, notes: notes(options) };
+    const published = publishedOf(options, inMemory, synced);
+    return { tables: [inMemory, synced], goals, notes: notes(options), published };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+/** The part of docs/performance.md: a line for each command. */
+function publishedOf(
+  { pipelines, repetitions, quick }: BenchOptions,
+  inMemory: BenchTable,
+  synced: BenchTable,
+): Published {
+  const lines = new Map<string, string[]>();
+  for (const table of [inMemory, synced]) {
+    for (const [label, ofRedis, , , strict, ratio] of table.rows) {
+      const name = label!.split(",")[0] + (table === synced ? ", synced" : "");
+      lines.set(name, [...(lines.get(name) ?? [name]), `${ofRedis} / ${strict}`, `**${ratio}**`]);
+    }
+  }
+  const columns = pipelines.flatMap((pipeline) => [`k/s at pipeline ${pipeline}`, "ratio"]);
+  const text = `${measuredBy("strict", quick)} ${repetitions} runs. Three members in three racks with \`--strict all\`, and one
+redis-server without replicas, all on this machine. The clients connect to the leader. The first of two rates is that of
+redis-server. The row that is synced compares \`appendfsync always\` with members that have \`--data\`.
+
+${plainTable(["command", ...columns], [...lines.values()])}`;
+  return { name: "strict", text };
 }
 
 /** Starts all servers, runs `work`, and ends them. `folder`: where they keep their data, synced before each reply. */
@@ -220,8 +239,8 @@ const DEEP_WARM_UP = 600_000;
 /** Pipelines and commands before all else: until then, runtimes still compile what runs often. */
 const FIRST_WARM_UP = [
   [128, 1_000_000],
-  [16, 300_000],
-  [1, 30_000],
+  [16, 1_500_000],
+  [1, 150_000],
 ] as const;
 
 const notes = ({ repetitions, runMs }: BenchOptions): string[] => [

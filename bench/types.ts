@@ -6,6 +6,7 @@ import {
   compare,
   cpuCell,
   goalOf,
+  isClientTheLimit,
   rangeCell,
   rateCell,
   ratioCells,
@@ -146,8 +147,11 @@ export async function typesBench(
         rows.push(row(`${name}, P ${pipeline}`, comparison, goal));
         cells.push(
           `${rateCell(comparison.redis)} / ${rateCell(comparison.ringlet)}`,
-          `**${ratioOf(comparison).toFixed(2)}** (${rangeCell(comparison)})`,
+          `**${ratioOf(comparison).toFixed(2)}** (${rangeCell(comparison)})${markOf(comparison)}`,
         );
+        if (pipeline === options.pipelines.at(-1)) {
+          cells.push(`${cpuCell(comparison.redis)} / ${cpuCell(comparison.ringlet)}`);
+        }
       }
     } finally {
       await redis.stop();
@@ -166,6 +170,7 @@ export async function typesBench(
     notes: [
       `redis-benchmark with 50 clients and ${KEYS} random numbers, ${options.repetitions} repetitions in turns, each of about ${runMs / 1000} s. Each row has servers of its own. Rows with two commands send as many of the first as of the second, one behind the other.`,
       "CPU: processor time of the server for each command, which other programs on the machine disturb least.",
+      AT_LIMIT,
       "Memory: growth of resident memory (VmRSS) of servers that have just started, by so many keys or elements; one fill each.",
       "valkey-server is the peer where it is installed, redis-server elsewhere.",
     ],
@@ -185,7 +190,9 @@ function publishedOf(
   const text = `\`npm run bench -- --only types --publish\` with ${peer} ${version}, ${repetitions} runs. The first of two rates is that of
 ${peer}, the second that of Ringlet. A row with two commands sends as many of the second as of the first.
 
-${plainTable(["command", ...columns], rows)}
+${plainTable(["command", ...columns, `µs of processor time at ${pipelines.at(-1)}`], rows)}
+
+${AT_LIMIT}
 
 Bytes of memory, of a million in all:
 
@@ -196,7 +203,16 @@ ${plainTable(
   return { name: "types", text };
 }
 
+const AT_LIMIT = "† redis-benchmark took all of its core with Ringlet, so the client is the limit.";
+
+const markOf = ({ ringlet }: Comparison): string => (isClientTheLimit(ringlet) ? " †" : "");
+
 function row(label: string, comparison: Comparison, goal: Goal | undefined): string[] {
   const { redis, ringlet } = comparison;
-  return [label, ...ratioCells(comparison, goal), cpuCell(redis), cpuCell(ringlet)];
+  return [
+    label + markOf(comparison),
+    ...ratioCells(comparison, goal),
+    cpuCell(redis),
+    cpuCell(ringlet),
+  ];
 }
