@@ -129,6 +129,11 @@ export function setLimits(maxBulk: u32): void {
   setMaxValueBytes(maxBulk);
 }
 
+/** Has arguments of any length be read, whatever setLimits() has said of values. */
+export function readAnyLength(): void {
+  setMaxBulkBytes(u32.MAX_VALUE);
+}
+
 /** One figure by number: see src/store/kernel/kernel.ts. */
 export function figure(index: u32): f64 {
   switch (index) {

@@ -302,6 +302,8 @@ export class StrictMachine {
   #begin(secret: Uint8Array, counts: readonly number[] = []): Live {
     const { makeKernel, table, log, ceilingBytes, maxBulkBytes, addScripts } = this.#parts;
     const store = new EmbeddedStore(makeKernel(), secret, { ceilingBytes, maxBulkBytes });
+    // The member that was asked has looked at their length, by a limit of its own.
+    store.types!.readAnyLength();
     // Cursors of SCAN go on at every member.
     store.types!.randomSeed(0n);
     void store.walker;

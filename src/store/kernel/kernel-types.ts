@@ -42,6 +42,8 @@ export interface TypesKernelExports {
   collectionForget(): number;
   /** Writes the element with a name; 0: there is none, or no room. */
   collectionFind(name: number, length: number, to: number, room: number): number;
+  /** Has arguments of any length be read, whatever setLimits() has said of values. */
+  readAnyLength(): void;
   /** Bytes that the next element needs; 0: there was room for all. */
   collectionNeeds(): number;
   /** Writes the next few elements of a walk; the cursor to go on from, 0 at the end. */
