@@ -19,14 +19,15 @@ const { values } = parseArgs({
   },
 });
 
-/** Members in memory and with disks, which are synced or not; every second history has scripts. */
+/** Members in memory and with disks, which are synced or not. Every second history has scripts; in every fifth, members join and leave. */
 const DISKS = [{ durable: false }, { durable: true }, { durable: true, fsync: "everysec" }];
 const addScripts = (store, log) => addLogScripts(store, log, new Border(new Set()), loadLua);
 async function strictHistory(seed) {
   const number = Number(seed);
   const scripts = number % 2 === 0 ? { addScripts } : {};
   const world = { ...DISKS[number % 3], ...scripts, makeKernel: loadTypes, durationMs: SHORT_MS };
-  return { unanswered: 0, faults: [], ...(await runStrict({ seed, ...world })) };
+  const report = await runStrict({ seed, ...world, isWide: true, changes: number % 5 === 0 });
+  return { ...report, unanswered: 0, faults: report.changes };
 }
 
 const begin = Date.now();

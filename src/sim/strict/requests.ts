@@ -3,6 +3,8 @@ import type { Call } from "../group/linearizable.ts";
 
 export interface Request extends Call {
   readonly words: readonly string[];
+  /** It is sent twice, as one transaction. */
+  readonly isTwice?: boolean;
 }
 
 export type Requests = Readonly<Record<string, (value: string) => readonly Request[]>>;
@@ -77,4 +79,51 @@ export const WITH_SCRIPTS: Requests = {
     const by = (...words: string[]) => request([...words, "1", "set", value], add.run);
     return [add, draw, draw, by("EVALSHA", ADD.digest), by("EVAL", ADD.code)];
   },
+};
+
+/** Longer than a history, and shorter than a clock is wrong. */
+const LOCK_MS = "100000";
+
+/** More kinds of values, and transactions. */
+export const WIDE: Requests = {
+  expiring: (value) => {
+    const [, release, take] = REQUESTS.lock!(value) as [Request, Request, Request];
+    return [
+      get("expiring"),
+      request(["DEL", "expiring"], release.run),
+      request(["SET", "expiring", value, "NX", "PX", LOCK_MS], take.run),
+    ];
+  },
+  hash: (value) => [
+    request(["HGET", "hash", "field"], (state) => ({ state, answer: bulk(state) })),
+    request(["HSET", "hash", "field", value], (state) => ({
+      ...{ state: value, answer: state === "" ? ":1\r\n" : ":0\r\n" },
+    })),
+    request(["HDEL", "hash", "field"], (state) => ({
+      ...{ state: "", answer: state === "" ? ":0\r\n" : ":1\r\n" },
+    })),
+  ],
+  list: (value) => {
+    const push = request(["RPUSH", "list", value], (state) => ({
+      state: `${state}${value} `,
+      answer: `:${state.split(" ").length}\r\n`,
+    }));
+    const pop = request(["LPOP", "list"], (state) => {
+      const [first, ...rest] = state.split(" ");
+      return { state: rest.join(" "), answer: bulk(first!) };
+    });
+    // It stays short: the order of what is in it is open until that is taken out.
+    return [push, pop, pop];
+  },
+  // Nobody may see an odd number.
+  pairs: () => [
+    get("pairs"),
+    {
+      ...request(["INCR", "pairs"], (state) => {
+        const [one, two] = [Number(state) + 1, Number(state) + 2];
+        return { state: String(two), answer: `:${one}\r\n:${two}\r\n` };
+      }),
+      isTwice: true,
+    },
+  ],
 };

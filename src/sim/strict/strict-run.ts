@@ -5,7 +5,6 @@
 import type { Logger } from "../../base/logger.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import { CommandTable } from "../../doors/resp/command-table.ts";
-import { encodeRequest } from "../../doors/resp/feeder.ts";
 import type { GroupParts } from "../../group/group.ts";
 import { commands } from "../../store/commands/commands.ts";
 import type { FsyncMode } from "../../store/disk/kept-table.ts";
@@ -14,7 +13,6 @@ import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
 import { tableDigest } from "../../store/replication/table-digest.ts";
 import { StrictStore } from "../../strict/disk/strict-store.ts";
-import type { Unit } from "../../strict/entry.ts";
 import { StrictMachine } from "../../strict/machine.ts";
 import { StrictMember } from "../../strict/member.ts";
 import { Units } from "../../strict/units.ts";
@@ -24,7 +22,8 @@ import { type GroupNode, GroupWorld } from "../group/group-world.ts";
 import { type Operation, whyNotLinearizable } from "../group/linearizable.ts";
 import type { SimProcess } from "../process.ts";
 import type { Random } from "../random.ts";
-import { DRAWN, NOTHING_DRAWN, REQUESTS, type Requests, WITH_SCRIPTS } from "./requests.ts";
+import { DRAWN, NOTHING_DRAWN, REQUESTS, type Requests, WIDE, WITH_SCRIPTS } from "./requests.ts";
+import { answerOf, unitOf } from "./units.ts";
 
 export interface StrictRunOptions {
   readonly seed: string;
@@ -39,6 +38,8 @@ export interface StrictRunOptions {
   readonly fsync?: FsyncMode;
   /** Whether members join and leave meanwhile. */
   readonly changes?: boolean;
+  /** Whether clients use hashes, lists, locks that expire and transactions, too, and clocks jump and disks are full. */
+  readonly isWide?: boolean;
   /** What members log, by name. */
   readonly logOf?: (node: string) => Logger;
 }
@@ -67,6 +68,9 @@ export const SHORT_MS = 700;
 const HEALING_MS = 30_000;
 /** So short that members often need a state. */
 const LOG_BYTES = 8 * 1024;
+const FAULTS = ["crash", "pause", "pause", "cut", "cut", "power"];
+/** How far a clock jumps. */
+const JUMP_MS = 120_000;
 const TEXT = new TextEncoder();
 
 export async function runStrict(options: StrictRunOptions): Promise<StrictRunReport> {
@@ -79,7 +83,7 @@ class StrictRun {
   readonly #random: Random;
   readonly #running = new Map<string, Running>();
   readonly #requests: Requests;
-  readonly #operations = new Map(Object.keys(REQUESTS).map((key) => [key, [] as Operation[]]));
+  readonly #operations = new Map<string, Operation[]>();
   readonly #problems: string[] = [];
   readonly #table = new CommandTable(commands, []);
   readonly #disks = new Map<string, SimDisk>();
@@ -95,7 +99,9 @@ class StrictRun {
   constructor(options: StrictRunOptions) {
     this.#options = options;
     const { makeKernel, durable = false, seed, changes = false, addScripts } = options;
-    this.#requests = addScripts === undefined ? REQUESTS : WITH_SCRIPTS;
+    const usual = addScripts === undefined ? REQUESTS : WITH_SCRIPTS;
+    this.#requests = options.isWide === true ? { ...usual, ...WIDE } : usual;
+    for (const key of Object.keys(this.#requests)) this.#operations.set(key, []);
     this.#group = new GroupWorld({
       ...{ seed, nodes: 3, kinds: [], durable, ...(options.logOf && { logOf: options.logOf }) },
       ...(changes && { spares: SPARES }),
@@ -245,15 +251,11 @@ class StrictRun {
     const key = random.pick([...this.#operations.keys()]);
     const call = random.pick(this.#requests[key]!(`v${++this.#values}`));
     const begin = this.#group.world.nowMs;
-    const isRead = call.words[0] === "GET";
-    const bytes = encodeRequest(call.words.map((word) => TEXT.encode(word)));
-    const unit: Unit = {
-      ...{ database: 0, protocol: 2, noTouch: false, isRead, isTransaction: false, bytes },
-    };
-    const { units } = this.#running.get(node.name)!;
-    const given = units.perform(unit);
+    const unit = unitOf(call);
+    const { isRead } = unit;
+    const given = this.#running.get(node.name)!.units.perform(unit);
     const reply = await Promise.race([given, node.gone.then(() => undefined)]);
-    const answer = reply && new TextDecoder().decode(reply);
+    const answer = reply && answerOf(call, reply);
     const isUnknown = answer === undefined || answer.includes("unknown") || /is lost/.test(answer);
     if (answer?.startsWith("-") && !isUnknown) return;
     if (isUnknown && isRead) return;
@@ -263,7 +265,7 @@ class StrictRun {
   }
 
   async #makeFaults(): Promise<void> {
-    const { durationMs = DURATION_MS, durable = false, fsync = "always" } = this.#options;
+    const { durationMs = DURATION_MS, durable = false, fsync = "always", isWide } = this.#options;
     const random = this.#random.fork("faults");
     const { world } = this.#group;
     const busy = this.#coming?.busy;
@@ -275,7 +277,14 @@ class StrictRun {
       const others = nodes.filter((other) => other !== node);
       if (!node.isUp || busy?.has(node)) continue;
       const lasts = random.between(10, 1200);
-      const kind = random.pick(["crash", "pause", "pause", "cut", "cut", "power"]);
+      if (isWide && random.chance(0.5)) {
+        random.pick(nodes).process?.clock.jump(world.nowMs, random.pick([-JUMP_MS, JUMP_MS]));
+      }
+      const kind = random.pick([...FAULTS, ...(isWide && durable ? ["full"] : [])]);
+      if (kind === "full") {
+        await this.#fillDisk(node, lasts);
+        continue;
+      }
       const wasEnded = kind === "crash" || kind === "power";
       const isLost = durable ? kind === "power" && fsync !== "always" : wasEnded;
       // Two that have lost the log are one too many.
@@ -298,6 +307,19 @@ class StrictRun {
       this.#isLosing = false;
     }
     this.#isOver = true;
+  }
+
+  /** The disk of a node has little room for a while. Then its operator makes some, and starts it again. */
+  async #fillDisk(node: GroupNode, ms: number): Promise<void> {
+    const disk = this.#diskOf(node.name);
+    const busy = this.#coming?.busy;
+    busy?.add(node);
+    disk.maxBytes = disk.usedBytes + (ms % 1000);
+    await this.#pause(ms);
+    disk.maxBytes = Number.POSITIVE_INFINITY;
+    node.crash();
+    node.start();
+    busy?.delete(node);
   }
 
   #pause(ms: number): Promise<void> {

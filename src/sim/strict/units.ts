@@ -1,0 +1,25 @@
+/** Requests of a history as a member takes them, and its replies as texts. */
+import { encodeRequest } from "../../doors/resp/feeder.ts";
+import type { Unit } from "../../strict/entry.ts";
+import { decodeReplies, encodeTransaction } from "../../strict/transaction.ts";
+import type { Request } from "./requests.ts";
+
+const ENCODER = new TextEncoder();
+const DECODER = new TextDecoder();
+const MINUS = 45;
+
+export function unitOf({ words, isTwice = false }: Request): Unit {
+  const request = encodeRequest(words.map((word) => ENCODER.encode(word)));
+  const command = { database: 0, request };
+  return {
+    ...{ database: 0, protocol: 2, noTouch: false, isTransaction: isTwice },
+    isRead: words[0]!.endsWith("GET"),
+    bytes: isTwice ? encodeTransaction({ commands: [command, command] }) : request,
+  };
+}
+
+/** Of a transaction: its replies, one behind the other. */
+export function answerOf({ isTwice }: Request, reply: Uint8Array): string {
+  const replies = isTwice === true && reply[0] !== MINUS ? decodeReplies(reply)! : [reply];
+  return replies.map((one) => DECODER.decode(one)).join("");
+}
