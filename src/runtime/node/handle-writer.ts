@@ -52,8 +52,11 @@ export class WriteParts {
     this.#Request = null;
     if (typeof request !== "object" || request === null) return;
     const Request = request.constructor as new () => WriteRequest;
-    if (typeof Request.prototype.getAsyncId !== "function") return;
-    if (new Request().getAsyncId() === FREE) this.#Request = Request;
+    try {
+      if (new Request().getAsyncId() === FREE) this.#Request = Request;
+    } catch {
+      // It is another class, such as that of Deno, which has the method and cannot run it.
+    }
   }
 
   /** A request that no write has; undefined where there are none. */
