@@ -7,6 +7,7 @@ import type { ClientRegistry } from "../doors/resp/clients.ts";
 import type { LaterReply } from "../doors/resp/feeder.ts";
 import type { Session } from "../doors/resp/session.ts";
 import { WaitingClient } from "../doors/resp/waiting.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { KeyWish } from "../store/waits/key-wish.ts";
 import type { StrictMachine } from "./machine.ts";
 import type { Done } from "./units.ts";
@@ -77,25 +78,32 @@ export class BlockedClient {
 
   /** Undefined: its time is over. */
   async #attemptAgain(wish: KeyWish): Promise<Uint8Array | undefined> {
-    const { attempt, errorOf } = this.#parts;
-    while (!this.#isOver) {
-      const unwatch = this.#listen(wish);
-      try {
+    const { attempt, errorOf, machine } = this.#parts;
+    let store: EmbeddedStore | undefined;
+    let unwatch = (): void => {};
+    try {
+      while (!this.#isOver) {
+        // It keeps its place among those who wait here, as long as the table is the same.
+        if (store !== machine.store) {
+          unwatch();
+          store = machine.store;
+          unwatch = this.#listen(wish);
+        }
+        this.#hasNews = false;
         // Something may have come before this member listened.
         const { replies, wish: still } = await attempt(wish.args ?? this.#words);
         if (still === undefined) return replies;
         await this.#news();
-      } catch (error) {
-        return errorOf(error, 1);
-      } finally {
-        unwatch();
       }
+      return undefined;
+    } catch (error) {
+      return errorOf(error, 1);
+    } finally {
+      unwatch();
     }
-    return undefined;
   }
 
   #listen({ keys, type, mindsRemoval = false }: KeyWish): () => void {
-    this.#hasNews = false;
     const end = this.#parts.machine.store?.waits.begin({
       database: this.#session.database,
       keys: keys.map((index) => this.#words[index]!),

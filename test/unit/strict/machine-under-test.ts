@@ -13,7 +13,8 @@ import {
   type Unit,
 } from "../../../src/strict/entry.ts";
 import { StrictMachine } from "../../../src/strict/machine.ts";
-import { Replies } from "../../../src/strict/replies.ts";
+import { type Asker, Replies } from "../../../src/strict/replies.ts";
+import type { Done } from "../../../src/strict/units.ts";
 
 const TEXT = new TextEncoder();
 const UNIT = { database: 0, protocol: 2, noTouch: false, isTransaction: false } as const;
@@ -41,6 +42,20 @@ export class Member {
 
   /** The replies to commands that are the next entry. */
   run(...lines: readonly string[]): string {
+    return new TextDecoder().decode(this.#apply(lines).all);
+  }
+
+  /** What comes of a command that is the next entry, with what it would wait for. */
+  attempt(line: string): Done {
+    let done: Done | undefined;
+    const answer: Asker["answer"] = (replies, wish) => {
+      done = { replies: replies.slice(), wish };
+    };
+    this.#apply([line]).tell([{ writes: true, answer, fail() {} }]);
+    return done!;
+  }
+
+  #apply(lines: readonly string[]): Replies {
     const index = this.machine.index + 1;
     const writer = new BatchWriter();
     for (const line of lines) writer.add(unitOf(line, false));
@@ -48,7 +63,7 @@ export class Member {
     stampBatch(batch, this.timeOf(index), { index: 0, digest: 0 });
     const replies = new Replies();
     this.machine.apply(batch, index, { repliesTo: () => replies });
-    return new TextDecoder().decode(replies.all);
+    return replies;
   }
 
   /** What a command that changes nothing would answer, in one go. */
