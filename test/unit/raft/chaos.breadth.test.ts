@@ -41,9 +41,9 @@ const BROKEN: Record<string, Change> = {
     to: "[]",
   },
   "a member says what it holds when that is durable": {
-    file: "raft/raft.ts",
-    from: 'if (isOfLeader(body) || body.type === "take-over")',
-    to: "if (body.type !== undefined)",
+    file: "raft/outbox.ts",
+    from: 'if (isOfLeader(message) || message.type === "take-over")',
+    to: "if (message.type !== undefined)",
   },
 };
 

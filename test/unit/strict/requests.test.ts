@@ -4,7 +4,7 @@ import { StrictRequests } from "../../../src/strict/requests.ts";
 
 const LIMITS = { maxWaitingBytes: 1000 };
 const unit = {
-  ...{ database: 0, protocol: 2, noTouch: false, isRead: false, isTransaction: false },
+  ...({ database: 0, protocol: 2, noTouch: false, isRead: false, isTransaction: false } as const),
   bytes: new TextEncoder().encode("*1\r\n$4\r\nPING\r\n"),
 } as const;
 

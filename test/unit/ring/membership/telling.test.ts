@@ -68,8 +68,9 @@ it("asks voters to accept what changes, and those with another version cannot", 
   const [, waiting, writing] = versions() as [unknown, TopologyDocument, TopologyDocument];
   const telling = new Telling({ tell() {} }, waiting, 100);
   const accepted = { ballot: { round: 1, by: 0 }, document: writing };
-  const message = decodeMessage(telling.encode({ type: "accept", accepted }, waiting));
-  expect(decode(message, waiting)).toEqual({ type: "accept", accepted: sent(accepted) });
+  const knows = "digest";
+  const message = decodeMessage(telling.encode({ type: "accept", accepted, knows }, waiting));
+  expect(decode(message, waiting)).toEqual({ type: "accept", accepted: sent(accepted), knows });
   expect(decode(message, FIRST)).toMatchObject({
     accepted: { document: { version: writing.version, members: [] } },
   });
