@@ -45,7 +45,8 @@ export async function serve(options: ServeOptions): Promise<number> {
   const reason = await stop.requested;
   const leaves = node.served.node.settings.get("leaveOnStop") && keeper !== undefined;
   const hasLeft = reason === LEFT || (leaves && (await leaveFirst(keeper, node.served.node, log)));
-  if (hasLeft) log.info(`The node has left the cluster: ${HOW_TO_JOIN}.`);
+  // Who has started one that left before wonders why it ends.
+  if (hasLeft) log.warn(`The node has left the cluster: ${HOW_TO_JOIN}.`);
   log.info("Draining: new clients are refused, and commands that have arrived are answered.", {
     reason,
     clients: node.served.clientCount,

@@ -58,7 +58,9 @@ export function describeFailure(
       if (code === "DUPLICATE") return undefined;
       // It may quote what the peer said of itself.
       const text = printable(failure.refusal.text);
-      const who = failure.hello === undefined ? "" : `${nameOf(failure.hello.facts)} `;
+      // One that wants to join has no place yet.
+      const facts = failure.hello?.facts;
+      const who = facts === undefined || facts.datacenter === "" ? "" : `${nameOf(facts)} `;
       return words(code + text, `Refused the peer ${who}at ${at} (${code}): ${text}.`);
     }
     case "refused": {

@@ -150,5 +150,7 @@ it("members with disks restart in the middle of changes, move, are replaced, and
 
   // Who has left stays out, and is told what to do.
   await slowOne.start();
-  await slowOne.logs(/has left the cluster: to have it join, start it with an empty directory/);
+  await slowOne.logs(
+    /"warn".*has left the cluster: to have it join, start it with an empty directory/,
+  );
 }, 240_000);
