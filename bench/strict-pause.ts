@@ -124,6 +124,8 @@ async function measure(
 ): Promise<Found> {
   const leader = nodes[0]!;
   const load = { keys, valueBytes: VALUE_BYTES };
+  // The first page of metrics is made by code that is still to be compiled, which is no pause of a state.
+  for (const node of nodes) await figureOf(node, "applied_index");
   await fill(leader, { ...load, perSecond: FILLED_PER_SECOND });
   const watched = startAgain === undefined ? nodes : nodes.slice(0, -1);
   let seconds = 0;

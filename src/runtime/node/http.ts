@@ -75,8 +75,12 @@ export async function listenHttp(
     const why = (incoming: IncomingMessage) => distrust(incoming, tls)?.reason;
     takeWebSockets(server, { ...sockets, distrust: why });
   }
-  // Node.js loads these classes when they are first used, and all clients of the node would wait for that: 40 ms.
-  new Request("http://localhost/", { headers: new Headers() });
+  // Node.js loads these classes when they are first used, and all clients of the node would wait for that.
+  new Request("http://localhost/", {
+    headers: new Headers(),
+    signal: new AbortController().signal,
+  });
+  await new Response("first").arrayBuffer();
   const opened = await listenOn(server, address);
   return {
     ...opened,
