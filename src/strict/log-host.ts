@@ -103,6 +103,10 @@ export class LogHost {
     return { at: { index, term }, configuration: raft.log.configurationAt(index) };
   }
 
+  get term(): Term {
+    return this.#parts.raft.term;
+  }
+
   get figures(): LogFigures {
     const { raft, runtime } = this.#parts;
     return {

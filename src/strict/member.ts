@@ -89,7 +89,7 @@ export class StrictMember {
       ...{ machine, runtime, peers: () => this.#leader.behindOthers(this.own.present.slice(1)) },
       guard: (task) => this.#guard(task),
       send: (to, packet) => this.own.tell(to, packet),
-      position: () => this.#host!.position,
+      log: () => this.#host!,
       arrived: (message) => {
         this.#raft?.step(message);
         this.#touch();

@@ -4,7 +4,7 @@
  *
  *   receiver ── list ──> source ── listed: what it begins with ──> receiver ── fetch: so many have come ──> source ── part ──> receiver
  *
- * A part is a u8, its kind (KINDS), and its bytes. The last one says what all of it stands for.
+ * A part is a u8, its kind (KINDS), and its bytes. The last one says what all of it stands for, and the term of the source.
  */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import { GrowingBytes } from "../base/growing-bytes.ts";
@@ -14,7 +14,7 @@ import type { States } from "../group/received.ts";
 import type { SnapshotMessage } from "../group/state-receiver.ts";
 import { membersOf } from "../raft/configuration.ts";
 import type { Snapshot } from "../raft/entry.ts";
-import { type Position, START } from "../raft/position.ts";
+import { type Position, START, type Term } from "../raft/position.ts";
 import { OutOfMemory } from "../store/embedded-store.ts";
 import type { StateTaker, StrictMachine } from "./machine.ts";
 import type { MovingState, StatePart } from "./moving-state.ts";
@@ -29,8 +29,8 @@ export interface StreamParts {
   send(to: string, packet: Packet): void;
   /** Other members that are there, those first who are to be asked first. */
   peers(): readonly string[];
-  /** What the state here stands for; undefined: another one is about to take its place. */
-  position(): Snapshot | undefined;
+  /** What the state here stands for, undefined where another one is about to take its place; and the term of this member. */
+  log(): { readonly position: Snapshot | undefined; readonly term: Term };
   /** A state is here as a whole: this message can be told to the member. */
   arrived(message: SnapshotMessage): void;
   /** The same after repair(). */
@@ -163,11 +163,11 @@ export class StateStream implements States {
   // ---- Giving --------------------------------------------------------------------------------------------------------
 
   #give(to: string, wanted: Position): void {
-    const { machine, position, send } = this.#parts;
+    const { machine, log, send } = this.#parts;
     if (this.#giving?.to === to) this.#endGiving();
     const isFree = this.#giving === undefined && this.#taking === undefined;
     this.#unlessOutOfMemory(to, wanted, () => {
-      const at = isFree && machine.index >= wanted.index ? position()?.at : undefined;
+      const at = isFree && machine.index >= wanted.index ? log().position?.at : undefined;
       const state = at && machine.moving();
       if (at === undefined || state === undefined) {
         send(to, { type: "gone", at: wanted });
@@ -204,8 +204,8 @@ export class StateStream implements States {
   }
 
   #giveLast(giving: Giving): void {
-    const { position, send } = this.#parts;
-    const snapshot = position();
+    const { log, send } = this.#parts;
+    const { position: snapshot, term } = log();
     const last = snapshot && giving.state.end();
     giving.isOver = true;
     if (snapshot === undefined || last === undefined)
@@ -214,7 +214,7 @@ export class StateStream implements States {
       for (const { kind, bytes } of last) this.#sendPart(giving, kind, bytes);
       const writer = new FieldWriter();
       writeSnapshot(writer, snapshot);
-      this.#sendPart(giving, "end", writer.done());
+      this.#sendPart(giving, "end", writer.integer(term).done());
     }
     // The rest is under way, and nothing of it is read here any more.
     this.#endGiving();
@@ -316,16 +316,25 @@ export class StateStream implements States {
       return;
     }
     taking.isComplete = true;
-    this.#takeChanges(taking, taker, readSnapshot(new FieldReader(bytes)));
+    const reader = new FieldReader(bytes);
+    const snapshot = readSnapshot(reader);
+    // Earlier releases do not tell their term.
+    const term = reader.isAtEnd ? snapshot.at.term : reader.integer();
+    this.#takeChanges(taking, taker, snapshot, term);
   }
 
   /** What has changed on the way may be much: in one go, the others would take this member for dead, and it would begin anew. */
-  #takeChanges(taking: Taking, taker: StateTaker, snapshot: Snapshot): void {
+  #takeChanges(taking: Taking, taker: StateTaker, snapshot: Snapshot, term: Term): void {
     this.#slices.begin();
     while (taker.takeChange()) {
       if (!this.#slices.isOver()) continue;
-      const goOn = () => this.#takeChanges(taking, taker, snapshot);
+      const goOn = () => this.#takeChanges(taking, taker, snapshot, term);
       this.#slices.goOn(() => this.#parts.guard(goOn));
+      return;
+    }
+    // A later leader may have committed what the one who has offered it lacks. That one would count this member for entries of its own.
+    if (taking.message !== undefined && term > taking.message.term) {
+      this.#askNext(taking);
       return;
     }
     this.#taking = undefined;

@@ -38,3 +38,9 @@ it("hold for a member that is sent a state while it writes its own", async () =>
   const run = await runStrict({ seed: "100171", makeKernel: loadTypes, ...disks });
   expect(run.problems).toEqual([]);
 });
+
+it("hold for a member that a former leader has copy a state, which comes from one who has a later leader", async () => {
+  const world = { durationMs: SHORT_MS, isWide: true, changes: true };
+  const run = await runStrict({ seed: "2055", makeKernel: loadTypes, ...world });
+  expect(run.problems).toEqual([]);
+});
