@@ -10,7 +10,7 @@ import { freePort } from "./other-servers.ts";
 import { becomeEqual, clientOf, type RedisRing, startRing } from "./redis-ring.ts";
 import { until } from "./until.ts";
 
-/** A value that was there before. */
+/** A value that was there before. A server that loads hears clients only after 1024 bytes, so none is shorter. */
 const OLD = "old ".repeat(300);
 
 const run = promisify(execFile);
@@ -56,7 +56,7 @@ const REFUSALS: Readonly<Record<string, Refusal>> = {
     await server.config("SET", "rdbcompression", "no");
     await server.config("SET", "loading-process-events-interval-bytes", "1024");
     await server.config("SET", "key-load-delay", "100000");
-    const loaded = server.duplicate().call("DEBUG", "RELOAD").catch(String);
+    const loaded = another(server).call("DEBUG", "RELOAD").catch(String);
     await refused(server, "LOADING");
     return async () => {
       await server.config("SET", "key-load-delay", "0");
@@ -66,7 +66,7 @@ const REFUSALS: Readonly<Record<string, Refusal>> = {
   },
   async BUSY(server) {
     await server.config("SET", "busy-reply-threshold", "10");
-    const running = server.duplicate().eval("while true do end", 0).catch(String);
+    const running = another(server).eval("while true do end", 0).catch(String);
     await refused(server, "BUSY");
     return async () => {
       await server.script("KILL");
@@ -78,6 +78,9 @@ const REFUSALS: Readonly<Record<string, Refusal>> = {
     return () => server.call("ACL", "SETUSER", "default", "+@all");
   },
 };
+
+/** A second connection to a server, which ends with the test. */
+const another = (server: Redis): Redis => clientOf({ port: server.options.port! });
 
 /** Waits until a server answers a read with an error. */
 async function refused(server: Redis, code: string): Promise<void> {
@@ -96,6 +99,11 @@ async function save(server: Redis, status: "ok" | "err"): Promise<void> {
 
 async function clientsOf({ members }: RedisRing): Promise<readonly Redis[]> {
   return members.map((member) => clientOf(member));
+}
+
+/** Gives the servers so much to load that it takes a minute, unless the test ends it. */
+async function fill(client: Redis): Promise<void> {
+  await client.mset(Array.from({ length: 600 }, (_, i) => [`old${i}`, OLD]).flat());
 }
 
 /** What a client does; the keys begin with `name`. */
@@ -149,8 +157,7 @@ for (const [code, refuse] of Object.entries(REFUSALS)) {
   it(`goes on by the others where one server answers -${code}, and gives it what it has missed`, async (context) => {
     const ring = await startRing(context, "DC_QUORUM", places(3), DEBUGGED);
     const clients = await clientsOf(ring);
-    const old = Array.from({ length: 300 }, (_, i) => `old${i}`);
-    await clients[0]!.mset(old.flatMap((key) => [key, OLD]));
+    await fill(clients[0]!);
     const end = await refuse(clientOf(ring.servers[1]!));
     for (const [i, client] of clients.entries()) await work(client, `${code}${i}`);
     await tellsOf(ring, code);
@@ -165,7 +172,7 @@ it("has clients wait until a server has loaded where all of them load", async (c
   const ring = await startRing(context, "DC_ONE", places(2), DEBUGGED);
   const [client] = await clientsOf(ring);
   const loading = async () => (await client!.info("persistence")).match(/^loading:\d/m)![0];
-  await client!.mset(Array.from({ length: 600 }, (_, i) => `key${i}`));
+  await fill(client!);
   await becomeEqual(ring.servers);
   expect(await loading()).toBe("loading:0");
   const ends = await Promise.all(ring.servers.map((server) => REFUSALS.LOADING!(clientOf(server))));
@@ -173,5 +180,5 @@ it("has clients wait until a server has loaded where all of them load", async (c
   expect(await loading()).toBe("loading:1");
   for (const end of ends) await end();
   await until(async () => (await loading()) === "loading:0");
-  await until(async () => (await client!.get("key0").catch(String)) === "key1");
+  await until(async () => (await client!.get("old0").catch(String)) === OLD);
 });
