@@ -1,124 +1,88 @@
 /**
- * A client whose command waits until there is something at its keys (BLPOP …). The command goes into the log again when this member has applied a
- * write of one of them, so it finds what is there then, and what it takes nobody else gets.
+ * A client whose command waits until there is something at its keys (BLPOP …). The command goes into the log again when it is its turn (see
+ * WaitingLines), so it finds what is there then, and what it takes nobody else gets.
  */
-import type { Runtime, Timer } from "../base/runtime.ts";
+import type { Runtime } from "../base/runtime.ts";
 import type { ClientRegistry } from "../doors/resp/clients.ts";
-import type { LaterReply } from "../doors/resp/feeder.ts";
-import type { Session } from "../doors/resp/session.ts";
-import { WaitingClient } from "../doors/resp/waiting.ts";
-import type { EmbeddedStore } from "../store/embedded-store.ts";
+import type { LaterReply, LateWrite } from "../doors/resp/feeder.ts";
+import { UNBLOCKED } from "../doors/resp/waiting.ts";
 import type { KeyWish } from "../store/waits/key-wish.ts";
-import type { StrictMachine } from "./machine.ts";
-import type { Done } from "./units.ts";
+import { type Done, errorReplies } from "./units.ts";
+import { RETRY_MS, type WaiterId, type WaitingLines } from "./waiting-lines.ts";
 
 export interface BlockedParts {
-  readonly machine: StrictMachine;
-  readonly runtime: Runtime;
+  readonly lines: WaitingLines;
+  readonly runtime: Pick<Runtime, "after">;
   readonly clients: Pick<ClientRegistry, "setWaiting">;
-  /** Has the command run by the log, with these arguments. */
-  attempt(words: readonly Uint8Array[]): Promise<Done>;
-  /** The reply for an error. */
-  errorOf(error: unknown, count: number): Uint8Array;
+  /** Has the command run by the log, with these arguments; without any, the others only hear that it waits no more. Rejects with StrictError. */
+  attempt(waiter: WaiterId, words: readonly Uint8Array[] | undefined): Promise<Done>;
 }
-
-/** After how long it tries again without having heard of a write, in ms: this member may have copied the state meanwhile. */
-const RETRY_MS = 5000;
 
 export class BlockedClient {
   readonly reply: LaterReply;
   readonly #parts: BlockedParts;
-  readonly #session: Session;
-  readonly #words: readonly Uint8Array[];
-  #isOver = false;
+  readonly #waiter: WaiterId;
+  /** Why it waits no more; undefined: it does. */
+  #end: "timeout" | "error" | undefined;
+  #isCalled = false;
   #wake = (): void => {};
-  #hasNews = false;
 
-  constructor(parts: BlockedParts, session: Session, words: readonly Uint8Array[]) {
+  /** `id`: of the client. */
+  constructor(parts: BlockedParts, id: number, words: readonly Uint8Array[]) {
     this.#parts = parts;
-    this.#session = session;
-    this.#words = words;
-    this.reply = this.#run();
+    this.#waiter = parts.lines.enter(() => {
+      this.#isCalled = true;
+      this.#wake();
+    });
+    this.reply = this.#run(id, words);
   }
 
-  async #run(): LaterReply {
-    const { attempt, errorOf } = this.#parts;
+  async #run(id: number, words: readonly Uint8Array[]): LaterReply {
+    const { attempt, lines } = this.#parts;
     try {
-      const first = await attempt(this.#words);
-      if (first.wish === undefined) return (reply) => reply.raw(first.replies);
-      return await this.#wait(first.wish, first.replies);
+      const { replies, wish } = await attempt(this.#waiter, words);
+      if (wish === undefined) return raw(replies);
+      const found = await this.#wait(id, wish.args ?? words, wish);
+      if (found !== undefined) return raw(found);
+      return (reply) => (this.#end === "error" ? reply.error(UNBLOCKED) : reply.nullArray());
     } catch (error) {
-      return (reply) => reply.raw(errorOf(error, 1));
+      return raw(errorReplies(error, 1));
+    } finally {
+      // If that is lost, the others pass it over when its turn has come.
+      if (lines.leave(this.#waiter)) attempt(this.#waiter, undefined).catch(() => undefined);
     }
   }
 
-  #wait(wish: KeyWish, nothing: Uint8Array): LaterReply {
-    const { clients, runtime } = this.#parts;
-    let timer: Timer | undefined;
-    const waiting = new WaitingClient({
-      ...{ clients, runtime, id: this.#session.facts.id, timeoutMs: 0 },
-      timedOut: (reply) => reply.raw(nothing),
-      ended: () => {
-        timer?.cancel();
-        this.#end();
-      },
-    });
-    // The time ends it between two attempts: what one of them takes must reach the client.
-    if (wish.timeoutMs !== 0) timer = runtime.after(wish.timeoutMs, () => this.#end());
-    this.#attemptAgain(wish).then((found) => {
-      waiting.answer((reply) => reply.raw(found ?? nothing));
-    });
-    return waiting.reply;
-  }
-
-  #end(): void {
-    this.#isOver = true;
-    this.#wake();
-  }
-
-  /** Undefined: its time is over. */
-  async #attemptAgain(wish: KeyWish): Promise<Uint8Array | undefined> {
-    const { attempt, errorOf, machine } = this.#parts;
-    let store: EmbeddedStore | undefined;
-    let unwatch = (): void => {};
+  /** Undefined: it was ended, which happens between two attempts only: what one of them takes must reach the client. */
+  async #wait(
+    id: number,
+    words: readonly Uint8Array[],
+    { timeoutMs }: KeyWish,
+  ): Promise<Uint8Array | undefined> {
+    const { attempt, clients, runtime } = this.#parts;
+    const end = (reason: "timeout" | "error" = "timeout"): boolean => {
+      clients.setWaiting(id, undefined);
+      this.#end ??= reason;
+      this.#wake();
+      return true;
+    };
+    clients.setWaiting(id, end, end);
+    const timer = timeoutMs === 0 ? undefined : runtime.after(timeoutMs, () => end());
     try {
-      while (!this.#isOver) {
-        // It keeps its place among those who wait here, as long as the table is the same.
-        if (store !== machine.store) {
-          unwatch();
-          store = machine.store;
-          unwatch = this.#listen(wish);
-        }
-        this.#hasNews = false;
-        // Something may have come before this member listened.
-        const { replies, wish: still } = await attempt(wish.args ?? this.#words);
-        if (still === undefined) return replies;
-        await this.#news();
+      for (await this.#turn(); this.#end === undefined; await this.#turn()) {
+        this.#isCalled = false;
+        const { replies, wish } = await attempt(this.#waiter, words);
+        if (wish === undefined) return replies;
       }
       return undefined;
-    } catch (error) {
-      return errorOf(error, 1);
     } finally {
-      unwatch();
+      timer?.cancel();
+      clients.setWaiting(id, undefined);
     }
   }
 
-  #listen({ keys, type, mindsRemoval = false }: KeyWish): () => void {
-    const end = this.#parts.machine.store?.waits.begin({
-      database: this.#session.database,
-      keys: keys.map((index) => this.#words[index]!),
-      ...{ type, mindsRemoval },
-      retry: () => {
-        this.#hasNews = true;
-        this.#wake();
-        return true;
-      },
-    });
-    return end ?? (() => {});
-  }
-
-  async #news(): Promise<void> {
-    if (this.#hasNews || this.#isOver) return;
+  async #turn(): Promise<void> {
+    if (this.#isCalled || this.#end !== undefined) return;
     await new Promise<void>((resolve) => {
       const timer = this.#parts.runtime.after(RETRY_MS, resolve);
       this.#wake = () => {
@@ -129,3 +93,8 @@ export class BlockedClient {
     this.#wake = () => {};
   }
 }
+
+const raw =
+  (bytes: Uint8Array): LateWrite =>
+  (reply) =>
+    reply.raw(bytes);

@@ -40,7 +40,9 @@ import { TAKE_RECORDS } from "./records.ts";
 import { RequestScanner } from "./request-scanner.ts";
 import { SCRIPT_READS, SCRIPTS_IN_LOG, type TellMessage } from "./scripts.ts";
 import { decodeReplies, encodeTransaction, type StrictTransaction } from "./transaction.ts";
-import { errorReplies, Units } from "./units.ts";
+import { joined } from "./unit-runner.ts";
+import { type Done, errorReplies, Units } from "./units.ts";
+import { type WaiterId, WaitingLines } from "./waiting-lines.ts";
 import type { PlacedKey } from "./watches.ts";
 
 export interface DatabasesParts {
@@ -76,6 +78,7 @@ export class StrictDatabases implements StrictDoor {
   readonly #border: Border;
   readonly #scanner: RequestScanner;
   readonly #units: Units;
+  readonly #lines: WaitingLines;
   #hear: TellMessage = () => {};
   #watch: CommandWatch<EmbeddedStore> | undefined;
   readonly #series: StrictSeries = {
@@ -92,12 +95,19 @@ export class StrictDatabases implements StrictDoor {
     this.group = parts.member;
     this.#border = new Border(parts.databases);
     this.#units = new Units(parts);
-    const { machine, runtime, settings } = parts;
+    const { machine, member, runtime, settings } = parts;
     this.changes = new ChangeStreams({
       ...{ store: machine.store, runtime },
       maxBytes: () => settings.get("changesBufferBytes"),
     });
+    this.#lines = new WaitingLines({
+      self: toHex(runtime.randomBytes(8)),
+      runtime,
+      hurry: member.hurry,
+    });
+    machine.waiting = this.#lines;
     machine.onStore((store) => {
+      this.#lines.moveTo(store);
       this.changes.moveTo(store);
       store.watch = this.#watch;
     });
@@ -195,11 +205,9 @@ export class StrictDatabases implements StrictDoor {
     clients: Pick<ClientRegistry, "setWaiting">,
   ): LaterReply {
     if (row.facts.flags.includes("blocking")) {
-      const { machine, runtime } = this.#parts;
-      const attempt = (words: readonly Uint8Array[]) =>
-        this.#units.propose(unitOf(session, encodeRequest(words), false));
-      const parts = { ...{ machine, runtime, clients, attempt }, errorOf: errorReplies };
-      return new BlockedClient(parts, session, wordsOf(args)).reply;
+      const parts = { lines: this.#lines, runtime: this.#parts.runtime, clients };
+      const attempt = this.#attempt.bind(this, session);
+      return new BlockedClient({ ...parts, attempt }, session.facts.id, wordsOf(args)).reply;
     }
     const words = wordsOf(args);
     const isRead = !row.write && !keepsResults(row.facts);
@@ -208,6 +216,13 @@ export class StrictDatabases implements StrictDoor {
     return numbered === undefined
       ? this.#runWords(session, words, isRead)
       : this.#runOnce(session, words, numbered);
+  }
+
+  /** See BlockedParts. */
+  async #attempt(session: Session, waiter: WaiterId, words?: readonly Uint8Array[]): Promise<Done> {
+    const commands = words && [{ database: session.database, request: encodeRequest(words) }];
+    const { replies, wish } = await this.#propose(session, { waiter, commands: commands ?? [] });
+    return { replies: joined(decodeReplies(replies)!), wish };
   }
 
   get keyWatch(): CommandWatch<EmbeddedStore> | undefined {
@@ -339,9 +354,12 @@ export class StrictDatabases implements StrictDoor {
     session: UnitClient,
     transaction: Partial<StrictTransaction>,
   ): Promise<readonly Uint8Array[] | undefined> {
+    return decodeReplies((await this.#propose(session, transaction)).replies);
+  }
+
+  #propose(session: UnitClient, transaction: Partial<StrictTransaction>): Promise<Done> {
     const bytes = encodeTransaction(transaction);
-    const unit = { ...unitOf(session, bytes, false), isTransaction: true };
-    return decodeReplies((await this.#units.propose(unit)).replies);
+    return this.#units.propose({ ...unitOf(session, bytes, false), isTransaction: true });
   }
 }
 

@@ -126,6 +126,12 @@ export class LogHost {
     });
   }
 
+  /** Nothing is held back from the others. */
+  tellAll(): void {
+    this.#parts.raft.tellAll();
+    this.touch();
+  }
+
   /** Resolves when nothing is being written. */
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -154,8 +160,7 @@ export class LogHost {
     this.#telling = runtime.after(SILENT_MS, () => {
       this.#telling = undefined;
       if (log.last.index === last || log.committed === committed || times === MOST_SILENCES) {
-        raft.tellAll();
-        this.touch();
+        this.tellAll();
       } else if (raft.hasUntold) this.#tellLater(times + 1);
     });
   }

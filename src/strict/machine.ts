@@ -10,18 +10,19 @@ import { Sessions, type Turn } from "../group/sessions.ts";
 import type { LogIndex } from "../raft/position.ts";
 import type { Scripts } from "../scripts/scripts.ts";
 import type { Database } from "../store/database.ts";
-import { EntryTaker } from "../store/disk/entry-taker.ts";
 import { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
 import { ANY_LINK, LATEST_STAMP } from "../store/kernel/kernel-ring.ts";
 import { TablePages } from "../store/replication/table-pages.ts";
 import type { Slicer } from "../store/slices/slicer.ts";
 import { type Batch, type BatchPlace, decodeEntry, type StateDigest, type Unit } from "./entry.ts";
-import { MovingState, type StatePart } from "./moving-state.ts";
+import { MovingState } from "./moving-state.ts";
 import type { Replies } from "./replies.ts";
 import { keysIn, makeRoomFor } from "./room-for-keys.ts";
 import type { EntryScripts } from "./script-writes.ts";
+import { type StateTaker, takeFrames } from "./state-taker.ts";
 import { type TakeReply, UnitRunner } from "./unit-runner.ts";
+import type { Waiting } from "./waiting-lines.ts";
 import type { PlacedKey } from "./watches.ts";
 
 export interface MachineParts {
@@ -58,7 +59,6 @@ const MAX_SESSIONS = 4096;
 const DIGESTS = 8192;
 /** Bytes of a part of the state, unless a single record takes more. */
 const PART_BYTES = 256 * 1024;
-const PAGE_BYTES = 65536;
 const NOTHING = new Uint8Array(0);
 
 interface Live {
@@ -72,6 +72,8 @@ export class StrictMachine {
   readonly #parts: MachineParts;
   #live: Live | undefined;
   #onStore: (store: EmbeddedStore) => void = () => {};
+  /** Hears of the clients of all members that wait at keys. */
+  waiting: Waiting | undefined;
   #sessions = new Sessions(MAX_SESSIONS);
   #index: LogIndex = 0;
   #time = 0;
@@ -225,6 +227,17 @@ export class StrictMachine {
     return head.bytes(runner.numbered.encode()).done();
   }
 
+  /** Goes on with a state that was kept; no parts: nothing was done up to `index`. */
+  resume(parts: readonly Uint8Array[], index: LogIndex): void {
+    if (parts.length === 0) {
+      this.beginAt(index);
+      return;
+    }
+    const taker = this.restore(parts);
+    for (const part of parts) taker.take(part);
+    taker.finish(index);
+  }
+
   /** Makes the state of its parts, and puts it in the place of what is here with finish(). `parts`: what will be taken, where that is known. */
   restore(parts: readonly Uint8Array[] = []): StateTaker {
     let hasHead = false;
@@ -309,7 +322,9 @@ export class StrictMachine {
     void store.walker;
     makeRoomFor(store, counts);
     addScripts?.(store);
-    return { secret, store, runner: new UnitRunner(store, table, log), isMoving: false };
+    const runner = new UnitRunner(store, table, log);
+    runner.onAttempt = (waiter, wanted) => this.waiting?.hear(waiter, wanted);
+    return { secret, store, runner, isMoving: false };
   }
 
   #applyBatch(
@@ -332,10 +347,11 @@ export class StrictMachine {
       for (const unit of batch.units(true)) runner.run(unit);
     } else {
       runner.setScripts(scripts && { ...scripts, told: undefined });
+      this.waiting?.forgetWrites();
       for (const unit of batch.units(false)) {
         // The others do not run what only reads, so what that draws must not change what comes next.
         const drawn = unit.isRead ? store.types!.randomState() : undefined;
-        replies.end(runner.run(unit, replies.take));
+        replies.end(runner.run(unit, replies.take), this.waiting?.whenServed());
         if (drawn !== undefined) store.types!.randomSeed(drawn);
       }
     }
@@ -363,34 +379,6 @@ const mayExpire = ({ volatileSize, withFieldsSize }: Database): boolean =>
 
 const scriptsOf = ({ scripts }: EmbeddedStore): Scripts | undefined =>
   scripts as Scripts | undefined;
-
-/** Takes a state in, part by part. */
-export interface StateTaker {
-  take(part: Uint8Array): void;
-  /** The same of a MovingState, with what `beginning` says first. */
-  begin(beginning: Uint8Array): void;
-  takeMoving(part: StatePart): void;
-  /** Takes in one part of what has changed on the way, behind all pages; false: there is no more, and finish() comes next. */
-  takeChange(): boolean;
-  /** All parts were taken: they are the state at an index. */
-  finish(index: LogIndex): void;
-}
-
-/** Takes in frames as a disk has them. Throws OutOfMemory. */
-function takeFrames(store: EmbeddedStore, frames: Uint8Array): void {
-  const { kernel, memory } = store;
-  const pages = Math.ceil((frames.length + 8) / PAGE_BYTES);
-  const address = kernel.takePages(pages, 1) >>> 0;
-  if (address === 0) throw store.outOfMemory();
-  try {
-    memory.bytes.set(frames, address);
-    const isTaken = new EntryTaker(store).take({ from: 0, address, length: frames.length });
-    if (!isTaken) throw new Error("the state of the strict databases cannot be read");
-  } finally {
-    kernel.freePages(address, pages);
-    store.releaseObjects();
-  }
-}
 
 const mixed = (digest: number, word: number): number => {
   const product = Math.imul(digest ^ word, 0x9e3779b1);

@@ -176,6 +176,9 @@ export class StrictMember {
     return read;
   }
 
+  /** If this member leads, the others hear at once of all that it has applied. */
+  readonly hurry = (): void => this.#host?.tellAll();
+
   /** Whether what was read here until now was the newest. */
   get wasNewest(): boolean {
     const raft = this.#raft;
@@ -258,14 +261,8 @@ export class StrictMember {
   // ---- Beginning -----------------------------------------------------------------------------------------------------
 
   #resume({ snapshot, parts, entries }: KeptGroup): void {
-    const { machine } = this.#parts;
     const { index } = snapshot.at;
-    if (parts.length === 0) machine.beginAt(index);
-    else {
-      const taker = machine.restore(parts);
-      for (const part of parts) taker.take(part);
-      taker.finish(index);
-    }
+    this.#parts.machine.resume(parts, index);
     this.#keptUntil = entries.at(-1)?.index ?? index;
   }
 

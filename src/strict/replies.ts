@@ -21,12 +21,15 @@ export class Replies {
   /** Where those of each unit end, and what it would wait for. */
   #ends: number[] = [];
   #wishes: (KeyWish | undefined)[] = [];
+  /** What the replies of some units wait for, by their places. */
+  readonly #held = new Map<number, Promise<unknown>>();
 
   /** Takes bytes of the unit that runs, which are only there until this returns. */
   readonly take = (bytes: Uint8Array): void => this.#kept.add(bytes);
 
-  /** A unit is done. */
-  end(wish: KeyWish | undefined): void {
+  /** A unit is done. `held`: its replies leave when that has resolved. */
+  end(wish: KeyWish | undefined, held?: Promise<unknown>): void {
+    if (held !== undefined) this.#held.set(this.#ends.length, held);
     this.#ends.push(this.#kept.length);
     this.#wishes.push(wish);
   }
@@ -41,7 +44,11 @@ export class Replies {
     let from = 0;
     for (let index = 0; index < askers.length; index++) {
       const end = this.#ends[index]!;
-      askers[index]!.answer(this.#kept.bytes.subarray(from, end), this.#wishes[index]);
+      const asker = askers[index]!;
+      const replies = this.#kept.bytes.subarray(from, end);
+      const held = this.#held.size === 0 ? undefined : this.#held.get(index);
+      if (held === undefined) asker.answer(replies, this.#wishes[index]);
+      else held.then(asker.answer.bind(asker, replies.slice(), this.#wishes[index]));
       from = end;
     }
   }
@@ -51,6 +58,7 @@ export class Replies {
     if (this.#ends.length !== 0) {
       this.#ends = [];
       this.#wishes = [];
+      if (this.#held.size !== 0) this.#held.clear();
     }
     if (this.#kept.bytes.length > MOST_KEPT_BYTES) this.#kept = new GrowingBytes(FIRST_BYTES);
   }

@@ -16,9 +16,10 @@ import { membersOf } from "../raft/configuration.ts";
 import type { Snapshot } from "../raft/entry.ts";
 import { type Position, START, type Term } from "../raft/position.ts";
 import { OutOfMemory } from "../store/embedded-store.ts";
-import type { StateTaker, StrictMachine } from "./machine.ts";
+import type { StrictMachine } from "./machine.ts";
 import type { MovingState, StatePart } from "./moving-state.ts";
 import { Slices, type SlicesRuntime } from "./slices.ts";
+import type { StateTaker } from "./state-taker.ts";
 
 export interface StreamParts {
   readonly machine: StrictMachine;

@@ -6,13 +6,14 @@
  *   watch      missing keys that a client watches from now on, and release: those that one does no more: u32 how many, each u8 database, key
  *
  *   once       u8 0: nothing; 1: number and series of a write, which is run if it was not before; 2: two names, of a series that a client
- *              knows and of one that begins if nobody remembers that
+ *              knows and of one that begins if nobody remembers that; 3: number and member of a client whose command may wait
  *
  * What it comes to: a byte, 0 where a key has changed and nothing was run, and a list: the reply to each command, or, for `watch`, versions.
  */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import type { NumberedWrite } from "../doors/resp/session.ts";
 import type { WatchedKey } from "../ring/commands/execute-request.ts";
+import type { WaiterId } from "./waiting-lines.ts";
 import type { PlacedKey } from "./watches.ts";
 
 export interface StrictTransaction {
@@ -23,6 +24,8 @@ export interface StrictTransaction {
   /** See NumberedWrites. */
   readonly once?: NumberedWrite | undefined;
   readonly resume?: { readonly name: string; readonly fresh: string } | undefined;
+  /** See WaitingLines. Members that do not know of it run the command all the same. */
+  readonly waiter?: WaiterId | undefined;
 }
 
 export function encodeTransaction({
@@ -32,6 +35,7 @@ export function encodeTransaction({
   release = [],
   once,
   resume,
+  waiter,
 }: Partial<StrictTransaction>): Uint8Array {
   const writer = new FieldWriter().u32(watched.length);
   for (const { database, key, version } of watched) writer.u8(database).bytes(key).text(version);
@@ -43,6 +47,7 @@ export function encodeTransaction({
   }
   if (once !== undefined) writer.u8(1).integer(once.number).text(once.series);
   else if (resume !== undefined) writer.u8(2).text(resume.name).text(resume.fresh);
+  else if (waiter !== undefined) writer.u8(3).integer(waiter.number).text(waiter.member);
   return writer.done();
 }
 
@@ -64,6 +69,10 @@ export function decodeTransaction(bytes: Uint8Array): StrictTransaction {
     case 2: {
       const name = reader.text();
       return { ...all, resume: { name, fresh: reader.text() } };
+    }
+    case 3: {
+      const number = reader.integer();
+      return { ...all, waiter: { number, member: reader.text() } };
     }
     default:
       return all;

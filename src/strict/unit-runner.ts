@@ -21,6 +21,7 @@ import type { Unit } from "./entry.ts";
 import { NumberedWrites } from "./numbered-writes.ts";
 import type { EntryScripts } from "./script-writes.ts";
 import { decodeTransaction, encodeReplies, type StrictTransaction } from "./transaction.ts";
+import type { Waiting, Wanted } from "./waiting-lines.ts";
 import { type PlacedKey, Watches } from "./watches.ts";
 
 /** Longest reply of a command. */
@@ -44,7 +45,11 @@ export class UnitRunner {
   readonly #client;
   readonly watches: Watches;
   readonly numbered = new NumberedWrites();
+  /** Hears of the attempts of clients that may wait. */
+  onAttempt: Waiting["hear"] = () => {};
+  /** What the last command would wait for. */
   #wish: KeyWish | undefined;
+  #wanted: Wanted | undefined;
   /** Of the entry that is applied, and how many were run. */
   #scripts: EntryScripts | undefined;
   #scriptsDone = 0;
@@ -84,16 +89,25 @@ export class UnitRunner {
     if (lua !== undefined) lua.notesWrites = scripts?.noted !== undefined;
   }
 
-  /** Runs all of a unit; `take` gets the replies. Returns what its last command would wait for (BLPOP …); undefined: nothing. */
+  /** Runs all of a unit; `take` gets the replies. Of the attempt of a client that may wait (BLPOP …), returns what for; undefined: nothing. */
   run(unit: Unit, take: TakeReply = IGNORED): KeyWish | undefined {
+    const { waits } = this.#store;
+    const transaction = unit.isTransaction ? decodeTransaction(unit.bytes) : undefined;
     this.#wish = undefined;
+    this.#wanted = undefined;
     // Nobody is served in between.
-    this.#store.waits.asOne(() => {
-      if (unit.isTransaction) this.#runTransaction(unit, take);
-      else this.#feed(unit, unit.database, unit.bytes, take);
+    waits.asOne(() => {
+      if (transaction === undefined) this.#feed(unit, unit.database, unit.bytes, take);
+      else this.#runTransaction(unit, transaction, take);
     });
-    this.#store.waits.serve();
-    return unit.isTransaction ? undefined : this.#wish;
+    const waiter = transaction?.waiter;
+    if (waiter !== undefined) {
+      // Who has found nothing may have noted that it asked, which is nothing for others, and would go on for ever.
+      if (this.#wish !== undefined) waits.passOver();
+      this.onAttempt(waiter, this.#wanted);
+    }
+    waits.serve();
+    return waiter && this.#wish;
   }
 
   /**
@@ -109,8 +123,8 @@ export class UnitRunner {
     }
   }
 
-  #runTransaction(unit: Unit, take: TakeReply): void {
-    const { watched, commands, watch, release, once, resume } = decodeTransaction(unit.bytes);
+  #runTransaction(unit: Unit, transaction: StrictTransaction, take: TakeReply): void {
+    const { watched, commands, watch, release, once, resume } = transaction;
     const before = once && this.numbered.replyTo(once.series, once.number);
     if (resume !== undefined || before !== undefined) {
       take(encodeReplies([before ?? this.#resume(resume!)]));
@@ -200,8 +214,7 @@ export class UnitRunner {
         }
         runNow(work.steps(reply));
       }
-      this.#wish = call.wish;
-      if (call.wish !== undefined) replyNothing(reply, call.wish);
+      if (call.wish !== undefined) this.#hasFoundNothing(call.wish, args, reply);
     } catch (error) {
       reply.errorInstead(before, this.#textOf(error, name, reply));
     } finally {
@@ -210,6 +223,13 @@ export class UnitRunner {
       if (name === BY_DIGEST) this.#noteScript();
     }
     return undefined;
+  }
+
+  #hasFoundNothing(wish: KeyWish, args: Arguments, reply: RespWriter): void {
+    const keys = wish.keys.map((index) => args.bytes(index));
+    this.#wish = wish;
+    this.#wanted = { database: this.#client.database, keys, type: wish.type, group: wish.group };
+    replyNothing(reply, wish);
   }
 
   /** Does what the next script has written, where that is known; whether it is. */

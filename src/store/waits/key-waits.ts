@@ -99,6 +99,12 @@ export class KeyWaits {
     });
   }
 
+  /** What was written since the last serve() is nothing for those who wait. */
+  passOver(): void {
+    this.#gather();
+    this.#ready.clear();
+  }
+
   /** Any key may have been written: with the next serve() all who wait try again. */
   noteAll(): void {
     for (const places of this.#keys.values()) for (const place of places) this.#ready.add(place);

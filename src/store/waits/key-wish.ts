@@ -10,6 +10,8 @@ export interface KeyWish {
   readonly timeoutMs: number;
   /** Whether it must run again, too, when a key is gone. */
   readonly mindsRemoval?: boolean;
+  /** The group of a stream in which it reads. */
+  readonly group?: string;
   /** The arguments with which it runs again, if not with the same. */
   readonly args?: readonly Uint8Array[];
   /** Whether it replies one element, and so a null that is no array where nobody may wait. */

@@ -1,5 +1,6 @@
 // Commands that wait at keys, beside redis-server: several clients of each server do the same, and hear the same in the same order.
 import { afterAll, beforeAll, describe, it } from "vitest";
+import { startNodes } from "../strict/targets.ts";
 import { Players } from "./players.ts";
 import { REDIS_IS_MISSING, redisServerPath } from "./redis-server.ts";
 
@@ -148,6 +149,47 @@ const SCRIPTS: Readonly<Record<string, string>> = {
     a BRPOPLPUSH k l 0
     a BZPOPMAX k 0
     a EXEC`,
+  "the order of asking": `
+    a? BLPOP k 0
+    b? BLPOP other k 0
+    d? BRPOP k 0
+    e? BLMOVE k l LEFT LEFT 0
+    f? BLPOP k 0
+    g? BLPOP k 0
+    c RPUSH k 1 2 3 4
+    c LLEN k
+    a!
+    b!
+    d!
+    e!
+    a? BLPOP k 0
+    c RPUSH k 5
+    c LPOP k
+    f!
+    c RPUSH k 6
+    c RPUSH k 7
+    g!
+    a!`,
+  "one whose time is over makes room": `
+    a BLPOP k 0.01
+    b? BLPOP k 0
+    c RPUSH k x
+    c LLEN k
+    b!`,
+  "two groups of one stream": `
+    c XGROUP CREATE s g $ MKSTREAM
+    c XGROUP CREATE s h $
+    a? XREADGROUP GROUP g one BLOCK 0 STREAMS s >
+    b? XREADGROUP GROUP g two BLOCK 0 STREAMS s >
+    d? XREADGROUP GROUP h one BLOCK 0 STREAMS s >
+    c XADD s 1-1 f one
+    c XPENDING s g
+    c XPENDING s h
+    a!
+    d!
+    c XACK s g 1-1
+    c XADD s 1-2 f two
+    b!`,
   "another database": `
     a SELECT 3
     a? BLPOP k 0
@@ -169,3 +211,19 @@ describe.skipIf(redisServerPath === undefined)(
     it.each(Object.entries(SCRIPTS))("%s", (_, script) => players.compare(script));
   },
 );
+
+describe.skipIf(redisServerPath === undefined)("clients that wait at three strict members", () => {
+  let players: Players;
+  beforeAll(async () => {
+    const nodes = await startNodes(3, { strict: "all" });
+    players = await Players.start({
+      addresses: nodes.map(({ address }) => ({ ...address, noDelay: true })),
+      stop: () => Promise.all(nodes.map((node) => node.close())),
+    });
+  });
+  afterAll(() => players.stop());
+
+  // No writer waits for XREAD, which may therefore return later entries, too.
+  const ordered = Object.entries(SCRIPTS).filter(([name]) => name !== "streams");
+  it.each(ordered)("%s", (_, script) => players.compare(script));
+});

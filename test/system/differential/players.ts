@@ -1,27 +1,34 @@
 /** Several clients of a server that do what a script says, so that two servers can be compared: what each client hears, with the step. */
 import type { NetConnectOpts } from "node:net";
 import { expect } from "vitest";
-import { type RunningNode, startNode } from "../harness.ts";
+import { startNode } from "../harness.ts";
 import { until } from "../until.ts";
 import { RawClient } from "./raw-client.ts";
 import { RedisServer } from "./redis-server.ts";
 
-/** A node beside redis-server. */
+/** Nodes that hold the same data. The clients of a script are at one after the other. */
+interface Nodes {
+  readonly addresses: readonly NetConnectOpts[];
+  stop(): Promise<unknown>;
+}
+
+/** Nodes beside redis-server. */
 export class Players {
-  readonly #node: RunningNode;
+  readonly #nodes: Nodes;
   readonly #redis: RedisServer;
 
-  static async start(): Promise<Players> {
-    return new Players(await startNode({ keep: true }), await RedisServer.start());
+  /** `nodes`: left out for one that is alone. */
+  static async start(nodes?: Nodes): Promise<Players> {
+    return new Players(nodes ?? (await alone()), await RedisServer.start());
   }
 
-  private constructor(node: RunningNode, redis: RedisServer) {
-    this.#node = node;
+  private constructor(nodes: Nodes, redis: RedisServer) {
+    this.#nodes = nodes;
     this.#redis = redis;
   }
 
   async stop(): Promise<void> {
-    await this.#node.stop();
+    await this.#nodes.stop();
     await this.#redis.stop();
   }
 
@@ -30,19 +37,28 @@ export class Players {
    * or a message, that must come now; "a!3": so many. "a:3": the command has so many replies. Behind any other command its reply is read.
    */
   async compare(script: string): Promise<void> {
-    const { host, port } = this.#node;
     const [ours, theirs] = await Promise.all([
-      play({ host, port }, script),
-      play({ path: this.#redis.path }, script),
+      play(this.#nodes.addresses, script),
+      play([{ path: this.#redis.path }], script),
     ]);
     expect(ours).toEqual(theirs);
   }
 }
 
-async function play(options: NetConnectOpts, script: string): Promise<string[]> {
+async function alone(): Promise<Nodes> {
+  const node = await startNode({ keep: true });
+  return { addresses: [{ host: node.host, port: node.port }], stop: () => node.stop() };
+}
+
+async function countWaiting(observers: readonly RawClient[]): Promise<number> {
+  const pages = await Promise.all(observers.map((one) => one.send([["INFO", "clients"]])));
+  return pages.reduce((sum, [page]) => sum + Number(/blocked_clients:(\d+)/.exec(page!)![1]), 0);
+}
+
+async function play(addresses: readonly NetConnectOpts[], script: string): Promise<string[]> {
   const clients = new Map<string, RawClient>();
-  const observer = await RawClient.connect(options);
-  await observer.send([["FLUSHALL"]]);
+  const observers = await Promise.all(addresses.map((one) => RawClient.connect(one)));
+  await observers[0]!.send([["FLUSHALL"]]);
   const heard: string[] = [];
   let waiting = 0;
   for (const line of script.trim().split(/\s*\n\s*/)) {
@@ -50,14 +66,13 @@ async function play(options: NetConnectOpts, script: string): Promise<string[]> 
     const name = who[0]!;
     let client = clients.get(name);
     if (client === undefined) {
-      client = await RawClient.connect(options);
+      client = await RawClient.connect(addresses[clients.size % addresses.length]!);
       clients.set(name, client);
     }
     if (command.length !== 0) client.begin([command]);
     if (who.endsWith("?")) {
       waiting++;
-      const isWaiting = async () =>
-        (await observer.send([["INFO", "clients"]]))[0]!.includes(`blocked_clients:${waiting}\r`);
+      const isWaiting = async () => (await countWaiting(observers)) === waiting;
       await until(isWaiting, () => `nobody waits in ${line}`);
       continue;
     }
@@ -66,6 +81,6 @@ async function play(options: NetConnectOpts, script: string): Promise<string[]> 
     // Which server it is, and which client.
     if (command[0] !== "HELLO") heard.push(`${line} → ${replies.join("")}`);
   }
-  for (const client of [...clients.values(), observer]) client.close();
+  for (const client of [...clients.values(), ...observers]) client.close();
   return heard;
 }

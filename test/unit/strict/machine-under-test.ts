@@ -14,7 +14,6 @@ import {
 } from "../../../src/strict/entry.ts";
 import { StrictMachine } from "../../../src/strict/machine.ts";
 import { type Asker, Replies } from "../../../src/strict/replies.ts";
-import type { Done } from "../../../src/strict/units.ts";
 
 const TEXT = new TextEncoder();
 const UNIT = { database: 0, protocol: 2, noTouch: false, isTransaction: false } as const;
@@ -42,27 +41,22 @@ export class Member {
 
   /** The replies to commands that are the next entry. */
   run(...lines: readonly string[]): string {
-    return new TextDecoder().decode(this.#apply(lines).all);
+    return new TextDecoder().decode(this.#apply(lines.map((line) => unitOf(line, false))).all);
   }
 
-  /** What comes of a command that is the next entry, with what it would wait for. */
-  attempt(line: string): Done {
-    let done: Done | undefined;
-    const answer: Asker["answer"] = (replies, wish) => {
-      done = { replies: replies.slice(), wish };
-    };
-    this.#apply([line]).tell([{ writes: true, answer, fail() {} }]);
-    return done!;
+  /** Applies a unit as the next entry. `asker`: left out where another member has sent it. */
+  applyUnit(unit: Unit, asker?: Asker): void {
+    this.#apply([unit], asker !== undefined).tell(asker === undefined ? [] : [asker]);
   }
 
-  #apply(lines: readonly string[]): Replies {
+  #apply(units: readonly Unit[], isOwn = true): Replies {
     const index = this.machine.index + 1;
     const writer = new BatchWriter();
-    for (const line of lines) writer.add(unitOf(line, false));
+    for (const unit of units) writer.add(unit);
     const batch = writer.seal({ session: BigInt(index), since: index - 1, number: 1, floor: 1 });
     stampBatch(batch, this.timeOf(index), { index: 0, digest: 0 });
     const replies = new Replies();
-    this.machine.apply(batch, index, { repliesTo: () => replies });
+    this.machine.apply(batch, index, { repliesTo: () => (isOwn ? replies : undefined) });
     return replies;
   }
 

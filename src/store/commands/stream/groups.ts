@@ -83,6 +83,12 @@ export class Group {
     );
   }
 
+  /** The rank of the first entry that it has not been given; the size of the stream where there is none. */
+  get nextRank(): number {
+    const next = after(this.lastId);
+    return next === undefined ? this.#stream.size : this.#stream.rank(next);
+  }
+
   save(): void {
     const value = new Uint8Array(28);
     const data = new DataView(value.buffer);

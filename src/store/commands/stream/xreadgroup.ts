@@ -42,6 +42,7 @@ function read(call: Call): void {
   const { args, reply } = call;
   const options = readStreamOptions(args, "xreadgroup");
   const { keys, timeoutMs } = options;
+  const group = options.group!.name;
   const ids = keys.map((key) => lastSeen(call, options, key, key + keys.length));
   const found = keys.flatMap((key, i) => {
     const id = ids[i];
@@ -51,7 +52,7 @@ function read(call: Call): void {
   });
   if (found.length > 0) replyStreams(call, found);
   else if (timeoutMs === undefined) reply.nullArray();
-  else waitFor(call, { type: "stream", keys, timeoutMs, mindsRemoval: true });
+  else waitFor(call, { type: "stream", keys, timeoutMs, mindsRemoval: true, group });
 }
 
 /** The ID that an argument means; undefined: what nobody in the group had yet. */
@@ -85,9 +86,7 @@ function deliver(
 ): Uint8Array | undefined {
   const { now } = call.store;
   const stream = StreamValue.at(call, key)!;
-  const before = Group.find(stream, name)!.lastId;
-  const next = after(before);
-  const from = next === undefined ? stream.size : stream.rank(next);
+  const { lastId: before, nextRank: from } = Group.find(stream, name)!;
   const left = stream.size - from;
   const ids = stream.names(from, count === 0 ? left : Math.min(count, left));
   if (!stream.makeRoom(MARGIN_BYTES + (noAck ? 0 : ids.length * (PENDING_BYTES + asking.length))))

@@ -1,0 +1,294 @@
+/**
+ * Whose turn it is among the clients of all members that wait at keys (BLPOP …). Every member applies every attempt, so all see the same lines.
+ * A member has its client try again only when that one is first, and there is something for it. Who has written that gets its reply afterwards, so
+ * that its next command does not come in between.
+ *
+ * The lines are no part of the state: they decide when a command goes into the log, and never what it does there. So nothing is taken for a client
+ * whose member has died. The others wait a moment for it, and go on.
+ */
+
+import { latin1 } from "../base/latin1.ts";
+import type { Runtime, Timer } from "../base/runtime.ts";
+import { Group } from "../store/commands/stream/groups.ts";
+import { StreamValue } from "../store/commands/stream/stream-value.ts";
+import { Elements } from "../store/elements.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import type { AwaitedType } from "../store/waits/key-wish.ts";
+
+/** A client that waits: at which member, in this life of it, and which one there. */
+export interface WaiterId {
+  readonly member: string;
+  readonly number: number;
+}
+
+/** What an attempt has not found. */
+export interface Wanted {
+  readonly database: number;
+  readonly keys: readonly Uint8Array[];
+  readonly type: AwaitedType;
+  /** See KeyWish. */
+  readonly group: string | undefined;
+}
+
+/** What hears of those who wait while entries are applied. */
+export interface Waiting {
+  /** An attempt was applied. `wanted` undefined: the client waits no more. */
+  hear(id: WaiterId, wanted: Wanted | undefined): void;
+  /** Resolves when those have had their turn for whom something was written since forgetWrites() or the last call; undefined: there are none. */
+  whenServed(): Promise<unknown> | undefined;
+  forgetWrites(): void;
+}
+
+export interface LinesParts {
+  /** A name that no other member has, and this one has never had. */
+  readonly self: string;
+  readonly runtime: Pick<Runtime, "after" | "monotonic">;
+  /** Other members shall hear at once of what is applied here, if this one leads. */
+  hurry(): void;
+}
+
+/** After how long a client tries again without being called, in ms: so the others know that it still waits, and it hears of a lost majority. */
+export const RETRY_MS = 5000;
+/** How long a member may let the turn of its client pass, in ms. */
+export const TURN_MS = 250;
+const FORGOTTEN_MS = 3 * RETRY_MS;
+
+interface Waiter extends WaiterId {
+  readonly lines: readonly Line[];
+  /** When its last attempt was applied, in ms of Runtime.monotonic(). */
+  triedAt: number;
+  /** Of this member: it was told to try again, and that is not applied yet. */
+  isCalled: boolean;
+}
+
+/** Those who take from each other at a key: what one of them has not found, none would. */
+interface Line extends Omit<Wanted, "keys"> {
+  readonly name: string;
+  readonly key: Uint8Array;
+  readonly waiters: Set<Waiter>;
+  readonly unwatch: () => void;
+  /** The key was written since the last attempt that has found nothing. */
+  hasNews: boolean;
+  /** The client of another member whose turn it is. */
+  turn: { readonly waiter: Waiter; readonly timer: Timer } | undefined;
+  /** Writers whose replies leave when it has been the turn of all up to `last`. */
+  writers: { readonly last: Waiter; readonly goOn: () => void }[];
+}
+
+export class WaitingLines implements Waiting {
+  readonly #self: string;
+  readonly #runtime: LinesParts["runtime"];
+  readonly #hurry: () => void;
+  #store: EmbeddedStore | undefined;
+  readonly #lines = new Map<string, Line>();
+  /** The one that has tried longest ago comes first. */
+  readonly #waiters = new Map<string, Waiter>();
+  /** What has each client of this member try again, by its number. */
+  readonly #calls = new Map<number, () => void>();
+  /** See whenServed(). */
+  readonly #written = new Set<Line>();
+  #hasHadTurn = false;
+  #lastNumber = 0;
+
+  constructor({ self, runtime, hurry }: LinesParts) {
+    this.#self = self;
+    this.#runtime = runtime;
+    this.#hurry = hurry;
+  }
+
+  /** A client of this member may have to wait: `call` has it try again. */
+  enter(call: () => void): WaiterId {
+    this.#calls.set(++this.#lastNumber, call);
+    return { member: this.#self, number: this.#lastNumber };
+  }
+
+  /** A client of this member tries no more. Whether the others still have it in a line. */
+  leave(id: WaiterId): boolean {
+    this.#calls.delete(id.number);
+    const waiter = this.#waiters.get(nameOf(id));
+    if (waiter === undefined) return false;
+    this.#remove([waiter]);
+    return waiter.lines.every(isShared);
+  }
+
+  /** The keys are those of another table from now on, in which anything may have happened. */
+  moveTo(store: EmbeddedStore): void {
+    for (const line of [...this.#lines.values()]) this.#close(line);
+    this.#waiters.clear();
+    this.#store = store;
+    for (const call of this.#calls.values()) call();
+  }
+
+  hear(id: WaiterId, wanted: Wanted | undefined): void {
+    const name = nameOf(id);
+    const known = this.#waiters.get(name);
+    // A writer at another member may wait for this.
+    if (known?.lines.some((line) => line.hasNews && isShared(line))) this.#hurry();
+    if (wanted === undefined) {
+      if (known === undefined) return;
+      // It has had its turn, and need not wait for those behind it.
+      this.#hasHadTurn = true;
+      this.#remove([known]);
+      return;
+    }
+    if (id.member === this.#self ? !this.#calls.has(id.number) : !isShared(wanted)) return;
+    const waiter = known ?? this.#lineUp(id, wanted);
+    waiter.isCalled = false;
+    waiter.triedAt = this.#runtime.monotonic();
+    this.#waiters.delete(name);
+    this.#waiters.set(name, waiter);
+    for (const line of waiter.lines) {
+      line.hasNews = false;
+      this.#look(line);
+    }
+    this.#forgetBefore(waiter.triedAt - FORGOTTEN_MS);
+  }
+
+  whenServed(): Promise<unknown> | undefined {
+    if (this.#hasHadTurn) this.forgetWrites();
+    if (this.#written.size === 0) return undefined;
+    const turns: Promise<void>[] = [];
+    for (const line of this.#written) {
+      const last = lastOf(line.waiters, this.#servedAt(line));
+      if (last !== undefined) turns.push(new Promise((goOn) => line.writers.push({ last, goOn })));
+    }
+    this.#written.clear();
+    return turns.length === 0 ? undefined : Promise.all(turns);
+  }
+
+  forgetWrites(): void {
+    this.#hasHadTurn = false;
+    if (this.#written.size !== 0) this.#written.clear();
+  }
+
+  #lineUp(id: WaiterId, wanted: Wanted): Waiter {
+    const lines = [...new Set(wanted.keys.map((key) => this.#lineAt(key, wanted, id)))];
+    const waiter = { member: id.member, number: id.number, lines, triedAt: 0, isCalled: false };
+    for (const { waiters } of lines) waiters.add(waiter);
+    return waiter;
+  }
+
+  #lineAt(key: Uint8Array, wanted: Wanted, id: WaiterId): Line {
+    const { database, type, group } = wanted;
+    const who = isShared(wanted) ? (group ?? "") : id.number;
+    const name = JSON.stringify([database, type, who, latin1(key)]);
+    const known = this.#lines.get(name);
+    if (known !== undefined) return known;
+    const retry = (): boolean => {
+      line.hasNews = true;
+      if (isShared(line)) this.#written.add(line);
+      this.#look(line);
+      return true;
+    };
+    const unwatch = this.#store!.waits.begin({
+      database,
+      keys: [key],
+      type,
+      mindsRemoval: true,
+      retry,
+    });
+    const line: Line = {
+      ...{ name, database, key, type, group, unwatch },
+      ...{ waiters: new Set(), hasNews: false, turn: undefined, writers: [] },
+    };
+    this.#lines.set(name, line);
+    return line;
+  }
+
+  /** Calls the clients of this member that are first in a line, as many as can be served. */
+  #look(line: Line): void {
+    let left = this.#servedAt(line);
+    this.#releaseWriters(line, left === 0);
+    const [first] = line.waiters;
+    this.#giveTurn(line, left === 0 || first!.member === this.#self ? undefined : first);
+    for (const waiter of line.waiters) {
+      if (left-- === 0 || waiter.member !== this.#self) return;
+      if (waiter.isCalled) continue;
+      waiter.isCalled = true;
+      this.#calls.get(waiter.number)!();
+    }
+  }
+
+  /** For how many there may be something. Readers of a group go one by one, and hear also that it is gone. */
+  #servedAt({ database, key, type, group, hasNews }: Line): number {
+    if (!hasNews) return 0;
+    const store = this.#store!;
+    const table = store.databases[database]!;
+    const placed = store.place(key);
+    const entry = table.peek(placed);
+    if (entry === 0 || table.type(entry) !== type) return group === undefined ? 0 : 1;
+    if (type !== "stream") return new Elements(store, database, placed).size;
+    if (group === undefined) return 1;
+    const stream = StreamValue.at({ store, database: table, key: () => placed }, 0)!;
+    return Group.find(stream, group)?.nextRank === stream.size ? 0 : 1;
+  }
+
+  #giveTurn(line: Line, waiter: Waiter | undefined): void {
+    if (line.turn?.waiter === waiter) return;
+    line.turn?.timer.cancel();
+    if (waiter !== undefined) this.#hurry();
+    line.turn = waiter && {
+      waiter,
+      timer: this.#runtime.after(TURN_MS, () => this.#passOver(waiter.member)),
+    };
+  }
+
+  #releaseWriters(line: Line, all: boolean): void {
+    if (line.writers.length === 0) return;
+    line.writers = line.writers.filter(({ last, goOn }) => {
+      const waits = !all && line.waiters.has(last);
+      if (!waits) goOn();
+      return waits;
+    });
+  }
+
+  /** A member has let its turn pass. If it is still there, its clients line up again with their next attempts. */
+  #passOver(member: string): void {
+    this.#remove([...this.#waiters.values()].filter((waiter) => waiter.member === member));
+  }
+
+  #forgetBefore(time: number): void {
+    const gone: Waiter[] = [];
+    for (const waiter of this.#waiters.values()) {
+      if (waiter.triedAt >= time) break;
+      if (waiter.member !== this.#self) gone.push(waiter);
+    }
+    if (gone.length !== 0) this.#remove(gone);
+  }
+
+  #remove(waiters: readonly Waiter[]): void {
+    for (const waiter of waiters) {
+      this.#waiters.delete(nameOf(waiter));
+      for (const line of waiter.lines) line.waiters.delete(waiter);
+    }
+    for (const line of new Set(waiters.flatMap(({ lines }) => lines))) {
+      if (line.waiters.size === 0) this.#close(line);
+      else this.#look(line);
+    }
+  }
+
+  #close(line: Line): void {
+    line.turn?.timer.cancel();
+    line.unwatch();
+    this.#releaseWriters(line, true);
+    this.#written.delete(line);
+    this.#lines.delete(line.name);
+  }
+}
+
+const nameOf = ({ member, number }: WaiterId): string => `${member} ${number}`;
+
+/** The last one of the first `count`. */
+function lastOf(waiters: ReadonlySet<Waiter>, count: number): Waiter | undefined {
+  let last: Waiter | undefined;
+  let left = count;
+  for (const waiter of waiters) {
+    if (left-- === 0) break;
+    last = waiter;
+  }
+  return last;
+}
+
+/** Who reads a stream without a group takes nothing from anybody, and has a line of its own. */
+const isShared = ({ type, group }: Pick<Wanted, "type" | "group">): boolean =>
+  type !== "stream" || group !== undefined;

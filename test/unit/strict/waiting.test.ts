@@ -1,0 +1,213 @@
+// Clients of several members that wait at keys: one log, a machine for each member, and time that the test moves.
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { RespWriter } from "../../../src/codec/resp-writer.ts";
+import type { ClientRegistry } from "../../../src/doors/resp/clients.ts";
+import { encodeRequest } from "../../../src/doors/resp/feeder.ts";
+import { BlockedClient } from "../../../src/strict/blocked-client.ts";
+import type { Unit } from "../../../src/strict/entry.ts";
+import { decodeReplies, encodeTransaction } from "../../../src/strict/transaction.ts";
+import type { Done } from "../../../src/strict/units.ts";
+import { RETRY_MS, TURN_MS, WaitingLines } from "../../../src/strict/waiting-lines.ts";
+import { Member, unitOf } from "./machine-under-test.ts";
+
+const ENCODER = new TextEncoder();
+const DECODER = new TextDecoder();
+/** How long the log takes for an entry, in ms. */
+const LOG_MS = 1;
+const pass = (ms = 20) => vi.advanceTimersByTimeAsync(ms);
+const runtime = {
+  monotonic: () => Date.now(),
+  after(ms: number, task: () => void) {
+    const timer = setTimeout(task, ms);
+    return { cancel: () => clearTimeout(timer) };
+  },
+};
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+class Cluster {
+  readonly members = [0, 1, 2].map(() => new Member().begin());
+  readonly lines = this.members.map(({ machine }, at) => {
+    const lines = new WaitingLines({ self: `member ${at}`, runtime, hurry() {} });
+    lines.moveTo(machine.store!);
+    machine.waiting = lines;
+    return lines;
+  });
+  readonly dead = new Set<number>();
+  /** What clients have heard, in the order of that. */
+  readonly heard: string[] = [];
+  readonly releases = new Map<string, Parameters<ClientRegistry["setWaiting"]>[1]>();
+  entries = 0;
+
+  write(at: number, line: string): void {
+    void this.#propose(at, unitOf(line, false)).then(({ replies }) => this.#hear(line, replies));
+  }
+
+  async wait(at: number, name: string, line: string): Promise<void> {
+    const parts: ConstructorParameters<typeof BlockedClient>[0] = {
+      ...{ lines: this.lines[at]!, runtime },
+      clients: { setWaiting: (_, release) => void this.releases.set(name, release) },
+      attempt: async (waiter, words) => {
+        const commands =
+          words === undefined ? [] : [{ database: 0, request: encodeRequest(words) }];
+        const bytes = encodeTransaction({ waiter, commands });
+        const unit = { ...unitOf(line, false), isTransaction: true, bytes };
+        const { replies, wish } = await this.#propose(at, unit);
+        return { replies: decodeReplies(replies)![0]!, wish };
+      },
+    };
+    const words = line.split(" ").map((word) => ENCODER.encode(word));
+    void new BlockedClient(parts, 0, words).reply.then((write) => {
+      const reply = new RespWriter();
+      write(reply);
+      this.#hear(name, reply.view());
+    });
+    await pass(2 * LOG_MS);
+  }
+
+  get isAnyAwaited(): boolean {
+    return this.members.some(
+      ({ machine }, at) => !this.dead.has(at) && !machine.store!.waits.isEmpty,
+    );
+  }
+
+  #hear(name: string, reply: Uint8Array): void {
+    this.heard.push(`${name} ${DECODER.decode(reply).split("\r\n").at(-2)}`);
+  }
+
+  #propose(from: number, unit: Unit): Promise<Done> {
+    return new Promise((resolve, fail) => {
+      if (this.dead.has(from)) return;
+      const answer = (replies: Uint8Array, wish: Done["wish"]) =>
+        resolve({ replies: replies.slice(), wish });
+      setTimeout(() => {
+        this.entries++;
+        for (const [at, member] of this.members.entries()) {
+          if (this.dead.has(at)) continue;
+          member.applyUnit(unit, at === from ? { writes: true, answer, fail } : undefined);
+        }
+      }, LOG_MS);
+    });
+  }
+}
+
+it("serves them in the order of asking, before the writer has its reply", async () => {
+  const cluster = new Cluster();
+  for (const [i, at] of [2, 0, 0, 1, 2].entries()) await cluster.wait(at, `w${i}`, "BLPOP jobs 0");
+  cluster.write(1, "RPUSH jobs a b c d");
+  await pass();
+  expect(cluster.heard.slice(0, 3)).toEqual(["w0 a", "w1 b", "w2 c"]);
+  expect(cluster.heard.slice(3).sort()).toEqual(["RPUSH jobs a b c d :4", "w3 d"]);
+  cluster.write(0, "RPUSH jobs e");
+  await pass();
+  expect(cluster.heard).toContain("w4 e");
+  expect(cluster.isAnyAwaited).toBe(false);
+});
+
+it("keeps the order when they try again by themselves", async () => {
+  const cluster = new Cluster();
+  await cluster.wait(0, "first", "BLPOP jobs 0");
+  await pass(RETRY_MS / 2);
+  await cluster.wait(1, "second", "BLPOP jobs 0");
+  await pass(10 * RETRY_MS + RETRY_MS * 0.75);
+  cluster.write(2, "RPUSH jobs a b");
+  await pass();
+  expect(cluster.heard).toEqual(expect.arrayContaining(["first a", "second b"]));
+});
+
+it("takes one entry for the one that is served, however many wait", async () => {
+  const cluster = new Cluster();
+  for (let i = 0; i < 200; i++) await cluster.wait(i % 3, `w${i}`, "BZPOPMIN jobs 0");
+  const before = cluster.entries;
+  cluster.write(0, "ZADD jobs 7 job");
+  await pass();
+  expect(cluster.entries - before).toBe(2);
+  expect(cluster.heard).toContain("w0 7");
+});
+
+it("takes no entry for readers of a group where a write brings nothing for them", async () => {
+  const cluster = new Cluster();
+  cluster.write(0, "XGROUP CREATE s g $ MKSTREAM");
+  for (const at of [0, 1, 2]) {
+    await cluster.wait(at, `w${at}`, `XREADGROUP GROUP g c${at} BLOCK 0 STREAMS s >`);
+  }
+  const before = cluster.entries;
+  cluster.write(1, "XADD s 1-1 f v");
+  await pass();
+  cluster.write(0, "XACK s g 1-1");
+  await pass(1000);
+  expect(cluster.entries - before).toBe(3);
+  expect(cluster.heard).toContain("w0 v");
+  cluster.write(0, "DEL s");
+  await pass();
+  expect(cluster.heard.filter((line) => /^w[12] -NOGROUP/.test(line))).toHaveLength(2);
+  expect(cluster.isAnyAwaited).toBe(false);
+});
+
+it("gives an entry of a stream to all who read it without a group", async () => {
+  const cluster = new Cluster();
+  for (const at of [0, 1, 1]) await cluster.wait(at, `w${at}`, "XREAD BLOCK 0 STREAMS s $");
+  cluster.write(2, "XADD s 1-1 f v");
+  await pass();
+  expect(cluster.heard).toEqual(["XADD s 1-1 f v 1-1", "w0 v", "w1 v", "w1 v"]);
+  expect(cluster.isAnyAwaited).toBe(false);
+});
+
+it("takes nothing for the clients of a dead member, and waits for them once", async () => {
+  const cluster = new Cluster();
+  for (const [i, at] of [2, 0, 2, 1].entries()) await cluster.wait(at, `w${i}`, "BLPOP jobs 0");
+  cluster.dead.add(2);
+  cluster.write(0, "RPUSH jobs a b");
+  await pass(TURN_MS - 10);
+  expect(cluster.heard).toEqual([]);
+  await pass();
+  expect(cluster.heard.sort()).toEqual(["RPUSH jobs a b :2", "w1 a", "w3 b"]);
+  expect(cluster.isAnyAwaited).toBe(false);
+});
+
+it("forgets the clients of a dead member at keys that nobody writes", async () => {
+  const cluster = new Cluster();
+  await cluster.wait(2, "lost", "BLPOP quiet 0");
+  cluster.dead.add(2);
+  await pass(4 * RETRY_MS);
+  await cluster.wait(0, "later", "BLPOP other 0.001");
+  await pass();
+  expect(cluster.isAnyAwaited).toBe(false);
+});
+
+it("lets the next one go first where the time of a client is over", async () => {
+  const cluster = new Cluster();
+  await cluster.wait(0, "impatient", "BLPOP jobs 0.01");
+  await cluster.wait(1, "patient", "BLPOP jobs 0");
+  await pass();
+  cluster.write(2, "RPUSH jobs a");
+  await pass();
+  expect(cluster.heard.sort()).toEqual(["RPUSH jobs a :1", "impatient *-1", "patient a"]);
+});
+
+it("gives a client what was taken for it while CLIENT UNBLOCK came", async () => {
+  const cluster = new Cluster();
+  await cluster.wait(0, "worker", "BLPOP jobs 0");
+  cluster.write(1, "RPUSH jobs a");
+  await pass(LOG_MS);
+  expect(cluster.releases.get("worker")!("error")).toBe(true);
+  await pass();
+  expect(cluster.heard).toContain("worker a");
+});
+
+it("has its clients try again when the member has copied the state", async () => {
+  const cluster = new Cluster();
+  await cluster.wait(0, "worker", "BLPOP jobs 0");
+  const [behind, ...others] = cluster.members as [Member, Member, Member];
+  for (const member of others) member.run("RPUSH jobs a");
+  const { machine } = others[0];
+  behind.machine.resume(
+    Array.from(machine.parts(), (part) => part.slice()),
+    machine.index,
+  );
+  cluster.lines[0]!.moveTo(behind.machine.store!);
+  await pass();
+  expect(cluster.heard).toEqual(["worker a"]);
+  expect(cluster.isAnyAwaited).toBe(false);
+});
