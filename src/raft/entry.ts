@@ -24,3 +24,9 @@ const ENTRY_OVERHEAD_BYTES = 24;
 export function sizeOf(entry: Entry): number {
   return ENTRY_OVERHEAD_BYTES + (entry.kind === "command" ? entry.command.length : 0);
 }
+
+export function bytesOf(entries: readonly Entry[]): number {
+  let bytes = 0;
+  for (const entry of entries) bytes += sizeOf(entry);
+  return bytes;
+}

@@ -11,7 +11,7 @@ import {
   membersOf,
   settled,
 } from "./configuration.ts";
-import { type Entry, sizeOf } from "./entry.ts";
+import { bytesOf, type Entry, sizeOf } from "./entry.ts";
 import type { LeadingMember, Proposed } from "./leading-member.ts";
 import { Lease } from "./lease.ts";
 import type { Message } from "./message.ts";
@@ -41,6 +41,7 @@ export class Leadership {
   #holdsEntries = false;
   /** The others are told all, though they could wait. */
   #tellsAll = false;
+  #committedAtTick: LogIndex = 0;
 
   constructor(member: LeadingMember) {
     this.#member = member;
@@ -178,6 +179,12 @@ export class Leadership {
   tick(): boolean {
     const { id, log, limits } = this.#member;
     this.#ticks++;
+    for (const progress of this.#progress.values()) {
+      progress.pace.tick(log.committed < log.last.index);
+      // The next commit may need it.
+      if (log.committed === this.#committedAtTick) progress.isSpare = false;
+    }
+    this.#committedAtTick = log.committed;
     if (this.#ticks % limits.heartbeatTicks === 0) this.#beat();
     if (this.#ticks < limits.electionTicks) return true;
     this.#ticks = 0;
@@ -238,7 +245,7 @@ export class Leadership {
     const { log } = this.#member;
     log.append([entry]);
     this.#uncommittedBytes += sizeOf(entry);
-    for (const progress of this.#progress.values()) progress.unsentBytes += sizeOf(entry);
+    for (const progress of this.#progress.values()) progress.appended(sizeOf(entry));
     this.#hasNews = true;
     return entry;
   }
@@ -258,7 +265,7 @@ export class Leadership {
     }
     for (const other of others) {
       if (this.#progress.has(other)) continue;
-      this.#progress.set(other, new Progress(log.last.index + 1, limits.maxAppendsInFlight));
+      this.#progress.set(other, new Progress(log.last.index + 1, limits));
     }
   }
 
@@ -271,9 +278,8 @@ export class Leadership {
       voter === id ? log.durable : (this.#progress.get(voter)?.matches ?? 0);
     const index = agreedIndex(log.configuration, heldBy);
     if (index <= before || log.termAt(index) !== term) return;
-    for (const entry of log.slice(before + 1, Number.POSITIVE_INFINITY, index)) {
-      this.#uncommittedBytes = Math.max(0, this.#uncommittedBytes - sizeOf(entry));
-    }
+    const bytes = bytesOf(log.slice(before + 1, Number.POSITIVE_INFINITY, index));
+    this.#uncommittedBytes = Math.max(0, this.#uncommittedBytes - bytes);
     log.commit(index);
     if (this.#lease === undefined) this.#hasNews = true;
     else this.#hasSilentCommits = true;
@@ -298,7 +304,7 @@ export class Leadership {
       this.#holdsEntries ||= progress.unsentBytes !== 0;
       return;
     }
-    while (!progress.isPaused) {
+    while (!progress.isPaused && progress.allowedBytes > 0) {
       const previous = progress.next - 1;
       const term = log.termAt(previous);
       if (term === undefined) {
@@ -308,14 +314,14 @@ export class Leadership {
         this.#member.send(id, { type: "snapshot", snapshot });
         return;
       }
-      const entries = log.slice(progress.next, limits.maxAppendBytes);
+      const entries = log.slice(progress.next, progress.allowedBytes);
       const committed = this.#newsFor(progress);
       const isProbe = progress.state === "probe" && progress.matches < log.last.index;
       const mayWait = this.#hasSilentCommits && !this.#tellsAll;
       const knows = progress.told >= committed || (mayWait && progress.awaits <= progress.told);
       if (entries.length === 0 && knows && !isProbe && !always) return;
       progress.told = Math.max(committed, this.#committedBy(id, previous + entries.length));
-      progress.sent(previous + entries.length);
+      progress.sent(previous + entries.length, bytesOf(entries));
       progress.unsentBytes = progress.next > log.last.index ? 0 : Number.POSITIVE_INFINITY;
       this.#member.send(id, {
         type: "append",

@@ -9,6 +9,8 @@ export interface RaftLimits {
   readonly maxAppendBytes: number;
   /** Messages with entries that a member has not answered, at most. */
   readonly maxAppendsInFlight: number;
+  /** The same in bytes of entries. A member that returns would else get all that it lacks in one go, while clients wait. */
+  readonly maxBytesInFlight: number;
   /** Bytes of proposals that are not committed, at most; beyond, proposals are refused. */
   readonly maxUncommittedBytes: number;
   /** Bytes of committed entries that are handed out at a time. */
@@ -22,6 +24,7 @@ export const DEFAULT_RAFT_LIMITS: RaftLimits = {
   heartbeatTicks: 1,
   maxAppendBytes: 256 * 1024,
   maxAppendsInFlight: 256,
+  maxBytesInFlight: 2 * 1024 * 1024,
   maxUncommittedBytes: 64 * 1024 * 1024,
   maxAppliedBytes: 4 * 1024 * 1024,
   maxHeldBytes: 0,

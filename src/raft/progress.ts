@@ -5,7 +5,11 @@
  *     │  <──── a message was lost ──────────
  *     └─ what it lacks is compacted away ──> snapshot      nothing, until it has taken over the state
  */
+import type { RaftLimits } from "./limits.ts";
+import { Pace } from "./pace.ts";
 import type { LogIndex } from "./position.ts";
+
+type WindowLimits = Pick<RaftLimits, "maxAppendBytes" | "maxAppendsInFlight" | "maxBytesInFlight">;
 
 export class Progress {
   /** Up to here its log is the leader's, and durable. */
@@ -28,15 +32,18 @@ export class Progress {
   #state: "probe" | "replicate" | "snapshot" = "probe";
   /** Of a probe: it has been sent, and nothing has come back. */
   #isWaiting = false;
-  /** Last indexes of messages that were not answered. */
-  #inFlight: LogIndex[] = [];
+  /** Messages that were not answered: the last index of each, and how many bytes were sent before it. */
+  #inFlight: { readonly last: LogIndex; readonly bytesBefore: number }[] = [];
+  #sentBytes = 0;
   /** What the state that it takes over stands for. */
   #snapshot: LogIndex = 0;
-  readonly #maxInFlight: number;
+  readonly #limits: WindowLimits;
+  readonly pace: Pace;
 
-  constructor(next: LogIndex, maxInFlight: number) {
+  constructor(next: LogIndex, limits: WindowLimits) {
     this.next = next;
-    this.#maxInFlight = maxInFlight;
+    this.#limits = limits;
+    this.pace = new Pace(limits.maxAppendBytes);
   }
 
   get state(): "probe" | "replicate" | "snapshot" {
@@ -46,7 +53,12 @@ export class Progress {
   /** Nothing may be sent to it now. */
   get isPaused(): boolean {
     if (this.#state === "probe") return this.#isWaiting;
-    return this.#state === "snapshot" || this.#inFlight.length >= this.#maxInFlight;
+    if (this.#state === "snapshot") return true;
+    const { length } = this.#inFlight;
+    if (length === 0) return false;
+    const { maxAppendsInFlight, maxBytesInFlight } = this.#limits;
+    const bytes = this.#sentBytes - this.#inFlight[0]!.bytesBefore;
+    return length >= maxAppendsInFlight || bytes >= maxBytesInFlight;
   }
 
   /**
@@ -56,6 +68,20 @@ export class Progress {
   mayWait(mostBytes: number): boolean {
     const isNeeded = !this.isSpare || this.awaits > this.told;
     return !isNeeded && this.#state === "replicate" && this.unsentBytes < mostBytes;
+  }
+
+  /** Bytes of entries in the next message, unless one entry is longer; 0 or less: it has to wait. */
+  get allowedBytes(): number {
+    const { maxAppendBytes } = this.#limits;
+    const catchesUp = this.isSpare && this.unsentBytes === Number.POSITIVE_INFINITY;
+    const isPaced = catchesUp && this.#state === "replicate";
+    return isPaced ? Math.min(maxAppendBytes, this.pace.bytes) : maxAppendBytes;
+  }
+
+  /** An entry of so many bytes has come into the log. */
+  appended(bytes: number): void {
+    this.unsentBytes += bytes;
+    this.pace.appended(bytes);
   }
 
   /** The leader looks whether it says something. */
@@ -70,12 +96,14 @@ export class Progress {
     return this.#state === "snapshot" || this.matches < index;
   }
 
-  /** Entries up to `last` were sent; none where that is below `next`. */
-  sent(last: LogIndex): void {
+  /** Entries of so many bytes up to `last` were sent; none where that is below `next`. */
+  sent(last: LogIndex, bytes: number): void {
     if (this.#state === "probe") this.#isWaiting = true;
     if (this.#state !== "replicate" || last < this.next) return;
     this.next = last + 1;
-    this.#inFlight.push(last);
+    this.#inFlight.push({ last, bytesBefore: this.#sentBytes });
+    this.#sentBytes += bytes;
+    if (this.unsentBytes === Number.POSITIVE_INFINITY) this.pace.sent(bytes);
   }
 
   /** Its log is the leader's up to `index`. Whether that is news. */
@@ -83,7 +111,7 @@ export class Progress {
     const isNews = index > this.matches;
     this.matches = Math.max(this.matches, index);
     this.next = Math.max(this.next, index + 1);
-    const answered = this.#inFlight.findIndex((last) => last > index);
+    const answered = this.#inFlight.findIndex(({ last }) => last > index);
     this.#inFlight.splice(0, answered === -1 ? this.#inFlight.length : answered);
     if (this.#state === "probe" || (this.#state === "snapshot" && this.matches >= this.#snapshot)) {
       this.#state = "replicate";

@@ -1,13 +1,15 @@
-/** A leader sends entries at once to those that commit them, and many together to the others. */
+/** A leader sends entries at once to those that commit them, and many together to the others. Who is behind catches up at a pace. */
 import { expect, test } from "vitest";
+import { bytesOf } from "../../../src/raft/entry.ts";
+import type { RaftLimits } from "../../../src/raft/limits.ts";
+import type { Message } from "../../../src/raft/message.ts";
 import { Raft } from "../../../src/raft/raft.ts";
 import { Group, text } from "./group.ts";
 
 /** "a" leads, and has committed its last entry with "b". */
-function begin() {
+function begin(limits: Partial<RaftLimits> = { maxHeldBytes: 1000 }) {
   const configuration = { voters: ["a", "b", "c"], outgoing: [], learners: [] };
   const lease = { ms: 300, now: () => 1000 };
-  const limits = { maxHeldBytes: 1000 };
   const on = new Group({ raft: Raft, configuration, isVolatile: true, lease, limits });
   on.elect("a");
   const [a, b, c] = ["a", "b", "c"].map((id) => on.member(id).raft) as [Raft, Raft, Raft];
@@ -65,4 +67,51 @@ test.each<[string, (raft: Record<"a" | "c", Raft>) => void]>([
   happen({ a, c });
   on.settle();
   expect(c.log.last.index).toBeGreaterThanOrEqual(index);
+});
+
+/** "c" is back, and lacks 100 entries of 100 bytes. */
+function beginBehind() {
+  const all = begin({ maxHeldBytes: 0, maxAppendBytes: 200, maxBytesInFlight: 1000 });
+  const { on, a, write } = all;
+  for (let n = 0; n < 100; n++) write(ENTRY, ({ to }) => to === "c");
+  a.lost("c");
+  return { ...all, bytesToC: () => bytesIn(on.network.filter(({ to }) => to === "c")) };
+}
+
+const ENTRY = "x".repeat(76);
+const bytesIn = (messages: readonly Message[]): number =>
+  bytesOf(messages.flatMap((message) => (message.type === "append" ? message.entries : [])));
+
+test("who is far behind has a bounded part under way, and catches up at once while nobody writes", () => {
+  const { on, a, c, lacks, bytesToC } = beginBehind();
+  a.tick();
+  let most = 0;
+  on.settle(() => {
+    most = Math.max(most, bytesToC());
+    return false;
+  });
+  expect(lacks(c)).toBe(0);
+  expect(most).toBeGreaterThan(500);
+  expect(most).toBeLessThanOrEqual(1200);
+});
+
+test("while clients write, it gets three times what they do", () => {
+  const { c, write, lacks } = beginBehind();
+  for (let n = 0; n < 25; n++) write(ENTRY);
+  expect(lacks(c)).toBeGreaterThan(40);
+  expect(lacks(c)).toBeLessThanOrEqual(50);
+  for (let n = 0; n < 25; n++) write(ENTRY);
+  expect(lacks(c)).toBe(0);
+});
+
+test("it gets everything when nothing is committed without it", () => {
+  const { on, a, write } = beginBehind();
+  const isOfB = ({ to }: Message) => to === "b";
+  write(ENTRY);
+  for (let tick = 0; tick < 2; tick++) {
+    a.tick();
+    write(ENTRY, isOfB);
+  }
+  on.settle(isOfB);
+  expect(a.log.committed).toBe(a.log.last.index);
 });
