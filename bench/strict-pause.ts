@@ -1,7 +1,7 @@
 // The longest pause of members of strict databases while clients write and a state of millions of keys is written to disks, or copied by another
 // member.
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fill } from "./loader.ts";
@@ -20,6 +20,7 @@ const FILLED_PER_SECOND = 250_000;
 const WRITTEN_PER_SECOND = 100_000;
 const LIMIT_MS = 10;
 const LOOK_MS = 200;
+const REMOVING_MS = 500;
 /** With fewer, the log has all of them, and nobody needs a state. */
 const LEAST_KEYS = 2_000_000;
 /** A state that takes longer never comes. */
@@ -41,7 +42,7 @@ export async function strictPauseBench(
     const folder = mkdtempSync(join(tmpdir(), "ringlet-bench-"));
     try {
       const found = await withMembers(processes, how, folder, (nodes, startAgain) =>
-        measure(processes, nodes, keys, how === "in memory" ? startAgain : undefined),
+        measure(processes, nodes, keys, how === "in memory" ? startAgain : folder),
       );
       const goal = {
         what: `longest pause of members while a state of ${keys} keys is taken, ${how}`,
@@ -115,25 +116,23 @@ interface Found {
   readonly seconds: number;
 }
 
-/** `startAgain`: has the last member lose and copy the state; left out: all write theirs to their disks. */
+/** `way`: what has the last member lose and copy the state, or the folder in which all write theirs. */
 async function measure(
   processes: Processes,
   nodes: readonly Server[],
   keys: number,
-  startAgain: ((node: Server) => Promise<Server>) | undefined,
+  way: ((node: Server) => Promise<Server>) | string,
 ): Promise<Found> {
   const leader = nodes[0]!;
   const load = { keys, valueBytes: VALUE_BYTES };
-  // The first page of metrics is made by code that is still to be compiled, which is no pause of a state.
-  for (const node of nodes) await figureOf(node, "applied_index");
   await fill(leader, { ...load, perSecond: FILLED_PER_SECOND });
-  const watched = startAgain === undefined ? nodes : nodes.slice(0, -1);
+  const watched = typeof way === "string" ? nodes : nodes.slice(0, -1);
   let seconds = 0;
   const write = { ...leader, command: "SET key:000000000000 yyy" };
   const reports = await probed(processes, [...watched, write], async () => {
     const began = Date.now();
     let isOver = false;
-    const taken = (startAgain === undefined ? written(nodes, began) : copied(nodes, startAgain))
+    const taken = (typeof way === "string" ? written(way) : copied(nodes, way))
       .then(() => {
         seconds = (Date.now() - began) / 1000;
       })
@@ -153,11 +152,15 @@ async function measure(
   };
 }
 
-/** Resolves when each member has written a state since `began`. */
-async function written(nodes: readonly Server[], began: number): Promise<void> {
-  for (const node of nodes) {
-    await until(async () => (await figureOf(node, "snapshot_timestamp_seconds")) * 1000 > began);
+/** Resolves when each member has written another state, and removed what was before it. Pages of metrics would be pauses of their own. */
+async function written(folder: string): Promise<void> {
+  const statesOf = (member: string) =>
+    readdirSync(join(folder, member)).filter((name) => /^strict-state-\d+$/.test(name));
+  const members = readdirSync(folder).map((member) => ({ member, before: statesOf(member) }));
+  for (const { member, before } of members) {
+    await until(async () => statesOf(member).some((name) => !before.includes(name)));
   }
+  await new Promise((resolve) => setTimeout(resolve, REMOVING_MS));
 }
 
 /** Kills the last member, starts it again, and resolves when it has the state of another one. */

@@ -4,12 +4,13 @@ import type { Arguments } from "../../store/arguments.ts";
 import type { ConnectionDoor } from "../client-connection.ts";
 import type { Pace } from "../pace.ts";
 import type { Outcome } from "./feeder.ts";
+import type { InputOwner } from "./pending-input.ts";
 import type { ReplyGate } from "./reply-gate.ts";
 import type { Session } from "./session.ts";
 import type { DoorFeeder } from "./strict-door.ts";
 
 /** What a connection needs of the door that it came in by. */
-export interface ConnectionOwner<Connection> extends ConnectionDoor<Connection> {
+export interface ConnectionOwner<Connection> extends ConnectionDoor<Connection>, InputOwner {
   readonly feeder: DoorFeeder;
   /** Longest command in bytes. */
   readonly maxRequestBytes: number;

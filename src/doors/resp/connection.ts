@@ -47,7 +47,7 @@ export class RespConnection
     super(door, stream, session, "client");
     this.#door = door;
     this.#hasPace = hasPace;
-    this.#pending = new PendingInput((bytes) => door.addPending(bytes));
+    this.#pending = new PendingInput(door);
     this.kernelConnection = session.kernelConnection;
   }
 
@@ -114,7 +114,8 @@ export class RespConnection
     if (!this.waiting && pending.isWholeWith(bytes)) {
       const total = pending.bytes + bytes.length;
       this.#single[0] = bytes;
-      this.#run(pending.bytes === 0 ? this.#single : [...pending.take(), bytes], total);
+      if (pending.bytes === 0) this.#run(this.#single, total);
+      else pending.take((parts) => this.#run([...parts, bytes], total));
       this.#single[0] = EMPTY;
       return;
     }
@@ -220,9 +221,8 @@ export class RespConnection
   #runPending(): void {
     const { bytes } = this.#pending;
     if (bytes === 0) return;
-    const parts = this.#pending.take();
     this.#door.updateClock();
-    this.#run(parts, bytes);
+    this.#pending.take((parts) => this.#run(parts, bytes));
   }
 
   #run(parts: readonly Uint8Array[], total: number): void {

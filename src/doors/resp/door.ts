@@ -11,6 +11,7 @@ import type { Commander } from "./commander.ts";
 import { RespConnection } from "./connection.ts";
 import type { ConnectionOwner } from "./connection-owner.ts";
 import { Feeder } from "./feeder.ts";
+import { InputBlocks } from "./input-blocks.ts";
 import type { ReplyGate } from "./reply-gate.ts";
 import { Session } from "./session.ts";
 import type { DoorFeeder } from "./strict-door.ts";
@@ -49,6 +50,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
   readonly feeder: DoorFeeder;
   readonly gate: ReplyGate | undefined;
   readonly pace: Pace;
+  readonly inputBlocks = new InputBlocks();
   readonly log: Logger;
   readonly #node: RingletNode;
   readonly #limits: RespDoorLimits;

@@ -1,19 +1,30 @@
 // What a client has sent that was not run yet: the beginning of a command, or what waits behind one.
 
+import type { InputBlocks } from "./input-blocks.ts";
+
 const EMPTY = new Uint8Array(0);
 
+/** The door of the client. */
+export interface InputOwner {
+  readonly inputBlocks: InputBlocks;
+  /** Hears how many bytes come, or, below 0, go. */
+  addPending(bytes: number): void;
+}
+
 export class PendingInput {
-  readonly #count: (bytes: number) => void;
+  readonly #door: InputOwner;
   #parts: Uint8Array[] = [];
+  /** What is lent, and the part that lies in it. */
+  #block: Uint8Array | undefined;
+  #inBlock: Uint8Array = EMPTY;
   #bytes = 0;
   /** How many bytes there must be before it is worth looking at them. */
   neededBytes = 0;
   /** Bytes that the kernel has read already of a long command. */
   scannedBytes = 0;
 
-  /** `count` hears how many bytes come, or, below 0, go. */
-  constructor(count: (bytes: number) => void) {
-    this.#count = count;
+  constructor(door: InputOwner) {
+    this.#door = door;
   }
 
   get bytes(): number {
@@ -27,9 +38,21 @@ export class PendingInput {
 
   /** Takes a copy of bytes that follow. */
   push(bytes: Uint8Array): void {
-    this.#parts.push(bytes.slice());
+    if (!this.#putInBlock(bytes)) this.#parts.push(bytes.slice());
     this.#bytes += bytes.length;
-    this.#count(bytes.length);
+    this.#door.addPending(bytes.length);
+  }
+
+  #putInBlock(bytes: Uint8Array): boolean {
+    const at = this.#inBlock.length;
+    if (at !== 0 && this.#parts.at(-1) !== this.#inBlock) return false;
+    this.#block ??= this.#door.inputBlocks.lend(bytes.length);
+    if (this.#block === undefined || at + bytes.length > this.#block.length) return false;
+    this.#block.set(bytes, at);
+    this.#inBlock = this.#block.subarray(0, at + bytes.length);
+    if (at !== 0) this.#parts.pop();
+    this.#parts.push(this.#inBlock);
+    return true;
   }
 
   /** Puts bytes in front of all, or, `alone`, in the place of all. */
@@ -38,11 +61,17 @@ export class PendingInput {
     this.#set([bytes, ...parts], bytes.length + (alone ? 0 : this.#bytes));
   }
 
-  /** All that there is; from now on there is nothing. */
-  take(): readonly Uint8Array[] {
-    const parts = this.#parts;
+  /** Gives `use` all that there is, until that returns; from now on there is nothing. */
+  take(use?: (parts: readonly Uint8Array[]) => void): void {
+    const [parts, block] = [this.#parts, this.#block];
+    this.#block = undefined;
+    this.#inBlock = EMPTY;
     this.#set([], 0);
-    return parts;
+    try {
+      use?.(parts);
+    } finally {
+      if (block !== undefined) this.#door.inputBlocks.takeBack(block);
+    }
   }
 
   /** A copy of what the kernel has not read. */
@@ -61,7 +90,7 @@ export class PendingInput {
     this.#parts = parts;
     this.#bytes = bytes;
     this.forgetProgress();
-    this.#count(more);
+    this.#door.addPending(more);
   }
 }
 
