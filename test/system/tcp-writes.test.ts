@@ -14,16 +14,26 @@ interface Accepted {
 }
 
 const accepted: Accepted[] = [];
-const listener = await listenTcp("127.0.0.1", 0, (stream) => {
+/** Sends back what comes. Behind a chunk that ends with a dot it closes, behind a star it says more, and behind a bang it breaks off. */
+function echo(stream: ByteStream): void {
   const client: Accepted = { stream, drained: 0, closed: [] };
   accepted.push(client);
   stream.start({
-    received: (bytes) => stream.write(bytes),
+    received: (bytes) => {
+      const last = String.fromCharCode(bytes.at(-1)!);
+      stream.write(bytes);
+      if (last === "*") stream.write(Buffer.from(MORE));
+      if (last === ".") stream.end();
+      if (last === "!") stream.destroy();
+    },
     ended: () => stream.end(),
     drained: () => client.drained++,
     closed: (error) => client.closed.push(error),
   });
-});
+}
+
+const MORE = "more".repeat(5000);
+const listener = await listenTcp("127.0.0.1", 0, echo, { keepAlive: () => 0 });
 
 afterAll(async () => {
   for (const { stream } of accepted) stream.destroy();
@@ -91,6 +101,24 @@ test("a client that goes while bytes wait for it is closed once, and others go o
   other.socket.destroy();
   await until(() => other.client.closed.length === 1);
   expect(one.client.closed.length).toBe(1);
+});
+
+test("replies to the pipelines of one turn are whole and in order, whatever follows them", async () => {
+  const clients = [];
+  for (let i = 0; i < 80; i++) clients.push({ ...(await dial()), heard: "", said: "" });
+  for (const [i, one] of clients.entries()) {
+    one.socket.on("data", (bytes: Buffer) => {
+      one.heard += bytes.toString();
+    });
+    // Few do more, so that many replies wait in between.
+    const last = { 5: "*", 6: ".", 7: "!" }[i % 40] ?? "";
+    const pipeline = `${i} `.repeat(200) + last;
+    one.said = last === "*" ? pipeline + MORE : pipeline;
+    one.socket.write(pipeline);
+  }
+  await until(() => clients.every(({ heard, said }) => heard.length >= said.length));
+  expect(clients.map(({ heard }) => heard)).toEqual(clients.map(({ said }) => said));
+  for (const { socket } of clients) socket.destroy();
 });
 
 /** Reads beside the listener, on a core of its own where there is one, and tells how many bytes came, and how often others than expected. */

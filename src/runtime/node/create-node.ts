@@ -238,7 +238,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
   const keepAlive = () => node.settings.get("tcpKeepalive");
   const listenFor = ({ host, port }: ListenAddress): Listen =>
     clientTls === undefined
-      ? (accept) => listenTcp(host, port, accept, keepAlive)
+      ? (accept) => listenTcp(host, port, accept, { keepAlive })
       : async (accept, refused) => {
           const { listenTls } = await import("./tls.ts");
           return listenTls({ host, port }, clientTls, { accept, refused }, keepAlive);

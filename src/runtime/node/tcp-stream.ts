@@ -3,6 +3,7 @@ import { connect, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { Views } from "../../base/views.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
+import type { GatheredReplies } from "./gathered-replies.ts";
 import { HandleWriter, type SocketHandle, WriteParts } from "./handle-writer.ts";
 
 /**
@@ -26,8 +27,14 @@ export class SharedBuffers {
   readonly read = new Uint8Array(READ_BYTES);
   readonly received = new Views(this.read);
   readonly parts = new WriteParts();
+  /** Undefined: all that is written leaves at once. */
+  readonly replies: GatheredReplies | undefined;
   #write = Buffer.allocUnsafeSlow(WRITE_BYTES);
   readonly #spare: Buffer<ArrayBuffer>[] = [];
+
+  constructor(replies?: GatheredReplies) {
+    this.replies = replies;
+  }
 
   /** Writes a copy of `bytes`. A socket that does not take a long one at once keeps the buffer that it is in. */
   write(socket: Socket, bytes: Uint8Array): void {
@@ -128,7 +135,12 @@ export class TcpStream implements ByteStream {
   start(handler: StreamHandler): void {
     this.#handler = handler;
     const accepted = this.#accepted;
-    const adopted = accepted && adopt(accepted, this.#buffers, (bytes) => handler.received(bytes));
+    const { replies } = this.#buffers;
+    const received = (bytes: Uint8Array): void => {
+      replies?.begin(this, bytes.length);
+      handler.received(bytes);
+    };
+    const adopted = accepted && adopt(accepted, this.#buffers, received);
     const reading = adopted?.socket;
     if (adopted !== undefined) this.#socket = adopted.socket;
     const socket = this.#socket;
@@ -162,6 +174,11 @@ export class TcpStream implements ByteStream {
   }
 
   write(bytes: Uint8Array): void {
+    if (this.#buffers.replies?.keep(this, bytes) !== true) this.send(bytes);
+  }
+
+  /** As write(), for what has waited with the replies of others, or need not. */
+  send(bytes: Uint8Array): void {
     const writer = this.#writer;
     if (writer !== undefined && !this.#ending && writer.isFree && writer.write(bytes)) return;
     if (!this.#socket.writable) return;
@@ -180,6 +197,7 @@ export class TcpStream implements ByteStream {
 
   end(graceMs = CLOSE_GRACE_MS): void {
     if (this.#ending || this.#socket.destroyed) return;
+    this.#buffers.replies?.sendAllOf(this);
     this.#ending = true;
     // What still comes is read: closing on unread bytes would take the last reply from the other side.
     this.#socket.resume();
@@ -193,6 +211,7 @@ export class TcpStream implements ByteStream {
   }
 
   destroy(): void {
+    this.#buffers.replies?.sendAllOf(this);
     this.#ending = true;
     this.#socket.destroy();
   }

@@ -1,6 +1,7 @@
 /** Listening over TCP on Node.js. */
 import { createServer, type Server, type Socket } from "node:net";
 import type { ByteStream, Listener } from "../../transport/stream.ts";
+import { GatheredReplies } from "./gathered-replies.ts";
 import { listenError, type SystemError } from "./listen-error.ts";
 import { SharedBuffers, TcpStream } from "./tcp-stream.ts";
 
@@ -11,19 +12,20 @@ export const LISTEN_BACKLOG = 511;
 export type KeepAlive = () => number;
 
 /**
- * Listens on `host:port` (port 0: any that is free) and hands each connection to `accept`.
+ * Listens on `host:port` (port 0: any that is free) and hands each connection to `accept`. `forClients`: left out for other members,
+ * to whom everything leaves at once.
  * Throws ListenError with what to do.
  */
 export function listenTcp(
   host: string,
   port: number,
   accept: (stream: ByteStream) => void,
-  keepAlive?: KeepAlive,
+  forClients?: { readonly keepAlive: KeepAlive },
 ): Promise<Listener> {
-  const buffers = new SharedBuffers();
+  const buffers = new SharedBuffers(forClients && new GatheredReplies());
   const options = { noDelay: true, allowHalfOpen: true, pauseOnConnect: true };
   const server = createServer(options, (socket) => accept(TcpStream.accepted(socket, buffers)));
-  keepConnectionsAlive(server, keepAlive);
+  keepConnectionsAlive(server, forClients?.keepAlive);
   return listenOn(server, { host, port });
 }
 
