@@ -1,4 +1,5 @@
 /** When what a turn of the event loop has brought is sent: at its end, or at once where little comes. */
+import { afterTurn } from "./after-turn.ts";
 
 /** Chunks of bytes that come in one turn at most while each is dealt with at once. */
 const FEW_CHUNKS = 2;
@@ -23,7 +24,7 @@ export function endOfTurn(): (task: () => void) => void {
 
   return (task) => {
     if (isGathering) {
-      setImmediate(task);
+      afterTurn(task);
       if (--untilLook > 0) return;
       isGathering = false;
       untilLook = 1;
@@ -33,14 +34,14 @@ export function endOfTurn(): (task: () => void) => void {
       if (++chunks > FEW_CHUNKS) {
         isGathering = true;
         untilLook = LOOK_AFTER_TURNS;
-        setImmediate(task);
+        afterTurn(task);
         return;
       }
     } else if (--untilLook === 0) {
       isLooking = true;
       chunks = 1;
       untilLook = LOOK_AFTER_CHUNKS;
-      setImmediate(lookEnded);
+      afterTurn(lookEnded);
     }
     queueMicrotask(task);
   };

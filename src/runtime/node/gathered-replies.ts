@@ -2,6 +2,7 @@
  * Replies to pipelines that leave together, at the end of the turn. A client that is quicker than the node falls asleep after each reply, and waking
  * it takes the node a tenth to a fifth of its time. Single commands, and the first pipeline of a turn, are answered at once.
  */
+import { afterTurn } from "./after-turn.ts";
 
 /** Whose replies they are. */
 export interface ReplySender {
@@ -31,7 +32,7 @@ export class GatheredReplies {
     if (this.#awaitsEnd) this.#gathered = sender;
     else if (sender !== this.#last) {
       this.#awaitsEnd = true;
-      setImmediate(this.#endTurn);
+      afterTurn(this.#endTurn);
     }
     this.#last = sender;
   }

@@ -2,6 +2,7 @@
 import { randomFillSync } from "node:crypto";
 import { afterAnyTime } from "../../base/long-timer.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
+import { afterTurn } from "./after-turn.ts";
 
 export const nodeRuntime: Runtime = {
   now: () => Date.now(),
@@ -10,10 +11,10 @@ export const nodeRuntime: Runtime = {
   after: (delayMs, task) => afterAnyTime(start, delayMs, task),
   every: (periodMs, task) => timer(setInterval(task, periodMs), clearInterval),
   endOfTurn: (task) => {
-    setImmediate(task);
+    afterTurn(task);
   },
   nextTurn: (task) => {
-    setImmediate(task);
+    afterTurn(task);
   },
 };
 

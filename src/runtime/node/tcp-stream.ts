@@ -3,8 +3,9 @@ import { connect, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { Views } from "../../base/views.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
-import type { GatheredReplies } from "./gathered-replies.ts";
+import { GatheredReplies } from "./gathered-replies.ts";
 import { HandleWriter, type SocketHandle, WriteParts } from "./handle-writer.ts";
+import { StayAwake } from "./stay-awake.ts";
 
 /**
  * Bytes that one read takes at most. A pipeline of large values comes whole, and with a part kept from before it still fits the
@@ -27,13 +28,16 @@ export class SharedBuffers {
   readonly read = new Uint8Array(READ_BYTES);
   readonly received = new Views(this.read);
   readonly parts = new WriteParts();
-  /** Undefined: all that is written leaves at once. */
+  /** Both are undefined where the other sides are no clients. */
   readonly replies: GatheredReplies | undefined;
+  readonly awake: StayAwake | undefined;
   #write = Buffer.allocUnsafeSlow(WRITE_BYTES);
   readonly #spare: Buffer<ArrayBuffer>[] = [];
 
-  constructor(replies?: GatheredReplies) {
-    this.replies = replies;
+  constructor(areOfClients = false) {
+    if (!areOfClients) return;
+    this.replies = new GatheredReplies();
+    this.awake = new StayAwake();
   }
 
   /** Writes a copy of `bytes`. A socket that does not take a long one at once keeps the buffer that it is in. */
@@ -135,8 +139,9 @@ export class TcpStream implements ByteStream {
   start(handler: StreamHandler): void {
     this.#handler = handler;
     const accepted = this.#accepted;
-    const { replies } = this.#buffers;
+    const { replies, awake } = this.#buffers;
     const received = (bytes: Uint8Array): void => {
+      awake?.heard(performance.now());
       replies?.begin(this, bytes.length);
       handler.received(bytes);
     };

@@ -1,7 +1,6 @@
 /** Listening over TCP on Node.js. */
 import { createServer, type Server, type Socket } from "node:net";
 import type { ByteStream, Listener } from "../../transport/stream.ts";
-import { GatheredReplies } from "./gathered-replies.ts";
 import { listenError, type SystemError } from "./listen-error.ts";
 import { SharedBuffers, TcpStream } from "./tcp-stream.ts";
 
@@ -22,7 +21,7 @@ export function listenTcp(
   accept: (stream: ByteStream) => void,
   forClients?: { readonly keepAlive: KeepAlive },
 ): Promise<Listener> {
-  const buffers = new SharedBuffers(forClients && new GatheredReplies());
+  const buffers = new SharedBuffers(forClients !== undefined);
   const options = { noDelay: true, allowHalfOpen: true, pauseOnConnect: true };
   const server = createServer(options, (socket) => accept(TcpStream.accepted(socket, buffers)));
   keepConnectionsAlive(server, forClients?.keepAlive);
