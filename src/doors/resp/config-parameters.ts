@@ -18,6 +18,8 @@ export interface Parameter {
   read(settings: Settings): string;
   /** What setting it to `text` changes. Throws SettingError or FixedParameter. */
   parse(text: string): Partial<SettingValues>;
+  /** What the log says when it is set to `text`; undefined: nothing. */
+  warning?(text: string): string | undefined;
 }
 
 /** A parameter that cannot be set to something else. */
@@ -63,7 +65,6 @@ const FIXED: readonly (readonly [name: string, value: string, why: string])[] = 
     "no",
     "memory is freed at once, at a cost that does not depend on it",
   ],
-  ["list-compress-depth", "0", "lists are not compressed"],
   ["slowlog-log-slower-than", "-1", "slow commands are not logged"],
   ["slowlog-max-len", "0", "slow commands are not logged"],
   ["latency-monitor-threshold", "0", "latency events are not monitored"],
@@ -85,7 +86,7 @@ function parameters(): [string, Parameter][] {
     name,
     fixedParameter(name, value, why),
   ]);
-  rows.push(["appendonly", APPEND_ONLY]);
+  rows.push(["appendonly", APPEND_ONLY], ["list-compress-depth", LIST_COMPRESSION]);
   for (const setting of settingNames) {
     const facts = SETTINGS[setting];
     const parameter = WRITTEN_OTHERWISE[setting] ?? settingParameter(setting);
@@ -112,6 +113,20 @@ const APPEND_ONLY: Parameter = {
     if (text !== "no") throw new FixedParameter(DATA_FLAG);
     return { dataFolder: "" };
   },
+};
+
+/** No reply depends on it, so programs that tune their server need not fail. */
+const LIST_COMPRESSION: Parameter = {
+  subject: "list-compress-depth",
+  read: () => "0",
+  parse: (text) => {
+    if (/^\d+$/.test(text)) return {};
+    throw new FixedParameter("argument couldn't be parsed into an integer");
+  },
+  warning: (text) =>
+    Number(text) === 0
+      ? undefined
+      : "A client has set list-compress-depth. It stays 0: lists are not compressed, and may take more memory than in Redis.",
 };
 
 /** "<class> <hard> <soft> <seconds> …", with hard limits only. */

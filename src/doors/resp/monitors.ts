@@ -58,7 +58,8 @@ export class Monitors {
   }
 
   /** Tells of a command that has come. Like Redis, not of those for operators. */
-  tell({ database, facts }: Session, row: CatalogueRow, args: Arguments): void {
+  tell(session: Session, row: CatalogueRow, args: Arguments): void {
+    const { database, facts } = session;
     if (row.facts.flags.includes("admin")) return;
     const secretFrom = SECRET_FROM[row.fullName] ?? args.length;
     const words = Array.from({ length: args.length }, (_, index) =>
@@ -69,6 +70,8 @@ export class Monitors {
     const bytes = fromLatin1(line);
     const most = this.#settings.get("subscriberLimitBytes") || Number.POSITIVE_INFINITY;
     for (const client of this.#all.keys()) {
+      // It waits for the reply, and is no monitor any more.
+      if (client.session === session && row.fullName === "reset") continue;
       if (client.unsentBytes !== 0 && client.unsentBytes + bytes.length > most) {
         client.cutOff(`client-output-buffer-limit pubsub: ${most}`);
       } else client.pushBytes(bytes);

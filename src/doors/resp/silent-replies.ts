@@ -19,8 +19,10 @@ export function silently(
     session.replies = "on";
     session.setHostOnly("replies", false);
   }
-  // What confirms a subscription is no reply in protocol 3.
-  if (reply.length > before && reply.view()[before] === PUSH) return later;
+  // What confirms a subscription is no reply, in either protocol.
+  const first = reply.length > before ? reply.view()[before] : undefined;
+  if (first === PUSH || (first === ARRAY && session.lastCommand.endsWith("subscribe")))
+    return later;
   reply.truncate(before);
   return later?.then(({ rest }) => {
     rest?.abandon();
@@ -28,5 +30,6 @@ export function silently(
   });
 }
 
-/** What a push of protocol 3 begins with. */
+/** What a push of protocol 3 begins with, and what stands for one in protocol 2. */
 const PUSH = 62;
+const ARRAY = 42;

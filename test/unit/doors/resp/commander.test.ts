@@ -182,6 +182,19 @@ describe("CLIENT REPLY", () => {
     expect(client.take()).toBe("+OK\r\n+PONG\r\n");
   });
 
+  it.each(["OFF", "SKIP"])(
+    "%s leaves a subscriber what confirms it, and its messages",
+    async (mode) => {
+      const node = new TestNode();
+      const client = node.connect();
+      client.raw("CLIENT", "REPLY", mode);
+      expect(client.raw("SUBSCRIBE", "a")).toBe("*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n");
+      node.connect().run("PUBLISH", "a", "x");
+      await node.runtime.advance(1);
+      expect(client.take()).toBe("*3\r\n$7\r\nmessage\r\n$1\r\na\r\n$1\r\nx\r\n");
+    },
+  );
+
   it("OFF drops the replies of a transaction, and one that comes later", async () => {
     const node = new TestNode();
     const client = node.connect();
@@ -198,6 +211,15 @@ describe("CLIENT REPLY", () => {
     await node.runtime.advance(200);
     expect(client.take()).toBe("+OK\r\n$1\r\n5\r\n");
   });
+});
+
+it("RESET of a monitor is answered, and shown to other monitors only", () => {
+  const node = new TestNode();
+  const [leaving, staying] = [node.connect(), node.connect()];
+  for (const client of [staying, leaving]) client.run("MONITOR");
+  staying.take();
+  expect(leaving.raw("RESET")).toBe("+RESET\r\n");
+  expect(staying.take()).toMatch(/"RESET"\r\n$/);
 });
 
 describe("a command that fails for a reason of our own", () => {

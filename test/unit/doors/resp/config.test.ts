@@ -205,3 +205,16 @@ describe("CLIENT NO-TOUCH", () => {
     expect([idle("a"), idle("h")]).toEqual([0, 0]);
   });
 });
+
+it("list-compress-depth can be set, and the log says that it stays 0", () => {
+  const node = new TestNode();
+  const client = node.connect();
+  expect(client.run("CONFIG", "SET", "list-compress-depth", 0)).toBe("OK");
+  expect(node.warnings).toEqual([]);
+  expect(client.run("CONFIG", "SET", "list-compress-depth", 2)).toBe("OK");
+  expect(node.warnings).toEqual([expect.stringContaining("lists are not compressed")]);
+  expect(client.run("CONFIG", "GET", "list-compress-depth")).toEqual(["list-compress-depth", "0"]);
+  expect(client.run("CONFIG", "SET", "list-compress-depth", "deep")).toEqual(
+    setFailed("list-compress-depth", "argument couldn't be parsed into an integer"),
+  );
+});

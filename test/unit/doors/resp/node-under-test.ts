@@ -87,6 +87,7 @@ export class TestNode {
   readonly served: ServedNode;
   /** How often a client asked the node to shut down. */
   shutdowns = 0;
+  readonly warnings: string[] = [];
   /** Processor time in seconds, as the process would tell it. */
   cpuSeconds = () => ({ user: 1.5, system: 0.25 });
   #accept: (stream: ByteStream) => void = () => {};
@@ -106,7 +107,7 @@ export class TestNode {
     const node = new RingletNode({
       runtime: this.runtime,
       kernel: openKernel(kernel),
-      log: SILENT,
+      log: { ...SILENT, warn: (message) => void this.warnings.push(message) },
       settings,
       share,
       groups: collections,

@@ -35,6 +35,10 @@ export const set: SessionCommand = subcommand(
       throw failed("notify-keyspace-events", RING_TELLS);
     }
     explained(args.text(2), () => host.settings.setAll(changes));
+    for (const [i, parameter] of parameters) {
+      const warning = parameter.warning?.(textAfter(call, i));
+      if (warning !== undefined) host.log.warn(warning);
+    }
     reply.ok();
   },
 );
