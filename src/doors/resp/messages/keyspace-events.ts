@@ -12,6 +12,7 @@ import type { Channels } from "./channels.ts";
 import { type WantedEvents, wantedEvents, wantsCommands } from "./event-classes.ts";
 import { eventsOf, LAST_FIRST, NEW_FIRST, ONLY_GONE, SAYS_GONE } from "./event-names.ts";
 import { tellOfKey } from "./key-channels.ts";
+import { hasConsumer, MAKE_CONSUMERS } from "./new-consumers.ts";
 
 export interface KeyspaceEventsParts {
   readonly settings: Settings;
@@ -67,6 +68,7 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
 
   around<T>(watched: WatchedCommand<EmbeddedStore>, run: () => T): T {
     const { command, args, store } = watched;
+    if (MAKE_CONSUMERS.has(command.name)) return this.#aroundConsumer(watched, run);
     const isMissing = this.#wanted.classes.has("m") && command.flags.includes("readonly");
     const events = isMissing ? undefined : eventsOf(nameOf(watched));
     if (events === undefined && !isMissing) return run();
@@ -84,6 +86,16 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
     if (LAST_FIRST.has(name)) told.reverse();
     if (NEW_FIRST.has(name)) for (const { one } of told) this.#tellNew(store, one);
     for (const { one, names } of told) this.#compare(store, name, one, names);
+    return result;
+  }
+
+  #aroundConsumer<T>(watched: WatchedCommand<EmbeddedStore>, run: () => T): T {
+    const { args, store } = watched;
+    const without = this.#look(watched, []).filter((one) => !hasConsumer(store, one, args));
+    const result = run();
+    for (const one of without) {
+      if (hasConsumer(store, one, args)) this.#tell("txgroup-createconsumer", one);
+    }
     return result;
   }
 
