@@ -16,6 +16,8 @@ export interface ClientHandle extends SubscribedClient {
   readonly pendingOutputBytes: number;
   /** Time of the last byte received, in ms since the epoch. */
   readonly lastInputAt: number;
+  /** Whether it sends nothing more, and is closed when all is answered. */
+  readonly isFinishing: boolean;
   /** Closes the connection: at once, or when what was answered has been sent. */
   kill(afterReplies: boolean): void;
   /** Says why the connection is about to be closed. */
@@ -90,6 +92,13 @@ export class ClientRegistry {
   setWaiting(id: number, release: Release | undefined, giveUp?: () => void): void {
     if (release === undefined) this.#waiting.delete(id);
     else this.#waiting.set(id, { release, giveUp });
+    if (giveUp === undefined || this.#handles.get(id)?.isFinishing === false) return;
+    // It has gone while its command was on its way: what came now would be taken for nobody.
+    void Promise.resolve().then(() => {
+      const handle = this.#handles.get(id);
+      if (handle === undefined) this.giveUp(id);
+      else handle.finish();
+    });
   }
 
   /** A client that may wait for ever takes no answer any more; false where none does under this id. */
