@@ -104,7 +104,7 @@ test("a client that goes while bytes wait for it is closed once, and others go o
 });
 
 test("replies to the pipelines of one turn are whole and in order, whatever follows them", async () => {
-  const clients = [];
+  const clients: { socket: Socket; heard: string; said: string }[] = [];
   for (let i = 0; i < 80; i++) clients.push({ ...(await dial()), heard: "", said: "" });
   for (const [i, one] of clients.entries()) {
     one.socket.on("data", (bytes: Buffer) => {

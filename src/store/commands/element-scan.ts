@@ -25,7 +25,10 @@ export function scanElements(call: Call, kind: number): void {
     reply.array(0);
     return;
   }
-  const options = readScanOptions(args, 3, kind === KIND.hash ? "novalues" : undefined);
+  const asked = readScanOptions(args, 3, kind === KIND.hash ? "novalues" : undefined);
+  // Redis tells all of a compact one at once, whatever COUNT says, and programs rely on that.
+  const isCompact = database.encoding(database.peek(call.key(1))) !== "hashtable";
+  const options = isCompact ? { ...asked, count: size + 1 } : asked;
   const scan = new Scan(store, database, args.bytes(1), kind, start, options);
   if (Math.min(size, options.count) > FEW_ELEMENTS) {
     call.goOn(scan);

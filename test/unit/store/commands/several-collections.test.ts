@@ -280,3 +280,17 @@ it("HSCAN and ZSCAN tell names alone", () => {
   expect(harness.run("ZSCAN", "sorted", 0, "MATCH", "m*", "NOSCORES")).toEqual(["0", ["member"]]);
   expect(harness.run("HSCAN", "hash", 0, "NOSCORES")).toEqual({ error: "ERR syntax error" });
 });
+
+it.each([
+  ["SSCAN", "SADD", (i: number) => [String(i).padEnd(60, "x")], "listpack"],
+  ["SSCAN", "SADD", (i: number) => [i], "intset"],
+  ["HSCAN", "HSET", (i: number) => [String(i).padEnd(60, "x"), "v".repeat(60)], "listpack"],
+])("%s tells all of a compact collection at once", (scan, write, elementOf, encoding) => {
+  const harness = new Harness({ types: true });
+  const size = encoding === "intset" ? 500 : 120;
+  const words = Array.from({ length: size }, (_, i): Argument[] => elementOf(i)).flat();
+  harness.run(write, "key", ...words);
+  expect(harness.run("OBJECT", "ENCODING", "key")).toBe(encoding);
+  const [cursor, told] = harness.run(scan, "key", 0, "COUNT", 10) as [string, string[]];
+  expect([cursor, sorted(told)]).toEqual(["0", sorted(words.map(String))]);
+});

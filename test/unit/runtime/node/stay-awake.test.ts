@@ -1,6 +1,6 @@
 // When a node looks for the next request instead of sleeping.
 import { expect, it } from "vitest";
-import { StayAwake } from "../../../src/runtime/node/stay-awake.ts";
+import { StayAwake } from "../../../../src/runtime/node/stay-awake.ts";
 
 const turnsAskedFor = () =>
   process.getActiveResourcesInfo().filter((kind) => kind === "Immediate").length;
