@@ -6,7 +6,6 @@
  * The lines are no part of the state: they decide when a command goes into the log, and never what it does there. So nothing is taken for a client
  * whose member has died. The others wait a moment for it, and go on.
  */
-
 import { latin1 } from "../base/latin1.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import { Group } from "../store/commands/stream/groups.ts";
@@ -201,6 +200,8 @@ export class WaitingLines implements Waiting {
     this.#releaseWriters(line, left === 0);
     const [first] = line.waiters;
     this.#giveTurn(line, left === 0 || first!.member === this.#self ? undefined : first);
+    // The next ones are called when those are through: each of them would else look at all the others again.
+    if (first!.isCalled) return;
     for (const waiter of line.waiters) {
       if (left-- === 0 || waiter.member !== this.#self) return;
       if (waiter.isCalled) continue;
