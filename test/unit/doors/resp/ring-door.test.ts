@@ -73,6 +73,7 @@ class RingClient {
       ...{ inputBytes: 0, outputBytes: 0, pendingInputBytes: 0, pendingOutputBytes: 0 },
       ...{ lastInputAt: 0, kill: () => {}, finish: () => {}, explain: () => {} },
       protocol: 2 as const,
+      isFinishing: false,
       pushBytes: () => {},
       cutOff: () => {},
       ...{ unsentBytes: 0, push: () => {}, addPusher: () => () => {} },
