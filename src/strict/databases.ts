@@ -3,25 +3,21 @@ import { toHex } from "../base/hex.ts";
 import { latin1 } from "../base/latin1.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
-import type { RespWriter } from "../codec/resp-writer.ts";
 import { describeStrict } from "../doors/described-strict.ts";
 import { addStrictMetrics } from "../doors/metrics/strict-metrics.ts";
 import type { ClientRegistry } from "../doors/resp/clients.ts";
 import { recoverStrict } from "../doors/resp/commands/ringlet/recovery.ts";
 import { encodeRequest, type Feeder, type LaterReply, laterBytes } from "../doors/resp/feeder.ts";
 import type { NumberedWrite, Session } from "../doors/resp/session.ts";
-import {
-  type DescribingHost,
-  type DoorFeeder,
-  MIXED_KINDS,
-  type StrictDoor,
-  type StrictRow,
-  type StrictSeries,
+import type {
+  DescribingHost,
+  DoorFeeder,
+  StrictDoor,
+  StrictRow,
+  StrictSeries,
 } from "../doors/resp/strict-door.ts";
-import type { Transaction } from "../doors/resp/transaction.ts";
 import { isOfAllKeys } from "../doors/tickets/grant.ts";
 import { EntropyError } from "../entropy/entropy-error.ts";
-import type { WatchedKey } from "../ring/commands/execute-request.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { ChangeStreams } from "../store/changes/streams.ts";
 import type { CommandWatch } from "../store/command-watch.ts";
@@ -32,18 +28,20 @@ import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { BlockedClient } from "./blocked-client.ts";
 import { Border } from "./border.ts";
+import { ClientTransactions, databaseOf } from "./client-transactions.ts";
+import type { Unit } from "./entry.ts";
 import { StrictFeeder, type UnitClient, unitOf } from "./feeder.ts";
 import type { Freshness } from "./freshness.ts";
 import type { StrictMachine } from "./machine.ts";
 import type { StrictMember } from "./member.ts";
 import { TAKE_RECORDS } from "./records.ts";
 import { RequestScanner } from "./request-scanner.ts";
-import { SCRIPT_READS, SCRIPTS_IN_LOG, type TellMessage } from "./scripts.ts";
-import { decodeReplies, encodeTransaction, type StrictTransaction } from "./transaction.ts";
+import { SCRIPT_READS, type TellMessage } from "./scripts.ts";
+import { TableFigures } from "./table-figures.ts";
+import { decodeReplies } from "./transaction.ts";
 import { joined } from "./unit-runner.ts";
 import { type Done, errorReplies, Units } from "./units.ts";
 import { type WaiterId, WaitingLines } from "./waiting-lines.ts";
-import type { PlacedKey } from "./watches.ts";
 
 export interface DatabasesParts {
   readonly member: StrictMember;
@@ -71,23 +69,30 @@ const NEEDS_ALL_KEYS =
 export class StrictDatabases implements StrictDoor {
   readonly group: StrictMember;
   readonly changes: ChangeStreams;
+  readonly figures = new TableFigures();
   readonly describe = (host: DescribingHost) => describeStrict(this, host);
   readonly recover = (word: string | undefined) => recoverStrict(this.group, word);
   readonly addMetrics = addStrictMetrics;
+  readonly order = (unit: Unit) => this.#units.propose(unit);
+  readonly watch: StrictDoor["watch"] = (session, args) =>
+    this.#transactions.watch(session, wordsOf(args).slice(1));
+  readonly concerns: StrictDoor["concerns"] = (...all) => this.#transactions.concerns(...all);
+  readonly exec: StrictDoor["exec"] = (...all) => this.#transactions.exec(...all);
   readonly #parts: DatabasesParts;
   readonly #border: Border;
   readonly #scanner: RequestScanner;
   readonly #units: Units;
+  readonly #transactions: ClientTransactions;
   readonly #lines: WaitingLines;
   #hear: TellMessage = () => {};
   #watch: CommandWatch<EmbeddedStore> | undefined;
   readonly #series: StrictSeries = {
     resume: async (name) => {
       const fresh = toHex(this.#parts.runtime.randomBytes(16));
-      const [found] = (await this.#transact(NOBODY, { resume: { name, fresh } }))!;
+      const [found] = (await this.#transactions.run(NOBODY, { resume: { name, fresh } }))!;
       return latin1(found!);
     },
-    claim: async (once) => (await this.#transact(NOBODY, { once }))!.length === 0,
+    claim: async (once) => (await this.#transactions.run(NOBODY, { once }))!.length === 0,
   };
 
   constructor(parts: DatabasesParts) {
@@ -95,6 +100,7 @@ export class StrictDatabases implements StrictDoor {
     this.group = parts.member;
     this.#border = new Border(parts.databases);
     this.#units = new Units(parts);
+    this.#transactions = new ClientTransactions({ ...parts, units: this.#units });
     const { machine, member, runtime, settings } = parts;
     this.changes = new ChangeStreams({
       ...{ store: machine.store, runtime },
@@ -109,6 +115,7 @@ export class StrictDatabases implements StrictDoor {
     machine.onStore((store) => {
       this.#lines.moveTo(store);
       this.changes.moveTo(store);
+      this.figures.moveTo(store);
       store.watch = this.#watch;
     });
     const plain = commands.filter(
@@ -221,7 +228,10 @@ export class StrictDatabases implements StrictDoor {
   /** See BlockedParts. */
   async #attempt(session: Session, waiter: WaiterId, words?: readonly Uint8Array[]): Promise<Done> {
     const commands = words && [{ database: session.database, request: encodeRequest(words) }];
-    const { replies, wish } = await this.#propose(session, { waiter, commands: commands ?? [] });
+    const { replies, wish } = await this.#transactions.propose(session, {
+      waiter,
+      commands: commands ?? [],
+    });
     return { replies: joined(decodeReplies(replies)!), wish };
   }
 
@@ -262,115 +272,16 @@ export class StrictDatabases implements StrictDoor {
     try {
       const { database } = session;
       const commands = [{ database, request: encodeRequest(words) }];
-      const [answer] = (await this.#transact(session, { once, commands }))!;
+      const [answer] = (await this.#transactions.run(session, { once, commands }))!;
       return (reply) => reply.raw(answer!);
     } catch (error) {
       return (reply) => reply.raw(errorReplies(error, 1));
     }
   }
-
-  async watch(session: Session, args: Arguments): LaterReply {
-    const { member, machine } = this.#parts;
-    const { database } = session;
-    const keys = wordsOf(args)
-      .slice(1)
-      .map((key) => ({ database, key }));
-    const versions = () => keys.map((key) => ({ ...key, version: machine.versionOf(key) }));
-    try {
-      let watched = versions();
-      if (!member.wasNewest) {
-        await this.#units.catchUp();
-        watched = versions();
-      }
-      const missing = watched.filter(({ version }) => !isThere(version));
-      if (missing.length !== 0) {
-        // Every member has to look after them.
-        const made = await this.#transact(session, { watch: missing });
-        const text = new TextDecoder();
-        const later = missing.map((key, at) => ({ ...key, version: text.decode(made![at]) }));
-        watched = [...watched.filter(({ version }) => isThere(version)), ...later];
-        session.watched.onceCleared(() => this.#release(session, missing));
-      }
-      session.watched.addInRing(watched, undefined);
-      return (reply) => reply.ok();
-    } catch (error) {
-      return (reply) => reply.raw(errorReplies(error, 1));
-    }
-  }
-
-  concerns(
-    { database }: Session,
-    { commands: queued, names }: Transaction,
-    watched: readonly WatchedKey[],
-  ): boolean {
-    const selects = names.flatMap((name, at) => (name === "select" ? [queued[at]!] : []));
-    const all = [database, ...selects.map((args) => selected(args, database))];
-    return [...all, ...watched.map((key) => key.database)].some((one) => this.covers(one));
-  }
-
-  async exec(
-    runHere: (command: readonly Uint8Array[], reply: RespWriter) => void,
-    session: Session,
-    { commands: queued, names }: Transaction,
-    watched: readonly WatchedKey[],
-  ): LaterReply {
-    let { database } = session;
-    const onKeys: { database: number; request: Uint8Array }[] = [];
-    const places = queued.map((args, index) => {
-      const name = names[index]!;
-      if (name === "select") database = selected(args, database);
-      if (!isOnKeys(name) && !SCRIPTS_IN_LOG.has(name)) return undefined;
-      return onKeys.push({ database, request: encodeRequest(args) }) - 1;
-    });
-    const all = [...onKeys, ...watched];
-    if (all.some((one) => !this.covers(one.database))) {
-      return (reply) => reply.error(MIXED_KINDS);
-    }
-    try {
-      const replies =
-        all.length === 0 ? [] : await this.#transact(session, { watched, commands: onKeys });
-      if (replies === undefined) return (reply) => reply.nullArray();
-      return (reply) => {
-        reply.array(queued.length);
-        for (const [index, place] of places.entries()) {
-          if (place === undefined) runHere(queued[index]!, reply);
-          else reply.raw(replies[place]!);
-        }
-      };
-    } catch (error) {
-      return (reply) => reply.raw(errorReplies(error, 1));
-    }
-  }
-
-  /** Nobody waits for that; it comes behind the transaction that the keys were watched for. */
-  #release(session: Session, release: readonly PlacedKey[]): void {
-    Promise.resolve()
-      .then(() => this.#transact(session, { release }))
-      .catch(() => undefined);
-  }
-
-  /** Undefined: a watched key has changed. Rejects with StrictError. */
-  async #transact(
-    session: UnitClient,
-    transaction: Partial<StrictTransaction>,
-  ): Promise<readonly Uint8Array[] | undefined> {
-    return decodeReplies((await this.#propose(session, transaction)).replies);
-  }
-
-  #propose(session: UnitClient, transaction: Partial<StrictTransaction>): Promise<Done> {
-    const bytes = encodeTransaction(transaction);
-    return this.#units.propose({ ...unitOf(session, bytes, false), isTransaction: true });
-  }
 }
 
 /** Whether a read keeps what it has found in the value, as PFCOUNT does: all members do, or none. */
 const keepsResults = ({ redisServer }: CommandFacts): boolean => redisServer?.changesValue === true;
-
-/** Whether a version is that of a key that was there. */
-const isThere = (version: string): boolean => /^\d/.test(version);
-
-const KEYSPACE: ReadonlySet<string> = new Set(commands.map(({ name }) => name));
-const isOnKeys = (fullName: string): boolean => KEYSPACE.has(fullName.replace(/\|.*/, ""));
 
 const wordsOf = (args: Arguments): readonly Uint8Array[] =>
   Array.from({ length: args.length }, (_, index) => args.bytes(index));
@@ -379,16 +290,4 @@ function sizeOf(args: Arguments): number {
   let bytes = 0;
   for (let index = 0; index < args.length; index++) bytes += args.size(index);
   return bytes;
-}
-
-/** The database that the next command of a client works on, which a transaction may have queued. */
-function databaseOf({ database, transaction }: Session): number {
-  const at = transaction?.names.lastIndexOf("select") ?? -1;
-  return at < 0 ? database : selected(transaction!.commands[at]!, database);
-}
-
-/** The database that SELECT selects; the one before where it will fail. */
-function selected(args: readonly Uint8Array[], before: number): number {
-  const text = latin1(args[1]!);
-  return /^(?:[0-9]|1[0-5])$/.test(text) ? Number(text) : before;
 }

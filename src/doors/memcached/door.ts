@@ -190,7 +190,8 @@ export class MemcachedDoor implements MemcachedOwner {
       outputBytes += connection.outputBytes;
     }
     return {
-      ...{ store: node.store, settings: node.settings, facts: commander.facts },
+      ...{ store: commander.strict?.storeOf(0) ?? node.store },
+      ...{ settings: node.settings, facts: commander.facts },
       ...{ connections: this.#open.all.size, items: this.#items.count },
       ...{ inputBytes, outputBytes },
       upSeconds: (node.runtime.monotonic() - commander.startedAt) / 1000,

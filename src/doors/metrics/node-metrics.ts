@@ -15,7 +15,8 @@ export function addNodeMetrics(
   commander: Commander,
   door: RespDoor,
 ): void {
-  const { access, store, clients, statistics, facts, runtime } = commander;
+  const { access, store, clients, statistics, facts, runtime, strict } = commander;
+  const tableOf = (index: number) => (strict?.storeOf(index) ?? store).databases[index]!;
   const startedAt = runtime.now();
   metrics.add({
     name: "ringlet_build",
@@ -131,13 +132,13 @@ export function addNodeMetrics(
     name: "ringlet_keys",
     type: "gauge",
     help: "Keys by database, including expired ones that are not removed yet.",
-    read: () => perDatabase((database) => store.databases[database]!.size),
+    read: () => perDatabase((database) => tableOf(database).size),
   });
   metrics.add({
     name: "ringlet_keys_with_expiry",
     type: "gauge",
     help: "Keys that expire, by database.",
-    read: () => perDatabase((database) => store.databases[database]!.volatileSize),
+    read: () => perDatabase((database) => tableOf(database).volatileSize),
   });
   for (const [name, figure, help] of [
     ["ringlet_keyspace_hits", "hits", "Look-ups of read commands that found a key."],
@@ -146,7 +147,7 @@ export function addNodeMetrics(
     ["ringlet_evicted_keys", "evicted", "Keys that the node evicted at the memory limit."],
     ["ringlet_moved_records", "moved", "Records that compaction has moved."],
   ] as const) {
-    metrics.add({ name, type: "counter", help, read: () => store.figure(figure) });
+    metrics.add({ name, type: "counter", help, read: () => statistics.figure(figure) });
   }
 
   metrics.add({
@@ -154,7 +155,7 @@ export function addNodeMetrics(
     type: "gauge",
     unit: "bytes",
     help: "What counts against maxmemory: live records, index, and values on the host.",
-    read: () => store.figure("usedBytes"),
+    read: () => statistics.figure("usedBytes"),
   });
   metrics.add({
     name: "ringlet_memory_limit_bytes",
@@ -168,14 +169,14 @@ export function addNodeMetrics(
     type: "gauge",
     unit: "bytes",
     help: "Segments of the arena, dead records and free tails included.",
-    read: () => store.figure("segments") * SEGMENT_BYTES,
+    read: () => statistics.figure("segments") * SEGMENT_BYTES,
   });
   metrics.add({
     name: "ringlet_memory_index_bytes",
     type: "gauge",
     unit: "bytes",
     help: "Pages of the index.",
-    read: () => store.figure("tablePages") * PAGE_BYTES,
+    read: () => statistics.figure("tablePages") * PAGE_BYTES,
   });
   metrics.add({
     name: "ringlet_process_resident_memory_bytes",

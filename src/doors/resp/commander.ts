@@ -114,7 +114,7 @@ export class Commander implements CommandHost {
     });
     this.strict = parts.strict;
     this.strict?.onMessage((...message) => void this.channels.tell(...message));
-    this.statistics = new Statistics(parts.store, this.clients);
+    this.statistics = new Statistics(parts.store, this.clients, this.strict?.figures);
     this.pause = new Pause(parts.runtime, this.clients, (held) =>
       parts.store.kernel.holdExpiry(held ? 1 : 0),
     );

@@ -58,6 +58,7 @@ const KERNEL_ERRORS = [
 /** Figures of the kernel that begin at zero again with CONFIG RESETSTAT. */
 const GROWING_FIGURES: readonly (keyof typeof FIGURE)[] = [
   "expired",
+  "expiredFields",
   "evicted",
   "hits",
   "misses",
@@ -74,8 +75,14 @@ const MAX_ERROR_KINDS = 128;
 /** Longest code word of an error. */
 const MAX_ERROR_CODE = 32;
 
+/** What another table adds to the figures of the node's own. */
+export interface AddedFigures {
+  of(name: keyof typeof FIGURE): number;
+}
+
 export class Statistics {
   readonly #store: EmbeddedStore;
+  readonly #added: AddedFigures | undefined;
   readonly #clients: ClientRegistry;
   /** Commands that the host ran. */
   readonly hostCommands = new Counter();
@@ -93,8 +100,9 @@ export class Statistics {
   #rejectedAtReset = 0;
   #peakBytes = 0;
 
-  constructor(store: EmbeddedStore, clients: ClientRegistry) {
+  constructor(store: EmbeddedStore, clients: ClientRegistry, added?: AddedFigures) {
     this.#store = store;
+    this.#added = added;
     this.#clients = clients;
   }
 
@@ -140,9 +148,14 @@ export class Statistics {
     };
   }
 
-  /** A figure of the kernel that only grows, since the last reset. */
+  /** A figure of the kernel, of all databases together. */
+  figure(name: keyof typeof FIGURE): number {
+    return this.#store.figure(name) + (this.#added?.of(name) ?? 0);
+  }
+
+  /** The same of one that only grows, since the last reset. */
   figureSinceReset(name: keyof typeof FIGURE): number {
-    return this.#store.figure(name) - (this.#figuresAtReset.get(name) ?? 0);
+    return this.figure(name) - (this.#figuresAtReset.get(name) ?? 0);
   }
 
   get inputBytes(): number {
@@ -174,7 +187,7 @@ export class Statistics {
       counts.set(code, since === "ever" ? counter.total : counter.sinceReset);
     }
     for (const [code, figure] of KERNEL_ERRORS) {
-      const count = since === "ever" ? this.#store.figure(figure) : this.figureSinceReset(figure);
+      const count = since === "ever" ? this.figure(figure) : this.figureSinceReset(figure);
       counts.set(code, (counts.get(code) ?? 0) + count);
     }
     for (const [code, count] of counts) if (count === 0) counts.delete(code);
@@ -193,7 +206,7 @@ export class Statistics {
   }
 
   notePeak(): void {
-    const used = this.#store.figure("usedBytes");
+    const used = this.figure("usedBytes");
     if (used > this.#peakBytes) this.#peakBytes = used;
   }
 
@@ -216,7 +229,7 @@ export class Statistics {
     this.hostCommands.reset();
     for (const counter of this.#hostErrors.values()) counter.reset();
     this.#kernelAtReset = KERNEL_COMMANDS.map((_, number) => this.#kernelCountsEver(number));
-    for (const name of GROWING_FIGURES) this.#figuresAtReset.set(name, this.#store.figure(name));
+    for (const name of GROWING_FIGURES) this.#figuresAtReset.set(name, this.figure(name));
     this.#inputAtReset = this.#clients.inputBytes;
     this.#outputAtReset = this.#clients.outputBytes;
     this.#acceptedAtReset = this.#clients.accepted;

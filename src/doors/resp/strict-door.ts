@@ -14,6 +14,7 @@ import type { CatalogueRow } from "./catalogue.ts";
 import type { ClientRegistry } from "./clients.ts";
 import type { FeedClient, Feeder, LaterReply } from "./feeder.ts";
 import type { NumberedWrite, Session } from "./session.ts";
+import type { AddedFigures } from "./statistics.ts";
 import type { Transaction } from "./transaction.ts";
 
 /** The error of a transaction that has or watches keys of strict databases and of others. */
@@ -104,6 +105,7 @@ export interface StrictDoor {
   recover(word: string | undefined): void;
   /** `view`: what describe() returns. */
   addMetrics(metrics: MetricRegistry, view: () => DescribedGroup | undefined): void;
+  readonly figures: AddedFigures;
   /** What changes in them, as this member takes it. */
   readonly changes: ChangeStreams;
   /** Whether a database is one of them. */

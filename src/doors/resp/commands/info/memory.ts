@@ -8,14 +8,11 @@ const NO_SCRIPTS = { count: 0, bytes: 0, usedBytes: 0 };
 export const memory: Section = {
   title: "Memory",
   byDefault: true,
-  lines({ store, settings, statistics, facts, clients, strict, scripts: own }) {
+  lines({ settings, statistics, facts, clients, strict, scripts: own }) {
     const scripts = (strict?.storeOf(0)?.scripts as Scripts | undefined) ?? own;
     const { count, bytes, usedBytes } = scripts?.figures ?? NO_SCRIPTS;
-    const tables = new Set([store, ...store.databases.map(({ index }) => strict?.storeOf(index))]);
-    const sumOf = (name: "usedBytes" | "indexBytes") =>
-      [...tables].reduce((sum, table) => sum + (table?.figure(name) ?? 0), 0);
-    const used = sumOf("usedBytes");
-    const index = sumOf("indexBytes");
+    const used = statistics.figure("usedBytes");
+    const index = statistics.figure("indexBytes");
     const peak = Math.max(used, statistics.peakBytes);
     const limit = settings.get("maxMemoryBytes");
     let buffered = 0;

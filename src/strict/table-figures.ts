@@ -1,0 +1,26 @@
+/** What the table of strict databases adds to the figures of a node, in INFO and the metrics. */
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import type { FIGURE } from "../store/kernel/kernel.ts";
+
+type Name = keyof typeof FIGURE;
+
+/** A table that was copied from another member begins to count at zero, and these go on. */
+const COUNTS: readonly Name[] = ["hits", "misses", "expired", "expiredFields", "evicted", "moved"];
+const SIZES: readonly Name[] = ["usedBytes", "indexBytes", "segments", "tablePages"];
+
+export class TableFigures {
+  #store: EmbeddedStore | undefined;
+  readonly #before = new Map<Name, number>();
+
+  /** A table takes the place of the one before. */
+  moveTo(store: EmbeddedStore): void {
+    for (const name of COUNTS) this.#before.set(name, this.of(name));
+    this.#store = store;
+  }
+
+  /** 0 for errors and all else that is about the clients of one member. */
+  of(name: Name): number {
+    if (!COUNTS.includes(name) && !SIZES.includes(name)) return 0;
+    return (this.#before.get(name) ?? 0) + (this.#store?.figure(name) ?? 0);
+  }
+}
