@@ -8,7 +8,7 @@ import { connectionsInit } from "./kernel/connection";
 import { detachedInit } from "./kernel/table/detached";
 import { changesInit } from "./kernel/disk/changes";
 import { digestsInit } from "./kernel/table/digests";
-import { entriesInit, expiredEntries } from "./kernel/table/entries";
+import { entriesInit, evictedEntries, expiredEntries } from "./kernel/table/entries";
 import { hits, misses } from "./kernel/table/lookups";
 import { floorsInit } from "./kernel/table/floors";
 import { gravesInit } from "./kernel/table/graves";
@@ -20,7 +20,7 @@ import { figuresInit } from "./kernel/ring/figures";
 import { limitsInit } from "./kernel/ring/limits";
 import { linksInit } from "./kernel/ring/links/links";
 import { ringInit } from "./kernel/ring/ring";
-import { evictedEntries, roomInit, usedBytes } from "./kernel/table/room";
+import { roomInit, usedBytes } from "./kernel/table/room";
 import { siphashSeed } from "./kernel/records/key-hash";
 import { sweepInit } from "./kernel/table/sweep";
 import { chargedTableBytes, tableInit, tablePages, tableTombstones, tableVolatile } from "./kernel/table/table";
@@ -124,6 +124,7 @@ export { version1Close, version1NextId, version1Open } from "./kernel/ring/dynom
 export { version1Requests } from "./kernel/ring/dynomite/version1-requests";
 export { meanExpiry } from "./kernel/table/sweep";
 export {
+  evictSome,
   heldBytes,
   holdRoom,
   isSharedFull,

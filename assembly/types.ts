@@ -11,14 +11,14 @@ import { connectionsInit } from "./kernel/connection";
 import { detachedInit } from "./kernel/table/detached";
 import { changesInit } from "./kernel/disk/changes";
 import { digestsInit } from "./kernel/table/digests";
-import { entriesInit, expiredEntries } from "./kernel/table/entries";
+import { entriesInit, evictedEntries, expiredEntries } from "./kernel/table/entries";
 import { hits, misses } from "./kernel/table/lookups";
 import { floorsInit } from "./kernel/table/floors";
 import { gravesInit } from "./kernel/table/graves";
 import { pagesInit } from "./kernel/memory/pages";
 import { randomSeed } from "./kernel/random";
 import { limitsInit } from "./kernel/ring/limits";
-import { evictedEntries, roomInit, usedBytes } from "./kernel/table/room";
+import { roomInit, usedBytes } from "./kernel/table/room";
 import { siphashSeed } from "./kernel/records/key-hash";
 import { sweepInit } from "./kernel/table/sweep";
 import { chargedTableBytes, tableInit, tablePages, tableVolatile, tableWithFields } from "./kernel/table/table";
@@ -60,7 +60,8 @@ export { createStream as streamMake, putEntry as streamPut, rankOfName as stream
 export { setPacked } from "./kernel/types/encoding";
 export { nestedGet, nestedPut, nestedRun, ranLarge, ranLargeLength, ranLength, runFor, unreadKind, unreadNumber } from "./kernel/run";
 export { randomSeed, randomState } from "./kernel/random";
-export { holdExpiry } from "./kernel/table/entries";
+export { leastLikedRecord } from "./kernel/table/policies";
+export { holdExpiry, setEvicting } from "./kernel/table/entries";
 export { tableDeepen } from "./kernel/table/table-grow";
 export { takeReleased } from "./kernel/table/host-objects";
 export { refusedBy, trustRecords } from "./kernel/table/graves";
@@ -86,7 +87,17 @@ export { digest } from "./kernel/ring/replica/digest";
 export { isTooFarAhead } from "./kernel/ring/limits";
 export { hostApply, hostMint, lastStampSeen } from "./kernel/ring/port";
 export { meanExpiry } from "./kernel/table/sweep";
-export { heldBytes, holdRoom, isSharedFull, makeRoom, makeRoomInPlace, refuseWrites, setCeiling, setMaxMemory } from "./kernel/table/room";
+export {
+  evictSome,
+  heldBytes,
+  holdRoom,
+  isSharedFull,
+  makeRoom,
+  makeRoomInPlace,
+  refuseWrites,
+  setCeiling,
+  setMaxMemory,
+} from "./kernel/table/room";
 
 /**
  * Makes the kernel empty, for its first use or for another: no entry, no connection, no context. `ceilingBytes`: most bytes of

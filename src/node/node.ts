@@ -206,7 +206,7 @@ export class RingletNode {
     for (const listener of this.#onTick) listener();
   }
 
-  /** Frees what was flushed, a bounded part at a time. */
+  /** Frees what was flushed, or is over the limit, a bounded part at a time. */
   #free(): void {
     this.#freeing = undefined;
     if (this.store.free()) {

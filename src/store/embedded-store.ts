@@ -102,6 +102,7 @@ export class EmbeddedStore implements Table {
   #scratch = 0;
   #scratchPages = 0;
   #now = 0;
+  #isHeld = false;
   #maxMemoryBytes = 0;
   #maxMemoryPolicy: MaxMemoryPolicy = "noeviction";
   #maxBulkBytes = 0;
@@ -272,6 +273,7 @@ export class EmbeddedStore implements Table {
    * wait for keys, though it goes over several turns.
    */
   hold(isHeld: boolean): void {
+    this.#isHeld = isHeld;
     this.waits.hold(isHeld);
     this.changes.hold(isHeld);
   }
@@ -340,9 +342,10 @@ export class EmbeddedStore implements Table {
     if (!this.waits.isEmpty) this.waits.serve();
   }
 
-  /** Frees a bounded part of what was flushed, which nobody sees any more; whether there is more. */
+  /** Frees a bounded part of what was flushed, or evicts one of what is over the limit; whether there is more. */
   free(): boolean {
-    const isMore = this.kernel.hostFree() !== 0;
+    const { kernel } = this;
+    const isMore = kernel.hostFree() !== 0 || (!this.#isHeld && kernel.evictSome(FREE_KEYS) !== 0);
     this.releaseObjects();
     return isMore;
   }
@@ -378,5 +381,7 @@ const RUNS = 2 ** 31;
 const TICK_SLOTS = 65536;
 /** Bytes of records that one tick() compacts at most. */
 const TICK_COMPACT_BYTES = 256 * 1024;
+/** Keys that one free() evicts at most: about a millisecond. */
+const FREE_KEYS = 1000;
 /** Objects that one tick() trims at most. */
 const TICK_OBJECTS = 1000;

@@ -24,6 +24,8 @@ export interface Unit {
   readonly isRead: boolean;
   /** What `bytes` are: a transaction, or requests one behind the other. */
   readonly isTransaction: boolean;
+  /** What it deletes, the leader has evicted. */
+  readonly isEviction?: boolean;
   /** Where the client wants it read; the log does not have it. */
   readonly reads?: ReadsFrom;
   readonly bytes: Uint8Array;
@@ -70,7 +72,7 @@ const FIRST_BYTES = 16 * 1024;
 const MAX_SPARE = 8;
 const MAX_SPARE_BYTES = 1024 * 1024;
 
-const FLAG = { resp3: 1, noTouch: 2, read: 4, transaction: 8 } as const;
+const FLAG = { resp3: 1, noTouch: 2, read: 4, transaction: 8, eviction: 16 } as const;
 
 /** Puts units one behind the other, in memory that is used again. */
 export class BatchWriter {
@@ -238,6 +240,7 @@ const unitAt = (flags: number, database: number, bytes: Uint8Array): Unit => ({
   noTouch: (flags & FLAG.noTouch) !== 0,
   isRead: (flags & FLAG.read) !== 0,
   isTransaction: (flags & FLAG.transaction) !== 0,
+  isEviction: (flags & FLAG.eviction) !== 0,
   bytes,
 });
 
@@ -254,11 +257,12 @@ function writeHead(
   view.setUint32(17, digest, true);
 }
 
-const flagsOf = ({ protocol, noTouch, isRead, isTransaction }: Unit): number =>
+const flagsOf = ({ protocol, noTouch, isRead, isTransaction, isEviction }: Unit): number =>
   (protocol === 3 ? FLAG.resp3 : 0) |
   (noTouch ? FLAG.noTouch : 0) |
   (isRead ? FLAG.read : 0) |
-  (isTransaction ? FLAG.transaction : 0);
+  (isTransaction ? FLAG.transaction : 0) |
+  (isEviction === true ? FLAG.eviction : 0);
 
 const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -70,6 +70,8 @@ export class StrictMember {
   #isClosed = false;
   /** Whether it holds what the group has agreed on, if not the newest; one that has joined copies that first. */
   hasState = false;
+  /** Hears when entries were applied. */
+  onApplied = (): void => {};
   /** Up to where the log was kept: when that was made is not known. */
   #keptUntil = 0;
   /** Where the log begins again because nobody has kept it. */
@@ -335,6 +337,7 @@ export class StrictMember {
     );
     this.#clock.applied(applied.time, entry.index <= this.#keptUntil);
     this.#requests.applied(applied, this.#now);
+    this.onApplied();
     if (applied.differs && this.#raft?.role !== "leader" && this.#stream.repair()) {
       log.error(
         "The strict databases of this node differ from those of the leader. This node copies them from another member. Check its memory, and report it with the logs of all members.",

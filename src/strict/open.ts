@@ -102,15 +102,15 @@ export function openStrict(parts: OpeningParts): StrictDatabases | undefined {
   });
   opened = all;
   const eviction = new Eviction({
-    ...{ runtime, settings, member, store: () => machine.store },
-    delete: (database, keys) =>
-      all.runFor({ ...EVICTING, database }, [TEXT.encode("DEL"), ...keys], false),
+    ...{ settings, member, order: all.order },
+    store: () => machine.store,
   });
+  member.onApplied = eviction.look;
   let luaAt = Number.POSITIVE_INFINITY;
   node.onTick(() => {
     member.keepHouse();
     freshness.tick();
-    eviction.tick();
+    eviction.look();
     // All members would load Lua for the first script, while its client waits.
     const now = runtime.monotonic();
     if (luaAt === Number.POSITIVE_INFINITY && member.isReady) luaAt = now + LUA_AFTER_MS;
@@ -134,8 +134,6 @@ function storeOf({ node, disk }: OpeningParts, alone: boolean): StrictStore | un
     ...{ fsync: () => fsync, isAlone: alone, acceptsLoss: settings.get("acceptDataLoss") },
   });
 }
-const TEXT = new TextEncoder();
-const EVICTING = { protocol: 2, noTouch: true, reads: "newest" } as const;
 
 /** What was written without --strict would be out of reach. */
 function requireEmpty({ store }: RingletNode, databases: ReadonlySet<number>): void {

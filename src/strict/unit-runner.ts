@@ -97,8 +97,9 @@ export class UnitRunner {
     this.#wanted = undefined;
     // Nobody is served in between.
     waits.asOne(() => {
-      if (transaction === undefined) this.#feed(unit, unit.database, unit.bytes, take);
-      else this.#runTransaction(unit, transaction, take);
+      if (transaction !== undefined) this.#runTransaction(unit, transaction, take);
+      else if (unit.isEviction === true) this.#evict(unit, take);
+      else this.#feed(unit, unit.database, unit.bytes, take);
     });
     const waiter = transaction?.waiter;
     if (waiter !== undefined) {
@@ -120,6 +121,20 @@ export class UnitRunner {
       return this.#feed(unit, unit.database, unit.bytes, take);
     } finally {
       this.#slicer = undefined;
+    }
+  }
+
+  /** Those who listen hear that the keys were evicted, and of no command. */
+  #evict(unit: Unit, take: TakeReply): void {
+    const store = this.#store;
+    const { watch } = store;
+    store.watch = undefined;
+    store.types!.setEvicting(1);
+    try {
+      this.#feed(unit, unit.database, unit.bytes, take);
+    } finally {
+      store.types!.setEvicting(0);
+      store.watch = watch;
     }
   }
 

@@ -7,7 +7,7 @@ import { Slicer } from "../store/slices/slicer.ts";
 import type { KeyWish } from "../store/waits/key-wish.ts";
 import type { Unit } from "./entry.ts";
 import { notRun, StrictError } from "./error.ts";
-import { BEYOND_BYTES } from "./eviction.ts";
+import { mayEvict, usedAfterFreeing } from "./eviction.ts";
 import type { LongRead, UnitTaker } from "./feeder.ts";
 import type { StrictMachine } from "./machine.ts";
 import type { StrictMember } from "./member.ts";
@@ -71,16 +71,20 @@ export class Units implements UnitTaker {
     const { store } = this.#parts.machine;
     if (store === undefined) return true;
     const { maxMemoryBytes: most, ceilingBytes } = this.#limits;
-    const used = store.figure("usedBytes") + bytes;
+    const room = Math.min(most || ceilingBytes, ceilingBytes - bytes - SPARE_BYTES) - bytes;
+    const used = usedAfterFreeing(store, room) + bytes;
     return (
-      (most === 0 || used <= most || this.#isEvicted(used - most)) &&
+      (most === 0 || used <= most || this.#isEvicted(store, bytes, used - most)) &&
       used + bytes + SPARE_BYTES <= ceilingBytes
     );
   }
 
-  /** Whether keys are being deleted for what is over the limit. */
-  #isEvicted(over: number): boolean {
-    return over <= BEYOND_BYTES && this.#parts.settings.get("maxMemoryPolicy") !== "noeviction";
+  /** Whether the leader evicts keys for a write: until then, all that waits for the log may come on top. */
+  #isEvicted(store: EmbeddedStore, bytes: number, over: number): boolean {
+    const { settings } = this.#parts;
+    if (bytes > this.#limits.maxMemoryBytes || over > settings.get("groupMaxWaitingBytes"))
+      return false;
+    return mayEvict(store, settings.get("maxMemoryPolicy"));
   }
 
   serve(client: SessionClient, unit: Unit, count: number): boolean | LongRead {

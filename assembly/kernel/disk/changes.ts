@@ -6,8 +6,8 @@
 //
 // Frames are WRITE and FLOOR as between nodes. In `aux` of a WRITE stands AUX_LEFT_OUT where the host puts the value in, behind all
 // others, AUX_PART where it tells what has changed in a hash of a node that is alone, AUX_GONE where the record has been removed
-// without a tombstone, and AUX_FORGOTTEN where it was a tombstone. What is removed has the flag of tombstones, and an expiry only if that
-// is why.
+// without a tombstone, AUX_EVICTED where that was for room, and AUX_FORGOTTEN where it was a tombstone. What is removed has the flag of
+// tombstones, and an expiry only if that is why.
 
 import { FRAME_FLOOR, FRAME_TOMBSTONE, FRAME_WRITE, FLOOR_BYTES, putHeader } from "../ring/links/frames";
 import { frameBytes, putHeld, putWrite, writeBytes } from "../ring/links/record-frames";
@@ -22,6 +22,8 @@ import { ceilingInit, ceilingWritten, ENTRY_HEADER_BYTES, entrySeal, needsCeilin
 export const AUX_GONE: u32 = 2;
 /** The same of a tombstone: for those who read the key nothing has changed. */
 export const AUX_FORGOTTEN: u32 = 4;
+/** The same as AUX_GONE, where the memory limit is why. */
+export const AUX_EVICTED: u32 = 7;
 
 const NONE: u32 = 0xffffffff;
 /** Longer values are left out: the host copies them once, however often they have changed. */
@@ -89,7 +91,7 @@ export function noteMovedRecord(from: u32, to: u32): void {
 }
 
 /** Notes that a record is removed and leaves no tombstone. */
-export function noteGone(record: u32): void {
+export function noteGone(record: u32, isEvicted: bool): void {
   if (!changesOn) return;
   noteFreed(record);
   tellPending();
@@ -97,7 +99,7 @@ export function noteGone(record: u32): void {
   const at = takeFrame(bytes);
   if (at == 0) return;
   putHeld(at, bytes, FRAME_WRITE, FRAME_TOMBSTONE | recordDatabase(record), record);
-  store<u16>(at, <u16>(recordFlags(record) & FLAG_TOMBSTONE ? AUX_FORGOTTEN : AUX_GONE), 6);
+  store<u16>(at, <u16>(recordFlags(record) & FLAG_TOMBSTONE ? AUX_FORGOTTEN : isEvicted ? AUX_EVICTED : AUX_GONE), 6);
   if (recordExpiry(record) > now) store<u64>(at, <u64>recordNode(record), 16);
 }
 

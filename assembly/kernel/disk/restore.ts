@@ -35,7 +35,7 @@ import {
 } from "../ring/links/frames";
 import { keyHash } from "../records/key-hash";
 import { slotRecord, tableEntries, tableFind, tableHome } from "../table/table";
-import { AUX_FORGOTTEN, AUX_GONE } from "./changes";
+import { AUX_EVICTED, AUX_FORGOTTEN, AUX_GONE } from "./changes";
 import { AUX_WHOLE } from "./elements";
 import { TAKEN_BROKEN, TAKEN_NO_MEMORY, takeElements } from "./restore-elements";
 
@@ -129,7 +129,7 @@ function restoreWrite(frame: u32): u32 {
   const hash = keyHash(key, keyLength);
   const expiry = frameExpiryAndNode(frame) >> 16;
   const isOver = (flags & FRAME_TOMBSTONE) != 0 || (expiry != 0 && expiry <= now);
-  if (aux == AUX_GONE || aux == AUX_FORGOTTEN || (isOver && !keepsTombstones())) {
+  if (aux == AUX_GONE || aux == AUX_EVICTED || aux == AUX_FORGOTTEN || (isOver && !keepsTombstones())) {
     const slot = tableFind(database, hash, key, keyLength);
     if (slot == 0) return RESTORE_DONE;
     const record = slotRecord(slot);

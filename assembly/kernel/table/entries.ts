@@ -68,6 +68,8 @@ export function entriesInit(): void {
   hostObjectsInit();
   expiryHeld = false;
   expiredEntries = 0;
+  isEvicting = false;
+  evictedEntries = 0;
   lookupsInit();
 }
 
@@ -261,14 +263,23 @@ export function entryBuryMissing(database: u32, hash: u32, key: u32, length: u32
   return true;
 }
 
-/** Removes the entry in a slot without a trace: eviction. */
+let isEvicting: bool = false;
+export let evictedEntries: u64 = 0;
+
+/** Until it is called with 0, what is removed without a tombstone is counted and told as evicted. */
+export function setEvicting(evicting: u32): void {
+  isEvicting = evicting != 0;
+}
+
+/** Removes the entry in a slot without a trace. */
 export function drop(database: u32, slot: u32): void {
   if (observers & LISTS) listingChanges(database, slot, GONE);
   const record = slotRecord(slot);
   // What a flush has taken away is gone already.
   if (database < DATABASES) {
     countGone(record);
-    noteGone(record);
+    noteGone(record, isEvicting);
+    if (isEvicting) evictedEntries++;
   }
   tableRemove(database, slot);
   discard(record);

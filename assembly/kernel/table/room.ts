@@ -5,39 +5,15 @@ import { arenaHasRoom, largePages, liveBytes, SEGMENT_BYTES, segments } from "..
 import { blockBytes, blockPages } from "../collections/blocks";
 import { freeKept } from "../collections/readers";
 import { RING } from "../features";
-import { accessClock } from "../clock";
 import { compactNow } from "./compaction";
-import { freeDetached } from "./detached";
-import { drop } from "./entries";
+import { freeDetached, hasDetached } from "./detached";
+import { drop, expiryHeld, setEvicting } from "./entries";
 import { hostBytes } from "./host-objects";
 import { pagesLeft, pagesOverall, setLimitBytes, takePages } from "../memory/pages";
-import { random } from "../random";
-import { uneven } from "../records/key-hash";
-import { recordAccess, recordExpiry } from "../records/record";
-import {
-  CHARGED_SLOT_BYTES,
-  chargedTableBytes,
-  DATABASES,
-  MARK_TOMBSTONE,
-  MARK_VOLATILE,
-  slotRecord,
-  tableEntries,
-  tablePages,
-  tableTombstones,
-  tableVolatile,
-} from "./table";
-import { tableNext } from "./table-walk";
+import { recordDatabase } from "../records/record";
+import { leastLiked, POLICY_REFUSE } from "./policies";
+import { CHARGED_SLOT_BYTES, chargedTableBytes, slotRecord, tablePages } from "./table";
 
-/** What happens at the limit. */
-export const POLICY_REFUSE: u32 = 0;
-export const POLICY_ALL_LRU: u32 = 1;
-export const POLICY_VOLATILE_LRU: u32 = 2;
-export const POLICY_ALL_RANDOM: u32 = 3;
-export const POLICY_VOLATILE_RANDOM: u32 = 4;
-export const POLICY_VOLATILE_TTL: u32 = 5;
-
-/** Entries that are compared for one eviction. */
-const SAMPLES: u32 = 10;
 /** Pages that a write may need beside its record: a segment of the arena, two of the index, and a directory. */
 const MARGIN_PAGES: u32 = 16 + 4 + 32;
 
@@ -55,15 +31,12 @@ let policy: u32 = POLICY_REFUSE;
 /** While writes come in that count together: what the data may take after them where that is more than the limit; else 0. */
 let heldLimit: u64 = 0;
 
-export let evictedEntries: u64 = 0;
-
 export function roomInit(): void {
   heldLimit = 0;
   isRefusing = false;
   isShared = false;
   isOfLimit = false;
   maxMemory = 0;
-  evictedEntries = 0;
 }
 
 /** Sets the limit in bytes (0: none but the ceiling) and the policy. */
@@ -179,54 +152,22 @@ export function takePagesForHost(count: u32): u32 {
   return clear(count << 16) ? takePages(count, 1) : 0;
 }
 
-/** Removes the entry that the policy likes least among some; false when there is none to remove. */
-function evict(): bool {
-  const onlyVolatile = policy == POLICY_VOLATILE_LRU || policy == POLICY_VOLATILE_RANDOM || policy == POLICY_VOLATILE_TTL;
-  const anyWillDo = policy == POLICY_ALL_RANDOM || policy == POLICY_VOLATILE_RANDOM;
-  const mask = onlyVolatile ? MARK_VOLATILE : MARK_TOMBSTONE;
-  const marks = onlyVolatile ? MARK_VOLATILE : 0;
-  let bestSlot: u32 = 0;
-  let bestDatabase: u32 = 0;
-  let bestScore: u64 = 0;
-  const samples: u32 = anyWillDo ? 1 : SAMPLES;
-  for (let sample: u32 = 0; sample < samples; sample++) {
-    const database = pickDatabase(onlyVolatile);
-    if (database == DATABASES) return false;
-    const slot = tableNext(database, RING ? <u32>random() : uneven(<u32>random()), mask, marks);
-    const score = scoreOf(slotRecord(slot));
-    if (bestSlot == 0 || score > bestScore) {
-      bestSlot = slot;
-      bestDatabase = database;
-      bestScore = score;
-    }
+/** Evicts up to `most` entries while the data takes more than the limit; whether there may be more to evict. */
+export function evictSome(most: u32): bool {
+  if (maxMemory == 0 || policy == POLICY_REFUSE || expiryHeld) return false;
+  for (; most != 0; most--) {
+    // What was flushed counts until it is freed.
+    if (usedBytes() <= maxMemory || hasDetached() || !evict()) return false;
   }
-  drop(bestDatabase, bestSlot);
-  evictedEntries++;
   return true;
 }
 
-/** The larger, the sooner it goes: seconds since the last access, or the nearness of its expiry. */
-function scoreOf(record: u32): u64 {
-  if (policy == POLICY_VOLATILE_TTL) return ~recordExpiry(record);
-  return <u64>((accessClock - recordAccess(record)) & 0xffffff);
-}
-
-/** A database that has something to evict, each with the same chance per entry; DATABASES when none has. */
-function pickDatabase(onlyVolatile: bool): u32 {
-  let total: u64 = 0;
-  for (let database: u32 = 0; database < DATABASES; database++) total += evictable(database, onlyVolatile);
-  if (total == 0) return DATABASES;
-  let at = random() % total;
-  for (let database: u32 = 0; database < DATABASES; database++) {
-    const entries = evictable(database, onlyVolatile);
-    if (at < entries) return database;
-    at -= entries;
-  }
-  return DATABASES;
-}
-
-// @ts-ignore: decorator
-@inline
-function evictable(database: u32, onlyVolatile: bool): u64 {
-  return <u64>(onlyVolatile ? tableVolatile(database) : tableEntries(database) - tableTombstones(database));
+/** Removes the entry that the policy likes least among some; false when there is none to remove. */
+function evict(): bool {
+  const slot = leastLiked(policy);
+  if (slot == 0) return false;
+  setEvicting(1);
+  drop(recordDatabase(slotRecord(slot)), slot);
+  setEvicting(0);
+  return true;
 }

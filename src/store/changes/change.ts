@@ -8,7 +8,7 @@ import {
   newFrame,
 } from "../../link/frame.ts";
 import { TAG_BYTES } from "../kernel/kernel.ts";
-import { AUX_FORGOTTEN } from "../kernel/kernel-disk.ts";
+import { AUX_EVICTED, AUX_FORGOTTEN } from "../kernel/kernel-disk.ts";
 import { AUX_LEFT_OUT } from "../kernel/kernel-ring.ts";
 
 /** Key and value are views of the frame. */
@@ -29,6 +29,9 @@ export function isChange(frame: Uint8Array): boolean {
   const { type, aux } = frameHead(frame);
   return type === FRAME.floor || (type === FRAME.write && aux !== AUX_FORGOTTEN);
 }
+
+/** Whether a key that a frame says to be deleted was evicted. */
+export const isEviction = (frame: Uint8Array): boolean => frameHead(frame).aux === AUX_EVICTED;
 
 /** Reads a frame for which isChange() is true. */
 export function readChange(frame: Uint8Array): TableChange {

@@ -36,6 +36,8 @@ export const ENTRY_MARK = 0x544e4552;
 export const AUX_PART = 3;
 /** The record that is removed was a tombstone. */
 export const AUX_FORGOTTEN = 4;
+/** The record is removed because of the memory limit. */
+export const AUX_EVICTED = 7;
 
 /** Why restoreFrames() has stopped. */
 export const RESTORE = { done: 0, host: 1, noMemory: 2, broken: 3 } as const;

@@ -2,6 +2,10 @@
 export interface TypesKernelExports {
   /** Begins random numbers anew: what is drawn from then on depends on `seed` alone. */
   randomSeed(seed: bigint): void;
+  /** Until it is called with 0, keys that are removed are counted and told as evicted. */
+  setEvicting(evicting: number): void;
+  /** The entry that a policy (POLICIES) would evict next, by samples; 0: it may evict none. */
+  leastLikedRecord(policy: number): number;
   /** The seed that has the numbers go on from here. */
   randomState(): bigint;
   /** Has the next stamp follow this one, as on the node that the table comes from. */

@@ -16,6 +16,8 @@ export interface KernelExports extends RingKernelExports, DiskKernelExports {
   setCeiling(bytes: number, shared: number): void;
   isSharedFull(): number;
   makeRoom(bytes: number): number;
+  /** Evicts so many keys at most while the data takes more than the limit; whether there may be more. */
+  evictSome(most: number): number;
   makeRoomInPlace(bytes: number, growth: number): number;
   refuseWrites(refused: number): void;
   /** Lets in what adds no more than so many bytes, at the limit, too; less than 0: no more. */

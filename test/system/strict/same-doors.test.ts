@@ -11,11 +11,12 @@ import { startNodes } from "./targets.ts";
 
 const FREE = { host: "127.0.0.1", port: 0 };
 const DOORS = {
-  ...{ memcachedListen: FREE, webListen: FREE, entropyListen: FREE },
+  ...{ memcachedListen: FREE, webListen: FREE, entropyListen: FREE, statsListen: FREE },
   entropyAllowPlain: true,
   maxmemoryPolicy: "allkeys-lru",
 } as const;
 const text = (reply: Reply | undefined): string => new TextDecoder().decode(reply as Uint8Array);
+const infoOf = async (node: Node) => String(await node.execute(["INFO", "stats"]));
 
 describe.each([
   ["a node alone", 1, {}],
@@ -127,14 +128,66 @@ describe.each([
     expect(text(await other.get("sent"))).toBe("back");
   });
 
+  it("evicts without a write when the limit is lowered, and tells and counts it", async () => {
+    await first.execute(["FLUSHALL"]);
+    const everywhere = (...words: (string | number)[]) =>
+      Promise.all(nodes.map((node) => node.execute(words)));
+    await everywhere("CONFIG", "RESETSTAT");
+    await first.execute(["RPUSH", "list", "a"]);
+    await first.set("string", "b");
+    await everywhere("CONFIG", "SET", "notify-keyspace-events", "Ege");
+    const events = last.subscribe({ patterns: ["__keyevent@0__:*"] });
+    await events.ready;
+    await everywhere("CONFIG", "SET", "maxmemory", 1);
+    const heard: string[] = [];
+    for await (const { channel, message } of events) {
+      if (heard.push(`${channel} ${text(message)}`) === 2) break;
+    }
+    await everywhere("CONFIG", "SET", "maxmemory", 0, "notify-keyspace-events", "");
+    expect(heard.sort()).toEqual(["__keyevent@0__:evicted list", "__keyevent@0__:evicted string"]);
+    expect(String(await last.execute(["DBSIZE"]))).toBe("0");
+    expect(await infoOf(last)).toContain("evicted_keys:2\r\n");
+  });
+
+  it("has keys, look-ups and memory in INFO and the metrics", async () => {
+    await first.execute(["FLUSHALL"]);
+    await last.execute(["CONFIG", "RESETSTAT"]);
+    await last.set("there", "x".repeat(100_000));
+    await last.get("there");
+    await last.get("missing");
+    expect(await infoOf(last)).toMatch(/keyspace_hits:1\r\nkeyspace_misses:1\r\n/);
+    const page = await (await fetch(`http://127.0.0.1:${last.statsAddress!.port}/metrics`)).text();
+    const figure = (name: string) => Number(new RegExp(`^${name} (\\S+)$`, "m").exec(page)?.[1]);
+    expect(figure('ringlet_keys\\{.*database="0".*\\}')).toBe(1);
+    expect(figure("ringlet_memory_used_bytes(?:\\{.*\\})?")).toBeGreaterThan(100_000);
+  });
+
+  it("takes writes at the limit right after FLUSHALL", async () => {
+    const limit = (bytes: number, policy: string) => {
+      const words = ["CONFIG", "SET", "maxmemory", bytes, "maxmemory-policy", policy];
+      return Promise.all(nodes.map((node) => node.execute(words)));
+    };
+    await limit(0, "noeviction");
+    onTestFinished(async () => void (await limit(0, DOORS.maxmemoryPolicy)));
+    for (let from = 0; from < 100_000; from += 10_000) {
+      const pairs = Array.from({ length: 10_000 }, (_, i) => [`k${from + i}`, "v"]);
+      await last.execute(["MSET", ...pairs.flat()]);
+    }
+    await limit(1_000_000, "noeviction");
+    await expect(last.set("k", "v")).rejects.toMatchObject({ code: "OOM" });
+    await last.execute(["FLUSHALL"]);
+    await last.set("k", "v");
+    expect(text(await first.get("k"))).toBe("v");
+  });
+
   it("evicts keys at the limit, the same ones on all members", async () => {
     await first.execute(["FLUSHALL"]);
     const limit = (bytes: number) =>
       Promise.all(nodes.map((node) => node.execute(["CONFIG", "SET", "maxmemory", bytes])));
     await limit(4_000_000);
     const value = "x".repeat(1000);
-    for (let from = 0; from < 8000; from += 100) {
-      const keys = Array.from({ length: 100 }, (_, i) => `k${from + i}`);
+    for (let from = 0; from < 20_000; from += 2000) {
+      const keys = Array.from({ length: 2000 }, (_, i) => `k${from + i}`);
       await Promise.all(keys.map((key) => last.set(key, value)));
     }
     let sizes: Reply[] = [];

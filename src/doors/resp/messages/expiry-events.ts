@@ -1,11 +1,11 @@
 /**
- * Tells clients that listen to Redis's channels of keys when one has expired, as notify-keyspace-events asks for it. It follows the changes of this node,
+ * Tells clients that listen to Redis's channels of keys when one has expired or was evicted, as notify-keyspace-events asks for it. It follows the changes of this node,
  * which are gathered only while somebody wants to know.
  */
 import type { Logger } from "../../../base/logger.ts";
 import type { Settings } from "../../../base/settings/settings.ts";
 import { frameHead } from "../../../link/frame.ts";
-import { readChange } from "../../../store/changes/change.ts";
+import { isEviction, readChange } from "../../../store/changes/change.ts";
 import { ChangeReader } from "../../../store/changes/reader.ts";
 import type { ChangeStreams } from "../../../store/changes/streams.ts";
 import { OutOfMemory } from "../../../store/embedded-store.ts";
@@ -37,7 +37,8 @@ export class ExpiryEvents {
 
   #follow(): void {
     const { settings, streams, log } = this.#parts;
-    const isWanted = wantedEvents(settings.get("keyspaceEvents")).classes.has("x");
+    const { classes } = wantedEvents(settings.get("keyspaceEvents"));
+    const isWanted = classes.has("x") || classes.has("e");
     if (isWanted === (this.#reader !== undefined)) return;
     if (!isWanted) {
       this.#reader!.stop();
@@ -49,7 +50,7 @@ export class ExpiryEvents {
     } catch (error) {
       if (!(error instanceof OutOfMemory)) throw error;
       log.warn(
-        "Clients get no events of expired keys, because there is too little memory. Free some, then turn notify-keyspace-events off and on again.",
+        "Clients get no events of expired or evicted keys, because there is too little memory. Free some, then turn notify-keyspace-events off and on again.",
       );
     }
   }
@@ -60,9 +61,12 @@ export class ExpiryEvents {
     for (let frame = this.#reader?.next(); frame !== undefined; frame = this.#reader?.next()) {
       if (frame === "gap") continue;
       const change = readChange(frame);
-      if (change.kind !== "expired") continue;
+      const isEvicted = change.kind === "deleted" && isEviction(frame);
+      if (change.kind !== "expired" && !isEvicted) continue;
+      const [letter, event] = isEvicted ? ["e", "evicted"] : ["x", "expired"];
+      if (!wanted.classes.has(letter)) continue;
       const { database } = frameHead(frame);
-      tellOfKey(channels, wanted, { database, key: change.key }, "expired");
+      tellOfKey(channels, wanted, { database, key: change.key }, event);
     }
   }
 }

@@ -34,7 +34,7 @@ const MAX_WORD_BYTES = 16;
 
 /** Why a member of a ring cannot tell what is asked for. */
 export const RING_TELLS =
-  "a ring tells of expired keys only, with Kx, Ex or KEx; RINGLET CHANGES tells of all that changes, and strict databases have all events";
+  "a ring tells of expired keys only, with Kx, Ex or KEx, and with e of evicted ones; RINGLET CHANGES tells of all that changes, and strict databases have all events";
 
 export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
   readonly #parts: KeyspaceEventsParts;

@@ -1,0 +1,74 @@
+// Which entry goes at the memory limit: the policies of eviction, each by samples.
+
+import { accessClock } from "../clock";
+import { RING } from "../features";
+import { random } from "../random";
+import { uneven } from "../records/key-hash";
+import { recordAccess, recordExpiry } from "../records/record";
+import { DATABASES, MARK_TOMBSTONE, MARK_VOLATILE, slotRecord, tableEntries, tableTombstones, tableVolatile } from "./table";
+import { tableNext } from "./table-walk";
+
+/** What happens at the limit. */
+export const POLICY_REFUSE: u32 = 0;
+export const POLICY_ALL_LRU: u32 = 1;
+export const POLICY_VOLATILE_LRU: u32 = 2;
+export const POLICY_ALL_RANDOM: u32 = 3;
+export const POLICY_VOLATILE_RANDOM: u32 = 4;
+export const POLICY_VOLATILE_TTL: u32 = 5;
+
+/** Entries that are compared for one eviction. */
+const SAMPLES: u32 = 10;
+
+/** The slot of the entry that a policy likes least among some; 0 when there is none to remove. */
+export function leastLiked(policy: u32): u32 {
+  const onlyVolatile = policy == POLICY_VOLATILE_LRU || policy == POLICY_VOLATILE_RANDOM || policy == POLICY_VOLATILE_TTL;
+  const anyWillDo = policy == POLICY_ALL_RANDOM || policy == POLICY_VOLATILE_RANDOM;
+  const mask = onlyVolatile ? MARK_VOLATILE : MARK_TOMBSTONE;
+  const marks = onlyVolatile ? MARK_VOLATILE : 0;
+  let bestSlot: u32 = 0;
+  let bestScore: u64 = 0;
+  const samples: u32 = anyWillDo ? 1 : SAMPLES;
+  for (let sample: u32 = 0; sample < samples; sample++) {
+    const database = pickDatabase(onlyVolatile);
+    if (database == DATABASES) return 0;
+    const slot = tableNext(database, RING ? <u32>random() : uneven(<u32>random()), mask, marks);
+    const score = scoreOf(slotRecord(slot), policy);
+    if (bestSlot == 0 || score > bestScore) {
+      bestSlot = slot;
+      bestScore = score;
+    }
+  }
+  return bestSlot;
+}
+
+/** The same as a record, for a host that has it removed in its own way. */
+export function leastLikedRecord(policy: u32): u32 {
+  const slot = leastLiked(policy);
+  return slot == 0 ? 0 : slotRecord(slot);
+}
+
+/** The larger, the sooner it goes: seconds since the last access, or the nearness of its expiry. */
+function scoreOf(record: u32, policy: u32): u64 {
+  if (policy == POLICY_VOLATILE_TTL) return ~recordExpiry(record);
+  return <u64>((accessClock - recordAccess(record)) & 0xffffff);
+}
+
+/** A database that has something to evict, each with the same chance per entry; DATABASES when none has. */
+function pickDatabase(onlyVolatile: bool): u32 {
+  let total: u64 = 0;
+  for (let database: u32 = 0; database < DATABASES; database++) total += evictable(database, onlyVolatile);
+  if (total == 0) return DATABASES;
+  let at = random() % total;
+  for (let database: u32 = 0; database < DATABASES; database++) {
+    const entries = evictable(database, onlyVolatile);
+    if (at < entries) return database;
+    at -= entries;
+  }
+  return DATABASES;
+}
+
+// @ts-ignore: decorator
+@inline
+function evictable(database: u32, onlyVolatile: bool): u64 {
+  return <u64>(onlyVolatile ? tableVolatile(database) : tableEntries(database) - tableTombstones(database));
+}
