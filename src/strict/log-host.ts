@@ -20,9 +20,11 @@ export interface LogHostParts {
   readonly machine: StrictMachine;
   /** Undefined: nothing outlives the process. */
   readonly store: StrictStore | undefined;
-  readonly runtime: Pick<Runtime, "after" | "endOfTurn" | "monotonic">;
+  readonly runtime: Pick<Runtime, "after" | "endOfTurn" | "monotonic" | "nextTurn">;
   /** Bytes of the log from which on it is shortened, to half. */
   readonly maxLogBytes: number | undefined;
+  /** Whether so much comes in each turn that its very end is worth waiting for. */
+  isCrowded(): boolean;
   send(message: Message): void;
   /** What was sent shall leave now. */
   flush(): void;
@@ -120,11 +122,21 @@ export class LogHost {
   touch(): void {
     if (this.#isScheduled || this.#isClosed) return;
     this.#isScheduled = true;
-    this.#parts.runtime.endOfTurn(() => {
-      this.#isScheduled = false;
-      this.#parts.guard(() => this.#run());
-    });
+    const { runtime, isCrowded } = this.#parts;
+    if (runtime.nextTurn !== undefined && isCrowded()) runtime.nextTurn(this.#runScheduled);
+    else runtime.endOfTurn(this.#runScheduled);
   }
+
+  /** The same before anything else that has come in this turn. */
+  touchNow(): void {
+    Promise.resolve().then(this.#runGuarded);
+  }
+
+  readonly #runGuarded = (): void => this.#parts.guard(() => this.#run());
+  readonly #runScheduled = (): void => {
+    this.#isScheduled = false;
+    this.#runGuarded();
+  };
 
   /** Nothing is held back from the others. */
   tellAll(): void {

@@ -3,18 +3,13 @@
  *
  *   units of clients ──> StrictRequests ──> the leader's log ──> machine of every member ──> replies, at the member that was asked
  */
-import type { Logger } from "../base/logger.ts";
-import type { Runtime } from "../base/runtime.ts";
 import type { LogFigures } from "../doors/resp/strict-door.ts";
 import type { KeptGroup } from "../group/group-store.ts";
-import type { GroupLinks } from "../group/links.ts";
 import { nodeOf } from "../group/member-id.ts";
 import type { Management } from "../group/operator.ts";
 import { OwnMember } from "../group/own-member.ts";
-import type { GroupSettings } from "../group/own-settings.ts";
 import { ReadRequests } from "../group/reads.ts";
 import type { GroupStatus } from "../group/status.ts";
-import type { WhoNow } from "../group/who.ts";
 import type { Entry, Snapshot } from "../raft/entry.ts";
 import type { Raft } from "../raft/raft.ts";
 import type { StrictStore } from "./disk/strict-store.ts";
@@ -25,28 +20,12 @@ import { LogClock } from "./log-clock.ts";
 import { LIMITS, LogHost } from "./log-host.ts";
 import { LogMemory } from "./log-memory.ts";
 import { LogWriter } from "./log-writer.ts";
-import type { StrictMachine } from "./machine.ts";
+import type { MemberParts } from "./member-parts.ts";
 import { HAS_LEFT, memberTexts } from "./member-texts.ts";
 import type { Asker } from "./replies.ts";
 import { StrictRequests } from "./requests.ts";
 import { ScriptWrites } from "./script-writes.ts";
 import { StateStream } from "./state-stream.ts";
-
-export interface MemberParts {
-  /** Under which it is known to people, and on links and disks. */
-  readonly name: string;
-  readonly fullName: string;
-  readonly links: GroupLinks;
-  readonly runtime: Runtime;
-  readonly log: Logger;
-  readonly settings: GroupSettings;
-  readonly who: WhoNow;
-  readonly machine: StrictMachine;
-  /** Undefined: the data lives as long as a majority does. */
-  readonly store: StrictStore | undefined;
-  /** Bytes of the log from which on it is shortened, to half. */
-  readonly maxLogBytes?: number;
-}
 
 /** How often it is looked whether it can answer clients, in ms. */
 const READY_MS = 20;
@@ -167,7 +146,8 @@ export class StrictMember {
   order(unit: Unit, asker: Asker, timeoutMs: number): StrictError | undefined {
     const now = this.#now;
     const refusal = this.#requests.add(unit, asker, now, now + timeoutMs);
-    if (this.#requests.isReady) this.#touch();
+    if (this.#requests.becomesDue) this.#host?.touchNow();
+    else if (this.#requests.isReady) this.#touch();
     return refusal;
   }
 
@@ -272,6 +252,7 @@ export class StrictMember {
     const { links, runtime, machine, maxLogBytes, store } = this.#parts;
     this.#host = new LogHost({
       ...{ raft, machine, runtime, store, maxLogBytes },
+      isCrowded: () => this.#requests.isCrowded,
       send: (message) => this.#scripts.send(this.own, message),
       flush: () => links.flush(),
       settled: () => this.#memory.settle(),

@@ -1,8 +1,9 @@
 /**
- * What the clients of this member want done by the log: batches with numbers, one for each turn, so that each is done once however often it is
+ * What the clients of this member want done by the log: batches with numbers, so that each is done once however often it is
  * sent. Every member runs the log, so the replies are found here when the batch is applied, and nobody sends them.
  */
 import type { LogIndex } from "../raft/position.ts";
+import { Crowd } from "./crowd.ts";
 import { type BatchPlace, BatchWriter, placeBatch, type Unit } from "./entry.ts";
 import { notAnswered, notRun, replyLost, type StrictError } from "./error.ts";
 import type { Applied, RepliesWanted } from "./machine.ts";
@@ -35,6 +36,7 @@ export class StrictRequests implements RepliesWanted {
   #session: bigint;
   readonly #writer = new BatchWriter();
   readonly #replies = new Replies();
+  readonly #crowd = new Crowd();
   /** Of the batch that is open. */
   #askers: Asker[] = [];
   #deadline = 0;
@@ -65,9 +67,26 @@ export class StrictRequests implements RepliesWanted {
     return this.#isReady(false);
   }
 
+  /** Whether many clients take turns. */
+  get isCrowded(): boolean {
+    return this.#crowd.half !== 0;
+  }
+
+  /** Whether the open batch has half of a crowd since the last unit, and shall leave before the turn is over. */
+  get becomesDue(): boolean {
+    return this.#askers.length === this.#crowd.half && this.#isDue;
+  }
+
+  /** A crowd has two batches under way: members agree on one half while the other half gets its replies. */
+  get #isDue(): boolean {
+    const { half } = this.#crowd;
+    return half !== 0 && this.#askers.length >= half && this.#toSend - this.#floor < 2;
+  }
+
   #isReady(isAgreed: boolean): boolean {
-    if (!isAgreed && this.#toSend > this.#floor && this.#writer.length < FULL_BYTES) return false;
-    return !this.isEmpty;
+    if (this.isEmpty) return false;
+    if (this.#toSend <= this.#floor || this.#writer.length >= FULL_BYTES) return true;
+    return this.isCrowded ? this.#isDue : isAgreed;
   }
 
   /** Has a unit done, and tells `asker`; why not, where that is clear at once. `deadline`: in ms of Runtime.monotonic(). */
@@ -86,6 +105,7 @@ export class StrictRequests implements RepliesWanted {
     this.#writer.add(unit);
     this.#waitingBytes += length;
     this.#askers.push(asker);
+    this.#crowd.comes();
     return undefined;
   }
 
@@ -155,6 +175,7 @@ export class StrictRequests implements RepliesWanted {
 
   /** Gives up what has waited too long, and sends again what was not done for a while. `why`: what the group lacks. */
   tick(now: number, why: () => string): void {
+    this.#crowd.tick();
     // Where nobody is known to lead, no batch is sealed to be sent.
     if (this.#askers.length !== 0 && this.#deadline <= now) this.#seal();
     for (const [number, { deadline, wasSent }] of this.#waiting) {
@@ -204,6 +225,7 @@ export class StrictRequests implements RepliesWanted {
     const batch = this.#waiting.get(number);
     if (batch === undefined) return undefined;
     this.#waiting.delete(number);
+    this.#crowd.leave(batch.askers.length);
     this.#waitingBytes = Math.max(0, this.#waitingBytes - batch.bytes.length);
     this.#writer.reuse(batch.bytes);
     return batch.askers;
@@ -225,6 +247,7 @@ export class StrictRequests implements RepliesWanted {
     const why = "this member was away for long";
     for (const { askers, bytes } of sent!) {
       this.#waitingBytes = Math.max(0, this.#waitingBytes - bytes.length);
+      this.#crowd.leave(askers.length);
       for (const asker of askers) asker.fail(notAnswered(why, asker.writes));
     }
   }
