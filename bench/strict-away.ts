@@ -3,12 +3,13 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { fill } from "./loader.ts";
 import type { BenchOptions } from "./options.ts";
 import type { Processes } from "./processes.ts";
 import { measuredBy, plainTable } from "./published.ts";
 import { areEqual, valuesDigest, withRing } from "./ring-servers.ts";
 import { type BenchSection, type Goal, goalCell } from "./section.ts";
-import type { Server } from "./servers.ts";
+import { ask, type Server } from "./servers.ts";
 import { figureOf, leaderFirst, STRICT_RACKS } from "./strict-members.ts";
 import { Writers } from "./writers.ts";
 
@@ -33,8 +34,8 @@ interface Case {
 const CASES: readonly Case[] = [
   { name: "cut off, without a disk", hasDisk: false, isPaused: true, valueBytes: 3 },
   { name: "killed, without a disk", hasDisk: false, valueBytes: 100 },
-  { name: "killed, with its disk", hasDisk: true, valueBytes: 100 },
-  { name: "the same, and the log was cut", hasDisk: true, valueBytes: 400 },
+  { name: "killed, with its disk", hasDisk: true, valueBytes: 3 },
+  { name: "the same, and the log was cut", hasDisk: true, valueBytes: 100 },
   { name: "killed, and its disk is lost", hasDisk: true, losesDisk: true, valueBytes: 100 },
 ];
 
@@ -92,7 +93,8 @@ export async function strictAwayBench(
         ...[rate.value, goalCell(rate)],
       ]);
       say(`strict-away: equal after ${equal.value}, clients had ${rates.join(" and ")} k/s`);
-      publishedRows.push([one.name, copied, equal.value, rates.join(" / "), `**${rate.value}**`]);
+      const figures = [equal.value, rates.join(" / "), `**${rate.value}**`];
+      publishedRows.push([one.name, `${one.valueBytes} B`, copied, ...figures]);
     } finally {
       rmSync(folder, { recursive: true, force: true });
     }
@@ -102,7 +104,7 @@ export async function strictAwayBench(
     `${missed.toLocaleString("en")} writes, and returns while clients go on writing. The first of two rates is that of the two that are left.`,
     "",
     plainTable(
-      ["the member was", "it gets", "equal after", "k/s of clients", "ratio"],
+      ["the member was", "values", "it gets", "equal after", "k/s of clients", "ratio"],
       publishedRows,
     ),
   ].join("\n");
@@ -120,7 +122,7 @@ export async function strictAwayBench(
       },
     ],
     notes: [
-      `Three members, ${KEYS} keys. 16 connections at the leader set random keys, 32 at a time, before the member goes, while it is away and until it is equal. It is equal when it has run all that the leader had committed when it was asked; then the load ends, and 100,000 values are compared at all members. Timed from when the process is started, or goes on. "Before" is the rate of the two members that are left.`,
+      `Three members, ${KEYS} keys. 16 connections at the leader set some 32,000 of them again and again, 32 at a time, before the member goes, while it is away and until it is equal. It is equal when it has run all that the leader had run ${LOOK_MS} ms before; then the load ends, and 100,000 values are compared at all members. Timed from when the process is started, or goes on. "Before" is the rate of the two members that are left.`,
     ],
   };
 }
@@ -132,16 +134,17 @@ async function measure(
   missed: number,
   startAgain: () => Promise<Server>,
 ) {
+  await fill(leader, { keys: KEYS, valueBytes });
   const writers = await Writers.start(leader, { keys: KEYS, valueBytes });
-  // All keys that matter are there, and all code is warm.
+  // All code is warm.
   await writers.more(missed);
+  const states = isPaused ? await figureOf(away, "copied_states") : 0;
   process.kill(away.pid, isPaused ? "SIGSTOP" : "SIGKILL");
   const before = await writers.more(missed);
   const [began, done] = [performance.now(), writers.done];
   let back = away;
   if (isPaused) process.kill(away.pid, "SIGCONT");
   else back = await startAgain();
-  const states = isPaused ? await figureOf(back, "copied_states") : 0;
   const ms = await untilEqual(leader, back, began);
   const meanwhile = ((writers.done - done) * 1000) / ms;
   await writers.end();
@@ -151,10 +154,16 @@ async function measure(
 /** How long it took since `began` until a member had all that the leader had; LONGEST_MS: it did not. */
 async function untilEqual(leader: Server, back: Server, began: number): Promise<number> {
   for (;;) {
-    const committed = await figureOf(leader, "committed_index");
-    const isEqual = (await figureOf(back, "applied_index")) >= committed;
+    const ofLeader = await appliedAt(leader);
+    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+    const isEqual = (await appliedAt(back)) >= ofLeader;
     const ms = performance.now() - began;
     if (isEqual || ms > LONGEST_MS) return Math.min(ms, LONGEST_MS);
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
   }
+}
+
+/** The last entry that a member has run; NaN while it does not answer. Pages of metrics would take time from the clients. */
+async function appliedAt({ port }: Server): Promise<number> {
+  const info = await ask(port, "INFO replication").catch(() => "");
+  return Number(/master_repl_offset:(\d+)/.exec(info)?.[1]);
 }
