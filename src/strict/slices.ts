@@ -28,10 +28,10 @@ export class Slices {
     return ++this.#pieces >= MAX_PIECES || this.#runtime.monotonic() >= this.#until;
   }
 
-  /** Calls `task` in the next turn. */
-  goOn(task: () => void): void {
+  /** Calls `task` in the next turn, or after `restMs`, which leave time to other processes, too. */
+  goOn(task: () => void, restMs = 0): void {
     const runtime = this.#runtime;
-    if (runtime.nextTurn === undefined) runtime.after(0, task);
+    if (restMs > 0 || runtime.nextTurn === undefined) runtime.after(restMs, task);
     else runtime.nextTurn(task);
   }
 }

@@ -16,6 +16,7 @@ import { membersOf } from "../raft/configuration.ts";
 import type { Snapshot } from "../raft/entry.ts";
 import { type Position, START, type Term } from "../raft/position.ts";
 import { OutOfMemory } from "../store/embedded-store.ts";
+import { CopyPace } from "./copy-pace.ts";
 import type { StrictMachine } from "./machine.ts";
 import type { MovingState, StatePart } from "./moving-state.ts";
 import { Slices, type SlicesRuntime } from "./slices.ts";
@@ -55,6 +56,7 @@ interface Giving {
   readonly at: Position;
   readonly state: MovingState;
   readonly parts: Iterator<StatePart, void>;
+  readonly pace: CopyPace;
   /** The one that is being sent. */
   readonly part: GrowingBytes;
   sent: number;
@@ -155,6 +157,7 @@ export class StateStream implements States {
 
   tick(): void {
     const now = this.#now;
+    this.#giving?.pace.tick(this.#parts.machine.index);
     if (this.#giving !== undefined && now - this.#giving.heardAt > SILENT_MS) this.#endGiving();
     const taking = this.#taking;
     if (taking === undefined || taking.isComplete) return;
@@ -176,6 +179,7 @@ export class StateStream implements States {
       }
       this.#giving = {
         ...{ to, at, state, parts: state.parts(), sent: 0, taken: 0, heardAt: this.#now },
+        pace: new CopyPace(this.#now, machine.index),
         part: new GrowingBytes(),
         isResting: false,
         isOver: false,
@@ -195,10 +199,11 @@ export class StateStream implements States {
         else this.#sendPart(giving, next.value.kind, next.value.bytes);
         if (giving.isOver || !this.#slices.isOver()) continue;
         giving.isResting = true;
-        this.#slices.goOn(() => {
+        const goOn = () => {
           giving.isResting = false;
           if (!giving.isOver) this.#parts.guard(() => this.#giveOn(giving));
-        });
+        };
+        this.#slices.goOn(goOn, giving.pace.restMs(this.#now));
         return;
       }
     });

@@ -1,8 +1,10 @@
 /** A leader sends entries at once to those that commit them, and many together to the others. Who is behind catches up at a pace. */
+
 import { expect, test } from "vitest";
 import { bytesOf } from "../../../src/raft/entry.ts";
 import type { RaftLimits } from "../../../src/raft/limits.ts";
 import type { Message } from "../../../src/raft/message.ts";
+import { Pace } from "../../../src/raft/pace.ts";
 import { Raft } from "../../../src/raft/raft.ts";
 import { Group, text } from "./group.ts";
 
@@ -95,13 +97,27 @@ test("who is far behind has a bounded part under way, and catches up at once whi
   expect(most).toBeLessThanOrEqual(1200);
 });
 
-test("while clients write, it gets three times what they do", () => {
+test("while clients write, it gets twice what they do", () => {
   const { c, write, lacks } = beginBehind();
-  for (let n = 0; n < 25; n++) write(ENTRY);
+  for (let n = 0; n < 50; n++) write(ENTRY);
   expect(lacks(c)).toBeGreaterThan(40);
   expect(lacks(c)).toBeLessThanOrEqual(50);
-  for (let n = 0; n < 25; n++) write(ENTRY);
+  for (let n = 0; n < 50; n++) write(ENTRY);
   expect(lacks(c)).toBe(0);
+});
+
+test("that grows to four times while it takes long, and begins low again", () => {
+  const pace = new Pace(0);
+  const allowedAfter = (ticks: number, catchesUp: boolean): number => {
+    for (let n = 0; n < ticks; n++) {
+      if (catchesUp) pace.sent(1);
+      pace.tick(true);
+    }
+    pace.appended(100);
+    return pace.bytes;
+  };
+  expect([0, 60, 60, 60].map((ticks) => allowedAfter(ticks, true))).toEqual([200, 300, 400, 400]);
+  expect(allowedAfter(10, false)).toBe(200);
 });
 
 test("it gets everything when nothing is committed without it", () => {
