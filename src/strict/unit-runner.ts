@@ -48,8 +48,7 @@ export class UnitRunner {
   /** Hears of the attempts of clients that may wait. */
   onAttempt: Waiting["hear"] = () => {};
   /** What the last command would wait for. */
-  #wish: KeyWish | undefined;
-  #wanted: Wanted | undefined;
+  #missing: { readonly wish: KeyWish; readonly wanted: Wanted } | undefined;
   /** Of the entry that is applied, and how many were run. */
   #scripts: EntryScripts | undefined;
   #scriptsDone = 0;
@@ -93,22 +92,22 @@ export class UnitRunner {
   run(unit: Unit, take: TakeReply = IGNORED): KeyWish | undefined {
     const { waits } = this.#store;
     const transaction = unit.isTransaction ? decodeTransaction(unit.bytes) : undefined;
-    this.#wish = undefined;
-    this.#wanted = undefined;
+    this.#missing = undefined;
     // Nobody is served in between.
-    waits.asOne(() => {
+    const missing = waits.asOne(() => {
       if (transaction !== undefined) this.#runTransaction(unit, transaction, take);
       else if (unit.isEviction === true) this.#evict(unit, take);
       else this.#feed(unit, unit.database, unit.bytes, take);
+      return this.#missing;
     });
     const waiter = transaction?.waiter;
     if (waiter !== undefined) {
       // Who has found nothing may have noted that it asked, which is nothing for others, and would go on for ever.
-      if (this.#wish !== undefined) waits.passOver();
-      this.onAttempt(waiter, this.#wanted);
+      if (missing !== undefined) waits.passOver();
+      this.onAttempt(waiter, missing?.wanted);
     }
     waits.serve();
-    return waiter && this.#wish;
+    return waiter && missing?.wish;
   }
 
   /**
@@ -242,8 +241,8 @@ export class UnitRunner {
 
   #hasFoundNothing(wish: KeyWish, args: Arguments, reply: RespWriter): void {
     const keys = wish.keys.map((index) => args.bytes(index));
-    this.#wish = wish;
-    this.#wanted = { database: this.#client.database, keys, type: wish.type, group: wish.group };
+    const wanted = { database: this.#client.database, keys, type: wish.type, group: wish.group };
+    this.#missing = { wish, wanted };
     replyNothing(reply, wish);
   }
 

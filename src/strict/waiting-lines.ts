@@ -214,14 +214,17 @@ export class WaitingLines implements Waiting {
   #servedAt({ database, key, type, group, hasNews }: Line): number {
     if (!hasNews) return 0;
     const store = this.#store!;
+    if (type === "stream") {
+      const stream = StreamValue.peek(store, database, key);
+      if (group === undefined) return stream === undefined ? 0 : 1;
+      return stream !== undefined && Group.find(stream, group)?.nextRank === stream.size ? 0 : 1;
+    }
     const table = store.databases[database]!;
     const placed = store.place(key);
     const entry = table.peek(placed);
-    if (entry === 0 || table.type(entry) !== type) return group === undefined ? 0 : 1;
-    if (type !== "stream") return new Elements(store, database, placed).size;
-    if (group === undefined) return 1;
-    const stream = StreamValue.at({ store, database: table, key: () => placed }, 0)!;
-    return Group.find(stream, group)?.nextRank === stream.size ? 0 : 1;
+    return entry === 0 || table.type(entry) !== type
+      ? 0
+      : new Elements(store, database, placed).size;
   }
 
   #giveTurn(line: Line, waiter: Waiter | undefined): void {

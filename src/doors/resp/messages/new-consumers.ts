@@ -17,10 +17,6 @@ export function hasConsumer(
     args.word(0) === "xreadgroup"
       ? readStreamOptions(args, "xreadgroup").group!
       : { name: args.text(2), consumer: args.text(3) };
-  const table = store.databases[database]!;
-  const placed = store.place(key);
-  const entry = table.peek(placed);
-  if (entry === 0 || table.type(entry) !== "stream") return false;
-  const stream = StreamValue.at({ store, database: table, key: () => placed }, 0)!;
-  return Group.find(stream, name)?.findConsumer(consumer) !== undefined;
+  const stream = StreamValue.peek(store, database, key);
+  return stream !== undefined && Group.find(stream, name)?.findConsumer(consumer) !== undefined;
 }

@@ -46,6 +46,17 @@ export class StreamValue {
     return stream;
   }
 
+  /** The stream at a key, for who is no command: undefined for anything else, and no access is counted. */
+  static peek(store: EmbeddedStore, database: number, key: Uint8Array): StreamValue | undefined {
+    const table = store.databases[database]!;
+    const placed = store.place(key);
+    const entry = table.peek(placed);
+    if (entry === 0 || table.type(entry) !== "stream") return undefined;
+    const stream = new StreamValue(store, database, placed);
+    stream.open();
+    return stream;
+  }
+
   /** A new stream without entries at a key, which has nothing. */
   static make(call: Pick<Call, "store" | "database" | "key">, index: number): StreamValue {
     const { store, database } = call;
