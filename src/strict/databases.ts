@@ -126,6 +126,7 @@ export class StrictDatabases implements StrictDoor {
       plain.map((command) => ({
         name: command.name,
         writes: command.flags.includes("write") || keepsResults(command),
+        calls: this.figures.counterFor(command.name),
       })),
     );
   }

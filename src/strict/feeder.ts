@@ -74,13 +74,18 @@ export class StrictFeeder implements DoorFeeder {
       scanner.scan(bytes, at, databases.maxBulkBytes);
       const { end, count, writes } = scanner;
       if (end === at || (writes && (isMoved || !databases.hasRoom(end - at)))) break;
-      this.#requests += count;
       const unit = unitOf(
         session,
         at === 0 && end === total ? bytes : bytes.subarray(at, end),
         !writes,
       );
       const served = databases.serve(client, unit, count);
+      // What is behind a long read comes again.
+      if (typeof served === "object") {
+        scanner.scan(unit.bytes.subarray(0, served.consumed), 0, databases.maxBulkBytes);
+      }
+      scanner.tally();
+      this.#requests += scanner.count;
       if (typeof served === "object") {
         return { ...this.#outcome, consumed: at + served.consumed, later: served.later };
       }

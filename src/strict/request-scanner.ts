@@ -9,6 +9,7 @@ interface Known {
   /** In lower case. */
   readonly name: Uint8Array;
   readonly writes: boolean;
+  readonly calls: PlainCommand["calls"];
   readonly next: Known | undefined;
 }
 
@@ -25,6 +26,8 @@ const MAX_ARGUMENTS = 1024 * 1024;
 export interface PlainCommand {
   readonly name: string;
   readonly writes: boolean;
+  /** See RequestScanner.tally(). */
+  readonly calls: { total: number };
 }
 
 export class RequestScanner {
@@ -33,6 +36,10 @@ export class RequestScanner {
   end = 0;
   count = 0;
   writes = false;
+  /** Of the last scan: the command of each run of equal ones, and how many came before it. */
+  readonly #runs: Known[] = [];
+  readonly #before: number[] = [];
+  #runCount = 0;
   /** Where the number ends that was read last. */
   #at = 0;
   /** The memory that was scanned last: chunks of sockets all lie in the same. */
@@ -40,10 +47,10 @@ export class RequestScanner {
   #view = new DataView(this.#buffer);
 
   constructor(commands: Iterable<PlainCommand>) {
-    for (const { name, writes } of commands) {
+    for (const { name, writes, calls } of commands) {
       const bytes = fromLatin1(name);
       const hash = hashOf(bytes, 0, bytes.length);
-      this.#known.set(hash, { name: bytes, writes, next: this.#known.get(hash) });
+      this.#known.set(hash, { name: bytes, writes, calls, next: this.#known.get(hash) });
     }
   }
 
@@ -58,6 +65,7 @@ export class RequestScanner {
     let end = from;
     let count = 0;
     let anyWrites = false;
+    let runs = 0;
     // What the command before began with, up to its first argument: the next one often does, too.
     let headLength = 0;
     let before = from;
@@ -77,6 +85,8 @@ export class RequestScanner {
         const known = this.#find(bytes, this.#at, at - 2 - this.#at);
         if (known === undefined) break;
         writes = known.writes;
+        this.#runs[runs] = known;
+        this.#before[runs++] = count;
         headLength = at - end;
       }
       for (let index = 1; index < argc; index++) {
@@ -95,6 +105,16 @@ export class RequestScanner {
     this.end = end;
     this.count = count;
     this.writes = anyWrites;
+    this.#runCount = runs;
+  }
+
+  /** Counts the commands of the last scan as called. */
+  tally(): void {
+    for (let run = this.#runCount - 1, end = this.count; run >= 0; run--) {
+      const before = this.#before[run]!;
+      this.#runs[run]!.calls.total += end - before;
+      end = before;
+    }
   }
 
   /** Where the next argument begins, -1 where this one is not whole, or none; #at is where its bytes do. */

@@ -1,4 +1,5 @@
-/** What the table of strict databases adds to the figures of a node, in INFO and the metrics. */
+/** What strict databases add to the figures of a node, in INFO and the metrics. */
+import { Counter } from "../doors/resp/statistics.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { FIGURE } from "../store/kernel/kernel.ts";
 
@@ -9,8 +10,17 @@ const COUNTS: readonly Name[] = ["hits", "misses", "expired", "expiredFields", "
 const SIZES: readonly Name[] = ["usedBytes", "indexBytes", "segments", "tablePages"];
 
 export class TableFigures {
+  /** See AddedFigures. */
+  readonly calls = new Map<string, Counter>();
   #store: EmbeddedStore | undefined;
   readonly #before = new Map<Name, number>();
+
+  /** What counts the calls of a command from now on. */
+  counterFor(command: string): Counter {
+    const counter = new Counter();
+    this.calls.set(command, counter);
+    return counter;
+  }
 
   /** A table takes the place of the one before. */
   moveTo(store: EmbeddedStore): void {

@@ -61,8 +61,7 @@ function countCalls({ table, statistics }: Commander): Calls {
   const byFamily: Record<string, number> = {};
   for (const row of table.rows()) {
     if (row.keyspace === undefined) continue;
-    const { kernelNumber, counters } = row;
-    const calls = counters.calls.sinceReset + statistics.kernelCounts(kernelNumber).calls;
+    const calls = statistics.callsOf(row);
     if (row.write) writes += calls;
     else reads += calls;
     const family = familyOf(row);

@@ -109,6 +109,7 @@ export function addNodeMetrics(
     read: () => [
       { labels: { by: "kernel" }, value: statistics.kernelCommands },
       { labels: { by: "host" }, value: statistics.hostCommands.total },
+      ...(strict ? [{ labels: { by: "strict" }, value: statistics.strictCommands("total") }] : []),
     ],
   });
   metrics.add({

@@ -75,8 +75,10 @@ const MAX_ERROR_KINDS = 128;
 /** Longest code word of an error. */
 const MAX_ERROR_CODE = 32;
 
-/** What another table adds to the figures of the node's own. */
+/** What strict databases add to the figures of the node's own table. */
 export interface AddedFigures {
+  /** Commands of this node's clients that have gone there as they came, by their names. */
+  readonly calls: ReadonlyMap<string, Counter>;
   of(name: keyof typeof FIGURE): number;
 }
 
@@ -108,7 +110,10 @@ export class Statistics {
 
   /** Takes a sample for the rates and the peak: call it several times a second. `now`: ms of a monotonic clock. */
   sample(now: number): void {
-    this.#opsPerSecond.sample(this.kernelCommands + this.hostCommands.total, now);
+    this.#opsPerSecond.sample(
+      this.kernelCommands + this.hostCommands.total + this.strictCommands("total"),
+      now,
+    );
     this.#inputPerSecond.sample(this.#clients.inputBytes, now);
     this.#outputPerSecond.sample(this.#clients.outputBytes, now);
     this.notePeak();
@@ -125,6 +130,19 @@ export class Statistics {
 
   get kernelCommandsSinceReset(): number {
     return this.kernelCommands - this.#kernelAtReset.reduce((sum, { calls }) => sum + calls, 0);
+  }
+
+  /** Commands that have gone to strict databases, and that neither kernel nor host have counted. */
+  strictCommands(since: "total" | "sinceReset"): number {
+    let calls = 0;
+    for (const counter of this.#added?.calls.values() ?? []) calls += counter[since];
+    return calls;
+  }
+
+  /** Calls of a command since the last reset, whoever has run them. */
+  callsOf(row: { fullName: string; kernelNumber: number; counters: CommandCounters }): number {
+    const ofStrict = this.#added?.calls.get(row.fullName)?.sinceReset ?? 0;
+    return row.counters.calls.sinceReset + this.kernelCounts(row.kernelNumber).calls + ofStrict;
   }
 
   /** What the kernel has counted of a command since the last reset. `number`: of KERNEL_COMMANDS, 0 for none. */
@@ -227,6 +245,7 @@ export class Statistics {
   /** CONFIG RESETSTAT, but for the counters of each command. */
   reset(): void {
     this.hostCommands.reset();
+    for (const counter of this.#added?.calls.values() ?? []) counter.reset();
     for (const counter of this.#hostErrors.values()) counter.reset();
     this.#kernelAtReset = KERNEL_COMMANDS.map((_, number) => this.#kernelCountsEver(number));
     for (const name of GROWING_FIGURES) this.#figuresAtReset.set(name, this.figure(name));

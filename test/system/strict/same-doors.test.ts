@@ -149,13 +149,15 @@ describe.each([
     expect(await infoOf(last)).toContain("evicted_keys:2\r\n");
   });
 
-  it("has keys, look-ups and memory in INFO and the metrics", async () => {
+  it("has keys, commands, look-ups and memory in INFO and the metrics", async () => {
     await first.execute(["FLUSHALL"]);
     await last.execute(["CONFIG", "RESETSTAT"]);
     await last.set("there", "x".repeat(100_000));
     await last.get("there");
     await last.get("missing");
     expect(await infoOf(last)).toMatch(/keyspace_hits:1\r\nkeyspace_misses:1\r\n/);
+    expect(await infoOf(last)).toContain("total_commands_processed:5\r\n");
+    expect(await last.execute(["INFO", "commandstats"])).toMatch(/cmdstat_get:calls=2,/);
     const page = await (await fetch(`http://127.0.0.1:${last.statsAddress!.port}/metrics`)).text();
     const figure = (name: string) => Number(new RegExp(`^${name} (\\S+)$`, "m").exec(page)?.[1]);
     expect(figure('ringlet_keys\\{.*database="0".*\\}')).toBe(1);

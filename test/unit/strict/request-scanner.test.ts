@@ -2,11 +2,11 @@
 import { expect, it } from "vitest";
 import { RequestScanner } from "../../../src/strict/request-scanner.ts";
 
-const scanner = new RequestScanner([
-  { name: "get", writes: false },
-  { name: "set", writes: true },
-  { name: "bitfield_ro", writes: false },
-]);
+const commands = ["get", "set", "bitfield_ro"].map((name) => ({
+  ...{ name, writes: name === "set" },
+  calls: { total: 0 },
+}));
+const scanner = new RequestScanner(commands);
 
 const request = (...words: string[]): string =>
   `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`;
@@ -22,6 +22,14 @@ it("takes whole commands that it knows, in any case", () => {
   expect(scan(text)).toEqual({ end: text.length, count: 2, writes: false });
   const more = text + request("sEt", "a", "");
   expect(scan(more)).toEqual({ end: more.length, count: 3, writes: true });
+});
+
+it("counts the whole commands of a scan by their names", () => {
+  const [get, set] = [request("GET", "a"), request("SET", "a", "b")];
+  scan(request("bitfield_ro", "a"));
+  scan(get + get + set + get + set.slice(0, -1));
+  scanner.tally();
+  expect(commands.map(({ calls }) => calls.total)).toEqual([3, 1, 0]);
 });
 
 const FIRST = request("get", "a");

@@ -11,9 +11,10 @@ export const commandstats: Section = {
   lines: (host) => [...host.table.allRows()].flatMap((row) => lineOf(host, row)),
 };
 
-function lineOf({ statistics }: CommandHost, { fullName, counters, kernelNumber }: CatalogueRow) {
+function lineOf({ statistics }: CommandHost, row: CatalogueRow) {
+  const { fullName, counters, kernelNumber } = row;
   const kernel = statistics.kernelCounts(kernelNumber);
-  const calls = counters.calls.sinceReset + kernel.calls;
+  const calls = statistics.callsOf(row);
   const rejected = counters.rejected.sinceReset + kernel.rejected;
   if (calls === 0 && rejected === 0) return [];
   const microseconds = Math.round(counters.microseconds.sinceReset);

@@ -10,7 +10,9 @@ export const stats: Section = {
       ["total_connections_received", statistics.acceptedClients],
       [
         "total_commands_processed",
-        statistics.kernelCommandsSinceReset + statistics.hostCommands.sinceReset,
+        statistics.kernelCommandsSinceReset +
+          statistics.hostCommands.sinceReset +
+          statistics.strictCommands("sinceReset"),
       ],
       ["instantaneous_ops_per_sec", Math.round(statistics.opsPerSecond)],
       ["total_net_input_bytes", statistics.inputBytes],
