@@ -50,6 +50,7 @@ export class LuaRunner {
     protocol: 2,
     onlyReads: false,
     allowsOom: false,
+    isFull: false,
     hasWritten: false,
   };
   /** Of a log: whether it is noted what scripts write, for members that need not run them. */

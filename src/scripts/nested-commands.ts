@@ -5,14 +5,13 @@
 import { fromLatin1 } from "../base/latin1.ts";
 import { ReplyTooLong, RespWriter } from "../codec/resp-writer.ts";
 import { Arguments } from "../store/arguments.ts";
-import { type Call, CommandError } from "../store/commands/command.ts";
-import type { Database, Key } from "../store/database.ts";
+import { CommandError } from "../store/commands/command.ts";
 import { type EmbeddedStore, OutOfMemory } from "../store/embedded-store.ts";
 import { CONNECTION } from "../store/kernel/kernel.ts";
 import { RAN, type TypesKernelExports } from "../store/kernel/kernel-types.ts";
-import { type LongWork, runNow } from "../store/slices/steps.ts";
 import { copyWords } from "./copying.ts";
 import type { LuaInstance } from "./lua-instance.ts";
+import { NestedCall } from "./nested-call.ts";
 import type { ScriptCommand, ScriptConnection, ScriptHost } from "./script-host.ts";
 
 /** What a script that runs may do, and has done. */
@@ -21,6 +20,8 @@ export interface ScriptRights extends ScriptConnection {
   client: unknown;
   onlyReads: boolean;
   allowsOom: boolean;
+  /** Of a log, whose table has no limit of its own: there was no memory when the script came. */
+  isFull: boolean;
   hasWritten: boolean;
 }
 
@@ -84,7 +85,7 @@ export class NestedCommands {
     if (this.#types !== undefined && store.watch === undefined && this.#host.isFree(client)) {
       may = FACTS.plain;
       if (!onlyReads && store.refusal === undefined) may |= FACTS.writes;
-      if (store.maxMemoryBytes === 0) may |= FACTS.grows;
+      if (store.maxMemoryBytes === 0 && !this.rights.isFull) may |= FACTS.grows;
     }
     return may | this.#connection;
   }
@@ -165,14 +166,17 @@ export class NestedCommands {
     if (command.write) {
       if (store.refusal !== undefined) return this.#refuse(store.refusal);
     }
-    if (command.denyOom && store.maxMemoryBytes !== 0 && !this.#hasRoom()) return this.#refuse(OOM);
+    if (command.denyOom && !this.#hasRoom()) return this.#refuse(OOM);
     const refusal = this.#host.refusal(rights.client, command, args, rights.database);
     if (refusal !== undefined) return this.#refuse(refusal);
     if (command.write) {
       rights.hasWritten = true;
       this.#lua.scripts.noteWrite(count, request);
     }
-    if (known.reachesOthers || DRAWING.has(command.fullName)) this.#lua.scripts.spoilWrites();
+    const { fullName } = command;
+    // Writes are noted without their databases.
+    if (known.reachesOthers || DRAWING.has(fullName) || fullName === "select")
+      this.#lua.scripts.spoilWrites();
     command.counters.calls.total++;
     const { watch } = store;
     const { keyspace } = command;
@@ -268,9 +272,12 @@ export class NestedCommands {
 
   /** Whether a script may add data. What it has begun it may end, whatever the limit. */
   #hasRoom(): boolean {
-    if (this.#isOverLimit) return true;
     const store = this.#store;
-    if (!store.makeRoom(0) && !this.rights.allowsOom) return false;
+    const { isFull, allowsOom, hasWritten } = this.rights;
+    if (this.#isOverLimit || (store.maxMemoryBytes === 0 && !isFull)) return true;
+    const mayGoOn = allowsOom || hasWritten || this.#lua.scripts.wroteItself() === 1;
+    if (isFull) return mayGoOn;
+    if (!store.makeRoom(0) && !mayGoOn) return false;
     this.#isOverLimit = true;
     store.kernel.setMaxMemory(0, 0);
     return true;
@@ -363,35 +370,4 @@ function textOf(error: unknown): string {
   if (error instanceof OutOfMemory) return `${error.code} ${error.message}`;
   if (error instanceof ReplyTooLong) return "ERR the reply is longer than scripts can take";
   throw error;
-}
-
-/** What the commands on keys get that a script calls. */
-class NestedCall implements Call {
-  readonly store: EmbeddedStore;
-  readonly args: Arguments;
-  readonly reply: RespWriter;
-  readonly isOfScript = true;
-  database: Database;
-  client: unknown;
-
-  constructor(store: EmbeddedStore, args: Arguments, reply: RespWriter) {
-    this.store = store;
-    this.args = args;
-    this.reply = reply;
-    this.database = store.databases[0]!;
-  }
-
-  of(database: Database, client: unknown): this {
-    this.database = database;
-    this.client = client;
-    return this;
-  }
-
-  key(index: number): Key {
-    return { pointer: this.args.pointer(index), length: this.args.size(index) };
-  }
-
-  goOn(work: LongWork): void {
-    runNow(work.steps(this.reply));
-  }
 }

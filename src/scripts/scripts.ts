@@ -230,8 +230,8 @@ export class Scripts implements ScriptRunner {
 
   /** Who says what a script does, and not that it may write where there is no memory left, has it refused there. */
   #requireRoom({ store }: Call, { flags, onlyReads }: Job): void {
-    if (flags.allowsOom || onlyReads || this.#parts.ofLog !== undefined) return;
-    if (store.maxMemoryBytes === 0 || store.makeRoom(0)) return;
+    if (flags.allowsOom || onlyReads) return;
+    if (!this.lua.rights.isFull && (store.maxMemoryBytes === 0 || store.makeRoom(0))) return;
     throw new CommandError("OOM command not allowed when used memory > 'maxmemory'.");
   }
 

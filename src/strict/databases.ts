@@ -5,6 +5,7 @@ import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import { describeStrict } from "../doors/described-strict.ts";
 import { addStrictMetrics } from "../doors/metrics/strict-metrics.ts";
+import { sizeOf } from "../doors/resp/admission.ts";
 import type { ClientRegistry } from "../doors/resp/clients.ts";
 import { recoverStrict } from "../doors/resp/commands/ringlet/recovery.ts";
 import { encodeRequest, type Feeder, type LaterReply, laterBytes } from "../doors/resp/feeder.ts";
@@ -62,6 +63,11 @@ export interface DatabasesParts {
 const OWN_WAY: ReadonlySet<string> = new Set(["migrate", "watch"]);
 /** Those that look at the table of the node, though no argument of theirs counts as a key. */
 const ON_OWN_TABLE: ReadonlySet<string> = new Set(["debug object", "debug populate"]);
+/** Reads whose replies change with the time alone. */
+const READ_CLOCK: ReadonlySet<string> = new Set([
+  ...["eval_ro", "evalsha_ro", "fcall_ro"],
+  ...["object|idletime", "xinfo|consumers", "xpending"],
+]);
 const NOBODY: UnitClient = { database: 0, protocol: 2, noTouch: true, reads: "newest" };
 const NEEDS_ALL_KEYS =
   "NOPERM scripts in strict databases need a ticket for all keys and commands; nothing was run";
@@ -126,6 +132,7 @@ export class StrictDatabases implements StrictDoor {
       plain.map((command) => ({
         name: command.name,
         writes: command.flags.includes("write") || keepsResults(command),
+        readsClock: READ_CLOCK.has(command.name),
         calls: this.figures.counterFor(command.name),
       })),
     );
@@ -197,7 +204,8 @@ export class StrictDatabases implements StrictDoor {
         `ERR strict databases do not have '${name}' yet; nothing was done. Use a database that is not strict`,
       );
     }
-    if (row.denyOom && !this.#units.hasRoom(sizeOf(args))) {
+    const queued = fullName === "exec" ? session.transaction : undefined;
+    if ((queued ?? row).denyOom && !this.#units.hasRoom(queued?.bytes ?? sizeOf(args))) {
       throw new CommandError("OOM command not allowed when used memory > 'maxmemory'.");
     }
   }
@@ -222,7 +230,7 @@ export class StrictDatabases implements StrictDoor {
     const { numbered } = session;
     session.numbered = undefined;
     return numbered === undefined
-      ? this.#runWords(session, words, isRead)
+      ? this.#runWords(session, words, isRead, READ_CLOCK.has(row.fullName))
       : this.#runOnce(session, words, numbered);
   }
 
@@ -263,8 +271,13 @@ export class StrictDatabases implements StrictDoor {
     return this.#runWords(session, wordsOf(args), isRead);
   }
 
-  #runWords(session: Session, words: readonly Uint8Array[], isRead: boolean): LaterReply {
-    const unit = unitOf(session, encodeRequest(words), isRead);
+  #runWords(
+    session: Session,
+    words: readonly Uint8Array[],
+    isRead: boolean,
+    readsClock = false,
+  ): LaterReply {
+    const unit = unitOf(session, encodeRequest(words), isRead, readsClock);
     return laterBytes(Promise.resolve(this.#units.perform(unit)));
   }
 
@@ -286,9 +299,3 @@ const keepsResults = ({ redisServer }: CommandFacts): boolean => redisServer?.ch
 
 const wordsOf = (args: Arguments): readonly Uint8Array[] =>
   Array.from({ length: args.length }, (_, index) => args.bytes(index));
-
-function sizeOf(args: Arguments): number {
-  let bytes = 0;
-  for (let index = 0; index < args.length; index++) bytes += args.size(index);
-  return bytes;
-}

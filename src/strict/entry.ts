@@ -26,6 +26,10 @@ export interface Unit {
   readonly isTransaction: boolean;
   /** What it deletes, the leader has evicted. */
   readonly isEviction?: boolean;
+  /** The member that was asked had no memory for it: its scripts may add no data. */
+  readonly isFull?: boolean;
+  /** What it reads depends on the time, also where no key expires; the log does not have it. */
+  readonly readsClock?: boolean;
   /** Where the client wants it read; the log does not have it. */
   readonly reads?: ReadsFrom;
   readonly bytes: Uint8Array;
@@ -72,7 +76,7 @@ const FIRST_BYTES = 16 * 1024;
 const MAX_SPARE = 8;
 const MAX_SPARE_BYTES = 1024 * 1024;
 
-const FLAG = { resp3: 1, noTouch: 2, read: 4, transaction: 8, eviction: 16 } as const;
+const FLAG = { resp3: 1, noTouch: 2, read: 4, transaction: 8, eviction: 16, full: 32 } as const;
 
 /** Puts units one behind the other, in memory that is used again. */
 export class BatchWriter {
@@ -241,6 +245,7 @@ const unitAt = (flags: number, database: number, bytes: Uint8Array): Unit => ({
   isRead: (flags & FLAG.read) !== 0,
   isTransaction: (flags & FLAG.transaction) !== 0,
   isEviction: (flags & FLAG.eviction) !== 0,
+  isFull: (flags & FLAG.full) !== 0,
   bytes,
 });
 
@@ -257,12 +262,13 @@ function writeHead(
   view.setUint32(17, digest, true);
 }
 
-const flagsOf = ({ protocol, noTouch, isRead, isTransaction, isEviction }: Unit): number =>
+const flagsOf = ({ protocol, noTouch, isRead, isTransaction, isEviction, isFull }: Unit): number =>
   (protocol === 3 ? FLAG.resp3 : 0) |
   (noTouch ? FLAG.noTouch : 0) |
   (isRead ? FLAG.read : 0) |
   (isTransaction ? FLAG.transaction : 0) |
-  (isEviction === true ? FLAG.eviction : 0);
+  (isEviction === true ? FLAG.eviction : 0) |
+  (isFull === true ? FLAG.full : 0);
 
 const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -33,7 +33,17 @@ export const unitOf = (
   { database, protocol, noTouch, reads }: UnitClient,
   bytes: Uint8Array,
   isRead: boolean,
-): Unit => ({ database, protocol, noTouch, isRead, isTransaction: false, reads, bytes });
+  readsClock = false,
+): Unit => ({
+  database,
+  protocol,
+  noTouch,
+  isRead,
+  isTransaction: false,
+  readsClock,
+  reads,
+  bytes,
+});
 
 export class StrictFeeder implements DoorFeeder {
   readonly #databases: UnitTaker;
@@ -78,6 +88,7 @@ export class StrictFeeder implements DoorFeeder {
         session,
         at === 0 && end === total ? bytes : bytes.subarray(at, end),
         !writes,
+        scanner.readsClock,
       );
       const served = databases.serve(client, unit, count);
       // What is behind a long read comes again.

@@ -5,11 +5,9 @@
 import { fromLatin1 } from "../base/latin1.ts";
 
 /** What is known of a command that goes as it is. */
-interface Known {
+interface Known extends Omit<PlainCommand, "name"> {
   /** In lower case. */
   readonly name: Uint8Array;
-  readonly writes: boolean;
-  readonly calls: PlainCommand["calls"];
   readonly next: Known | undefined;
 }
 
@@ -26,16 +24,19 @@ const MAX_ARGUMENTS = 1024 * 1024;
 export interface PlainCommand {
   readonly name: string;
   readonly writes: boolean;
+  /** See Unit. */
+  readonly readsClock: boolean;
   /** See RequestScanner.tally(). */
   readonly calls: { total: number };
 }
 
 export class RequestScanner {
   readonly #known = new Map<number, Known>();
-  /** Of the last scan: where the first command begins that cannot go with the others, how many can, and whether one of them writes. */
+  /** Of the last scan: where the first command begins that cannot go with the others, how many can, and whether one of them writes, or reads the clock. */
   end = 0;
   count = 0;
   writes = false;
+  readsClock = false;
   /** Of the last scan: the command of each run of equal ones, and how many came before it. */
   readonly #runs: Known[] = [];
   readonly #before: number[] = [];
@@ -47,10 +48,16 @@ export class RequestScanner {
   #view = new DataView(this.#buffer);
 
   constructor(commands: Iterable<PlainCommand>) {
-    for (const { name, writes, calls } of commands) {
+    for (const { name, writes, readsClock, calls } of commands) {
       const bytes = fromLatin1(name);
       const hash = hashOf(bytes, 0, bytes.length);
-      this.#known.set(hash, { name: bytes, writes, calls, next: this.#known.get(hash) });
+      this.#known.set(hash, {
+        name: bytes,
+        writes,
+        readsClock,
+        calls,
+        next: this.#known.get(hash),
+      });
     }
   }
 
@@ -66,6 +73,7 @@ export class RequestScanner {
     let count = 0;
     let anyWrites = false;
     let runs = 0;
+    this.readsClock = false;
     // What the command before began with, up to its first argument: the next one often does, too.
     let headLength = 0;
     let before = from;
@@ -85,6 +93,7 @@ export class RequestScanner {
         const known = this.#find(bytes, this.#at, at - 2 - this.#at);
         if (known === undefined) break;
         writes = known.writes;
+        if (known.readsClock) this.readsClock = true;
         this.#runs[runs] = known;
         this.#before[runs++] = count;
         headLength = at - end;

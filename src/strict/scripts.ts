@@ -15,11 +15,12 @@ import {
 import { publish, spublish } from "../doors/resp/commands/messages/publish.ts";
 import { ping } from "../doors/resp/commands/ping.ts";
 import { SCRIPT_ACTIONS, type ScriptAction } from "../doors/resp/commands/script/actions.ts";
+import { select, selectedBy } from "../doors/resp/commands/select.ts";
 import { time } from "../doors/resp/commands/time.ts";
 import { REDIS_VERSION } from "../doors/resp/versions.ts";
 import type { LuaModules } from "../scripts/lua-instance.ts";
 import { DRAWING } from "../scripts/nested-commands.ts";
-import type { ScriptHost } from "../scripts/script-host.ts";
+import type { ScriptConnection, ScriptHost } from "../scripts/script-host.ts";
 import { Scripts } from "../scripts/scripts.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { type Command, CommandError, NO_KEYS } from "../store/commands/command.ts";
@@ -97,7 +98,7 @@ export const SCRIPTS_IN_LOG: ReadonlySet<string> = new Set([
 export const SCRIPT_READS: ReadonlySet<string> = new Set(["exists", "show", ...FUNCTION_READS]);
 
 class LogCommands implements ScriptHost {
-  readonly #table = new CommandTable(commands, [echo, ping, publish, spublish, time]);
+  readonly #table = new CommandTable(commands, [echo, ping, publish, select, spublish, time]);
   readonly #border: Border;
   readonly #tell: TellMessage;
 
@@ -117,7 +118,6 @@ class LogCommands implements ScriptHost {
     args: Arguments,
     database: number,
   ): string | undefined {
-    if (!this.#border.concerns(fullName)) return undefined;
     try {
       this.#border.checkOfScript(database, fullName, args);
       return undefined;
@@ -136,8 +136,17 @@ class LogCommands implements ScriptHost {
     return !this.#border.concerns(fullName) && !DRAWING.has(fullName);
   }
 
-  run(_client: unknown, { fullName }: CommandRow, args: Arguments, reply: RespWriter): void {
-    if (fullName === "publish" || fullName === "spublish") {
+  run(
+    _client: unknown,
+    { fullName }: CommandRow,
+    args: Arguments,
+    reply: RespWriter,
+    connection: ScriptConnection,
+  ): void {
+    if (fullName === "select") {
+      connection.database = selectedBy(args);
+      reply.ok();
+    } else if (fullName === "publish" || fullName === "spublish") {
       this.#tell(fullName === "publish" ? "channel" : "shard", args.view(1), args.view(2));
       // How many listen is not the same everywhere.
       reply.integer(0);

@@ -92,6 +92,8 @@ export class UnitRunner {
   run(unit: Unit, take: TakeReply = IGNORED): KeyWish | undefined {
     const { waits } = this.#store;
     const transaction = unit.isTransaction ? decodeTransaction(unit.bytes) : undefined;
+    const { lua } = (this.#store.scripts as Scripts | undefined) ?? {};
+    if (lua !== undefined) lua.rights.isFull = unit.isFull === true;
     this.#missing = undefined;
     // Nobody is served in between.
     const missing = waits.asOne(() => {

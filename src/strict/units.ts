@@ -135,7 +135,8 @@ export class Units implements UnitTaker {
       const answer = (replies: Uint8Array, wish: KeyWish | undefined): void =>
         resolve({ replies: replies.slice(), wish });
       const asker = { writes: !unit.isRead, answer, fail };
-      const refusal = member.order(unit, asker, this.#limits.requestTimeoutMs);
+      const isFull = !unit.isRead && !this.hasRoom(unit.bytes.length);
+      const refusal = member.order({ ...unit, isFull }, asker, this.#limits.requestTimeoutMs);
       if (refusal !== undefined) fail(refusal);
     });
   }
@@ -208,11 +209,11 @@ export class Units implements UnitTaker {
     return isRead && reads === "here" && machine.store !== undefined && member.hasState;
   }
 
-  /** Whether a unit can be read from the state of a member; if keys expire, the time of the log must be new enough. */
-  #needsNoLog({ database, isRead, reads }: Unit): boolean {
+  /** Whether a unit can be read from the state of a member; if it depends on the time, that of the log must be new enough. */
+  #needsNoLog({ database, isRead, reads, readsClock }: Unit): boolean {
     const { member, machine } = this.#parts;
     if (!isRead || reads === "logged" || machine.store === undefined) return false;
-    return !machine.hasVolatile(database) || member.age < FRESH_MS;
+    return (readsClock !== true && !machine.hasVolatile(database)) || member.age < FRESH_MS;
   }
 }
 

@@ -6,6 +6,7 @@ import type { Reply } from "../../../src/node/plain-reply.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { edgeNodeMaker } from "../../../src/runtime/web/create-node.ts";
+import { RawClient } from "../differential/raw-client.ts";
 import { until } from "../until.ts";
 import { startNodes } from "./targets.ts";
 
@@ -162,6 +163,65 @@ describe.each([
     const figure = (name: string) => Number(new RegExp(`^${name} (\\S+)$`, "m").exec(page)?.[1]);
     expect(figure('ringlet_keys\\{.*database="0".*\\}')).toBe(1);
     expect(figure("ringlet_memory_used_bytes(?:\\{.*\\})?")).toBeGreaterThan(100_000);
+  });
+
+  it("lets time pass for reads while nothing is written", async () => {
+    await first.execute(["FLUSHALL"]);
+    await first.execute(["XADD", "s", "*", "f", "v"]);
+    await first.execute(["XGROUP", "CREATE", "s", "g", "0"]);
+    await first.execute(["XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">"]);
+    /** A number in the reply to a read grows, though no other read comes in between. */
+    const grows = async (words: readonly (string | number)[], of: (reply: never) => unknown) => {
+      const read = async () => Number(of((await last.execute(words)) as never));
+      const before = await read();
+      await until(async () => (await read()) > before);
+    };
+    await grows(["XPENDING", "s", "g", "-", "+", 1], (pending) => pending[0][2]);
+    await grows(["XINFO", "CONSUMERS", "s", "g"], (all: Map<string, Reply>[]) =>
+      all[0]!.get("idle"),
+    );
+    const now = "local time = redis.call('TIME') return time[1] * 1000 + time[2] / 1000";
+    await grows(["EVAL_RO", now, 0], (ms) => ms);
+    await grows(["OBJECT", "IDLETIME", "s"], (seconds) => seconds);
+  });
+
+  it("lets scripts select a database", async () => {
+    const code = "redis.call('SELECT', ARGV[1]) return redis.call('INCR', 'selected')";
+    const digest = text(await first.execute(["SCRIPT", "LOAD", code]));
+    for (const node of nodes) await node.execute(["EVALSHA", digest, 0, 3]);
+    await expect(last.execute(["EVALSHA", digest, 0, 16])).rejects.toThrow(/out of range/);
+    for (const node of nodes) {
+      expect(text(await node.get("selected", { database: 3 }))).toBe(String(members));
+      expect(String(await node.execute(["EXISTS", "selected"]))).toBe("0");
+    }
+  });
+
+  it("holds scripts and transactions to the limit of memory", async () => {
+    const limit = (bytes: number, policy: string) =>
+      last.execute(["CONFIG", "SET", "maxmemory", bytes, "maxmemory-policy", policy]);
+    await first.execute(["MSET", "lock", "mine", "other", "mine"]);
+    const client = await RawClient.connect({ ...last.address, noDelay: true });
+    onTestFinished(() => client.close());
+    await client.send([["MULTI"], ["SET", "more", 1]]);
+    await limit(1, "noeviction");
+    onTestFinished(async () => void (await limit(0, DOORS.maxmemoryPolicy)));
+    expect((await client.send([["EXEC"]]))[0]).toMatch(/^-EXECABORT .*OOM/);
+
+    const run = async (code: string) => {
+      const digest = text(await first.execute(["SCRIPT", "LOAD", code]));
+      return (await client.send([["EVALSHA", digest, 0]]))[0];
+    };
+    expect(await run("return redis.call('SET', 'more', 1)")).toMatch(/^-OOM /);
+    expect(await run("#!lua\nreturn 1")).toMatch(/^-OOM /);
+    expect(await run("return redis.call('DEL', 'lock')")).toBe(":1\r\n");
+    expect(await run("redis.call('DEL', 'other') return redis.call('INCR', 'begun')")).toBe(
+      ":1\r\n",
+    );
+    expect(await run("#!lua flags=allow-oom\nreturn redis.call('INCR', 'allowed')")).toBe(":1\r\n");
+    for (const node of nodes) {
+      expect(String(await node.execute(["EXISTS", "more", "lock", "other"]))).toBe("0");
+      expect(String(await node.execute(["EXISTS", "begun", "allowed"]))).toBe("2");
+    }
   });
 
   it("takes writes at the limit right after FLUSHALL", async () => {

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { RequestScanner } from "../../../src/strict/request-scanner.ts";
 
 const commands = ["get", "set", "bitfield_ro"].map((name) => ({
-  ...{ name, writes: name === "set" },
+  ...{ name, writes: name === "set", readsClock: false },
   calls: { total: 0 },
 }));
 const scanner = new RequestScanner(commands);

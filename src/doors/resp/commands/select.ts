@@ -1,5 +1,6 @@
 // SELECT: which of the databases 0 to 15 the client's commands work on.
 
+import type { Arguments } from "../../../store/arguments.ts";
 import { CommandError, NO_KEYS } from "../../../store/commands/command.ts";
 import { readInteger } from "../../../store/commands/parse.ts";
 import { DATABASES } from "../../../store/kernel/kernel.ts";
@@ -19,14 +20,19 @@ export const select: SessionCommand = {
   isForAnyTicket: true,
   redisServer: { way: "select" },
   run({ session, args, reply }) {
-    const index = readInteger(args, 1);
-    if (BigInt.asIntN(32, index) !== index) {
-      throw new CommandError(
-        "ERR value is out of range, value must between -2147483648 and 2147483647",
-      );
-    }
-    if (index < 0n || index >= DATABASES) throw new CommandError("ERR DB index is out of range");
-    session.database = Number(index);
+    session.database = selectedBy(args);
     reply.ok();
   },
 };
+
+/** The database that SELECT names. Throws CommandError. */
+export function selectedBy(args: Arguments): number {
+  const index = readInteger(args, 1);
+  if (BigInt.asIntN(32, index) !== index) {
+    throw new CommandError(
+      "ERR value is out of range, value must between -2147483648 and 2147483647",
+    );
+  }
+  if (index < 0n || index >= DATABASES) throw new CommandError("ERR DB index is out of range");
+  return Number(index);
+}
