@@ -1,8 +1,9 @@
 /**
  * Finds out how far the requests of a chunk can go into the log, or to a read, as they are: whole commands on keys, each an array of bulk
- * strings. It looks at the lengths and the names alone. All else is left to the way on which each command is looked at.
+ * strings or a plain line. It looks at the lengths and the names alone. All else is left to the way on which each command is looked at.
  */
 import { fromLatin1 } from "../base/latin1.ts";
+import { inlineRequest } from "./inline-request.ts";
 
 /** What is known of a command that goes as it is. */
 interface Known extends Omit<PlainCommand, "name"> {
@@ -86,17 +87,27 @@ export class RequestScanner {
         at > length ||
         !isRepeated(view, offset + before, offset + end, headLength)
       ) {
-        argc = this.#number(bytes, end, STAR);
-        if (argc < 1 || argc > MAX_ARGUMENTS) break;
-        at = this.#endOfArgument(bytes, this.#at, maxBulkBytes);
-        if (at < 0) break;
-        const known = this.#find(bytes, this.#at, at - 2 - this.#at);
+        let known: Known | undefined;
+        if (bytes[end] === STAR) {
+          argc = this.#number(bytes, end, STAR);
+          if (argc < 1 || argc > MAX_ARGUMENTS) break;
+          at = this.#endOfArgument(bytes, this.#at, maxBulkBytes);
+          if (at < 0) break;
+          known = this.#find(bytes, this.#at, at - 2 - this.#at);
+          headLength = at - end;
+        } else {
+          const line = inlineRequest(bytes, end, maxBulkBytes);
+          if (line === undefined) break;
+          known = this.#find(bytes, end, line.nameLength);
+          at = line.end;
+          argc = 0;
+          headLength = 0;
+        }
         if (known === undefined) break;
         writes = known.writes;
         if (known.readsClock) this.readsClock = true;
         this.#runs[runs] = known;
         this.#before[runs++] = count;
-        headLength = at - end;
       }
       for (let index = 1; index < argc; index++) {
         const next =

@@ -165,6 +165,18 @@ describe.each([
     expect(figure("ringlet_memory_used_bytes(?:\\{.*\\})?")).toBeGreaterThan(100_000);
   });
 
+  it("takes many commands in lines, with few entries of the log", async () => {
+    const entries = async () =>
+      Number(/master_repl_offset:(\d+)/.exec(String(await last.execute(["INFO"])))![1]);
+    const before = await entries();
+    const socket = createConnection(last.address);
+    const lines = Array.from({ length: 5000 }, (_, n) => `SET line${n} "value ${n}"\r\n`);
+    socket.write(`${lines.join("")}QUIT\r\n`);
+    expect(String(Buffer.concat(await socket.toArray()))).toBe("+OK\r\n".repeat(5001));
+    expect((await entries()) - before).toBeLessThan(100);
+    for (const node of nodes) expect(text(await node.get("line4999"))).toBe("value 4999");
+  });
+
   it("lets time pass for reads while nothing is written", async () => {
     await first.execute(["FLUSHALL"]);
     await first.execute(["XADD", "s", "*", "f", "v"]);

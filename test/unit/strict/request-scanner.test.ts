@@ -1,6 +1,7 @@
 /** How far the requests of a chunk go as they are. */
 import { expect, it } from "vitest";
 import { RequestScanner } from "../../../src/strict/request-scanner.ts";
+import { TestNode } from "../doors/resp/node-under-test.ts";
 
 const commands = ["get", "set", "bitfield_ro"].map((name) => ({
   ...{ name, writes: name === "set", readsClock: false },
@@ -32,12 +33,37 @@ it("counts the whole commands of a scan by their names", () => {
   expect(commands.map(({ calls }) => calls.total)).toEqual([3, 1, 0]);
 });
 
+it("takes commands in lines, also between others", () => {
+  const text = `GET a\r\n${request("get", "a")}set\t"a \\"b\\x41" 'größe c' \n${request("get", "a")}`;
+  const end = new TextEncoder().encode(text).length;
+  expect(scan(`${text}get a\r`)).toEqual({ end, count: 4, writes: true });
+});
+
+it("takes no line that a node would not answer with one reply", () => {
+  const client = new TestNode().connect();
+  const signs = [" ", " ", "\t", '"', '"', "'", "\\", "x", "4", "\r", "\0", "\v", "é"];
+  let taken = 0;
+  for (let number = 0; number < signs.length ** 4 * 4; number++) {
+    const digits = [...number.toString(signs.length)].map((one) => Number.parseInt(one, 36));
+    const line = `get ${digits.map((digit) => signs[digit]).join("")}\n`;
+    if (scan(line).count === 0) continue;
+    taken++;
+    client.sendBytes(line);
+    expect(client.take(), line).toMatch(/^(\$-1|-ERR wrong number [^\r]*)\r\n$/);
+  }
+  expect(taken).toBeGreaterThan(1000);
+});
+
 const FIRST = request("get", "a");
 
 it.each([
   ["another command", request("ping")],
   ["a longer name", request("gets", "a")],
-  ["an inline command", "get a\r\n"],
+  ["an empty line", "\r\n"],
+  ["a line with another command", "ping\r\n"],
+  ["a line that is too long", `get ${"x".repeat(101)}\r\n`],
+  ["a line with a quote that does not end", 'get "a\\"\r\n'],
+  ["a line with something right behind a quote", "get 'a'b\r\n"],
   ["an empty command", "*0\r\n"],
   ["a negative length", "*2\r\n$3\r\nget\r\n$-1\r\n"],
   ["no length", "*1\r\n$\r\n"],
