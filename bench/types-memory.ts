@@ -2,6 +2,7 @@
 
 import { once } from "node:events";
 import type { Processes } from "./processes.ts";
+import { median } from "./quantile.ts";
 import { type Goal, goalCell } from "./section.ts";
 import { settled } from "./server-memory.ts";
 import { open, type Server, startRedis, startRinglet } from "./servers.ts";
@@ -55,14 +56,15 @@ const ROWS: readonly Row[] = [
 export async function typesMemory(
   processes: Processes,
   peer: string,
+  fills: number,
   say: (line: string) => void,
 ): Promise<{ readonly table: BenchTable; readonly goals: readonly Goal[] }> {
   const rows: string[][] = [];
   const goals: Goal[] = [];
   for (const row of ROWS) {
     say(`types: memory for ${row.name}`);
-    const theirs = await bytesFor(await startRedis(processes, peer), row);
-    const ours = await bytesFor(await startRinglet(processes), row);
+    const theirs = await medianOf(fills, () => startRedis(processes, peer), row);
+    const ours = await medianOf(fills, () => startRinglet(processes), row);
     // Of a key the bytes count, of an element the ratio.
     const isKey = row.limit === KEY_BYTES;
     const value = isKey ? ours : ours / theirs;
@@ -80,6 +82,13 @@ export async function typesMemory(
   }
   const columns = ["", `${peer} B`, "Ringlet B", "ratio", "goal"];
   return { table: { title: `Memory, of ${COUNT} each`, columns, rows }, goals };
+}
+
+/** Each fill has a server of its own: what a process takes beside the data differs by a few MB. */
+async function medianOf(fills: number, start: () => Promise<Server>, row: Row): Promise<number> {
+  const bytes: number[] = [];
+  for (let done = 0; done < fills; done++) bytes.push(await bytesFor(await start(), row));
+  return median(bytes);
 }
 
 async function bytesFor(server: Server, row: Row): Promise<number> {

@@ -163,7 +163,7 @@ export async function typesBench(
     ...[`${peer} k/s`, "Ringlet k/s", "ratio", "goal", "range of ratios"],
     ...[`${peer} p50 / p99 ms`, "Ringlet p50 / p99 ms", `${peer} CPU µs`, "Ringlet CPU µs"],
   ];
-  const memory = await typesMemory(processes, peer, say);
+  const memory = await typesMemory(processes, peer, options.fills, say);
   return {
     tables: [{ title: "Types of values", columns, rows }, memory.table],
     goals: [...goals, ...memory.goals],
@@ -171,7 +171,7 @@ export async function typesBench(
       `redis-benchmark with 50 clients and ${KEYS} random numbers, ${options.repetitions} repetitions in turns, each of about ${runMs / 1000} s. Each row has servers of its own. Rows with two commands send as many of the first as of the second, one behind the other.`,
       "CPU: processor time of the server for each command, which other programs on the machine disturb least.",
       AT_LIMIT,
-      "Memory: growth of resident memory (VmRSS) of servers that have just started, by so many keys or elements; one fill each.",
+      `Memory: growth of resident memory (VmRSS) of servers that have just started, by so many keys or elements; the median of ${options.fills} fills.`,
       "valkey-server is the peer where it is installed, redis-server elsewhere.",
     ],
     published: publishedOf(peer, options, published, memory.table.rows),
