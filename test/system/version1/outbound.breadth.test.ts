@@ -176,12 +176,25 @@ describe("two nodes and one of Dynomite", () => {
   });
 });
 
+/** Writes, and waits until these nodes have all of it: a quorum answers before the last one has. */
+async function writeAll(
+  one: ClusterMember,
+  theirs: readonly FakeCNode[],
+  ...writes: string[][]
+): Promise<void> {
+  await one.send(...writes);
+  await until(
+    () => theirs.every((c) => writes.every((words) => argsOf(c).includes(words.join(" ")))),
+    () => one.log,
+  );
+}
+
 describe("replicas that differ", () => {
   it("of Dynomite are repaired by a read to what a majority holds, and to nothing else", async () => {
     const { ours, theirs } = await mixed(places(3), 2);
     const [one] = ours as [ClusterMember, ClusterMember];
     const [c] = theirs as [FakeCNode];
-    await one.send(["SET", "a", "1"], ["SET", "b", "2"], ["HSET", "h", "f", "3"]);
+    await writeAll(one, theirs, ["SET", "a", "1"], ["SET", "b", "2"], ["HSET", "h", "f", "3"]);
     c.strings.set("a", "old");
     c.strings.delete("b");
     c.strings.set("gone", "still here");
@@ -213,7 +226,7 @@ describe("replicas that differ", () => {
     const { ours, theirs } = await mixed(places(3), 1);
     const [one] = ours as [ClusterMember];
     const [first, second] = theirs as [FakeCNode, FakeCNode];
-    await one.send(["SET", "k", "1"], ["SET", "m", "1"]);
+    await writeAll(one, theirs, ["SET", "k", "1"], ["SET", "m", "1"]);
     first.strings.set("k", "2");
     second.strings.set("k", "3");
     first.strings.set("m", "old");
@@ -241,7 +254,7 @@ describe("replicas that differ", () => {
   it("take what all of Dynomite hold where this node alone differs", async () => {
     const { ours, theirs } = await mixed(places(3), 1);
     const [one] = ours as [ClusterMember];
-    await one.send(["SET", "k", "1"], ["SET", "gone", "1"], ["HSET", "h", "f", "1"]);
+    await writeAll(one, theirs, ["SET", "k", "1"], ["SET", "gone", "1"], ["HSET", "h", "f", "1"]);
     for (const c of theirs) {
       c.strings.set("k", "2");
       c.strings.delete("gone");
