@@ -67,7 +67,8 @@ it("are linearizable while members are killed and stand still", async () => {
 it("the same clients of a ring find what is not", async () => {
   const cluster = await start([]);
   const wrong = await findWrong(cluster, async (history) => {
-    for (let round = 0; round < 5; round++) await goOn(history);
+    // It takes clients that meet at a key, which a few hundred answers need not show.
+    await until(() => history.answered > 5000);
   });
   expect(wrong).not.toEqual([]);
 });

@@ -235,7 +235,12 @@ describe("replicas that differ", () => {
       if (args[0] === "EVAL") first.strings.set("m", "newer");
       return undefined as never;
     };
-    await one.send(["GET", "k"], ["GET", "m"]);
+    // A read asks one of the two, each in its turn, and both only where that one differs.
+    await one.send(["GET", "k"]);
+    await until(async () => {
+      await one.send(["GET", "m"]);
+      return argsOf(first).includes("GET m");
+    });
     await until(
       () => first.received.some(({ args }) => args[0] === "EVAL"),
       () => argsOf(first).join("\n"),
