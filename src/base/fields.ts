@@ -2,7 +2,9 @@
 
 import { RingletError } from "./errors.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
+import type { KnownNames } from "./known-names.ts";
 import { latin1 } from "./latin1.ts";
+import { u32At } from "./little-endian.ts";
 
 const TEXT = new TextEncoder();
 const UTF8 = new TextDecoder();
@@ -55,19 +57,36 @@ export class FieldWriter {
     return this;
   }
 
+  /** Begins bytes that are written field by field; returns what endBytes() needs. */
+  beginBytes(): number {
+    return this.#out.take(4);
+  }
+
+  endBytes(begun: number): this {
+    this.#out.view.setUint32(begun, this.#out.length - begun - 4, true);
+    return this;
+  }
+
+  /** Leaves room for so many bytes, which somebody else writes. */
+  skip(bytes: number): this {
+    this.#out.take(bytes);
+    return this;
+  }
+
   /** Text as UTF-8. */
   text(value: string): this {
     const { length } = value;
     if (length > SHORT_TEXT) return this.bytes(TEXT.encode(value));
     const start = this.#out.length;
     const at = this.u32(length).#out.take(length);
+    const { bytes } = this.#out;
     for (let index = 0; index < length; index++) {
       const code = value.charCodeAt(index);
       if (code > ASCII_END) {
         this.#out.length = start;
         return this.bytes(TEXT.encode(value));
       }
-      this.#out.bytes[at + index] = code;
+      bytes[at + index] = code;
     }
     return this;
   }
@@ -89,9 +108,9 @@ export class FieldWriter {
     return this.#out.taken;
   }
 
-  /** Begins anew in the same memory: what done() gave is overwritten. */
-  clear(): this {
-    this.#out.length = 0;
+  /** Begins anew in the same memory, behind the first `kept` bytes: what done() gave is overwritten. */
+  clear(kept = 0): this {
+    this.#out.length = kept;
     return this;
   }
 }
@@ -99,34 +118,34 @@ export class FieldWriter {
 /** Reads what a FieldWriter wrote. Every method throws RingletError MALFORMED_REQUEST where the bytes end too soon. */
 export class FieldReader {
   readonly #bytes: Uint8Array;
-  readonly #view: DataView;
   #at = 0;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
   u8(): number {
-    return this.#view.getUint8(this.#take(1));
+    return this.#bytes[this.#take(1)]!;
   }
 
   u16(): number {
-    return this.#view.getUint16(this.#take(2), true);
+    const at = this.#take(2);
+    return this.#bytes[at]! | (this.#bytes[at + 1]! << 8);
   }
 
   u32(): number {
-    return this.#view.getUint32(this.#take(4), true);
+    return u32At(this.#bytes, this.#take(4));
   }
 
   u64(): bigint {
-    return this.#view.getBigUint64(this.#take(8), true);
+    const at = this.#take(8);
+    return (BigInt(u32At(this.#bytes, at + 4)) << 32n) | BigInt(u32At(this.#bytes, at));
   }
 
   /** A u64 that a number holds exactly. */
   integer(): number {
     const at = this.#take(8);
-    const value = this.#view.getUint32(at + 4, true) * WORD + this.#view.getUint32(at, true);
+    const value = u32At(this.#bytes, at + 4) * WORD + u32At(this.#bytes, at);
     if (!Number.isSafeInteger(value)) throw malformed();
     return value;
   }
@@ -143,6 +162,12 @@ export class FieldReader {
     if (bytes.length > SHORT_TEXT) return UTF8.decode(bytes);
     for (let at = 0; at < bytes.length; at++) if (bytes[at]! > ASCII_END) return UTF8.decode(bytes);
     return latin1(bytes);
+  }
+
+  /** As text(), for one that is most likely known. */
+  name(names: KnownNames): string {
+    const length = this.u32();
+    return names.of(this.#bytes, this.#take(length), length);
   }
 
   list(): Uint8Array[] {

@@ -6,6 +6,7 @@ export class OwnLinks implements GroupLinks {
   readonly #links: GroupLinks;
   readonly #fullName: string;
   readonly #who: WhoNow;
+  readonly write: GroupLinks["write"];
   #members: readonly string[] = [];
   #names: ReadonlySet<string> = new Set();
 
@@ -13,6 +14,11 @@ export class OwnLinks implements GroupLinks {
     this.#links = links;
     this.#fullName = fullName;
     this.#who = who;
+    this.write =
+      links.write &&
+      ((to, _, packet, write) => {
+        if (this.#isMember(to)) links.write!(to, fullName, packet, write);
+      });
   }
 
   get self(): string {

@@ -21,7 +21,7 @@ import type { GroupLinks } from "./links.ts";
 import { LIFE_BYTES, memberId, nodeOf } from "./member-id.ts";
 import { type Management, Operator } from "./operator.ts";
 import type { GroupSettings } from "./own-settings.ts";
-import { encodePacket, type Packet } from "./packets.ts";
+import { encodePacket, type Packet, writePacket } from "./packets.ts";
 import { Received, type States } from "./received.ts";
 import { Standstill } from "./standstill.ts";
 import { type GroupStatus, statusOf } from "./status.ts";
@@ -80,6 +80,9 @@ export interface MemberOwner {
   failed(error: unknown): void;
 }
 
+/** How many names of nodes are kept. */
+const MOST_NODES = 256;
+
 export class OwnMember {
   readonly #parts: OwnMemberParts;
   readonly #owner: MemberOwner;
@@ -89,6 +92,8 @@ export class OwnMember {
   readonly #received: Received;
   /** For what is sent. */
   readonly #writer = new FieldWriter();
+  /** The names of nodes by the ids of members: links find a name much sooner that they have seen before. */
+  readonly #nodes = new Map<NodeId, string>();
   #raft: Raft | undefined;
   #timer: Timer | undefined;
   #isClosed = false;
@@ -219,11 +224,23 @@ export class OwnMember {
 
   send(to: string, packet: Packet): void {
     const { linkName, links } = this.#parts;
-    links.send(to, linkName, encodePacket(packet, this.#writer.clear()));
+    if (links.write !== undefined) links.write(to, linkName, packet, writePacket);
+    else links.send(to, linkName, encodePacket(packet, this.#writer.clear()));
   }
 
   sendMessage(message: Message): void {
-    this.send(nodeOf(message.to), { type: "raft", message });
+    this.sendTo(message.to, { type: "raft", message });
+  }
+
+  /** As send(), to the node of a member. */
+  sendTo(id: NodeId, packet: Packet): void {
+    let node = this.#nodes.get(id);
+    if (node === undefined) {
+      if (this.#nodes.size === MOST_NODES) this.#nodes.clear();
+      node = nodeOf(id);
+      this.#nodes.set(id, node);
+    }
+    this.send(node, packet);
   }
 
   /** Sends a packet at the end of the turn at the latest. */

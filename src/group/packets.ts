@@ -1,5 +1,6 @@
 /** What the nodes of a group send to each other: fields one after the other, integers little-endian, behind a u8 that says what it is. */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
+import { KnownNames } from "../base/known-names.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import type { Entry, Snapshot } from "../raft/entry.ts";
 import { addressed, type Message } from "../raft/message.ts";
@@ -60,6 +61,11 @@ const ENTRY_KINDS = ["command", "configuration", "empty"] as const;
 
 /** `writer`: an empty one, which holds the result. */
 export function encodePacket(packet: Packet, writer = new FieldWriter()): Uint8Array {
+  writePacket(writer, packet);
+  return writer.done();
+}
+
+export function writePacket(writer: FieldWriter, packet: Packet): void {
   writer.u8(PACKET_TYPES.indexOf(packet.type));
   switch (packet.type) {
     case "hello":
@@ -94,18 +100,17 @@ export function encodePacket(packet: Packet, writer = new FieldWriter()): Uint8A
       writer.u8(ACTIONS.indexOf(packet.action)).text(packet.node);
       break;
   }
-  return writer.done();
 }
 
-/** Throws RingletError MALFORMED_REQUEST. */
-export function decodePacket(bytes: Uint8Array): Packet {
+/** `ids`: those of members that came before. Throws RingletError MALFORMED_REQUEST. */
+export function decodePacket(bytes: Uint8Array, ids = new KnownNames()): Packet {
   const reader = new FieldReader(bytes);
-  const packet = readPacket(reader, oneOf(PACKET_TYPES, reader.u8()));
+  const packet = readPacket(reader, oneOf(PACKET_TYPES, reader.u8()), ids);
   reader.end();
   return packet;
 }
 
-function readPacket(reader: FieldReader, type: Packet["type"]): Packet {
+function readPacket(reader: FieldReader, type: Packet["type"], ids: KnownNames): Packet {
   switch (type) {
     case "hello": {
       const asks = reader.u8() === 1;
@@ -113,7 +118,7 @@ function readPacket(reader: FieldReader, type: Packet["type"]): Packet {
       return { type, asks, id, founders: reader.isAtEnd ? undefined : readConfiguration(reader) };
     }
     case "raft":
-      return { type, message: readMessage(reader) };
+      return { type, message: readMessage(reader, ids) };
     case "propose":
       return { type, batch: reader.bytes() };
     case "fetch":
@@ -182,9 +187,9 @@ function writeMessage(writer: FieldWriter, message: Message): void {
   }
 }
 
-function readMessage(reader: FieldReader): Message {
+function readMessage(reader: FieldReader, ids: KnownNames): Message {
   const type = oneOf(MESSAGE_TYPES, reader.u8());
-  const head = { from: reader.text(), to: reader.text(), term: reader.integer() };
+  const head = { from: reader.name(ids), to: reader.name(ids), term: reader.integer() };
   switch (type) {
     case "append": {
       const previous = readPosition(reader);

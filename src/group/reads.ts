@@ -30,6 +30,7 @@ export class ReadRequests {
 
   /** Asks for those that have not asked. */
   ask(raft: Pick<Raft, "readIndex">): void {
+    if (this.#waiting.size === 0) return;
     const fresh = [...this.#waiting].filter(({ asked }) => asked === undefined);
     if (fresh.length === 0 || !raft.readIndex(this.#asked + 1)) return;
     this.#asked++;
@@ -50,6 +51,7 @@ export class ReadRequests {
   }
 
   applied(version: LogIndex): void {
+    if (this.#waiting.size === 0) return;
     for (const reading of this.#waiting) {
       if (reading.index === undefined || reading.index > version) continue;
       this.#waiting.delete(reading);

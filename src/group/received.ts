@@ -1,4 +1,5 @@
 /** What comes to a group from other members: packets, and the beginning and end of links. */
+import { KnownNames } from "../base/known-names.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Message } from "../raft/message.ts";
 import type { NodeId } from "../raft/position.ts";
@@ -41,6 +42,7 @@ export interface ReceivedParts {
 
 export class Received {
   readonly #parts: ReceivedParts;
+  readonly #ids = new KnownNames();
 
   constructor(parts: ReceivedParts) {
     this.#parts = parts;
@@ -60,7 +62,7 @@ export class Received {
   /** Throws RaftError where this node can take no part any more. */
   packet(from: string, bytes: Uint8Array): void {
     const { append, operator, states, touch } = this.#parts;
-    const packet = decodePacket(bytes);
+    const packet = decodePacket(bytes, this.#ids);
     switch (packet.type) {
       case "hello":
         this.#hello(from, packet);

@@ -28,6 +28,8 @@ export class Sessions {
   readonly #max: number;
   /** The one that was used longest ago comes first. */
   #sessions = new Map<bigint, Session>();
+  /** The last of them, where that is known. */
+  #newest: Session | undefined;
   /** Where the last one was used that is forgotten. */
   #forgottenAt: LogIndex = 0;
 
@@ -44,13 +46,16 @@ export class Sessions {
       if (since < this.#forgottenAt) return false;
       session = { next: 1, answers: [], usedAt: index };
     }
-    this.#sessions.delete(id);
-    this.#sessions.set(id, session);
+    if (session !== this.#newest) {
+      this.#sessions.delete(id);
+      this.#sessions.set(id, session);
+      this.#newest = session;
+    }
     session.usedAt = index;
     session.next = Math.max(session.next, floor);
     const answersFrom = session.next - session.answers.length;
     if (floor > answersFrom) session.answers.splice(0, floor - answersFrom);
-    this.#forgetOldest();
+    if (this.#sessions.size > this.#max) this.#forgetOldest();
     return true;
   }
 

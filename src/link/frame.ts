@@ -19,6 +19,7 @@
  */
 import { RingletError } from "../base/errors.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
+import { setU32, u32At } from "../base/little-endian.ts";
 
 /** Types of frames. 0x00–0x0f are the link's (control-frame.ts), 0x10–0x2f the kernel's, from 0x30 on the host's. */
 export const FRAME = {
@@ -106,9 +107,8 @@ export interface FloorFrame {
   readonly node: number;
 }
 
-/** Length of the frame that begins at `at`. Without a DataView, which would take longer than all else. */
-export const frameLength = (bytes: Uint8Array, at: number): number =>
-  (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
+/** Length of the frame that begins at `at`. */
+export const frameLength = (bytes: Uint8Array, at: number): number => u32At(bytes, at);
 
 /** Length of the frame that begins at `at`, its type, its flags and its database. */
 export function frameHead(bytes: Uint8Array, at = 0) {
@@ -121,15 +121,10 @@ export function frameHead(bytes: Uint8Array, at = 0) {
   };
 }
 
-/** A new frame of `length` bytes with its header written. `memory`: where; left out: in memory of its own. */
-export function newFrame(
-  length: number,
-  type: number,
-  flagsAndDatabase = 0,
-  memory?: Uint8Array,
-): Uint8Array {
-  const frame = memory === undefined ? new Uint8Array(length) : memory.subarray(0, length);
-  view(frame).setUint32(0, length, true);
+/** A new frame of `length` bytes with its header written. */
+export function newFrame(length: number, type: number, flagsAndDatabase = 0): Uint8Array {
+  const frame = new Uint8Array(length);
+  setU32(frame, 0, length);
   frame[4] = type;
   frame[5] = flagsAndDatabase;
   return frame;

@@ -1,4 +1,5 @@
 /** Frames that the host of one node writes for that of another: REQUEST, RESPONSE, STATUS and MEMBERS. frame.ts draws them. */
+import { setU32, u32At } from "../base/little-endian.ts";
 import { badFrame, FRAME, FRAME_BYTES, newFrame, view } from "./frame.ts";
 
 /** Status of a RESPONSE. */
@@ -19,27 +20,28 @@ export interface ResponseFrame {
   readonly body: Uint8Array;
 }
 
-/** `memory`: where it is written, if only such frames were written there before; left out: in memory of its own. */
-export function encodeRequest(
-  { id, timeoutMs, kind, body }: RequestFrame,
-  memory?: Uint8Array,
-): Uint8Array {
-  const frame = newFrame(FRAME_BYTES.request + body.length, FRAME.request, 0, memory);
-  const data = view(frame);
-  data.setUint32(8, id, true);
-  data.setUint32(12, timeoutMs, true);
-  frame[16] = kind;
+export function encodeRequest({ id, timeoutMs, kind, body }: RequestFrame): Uint8Array {
+  const frame = new Uint8Array(FRAME_BYTES.request + body.length);
   frame.set(body, FRAME_BYTES.request);
+  writeRequestHead(frame, kind, id, timeoutMs);
   return frame;
+}
+
+/** Makes a REQUEST frame of bytes that have its body behind FRAME_BYTES.request. */
+export function writeRequestHead(frame: Uint8Array, kind: number, id = 0, timeoutMs = 0): void {
+  setU32(frame, 0, frame.length);
+  setU32(frame, 4, FRAME.request);
+  setU32(frame, 8, id);
+  setU32(frame, 12, timeoutMs);
+  setU32(frame, 16, kind);
 }
 
 /** Reads a REQUEST frame; the body is a view of it. Throws RingletError BAD_FRAME. */
 export function decodeRequest(frame: Uint8Array): RequestFrame {
   if (frame.length < FRAME_BYTES.request) throw badFrame("REQUEST", frame);
-  const data = view(frame);
   return {
-    id: data.getUint32(8, true),
-    timeoutMs: data.getUint32(12, true),
+    id: u32At(frame, 8),
+    timeoutMs: u32At(frame, 12),
     kind: frame[16]!,
     body: frame.subarray(FRAME_BYTES.request),
   };

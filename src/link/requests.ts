@@ -1,7 +1,7 @@
 /** Requests between the hosts of two nodes, and their responses: ids, deadlines, and what a lost link means for each. */
 import { RingletError } from "../base/errors.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
-import { FRAME, FRAME_BYTES, frameHead } from "./frame.ts";
+import { FRAME } from "./frame.ts";
 import {
   decodeRequest,
   decodeResponse,
@@ -55,8 +55,6 @@ export class LinkRequests {
   readonly #exchanges = new Map<LinkSession, Exchange>();
   /** Kinds whose handlers need a body until they return. */
   readonly #brief = new Set<number>();
-  /** For requests that get no response. */
-  #told = new Uint8Array(0);
 
   constructor(runtime: Runtime, maxRequestsPerLink = LINK_LIMITS.maxRequestsPerLink) {
     this.#runtime = runtime;
@@ -129,18 +127,18 @@ export class LinkRequests {
 
   /** Sends a request that gets no response. It is lost where there is no link, and where too many long ones wait for it. */
   tell(session: LinkSession | undefined, kind: number, body: Uint8Array): void {
+    this.tellFrame(session, encodeRequest({ id: 0, timeoutMs: 0, kind, body }));
+  }
+
+  /** The same for one that is a frame already: see writeRequestHead(). Its bytes are the caller's again when this returns. */
+  tellFrame(session: LinkSession | undefined, frame: Uint8Array): void {
     if (session === undefined || !session.isOpen) return;
-    const request = { id: 0, timeoutMs: 0, kind, body };
-    const length = FRAME_BYTES.request + body.length;
-    if (length >= LONG_FRAME_BYTES) {
-      const frame = encodeRequest(request);
-      this.#send(session, this.#exchangeOf(session), { frame, isWanted: () => true });
-      return;
-    }
-    if (length > this.#told.length) {
-      this.#told = new Uint8Array(Math.min(LONG_FRAME_BYTES, length * 2));
-    }
-    session.send(encodeRequest(request, this.#told));
+    if (frame.length < LONG_FRAME_BYTES) session.send(frame);
+    else
+      this.#send(session, this.#exchangeOf(session), {
+        frame: frame.slice(),
+        isWanted: () => true,
+      });
   }
 
   /**
@@ -149,7 +147,7 @@ export class LinkRequests {
    */
   handle(session: LinkSession, frame: Uint8Array): void {
     try {
-      if (frameHead(frame).type === FRAME.request) this.#run(session, frame);
+      if (frame[4] === FRAME.request) this.#run(session, frame);
       else this.#respond(session, frame);
     } catch (error) {
       if (!(error instanceof RingletError) || error.code !== "BAD_FRAME") throw error;

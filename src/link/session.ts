@@ -130,7 +130,7 @@ export class Session implements LinkSession {
     const waiting = this.#stream.bufferedBytes;
     if (waiting === 0) this.#longestBytes = 0;
     // What waits already is what counts: the longest frame must get through an empty queue.
-    if (waiting > this.#maxQueueBytes) {
+    if (waiting > this.#maxQueueBytes()) {
       this.abort("overflow");
       return;
     }
@@ -140,7 +140,7 @@ export class Session implements LinkSession {
   }
 
   /** Two long values may wait for a peer, of one frame at most together, and all else beside them. */
-  get #maxQueueBytes(): number {
+  #maxQueueBytes(): number {
     const { maxLinkQueueBytes, maxFrameBytes } = this.#options.limits;
     return maxLinkQueueBytes + Math.min(2 * this.#longestBytes, maxFrameBytes);
   }

@@ -49,11 +49,24 @@ export function agreedIndex(
   configuration: Configuration,
   heldBy: (id: NodeId) => LogIndex,
 ): LogIndex {
-  const agreed = groupsOf(configuration).map((group) => {
-    const held = group.map((id) => heldBy(id)).sort((a, b) => b - a);
-    return held[majority(group.length) - 1]!;
-  });
-  return Math.min(...agreed);
+  const { voters, outgoing } = configuration;
+  const agreed = heldByMajority(voters, heldBy);
+  return outgoing.length === 0 ? agreed : Math.min(agreed, heldByMajority(outgoing, heldBy));
+}
+
+/** Voters are few, and this is asked with each answer: comparing each with each takes less than to sort them. */
+function heldByMajority(voters: readonly NodeId[], heldBy: (id: NodeId) => LogIndex): LogIndex {
+  const held: LogIndex[] = [];
+  for (const id of voters) held.push(heldBy(id));
+  const needed = majority(held.length);
+  let agreed = Number.NEGATIVE_INFINITY;
+  for (const index of held) {
+    if (index <= agreed) continue;
+    let holders = 0;
+    for (const other of held) if (other >= index) holders++;
+    if (holders >= needed) agreed = index;
+  }
+  return agreed;
 }
 
 /** What a leader and one other member know to be held for good. */

@@ -204,7 +204,7 @@ export class Elections {
     const { type, term, from } = message;
     if (type === "ask-vote") {
       // Who hears a leader does not help to depose it.
-      if (!message.isForced && (this.#hearsLeader || this.#promise.holds)) return false;
+      if (!message.isForced && (this.#hearsLeader() || this.#promise.holds)) return false;
       if (message.isPre) {
         this.answerVote(message);
         return false;
@@ -227,7 +227,7 @@ export class Elections {
     }
   }
 
-  get #hearsLeader(): boolean {
+  #hearsLeader(): boolean {
     return this.leader !== undefined && this.#timer.isFresh;
   }
 

@@ -38,7 +38,7 @@ function append(
     const hint = log.latestUpTo(previous.index, previous.term);
     return { type: "mismatch", previous: previous.index, hint };
   }
-  log.append(entries.slice(known));
+  log.append(known === 0 ? entries : entries.slice(known));
   const matches = Math.max(previous.index + entries.length, log.committed);
   log.commit(Math.min(committed, matches));
   return { type: "appended", matches };

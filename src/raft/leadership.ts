@@ -48,7 +48,7 @@ export class Leadership {
     this.#reads = new Reads(member.id);
     this.#lease = member.leaseTerms && new Lease(member.leaseTerms);
     this.#followConfiguration();
-    this.#append({ index: this.#next, term: member.term, kind: "empty" });
+    this.#append({ index: this.#next(), term: member.term, kind: "empty" });
     if (this.#lease !== undefined) this.#beat();
   }
 
@@ -60,7 +60,7 @@ export class Leadership {
   /** Whether nobody else can have led until now, and all that was committed before is known to be. */
   get holdsLease(): boolean {
     const { id, log } = this.#member;
-    return this.#hasCommitted && this.#lease?.holds(id, log.configuration) === true;
+    return this.#hasCommitted() && this.#lease?.holds(id, log.configuration) === true;
   }
 
   get hasUntold(): boolean {
@@ -103,9 +103,9 @@ export class Leadership {
     if (this.#heir !== undefined || (isFull && this.#uncommittedBytes > 0))
       return { outcome: "busy" };
     const { term } = this.#member;
-    const at = { index: this.#next, term };
+    const at = { index: this.#next(), term };
     for (const command of commands) {
-      this.#append({ index: this.#next, term, kind: "command", command });
+      this.#append({ index: this.#next(), term, kind: "command", command });
     }
     return { outcome: "appended", at };
   }
@@ -115,7 +115,7 @@ export class Leadership {
     const { log } = this.#member;
     // Before it has committed something, an earlier leader's change may still be in the log of others.
     if (
-      !this.#hasCommitted ||
+      !this.#hasCommitted() ||
       log.configurationIndex > log.committed ||
       isJoint(log.configuration)
     ) {
@@ -145,7 +145,7 @@ export class Leadership {
     }
     // Without leases followers may have committed, and answered, whatever this member has told them to be durable.
     const index = this.#lease === undefined ? Math.max(committed, durable) : committed;
-    if (!this.#hasCommitted) this.#early.push(reader);
+    if (!this.#hasCommitted()) this.#early.push(reader);
     else if (this.#reads.add(reader, index)) this.#beat();
     this.#confirmReads();
   }
@@ -231,12 +231,12 @@ export class Leadership {
     return log.configurationIndex <= log.committed && !isVoter(log.configuration, id);
   }
 
-  get #hasCommitted(): boolean {
+  #hasCommitted(): boolean {
     const { log, term } = this.#member;
     return log.termAt(log.committed) === term;
   }
 
-  get #next(): LogIndex {
+  #next(): LogIndex {
     return this.#member.log.last.index + 1;
   }
 
@@ -252,7 +252,7 @@ export class Leadership {
 
   #configure(configuration: Configuration): Position {
     const { term } = this.#member;
-    const at = this.#append({ index: this.#next, term, kind: "configuration", configuration });
+    const at = this.#append({ index: this.#next(), term, kind: "configuration", configuration });
     this.#followConfiguration();
     return at;
   }
@@ -278,8 +278,7 @@ export class Leadership {
       voter === id ? log.durable : (this.#progress.get(voter)?.matches ?? 0);
     const index = agreedIndex(log.configuration, heldBy);
     if (index <= before || log.termAt(index) !== term) return;
-    const bytes = bytesOf(log.slice(before + 1, Number.POSITIVE_INFINITY, index));
-    this.#uncommittedBytes = Math.max(0, this.#uncommittedBytes - bytes);
+    this.#uncommittedBytes = Math.max(0, this.#uncommittedBytes - log.bytesBetween(before, index));
     log.commit(index);
     if (this.#lease === undefined) this.#hasNews = true;
     else this.#hasSilentCommits = true;
@@ -290,9 +289,7 @@ export class Leadership {
     if (isJoint(log.configuration) && log.configurationIndex <= index) {
       this.#configure(settled(log.configuration));
     }
-    const early = this.#early;
-    this.#early = [];
-    for (const reader of early) this.read(reader);
+    if (this.#early.length !== 0) for (const reader of this.#early.splice(0)) this.read(reader);
     this.#answerReads();
   }
 
@@ -376,6 +373,7 @@ export class Leadership {
   #answerReads(): void {
     const { committed } = this.#member.log;
     const waiting = this.#confirmed;
+    if (waiting.length === 0) return;
     this.#confirmed = waiting.filter(({ index }) => index > committed);
     for (const read of waiting) if (read.index <= committed) this.#confirm(read);
   }

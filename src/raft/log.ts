@@ -22,6 +22,8 @@ export interface EntryMemory {
   forget(): void;
 }
 
+const NO_ENTRIES: readonly Entry[] = [];
+
 export class Log {
   /** Entries from #start.index + 1 on. */
   #entries: Entry[];
@@ -124,7 +126,15 @@ export class Log {
       if (bytes > maxBytes && end > first) break;
       end++;
     }
-    return this.#entries.slice(first, end);
+    return end <= first ? NO_ENTRIES : this.#entries.slice(first, end);
+  }
+
+  /** Bytes of the entries behind `after`, up to `to`. */
+  bytesBetween(after: LogIndex, to: LogIndex): number {
+    const start = this.#start.index;
+    let bytes = 0;
+    for (let at = after - start; at < to - start; at++) bytes += sizeOf(this.#entries[at]!);
+    return bytes;
   }
 
   /** Takes entries that follow each other and an entry that is here. Those that are here already stay, those that contradict go. */
@@ -134,7 +144,7 @@ export class Log {
     if (first === -1) return;
     const { index } = entries[first]!;
     if (index <= this.last.index) this.#truncate(index);
-    this.#push(entries.slice(first));
+    this.#push(first === 0 ? entries : entries.slice(first));
   }
 
   /** The newest place at or before `index` whose term is not above `term`: where logs that differ there may agree at best. */
@@ -158,6 +168,7 @@ export class Log {
 
   /** Entries that are to be made durable; until madeDurable(), there are no others. */
   takeUnwritten(): readonly Entry[] {
+    if (this.#written === this.last.index) return NO_ENTRIES;
     const entries = this.#entries.slice(this.#written - this.#start.index);
     this.#written = this.last.index;
     return entries;
@@ -183,7 +194,7 @@ export class Log {
 
   /** Entries that are committed and were not handed out to be applied. */
   takeCommitted(maxBytes: number): readonly Entry[] {
-    if (this.#applied === this.#committed) return [];
+    if (this.#applied === this.#committed) return NO_ENTRIES;
     const entries = this.slice(this.#applied + 1, maxBytes, this.#committed);
     this.#applied += entries.length;
     return entries;

@@ -111,8 +111,8 @@ export class Progress {
     const isNews = index > this.matches;
     this.matches = Math.max(this.matches, index);
     this.next = Math.max(this.next, index + 1);
-    const answered = this.#inFlight.findIndex(({ last }) => last > index);
-    this.#inFlight.splice(0, answered === -1 ? this.#inFlight.length : answered);
+    const inFlight = this.#inFlight;
+    while (inFlight.length !== 0 && inFlight[0]!.last <= index) inFlight.shift();
     if (this.#state === "probe" || (this.#state === "snapshot" && this.matches >= this.#snapshot)) {
       this.#state = "replicate";
       this.next = this.matches + 1;

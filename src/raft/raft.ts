@@ -73,7 +73,7 @@ export class Raft {
       elected: (anew: NewLog | undefined) => this.#lead(anew),
     };
     this.#elections = new Elections(member, state);
-    this.#outbox = new Outbox(this.log, this.limits.maxAppliedBytes, this.#state);
+    this.#outbox = new Outbox(this.log, this.limits.maxAppliedBytes, this.#state());
   }
 
   get term(): Term {
@@ -95,12 +95,12 @@ export class Raft {
 
   /** Whether it leads, and nobody else can have led until now: what was read before, of all that is committed here, was the newest. */
   get holdsLease(): boolean {
-    return this.#leadership?.holdsLease === true;
+    return this.#leadership()?.holdsLease === true;
   }
 
   /** Whether it gives the lead to another voter now. */
   get isHandingOver(): boolean {
-    return this.#leadership?.heir !== undefined;
+    return this.#leadership()?.heir !== undefined;
   }
 
   /** Whether there is anything in its log. */
@@ -115,21 +115,21 @@ export class Raft {
 
   /** Of a leader: up to where a member holds its log; undefined on others, and for who is no member. */
   matchOf(id: NodeId): LogIndex | undefined {
-    const leadership = this.#leadership;
+    const leadership = this.#leadership();
     return leadership && id === this.id ? this.log.durable : leadership?.progressOf(id)?.matches;
   }
 
   /** Of a leader: how often a member has answered it, which tells whether it still does; undefined as for matchOf(). */
-  answersOf = (id: NodeId): number | undefined => this.#leadership?.progressOf(id)?.answers;
+  answersOf = (id: NodeId): number | undefined => this.#leadership()?.progressOf(id)?.answers;
 
   /** Of a leader: see Leadership. */
-  isLogNeeded = (index: LogIndex): boolean => this.#leadership?.isLogNeeded(index) === true;
+  isLogNeeded = (index: LogIndex): boolean => this.#leadership()?.isLogNeeded(index) === true;
 
   // ---- What goes in --------------------------------------------------------------------------------------------------
 
   /** Time has gone on by a tick. */
   tick(): void {
-    const leadership = this.#leadership;
+    const leadership = this.#leadership();
     if (leadership === undefined) this.#elections.tick();
     // Who hears no majority any more is perhaps cut off. Clients shall not wait at it for what another leader does by now.
     else if (!leadership.tick()) this.#elections.follow(this.term, undefined);
@@ -155,23 +155,23 @@ export class Raft {
    * at once, and fewer messages are sent.
    */
   get hasUntold(): boolean {
-    return this.#leadership?.hasUntold === true;
+    return this.#leadership()?.hasUntold === true;
   }
 
   /** Nothing has followed for a while, or the members that are asked do not answer: all are told all. */
   tellAll(): void {
-    this.#leadership?.tellAll();
+    this.#leadership()?.tellAll();
   }
 
   /** Of a leader: a member waits for the commit of what is in the log now, and is told of it at once. */
   hurry(id: NodeId): void {
-    this.#leadership?.hurry(id);
+    this.#leadership()?.hurry(id);
   }
 
   /** Has another voter lead; whether this member could begin that. */
   transfer(to: NodeId): boolean {
-    this.#leadership?.transfer(to);
-    return this.#leadership !== undefined;
+    this.#leadership()?.transfer(to);
+    return this.#leadership() !== undefined;
   }
 
   /**
@@ -207,7 +207,7 @@ export class Raft {
    * of a Ready; it may get lost with a message or a leader. False: no leader is known, and nothing was asked.
    */
   readIndex(id: number): boolean {
-    const leadership = this.#leadership;
+    const leadership = this.#leadership();
     if (leadership !== undefined) {
       leadership.read({ from: this.id, id });
       return true;
@@ -220,7 +220,7 @@ export class Raft {
 
   /** The way to a member is gone; what was sent to it may be lost. Where it was the leader, somebody else may lead soon. */
   lost(id: NodeId): void {
-    this.#leadership?.lost(id);
+    this.#leadership()?.lost(id);
     this.#elections.lost(id);
   }
 
@@ -237,7 +237,7 @@ export class Raft {
 
   /** A member could not take over the state that it was sent. */
   snapshotFailed(id: NodeId): void {
-    this.#leadership?.snapshotFailed(id);
+    this.#leadership()?.snapshotFailed(id);
   }
 
   /** A message of another member. */
@@ -257,7 +257,7 @@ export class Raft {
       case "appended":
       case "mismatch":
       case "alive":
-        this.#leadership?.received(message);
+        this.#leadership()?.received(message);
         // The answer may have committed that this member goes.
         this.#considerRemoval();
         return;
@@ -272,7 +272,7 @@ export class Raft {
         if (this.role === "follower") elections.stand(false, true);
         return;
       case "ask-read":
-        this.#leadership?.read(message);
+        this.#leadership()?.read(message);
         return;
       case "read":
         this.#outbox.answer({ id: message.id, index: message.index });
@@ -286,8 +286,8 @@ export class Raft {
   ready(): Ready | undefined {
     if (this.#outbox.isHandling) return undefined;
     // All that came in since the last time leaves in one message for each member.
-    this.#leadership?.flush();
-    return this.#outbox.take(this.#state);
+    this.#leadership()?.flush();
+    return this.#outbox.take(this.#state());
   }
 
   /** All that the last Ready asked for is done. `isDurable`: false where its `persist` is only written, and durable() follows. */
@@ -305,7 +305,7 @@ export class Raft {
 
   #isDurableFurther(): void {
     this.#commitWithLeader();
-    this.#leadership?.madeDurable();
+    this.#leadership()?.madeDurable();
     this.#considerRemoval();
   }
 
@@ -323,7 +323,7 @@ export class Raft {
   // ---- Leading and following -----------------------------------------------------------------------------------------
 
   /** Undefined: another member leads, or none does. */
-  get #leadership(): Leadership | undefined {
+  #leadership(): Leadership | undefined {
     const { role } = this.#elections;
     return role.is === "leader" ? role.leadership : undefined;
   }
@@ -375,20 +375,20 @@ export class Raft {
     if (this.log.termAt(index) === term) this.log.commit(index);
   }
 
-  get #state(): HardState {
+  #state(): HardState {
     const { term, vote } = this.#elections;
     return { term, vote, committed: this.log.committed };
   }
 
   #asLeader(propose: (leadership: Leadership) => Proposed): Proposed {
-    const leadership = this.#leadership;
+    const leadership = this.#leadership();
     if (leadership !== undefined) return propose(leadership);
     return { outcome: "not-leader", leader: this.leader };
   }
 
   /** A leader that is no member any more has told the others so, and ends. */
   #considerRemoval(): void {
-    const leadership = this.#leadership;
+    const leadership = this.#leadership();
     if (leadership?.isRemoved !== true) return;
     // The others must hear that its removal is committed, or they would go on asking it.
     leadership.flush();

@@ -346,9 +346,9 @@ export class Ring implements RingDriver {
     return this.#own.hostRequests.request(member, kind, body, timeoutMs);
   }
 
-  /** Sends a host request that gets no response; lost where there is no link. */
-  tell(member: Member, kind: number, body: Uint8Array): void {
-    this.#own.hostRequests.tell(member, kind, body);
+  /** As RingLinks.tell(). */
+  tell(member: Member, frame: Uint8Array): void {
+    this.#own.hostRequests.tell(member, frame);
   }
 
   /** The open session with a member; undefined: there is none. */

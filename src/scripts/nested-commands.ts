@@ -87,19 +87,19 @@ export class NestedCommands {
       if (!onlyReads && store.refusal === undefined) may |= FACTS.writes;
       if (store.maxMemoryBytes === 0 && !this.rights.isFull) may |= FACTS.grows;
     }
-    return may | this.#connection;
+    return may | this.#connection();
   }
 
   /** The script has chosen another protocol or database. */
   change(): void {
-    this.#lua.scripts.changeCalls(this.#connection);
+    this.#lua.scripts.changeCalls(this.#connection());
   }
 
-  get #connection(): number {
-    return (this.#flags << 8) | (this.rights.database << 16);
+  #connection(): number {
+    return (this.#flags() << 8) | (this.rights.database << 16);
   }
 
-  get #flags(): number {
+  #flags(): number {
     return (
       (this.rights.protocol === 3 ? CONNECTION.resp3 : 0) |
       (this.#store.countsAccesses ? 0 : CONNECTION.noTouch)
@@ -210,7 +210,7 @@ export class NestedCommands {
     const types = this.#types!;
     const area = this.#area;
     const room = REPLY_PAGES * PAGE_BYTES;
-    const ran = types.runFor(database, this.#flags, args.address, args.length, area, room);
+    const ran = types.runFor(database, this.#flags(), args.address, args.length, area, room);
     if (ran === RAN.done) return this.#giveBack(area, types.ranLength());
     return ran === RAN.large ? this.takeLarge() : 0;
   }

@@ -64,7 +64,7 @@ export class RespConnection
   }
 
   /** Whether replies wait for other nodes. */
-  get #isGated(): boolean {
+  #isGated(): boolean {
     return this.#door.gate?.isGated(this.kernelConnection) === true;
   }
 
@@ -174,7 +174,7 @@ export class RespConnection
   }
 
   send(bytes: Uint8Array): void {
-    if (!this.#isGated) this.write(bytes);
+    if (!this.#isGated()) this.write(bytes);
     else if (this.takesReplies) this.#door.gate!.append(this.kernelConnection, bytes);
   }
 
@@ -213,7 +213,7 @@ export class RespConnection
 
   /** Closes the connection when what has been answered is sent. */
   #endAfterReplies(): void {
-    if (this.#isGated) this.#endsWhenReleased = true;
+    if (this.#isGated()) this.#endsWhenReleased = true;
     else this.stream.end();
   }
 

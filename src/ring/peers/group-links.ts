@@ -1,8 +1,11 @@
 /** The links of a ring as groups use them: packets that are sent together for a member go in one request, which gets no answer. */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
-import type { GroupLinks } from "../../group/links.ts";
+import { KnownNames } from "../../base/known-names.ts";
+import type { GroupLinks, WritePacket } from "../../group/links.ts";
 import type { GroupPlaces } from "../../group/who.ts";
 import type { LinkCrypto } from "../../link/crypto.ts";
+import { FRAME_BYTES } from "../../link/frame.ts";
+import { writeRequestHead } from "../../link/host-frame.ts";
 import { type Member, placeName } from "../placement/member.ts";
 import type { Topology } from "../placement/topology.ts";
 import { REQUEST_KIND, type RequestHandler } from "../ring-api.ts";
@@ -15,6 +18,13 @@ interface Listening {
   readonly isBrief: boolean;
 }
 
+/** A member, and the frame that goes to it with the next flush(), in memory that is used again. */
+interface Way {
+  readonly name: string;
+  readonly member: Member;
+  writer: FieldWriter | undefined;
+}
+
 const NOTHING = new Uint8Array(0);
 /** Memory that is kept for each member, in bytes. */
 const MAX_KEPT_BYTES = 1024 * 1024;
@@ -24,12 +34,13 @@ export class RingGroupLinks implements GroupLinks {
   readonly #ring: RingLinks;
   readonly #crypto: LinkCrypto;
   readonly #listeners = new Map<string, Listening>();
-  /** What goes to each member with the next flush(), in memory that is used again. */
-  readonly #waiting = new Map<Member, FieldWriter>();
-  #hasWaiting = false;
-  /** The members as they were when one was looked up last, by name. */
+  /** To the members as they were when one was looked up last. */
   #members: readonly Member[] = [];
-  readonly #byName = new Map<string, Member>();
+  readonly #byName = new Map<string, Way>();
+  readonly #byMember = new Map<Member, Way>();
+  /** Those on which something waits. */
+  readonly #waiting: Way[] = [];
+  readonly #groups = new KnownNames();
   #onUnknown: (group: string) => void = () => undefined;
 
   constructor(ring: RingLinks, crypto: LinkCrypto) {
@@ -38,7 +49,10 @@ export class RingGroupLinks implements GroupLinks {
     this.self = placeName(ring.topology.self);
     const take: RequestHandler = ({ link, body }) => {
       const member = ring.topology.memberAt(link);
-      if (member !== undefined) this.#received(placeName(member), body);
+      this.#followMembers();
+      if (member !== undefined) {
+        this.#received(this.#byMember.get(member)?.name ?? placeName(member), body);
+      }
       return NOTHING;
     };
     ring.onRequest(REQUEST_KIND.group, take, true);
@@ -58,37 +72,58 @@ export class RingGroupLinks implements GroupLinks {
   }
 
   send(to: string, group: string, packet: Uint8Array): void {
-    const member = this.#memberOf(to);
-    if (member === undefined) return;
-    let writer = this.#waiting.get(member);
-    if (writer === undefined) {
-      writer = new FieldWriter();
-      this.#waiting.set(member, writer);
-    }
-    writer.text(group).bytes(packet);
-    this.#hasWaiting = true;
+    this.#writerTo(to)?.text(group).bytes(packet);
   }
 
-  #memberOf(name: string): Member | undefined {
-    const { members } = this.#ring.topology;
-    if (members !== this.#members) {
-      this.#members = members;
-      this.#byName.clear();
-      for (const member of members) this.#byName.set(placeName(member), member);
+  write<Packet>(to: string, group: string, packet: Packet, write: WritePacket<Packet>): void {
+    const writer = this.#writerTo(to);
+    if (writer === undefined) return;
+    const before = writer.length;
+    try {
+      const begun = writer.text(group).beginBytes();
+      write(writer, packet);
+      writer.endBytes(begun);
+    } catch (error) {
+      // Other groups have their packets in the same frame.
+      writer.clear(before);
+      throw error;
     }
-    return this.#byName.get(name);
+  }
+
+  /** What takes the next packet for a member; undefined: there is no such member. */
+  #writerTo(name: string): FieldWriter | undefined {
+    this.#followMembers();
+    const way = this.#byName.get(name);
+    if (way === undefined) return undefined;
+    way.writer ??= new FieldWriter();
+    if (way.writer.length !== 0) return way.writer;
+    this.#waiting.push(way);
+    return way.writer.skip(FRAME_BYTES.request);
+  }
+
+  #followMembers(): void {
+    const { members } = this.#ring.topology;
+    if (members === this.#members) return;
+    this.#members = members;
+    this.#byName.clear();
+    this.#byMember.clear();
+    for (const member of members) {
+      const way = { name: placeName(member), member, writer: undefined };
+      this.#byName.set(way.name, way);
+      this.#byMember.set(member, way);
+    }
   }
 
   flush(): void {
-    if (!this.#hasWaiting) return;
-    this.#hasWaiting = false;
-    for (const [member, writer] of this.#waiting) {
-      const { length } = writer;
-      if (length === 0) continue;
+    for (let way = this.#waiting.shift(); way !== undefined; way = this.#waiting.shift()) {
+      const writer = way.writer!;
+      const frame = writer.done();
+      // A link that breaks now may have groups send more.
+      way.writer = undefined;
+      writeRequestHead(frame, REQUEST_KIND.group);
       // What does not arrive is sent again by those who miss it.
-      this.#ring.tell(member, REQUEST_KIND.group, writer.done());
-      if (length > MAX_KEPT_BYTES) this.#waiting.delete(member);
-      else writer.clear();
+      this.#ring.tell(way.member, frame);
+      if (frame.length <= MAX_KEPT_BYTES) way.writer ??= writer.clear();
     }
   }
 
@@ -109,7 +144,7 @@ export class RingGroupLinks implements GroupLinks {
   #received(from: string, body: Uint8Array): void {
     const reader = new FieldReader(body);
     while (!reader.isAtEnd) {
-      const group = reader.text();
+      const group = reader.name(this.#groups);
       const packet = reader.bytes();
       const listening = this.#listeners.get(group);
       if (listening === undefined) this.#onUnknown(group);

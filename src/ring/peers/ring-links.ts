@@ -7,6 +7,6 @@ export interface RingLinks
   extends Pick<RingPort, "topology" | "isUp" | "onRequest" | "request" | "version1"> {
   /** Calls `listener` when a member changes; returns what ends that. */
   onMembers(listener: (event: MemberEvent) => void): () => void;
-  /** Sends a host request that gets no response; lost where there is no link. */
-  tell(member: Member, kind: number, body: Uint8Array): void;
+  /** Sends the frame of a host request that gets no response; lost where there is no link. Its bytes are the caller's again when this returns. */
+  tell(member: Member, frame: Uint8Array): void;
 }

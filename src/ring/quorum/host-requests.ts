@@ -49,10 +49,10 @@ export class HostRequests {
     return requests.request(session, kind, body, timeoutMs);
   }
 
-  /** Sends a request that gets no response; lost where there is no link. */
-  tell(member: Member, kind: number, body: Uint8Array): void {
+  /** As RingLinks.tell(). */
+  tell(member: Member, frame: Uint8Array): void {
     const { peers, requests } = this.#parts;
-    requests.tell(peers.of(member.index)?.session, kind, body);
+    requests.tellFrame(peers.of(member.index)?.session, frame);
   }
 
   /** As RingPort.sendVersion1(). */

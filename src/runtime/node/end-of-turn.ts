@@ -18,6 +18,7 @@ export function endOfTurn(): (task: () => void) => void {
   let isLooking = false;
   let untilLook = LOOK_AFTER_CHUNKS;
   let chunks = 0;
+  const settled = Promise.resolve();
   const lookEnded = () => {
     isLooking = false;
   };
@@ -43,6 +44,7 @@ export function endOfTurn(): (task: () => void) => void {
       untilLook = LOOK_AFTER_CHUNKS;
       afterTurn(lookEnded);
     }
-    queueMicrotask(task);
+    // Node.js makes an async resource for each queueMicrotask(), which takes as long as to read a message.
+    settled.then(task);
   };
 }

@@ -1,6 +1,7 @@
 // Fields of messages between nodes.
 import { describe, expect, it } from "vitest";
 import { FieldReader, FieldWriter } from "../../../src/base/fields.ts";
+import { KnownNames } from "../../../src/base/known-names.ts";
 
 describe("fields", () => {
   it("are read as they were written, wherever the buffer has to grow", () => {
@@ -25,6 +26,19 @@ describe("fields", () => {
       expect(reader.list()).toEqual([long, new Uint8Array(0)]);
       reader.end();
     }
+  });
+
+  it("have names that are read as texts are, however many, alike and long", () => {
+    const few = ["", "ä", "ab", "ac", "bb", "x".repeat(300)];
+    const many = Array.from({ length: 40 }, (_, at) => `member-${at}`);
+    const names = new KnownNames();
+    const writer = new FieldWriter();
+    // Each comes in the memory of the one before, as from a socket.
+    for (const name of [...few, ...few, ...many, ...few, ...many.toReversed()]) {
+      expect(new FieldReader(writer.clear().text(name).done()).name(names)).toBe(name);
+    }
+    const cut = writer.clear().text("ab").done().subarray(0, 5);
+    expect(() => new FieldReader(cut).name(names)).toThrow(/cannot be read/);
   });
 
   it("are refused where an integer is longer than a number", () => {

@@ -122,8 +122,8 @@ const RULES: Record<string, Rule> = {
   "a quorum is one of the configuration, not of those that answer": {
     broken: {
       file: "raft/configuration.ts",
-      from: "return held[majority(group.length) - 1]!;",
-      to: "return held[majority(held.filter((index) => index > 0).length) - 1]!;",
+      from: "const needed = majority(held.length);",
+      to: "const needed = majority(held.filter((index) => index > 0).length);",
     },
     history(raft) {
       const on = group(raft, "a", "b", "c", "d", "e");

@@ -3,6 +3,8 @@
 import { RespWriter } from "../../../codec/resp-writer.ts";
 import type { Pusher } from "./pushes.ts";
 
+const NONE: readonly Uint8Array[] = [];
+
 export class ClientPushes {
   readonly #pushers = new Set<Pusher>();
   #held: Uint8Array[] = [];
@@ -46,6 +48,7 @@ export class ClientPushes {
   /** Those that were kept, in their order. */
   take(): readonly Uint8Array[] {
     const held = this.#held;
+    if (held.length === 0) return NONE;
     this.#held = [];
     this.heldBytes = 0;
     return held;

@@ -1,0 +1,68 @@
+// Packets of groups over the links of a ring that a test plays.
+import { expect, it } from "vitest";
+import { FieldReader, type FieldWriter } from "../../../../src/base/fields.ts";
+import type { LinkCrypto } from "../../../../src/link/crypto.ts";
+import { frameHead } from "../../../../src/link/frame.ts";
+import { decodeRequest, encodeRequest } from "../../../../src/link/host-frame.ts";
+import { RingGroupLinks } from "../../../../src/ring/peers/group-links.ts";
+import type { RingLinks } from "../../../../src/ring/peers/ring-links.ts";
+import { placeName } from "../../../../src/ring/placement/member.ts";
+import { buildTopology } from "../../../../src/ring/placement/topology.ts";
+import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
+
+/** `whileSent`: happens while the first frame leaves. */
+function linksOf(whileSent = () => {}) {
+  const topology = buildTopology({
+    ...{ tokens: "1", rack: "r1", listen: { host: "127.0.0.1", port: 1 } },
+    seeds: ["127.0.0.1:2:r2:localdc:1"],
+  });
+  /** The packets of each frame, as "group bytes". */
+  const frames: string[][] = [];
+  let isFirst = true;
+  const tell: RingLinks["tell"] = (_, frame) => {
+    if (isFirst) whileSent();
+    isFirst = false;
+    const { body } = decodeRequest(frame);
+    expect(frame).toEqual(encodeRequest({ id: 0, timeoutMs: 0, kind: REQUEST_KIND.group, body }));
+    expect(frameHead(frame).length).toBe(frame.length);
+    const packets: string[] = [];
+    for (const reader = new FieldReader(body); !reader.isAtEnd; ) {
+      packets.push(`${reader.text()} ${reader.bytes()}`);
+    }
+    frames.push(packets);
+  };
+  const ring = { topology, tell, onRequest: () => {} } as unknown as RingLinks;
+  const other = placeName(topology.members.find((member) => member !== topology.self)!);
+  return { links: new RingGroupLinks(ring, {} as LinkCrypto), other, frames };
+}
+
+const twice = (writer: FieldWriter, byte: number) => void writer.u8(byte).u8(byte);
+
+it("sends the packets for a member in one frame, in their order", () => {
+  const { links, other, frames } = linksOf();
+  links.write(other, "a", 1, twice);
+  links.send(other, "b", Uint8Array.of(2));
+  links.write("nobody", "a", 9, twice);
+  links.write(other, "a", 3, twice);
+  links.flush();
+  links.flush();
+  links.write(other, "b", 4, twice);
+  links.flush();
+  expect(frames).toEqual([["a 1,1", "b 2", "a 3,3"], ["b 4,4"]]);
+});
+
+it("leaves nothing of a packet that cannot be written among those of other groups", () => {
+  const { links, other, frames } = linksOf();
+  links.write(other, "a", 1, twice);
+  expect(() => links.write(other, "b", -1, (writer, n) => writer.u8(2).integer(n))).toThrow();
+  links.write(other, "a", 3, twice);
+  links.flush();
+  expect(frames).toEqual([["a 1,1", "a 3,3"]]);
+});
+
+it("loses nothing that is sent while a frame leaves", () => {
+  const { links, other, frames } = linksOf(() => links.write(other, "b", 2, twice));
+  links.write(other, "a", 1, twice);
+  links.flush();
+  expect(frames).toEqual([["a 1,1"], ["b 2,2"]]);
+});
