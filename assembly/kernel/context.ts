@@ -1,7 +1,7 @@
 // A context: what one feed() works in. The node has one for its connections, and takes another for each command that runs
 // others (EXEC, the API). 64 KiB of header and batch, then the regions:
 //
-//   header (u32 fields, below) · batch (32 entries × 16 bytes at 256, 32 hashes, 32 slots)
+//   header (u32 fields, below) · batch (32 entries × 16 bytes at 256, 32 hashes, 32 slots) · marks at 4096
 //   | index 512 KiB | output 256 KiB | input 256 KiB
 //
 // The header is how the kernel and its host speak: the host reads the fields after each return, and writes OUT_LENGTH.
@@ -35,6 +35,15 @@ export const CTX_OUTPUT: u32 = 48;
 export const CTX_OUTPUT_BYTES: u32 = 52;
 /** With STATUS_PROTOCOL_ERROR: the REQUEST_ code of the parser. */
 export const CTX_ERROR: u32 = 56;
+
+/**
+ * Of input that several clients have sent (not in rings): how many marks are left, and bytes of output that the host has taken until now. A mark
+ * says how much input lies behind the last command of a client, and the last one comes first. When that command is done, the kernel puts in its
+ * place how much output there has been.
+ */
+export const CTX_MARKS_LEFT: u32 = 112;
+export const CTX_TAKEN: u32 = 116;
+export const CTX_MARKS: u32 = 4096;
 
 // What only the kernel uses.
 export const CTX_INDEX: u32 = 64;

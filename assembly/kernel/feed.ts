@@ -41,12 +41,15 @@ import {
   CTX_INDEX,
   CTX_LARGE,
   CTX_LARGE_LENGTH,
+  CTX_MARKS,
+  CTX_MARKS_LEFT,
   CTX_OUT_LENGTH,
   CTX_OUTPUT,
   CTX_PARSE_STATUS,
   CTX_PARSED,
   CTX_RELEASED,
   CTX_STATUS,
+  CTX_TAKEN,
   CTX_WANTED,
   INDEX_ENTRIES,
   INLINE_ARGUMENTS,
@@ -289,6 +292,7 @@ function runBatch(context: u32, toHost: bool, ofRing: bool): i32 {
     const argv = load<u32>(entry, BATCH_ARGV);
     const argc = load<u32>(entry, BATCH_ARGC);
     const reply = outNext;
+    if (!RING && load<u32>(context, CTX_MARKS_LEFT) != 0) passMarks(context);
     let outcome = HOST;
     if (command != 0 && !toHost) {
       const hash = batchHash(context, next);
@@ -326,6 +330,17 @@ function runBatch(context: u32, toHost: bool, ofRing: bool): i32 {
   store<u32>(context, 0, CTX_BATCH_COUNT);
   store<u32>(context, 0, CTX_BATCH_NEXT);
   return STATUS_DONE;
+}
+
+/** A command is about to run: the replies of the clients before it end here. */
+function passMarks(context: u32): void {
+  const behind = load<u32>(context, CTX_END) - load<u32>(context, CTX_CONSUMED);
+  for (let left = load<u32>(context, CTX_MARKS_LEFT); left != 0; left--) {
+    const mark = context + ((left - 1) << 2);
+    if (load<u32>(mark, CTX_MARKS) < behind) return;
+    store<u32>(mark, load<u32>(context, CTX_TAKEN) + outNext - load<u32>(context, CTX_OUTPUT), CTX_MARKS);
+    store<u32>(context, left - 1, CTX_MARKS_LEFT);
+  }
 }
 
 function replyProtocolError(byte: u32, status: i32): void {

@@ -9,9 +9,11 @@
  *           for each of these units: u8 flags   u8 database   u32 length     u32 how many units there are
  *
  * The leader writes kind, time and digest into the head of what members send it. Units that lie beside each other and have the same flags can be
- * run as one where nobody here wants their replies.
+ * run as one.
  */
 import { RingletError } from "../base/errors.ts";
+import { setU32 } from "../base/little-endian.ts";
+import { MOST_ENDS } from "../doors/resp/reply-marks.ts";
 import type { ReadsFrom } from "../doors/resp/session.ts";
 
 /** What clients of one connection want done in one go. */
@@ -33,7 +35,12 @@ export interface Unit {
   /** Where the client wants it read; the log does not have it. */
   readonly reads?: ReadsFrom;
   readonly bytes: Uint8Array;
+  /** Where it stands for several units of a batch: where each of them ends in `bytes`. */
+  readonly ends?: number[] | undefined;
 }
+
+/** How the units of a batch are wanted: each by itself; those that write as one where they can be, with their ends; the same without ends and reads. */
+export type UnitsAs = "each" | "joined" | "writes";
 
 /** The state of a member at an index: members compare them. */
 export interface StateDigest {
@@ -52,8 +59,7 @@ export interface BatchPlace {
 }
 
 export interface Batch extends BatchPlace {
-  /** What it has; `together`: without what only reads, and what can run as one unit is one. */
-  units(together: boolean): readonly Unit[];
+  units(as: UnitsAs): readonly Unit[];
 }
 
 export type StrictEntry = { readonly time: number; readonly of: StateDigest } & (
@@ -99,8 +105,8 @@ export class BatchWriter {
     this.#heads.push(flagsOf(unit) | (unit.database << 8), bytes.length);
   }
 
-  /** The batch, which is the caller's; the next one begins. */
-  seal(place: BatchPlace): Uint8Array<ArrayBuffer> {
+  /** The batch, which is the caller's, who has to place it; the next one begins. */
+  seal(): Uint8Array<ArrayBuffer> {
     const heads = this.#heads;
     const count = heads.length / 2;
     let at = this.#take(count * UNIT_HEAD_BYTES + COUNT_BYTES);
@@ -108,15 +114,14 @@ export class BatchWriter {
     for (let index = 0; index < heads.length; index += 2) {
       bytes[at] = heads[index]!;
       bytes[at + 1] = heads[index]! >>> 8;
-      writeU32(bytes, at + 2, heads[index + 1]!);
+      setU32(bytes, at + 2, heads[index + 1]!);
       at += UNIT_HEAD_BYTES;
     }
-    writeU32(bytes, at, count);
+    setU32(bytes, at, count);
     const batch = bytes.subarray(0, this.#length);
     this.#bytes = this.#spare.pop() ?? new Uint8Array(0);
     this.#length = 0;
     this.#heads = [];
-    placeBatch(batch, place);
     return batch;
   }
 
@@ -140,7 +145,7 @@ export class BatchWriter {
   }
 }
 
-/** Says anew where a batch stands that is sent. */
+/** Says where a batch stands that is sent. */
 export function placeBatch(batch: Uint8Array, { session, since, number, floor }: BatchPlace): void {
   const view = viewOf(batch);
   view.setBigUint64(HEAD_BYTES, session, true);
@@ -193,12 +198,11 @@ function decodeBatch(entry: Uint8Array, view: DataView, isSpread: boolean): Batc
     since: view.getFloat64(HEAD_BYTES + 8, true),
     number: view.getFloat64(HEAD_BYTES + 16, true),
     floor: view.getFloat64(HEAD_BYTES + 24, true),
-    units: (together) =>
-      isSpread ? spreadUnits(entry, view, together) : unitsOf(entry, view, together),
+    units: (as) => (isSpread ? spreadUnits(entry, view, as) : unitsOf(entry, view, as)),
   };
 }
 
-function unitsOf(entry: Uint8Array, view: DataView, together: boolean): readonly Unit[] {
+function unitsOf(entry: Uint8Array, view: DataView, as: UnitsAs): readonly Unit[] {
   const end = entry.length - COUNT_BYTES;
   const heads = end - view.getUint32(end, true) * UNIT_HEAD_BYTES;
   if (heads < START) throw badEntry();
@@ -209,15 +213,20 @@ function unitsOf(entry: Uint8Array, view: DataView, together: boolean): readonly
     const database = entry[at + 1]!;
     let to = from + view.getUint32(at + 2, true);
     at += UNIT_HEAD_BYTES;
-    if (together && (flags & FLAG.transaction) === 0) {
-      while (at < end && entry[at] === flags && entry[at + 1] === database) {
-        to += view.getUint32(at + 2, true);
-        at += UNIT_HEAD_BYTES;
+    const mayJoin = as !== "each" && (flags & (FLAG.transaction | FLAG.read)) === 0;
+    let ends: number[] | undefined;
+    while (mayJoin && at < end && entry[at] === flags && entry[at + 1] === database) {
+      if (as === "joined") {
+        ends ??= [to - from];
+        if (ends.length === MOST_ENDS) break;
       }
+      to += view.getUint32(at + 2, true);
+      ends?.push(to - from);
+      at += UNIT_HEAD_BYTES;
     }
     if (to > heads) throw badEntry();
-    if (!together || (flags & FLAG.read) === 0) {
-      units.push(unitAt(flags, database, entry.subarray(from, to)));
+    if (as !== "writes" || (flags & FLAG.read) === 0) {
+      units.push(unitAt(flags, database, entry.subarray(from, to), ends));
     }
     from = to;
   }
@@ -225,20 +234,20 @@ function unitsOf(entry: Uint8Array, view: DataView, together: boolean): readonly
   return units;
 }
 
-function spreadUnits(entry: Uint8Array, view: DataView, together: boolean): readonly Unit[] {
+function spreadUnits(entry: Uint8Array, view: DataView, as: UnitsAs): readonly Unit[] {
   const units: Unit[] = [];
   for (let at = START; at < entry.length; ) {
     const start = at + UNIT_HEAD_BYTES;
     const end = start + (start > entry.length ? 0 : view.getUint32(at + 2, true));
     if (end > entry.length) throw badEntry();
     const unit = unitAt(entry[at]!, entry[at + 1]!, entry.subarray(start, end));
-    if (!together || !unit.isRead) units.push(unit);
+    if (as !== "writes" || !unit.isRead) units.push(unit);
     at = end;
   }
   return units;
 }
 
-const unitAt = (flags: number, database: number, bytes: Uint8Array): Unit => ({
+const unitAt = (flags: number, database: number, bytes: Uint8Array, ends?: number[]): Unit => ({
   database,
   protocol: (flags & FLAG.resp3) !== 0 ? 3 : 2,
   noTouch: (flags & FLAG.noTouch) !== 0,
@@ -247,6 +256,7 @@ const unitAt = (flags: number, database: number, bytes: Uint8Array): Unit => ({
   isEviction: (flags & FLAG.eviction) !== 0,
   isFull: (flags & FLAG.full) !== 0,
   bytes,
+  ends,
 });
 
 function writeHead(
@@ -272,13 +282,6 @@ const flagsOf = ({ protocol, noTouch, isRead, isTransaction, isEviction, isFull 
 
 const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-
-function writeU32(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value;
-  bytes[at + 1] = value >>> 8;
-  bytes[at + 2] = value >>> 16;
-  bytes[at + 3] = value >>> 24;
-}
 
 const badEntry = (): RingletError =>
   new RingletError(

@@ -14,6 +14,7 @@ import { OutOfMemory } from "../store/embedded-store.ts";
 import type { StrictStore } from "./disk/strict-store.ts";
 import type { StrictMachine } from "./machine.ts";
 import type { StatePart } from "./moving-state.ts";
+import { type Arrivals, TurnEnd } from "./turn-end.ts";
 
 export interface LogHostParts {
   readonly raft: Raft;
@@ -23,8 +24,7 @@ export interface LogHostParts {
   readonly runtime: Pick<Runtime, "after" | "endOfTurn" | "monotonic" | "nextTurn">;
   /** Bytes of the log from which on it is shortened, to half. */
   readonly maxLogBytes: number | undefined;
-  /** Whether so much comes in each turn that its very end is worth waiting for. */
-  isCrowded(): boolean;
+  readonly arrivals: Arrivals;
   send(message: Message): void;
   /** What was sent shall leave now. */
   flush(): void;
@@ -81,7 +81,7 @@ export class LogHost {
   #syncedTerm: Term;
   /** Until when no state is written. */
   #notBefore = Number.NEGATIVE_INFINITY;
-  #isScheduled = false;
+  readonly #turnEnd: TurnEnd;
   #isClosed = false;
   #telling: Timer | undefined;
   /** Bytes of applied entries that are in the log. */
@@ -92,6 +92,7 @@ export class LogHost {
   constructor(parts: LogHostParts) {
     this.#parts = parts;
     const { raft, store, maxLogBytes } = parts;
+    this.#turnEnd = new TurnEnd(parts.runtime, parts.arrivals, this.#runGuarded);
     this.#syncedTerm = raft.term;
     this.#maxLogBytes = maxLogBytes ?? (store === undefined ? MAX_LOG_BYTES : STATE_AFTER_BYTES);
   }
@@ -120,11 +121,7 @@ export class LogHost {
 
   /** Something was told to the member: what comes of it is done at the end of the turn. */
   touch(): void {
-    if (this.#isScheduled || this.#isClosed) return;
-    this.#isScheduled = true;
-    const { runtime, isCrowded } = this.#parts;
-    if (runtime.nextTurn !== undefined && isCrowded()) runtime.nextTurn(this.#runScheduled);
-    else runtime.endOfTurn(this.#runScheduled);
+    if (!this.#isClosed) this.#turnEnd.await();
   }
 
   /** The same before anything else that has come in this turn. */
@@ -133,10 +130,6 @@ export class LogHost {
   }
 
   readonly #runGuarded = (): void => this.#parts.guard(() => this.#run());
-  readonly #runScheduled = (): void => {
-    this.#isScheduled = false;
-    this.#runGuarded();
-  };
 
   /** Nothing is held back from the others. */
   tellAll(): void {

@@ -344,14 +344,16 @@ export class StrictMachine {
     const replies = wanted.repliesTo(batch);
     if (replies === undefined) {
       runner.setScripts(scripts);
-      for (const unit of batch.units(true)) runner.run(unit);
+      for (const unit of batch.units("writes")) runner.run(unit);
     } else {
       runner.setScripts(scripts && { ...scripts, told: undefined });
       this.waiting?.forgetWrites();
-      for (const unit of batch.units(false)) {
+      // Replies wait for the clients that their unit serves.
+      for (const unit of batch.units(store.waits.isEmpty ? "joined" : "each")) {
         // The others do not run what only reads, so what that draws must not change what comes next.
         const drawn = unit.isRead ? store.types!.randomState() : undefined;
-        replies.end(runner.run(unit, replies.take), this.waiting?.whenServed());
+        const wish = runner.run(unit, replies.take);
+        replies.end(wish, this.waiting?.whenServed(), unit.ends);
         if (drawn !== undefined) store.types!.randomSeed(drawn);
       }
     }

@@ -5,7 +5,6 @@
  */
 import type { LogFigures } from "../doors/resp/strict-door.ts";
 import type { KeptGroup } from "../group/group-store.ts";
-import { nodeOf } from "../group/member-id.ts";
 import type { Management } from "../group/operator.ts";
 import { OwnMember } from "../group/own-member.ts";
 import { ReadRequests } from "../group/reads.ts";
@@ -72,7 +71,7 @@ export class StrictMember {
       send: (to, packet) => this.own.tell(to, packet),
       log: () => this.#host!,
       arrived: (message) => {
-        this.#raft?.step(message);
+        this.#raft()?.step(message);
         this.#touch();
       },
       repaired: (snapshot) => this.#repaired(snapshot),
@@ -97,7 +96,7 @@ export class StrictMember {
         joined: (raft) => this.#joined(raft),
         append: (batch, from) => {
           // Who has sent it waits until it is committed.
-          const raft = this.#raft;
+          const raft = this.#raft();
           if (raft !== undefined && this.#writer.append(raft, batch)) raft.hurry(from);
         },
         written: (entry) => this.#scripts.heard(entry),
@@ -144,8 +143,7 @@ export class StrictMember {
 
   /** Has all members run a unit, and tells `asker` within `timeoutMs` or soon after; why not, where that is clear at once. */
   order(unit: Unit, asker: Asker, timeoutMs: number): StrictError | undefined {
-    const now = this.#now;
-    const refusal = this.#requests.add(unit, asker, now, now + timeoutMs);
+    const refusal = this.#requests.add(unit, asker, this.#parts.runtime, timeoutMs);
     if (this.#requests.becomesDue) this.#host?.touchNow();
     else if (this.#requests.isReady) this.#touch();
     return refusal;
@@ -153,7 +151,7 @@ export class StrictMember {
 
   /** Resolves when this member is as new as anything that was answered before. Rejects with RingletError. */
   catchUp(timeoutMs: number): Promise<void> {
-    const read = this.#reads.add(this.#now + timeoutMs);
+    const read = this.#reads.add(this.#now() + timeoutMs);
     this.#touch();
     return read;
   }
@@ -163,7 +161,7 @@ export class StrictMember {
 
   /** Whether what was read here until now was the newest. */
   get wasNewest(): boolean {
-    const raft = this.#raft;
+    const raft = this.#raft();
     if (raft === undefined || this.#leader.id !== raft.id || this.#isClosed) return false;
     // What is committed since then is answered when it is applied here, at the earliest.
     return this.#parts.machine.index >= this.#leader.leadsFrom && raft.holdsLease;
@@ -184,8 +182,9 @@ export class StrictMember {
   /** Why nothing can be done now, and will not be in a moment; undefined: it may be. */
   get hopeless(): string | undefined {
     if (this.#isClosed) return HAS_LEFT;
+    if (this.#leader.id !== undefined) return undefined;
     const status = () => (this.#stream.isTaking ? undefined : this.status);
-    return this.#leader.hopeless(this.#now, status);
+    return this.#leader.hopeless(this.#now(), status);
   }
 
   /** The same, or what there is to say when the time is over. */
@@ -206,7 +205,7 @@ export class StrictMember {
 
   get leads(): boolean {
     const { id } = this.#leader;
-    return !this.#isClosed && id !== undefined && id === this.#raft?.id;
+    return !this.#isClosed && id !== undefined && id === this.#raft()?.id;
   }
 
   readonly onLeader = (listener: () => void): (() => void) => this.#leader.onChange(listener);
@@ -252,7 +251,7 @@ export class StrictMember {
     const { links, runtime, machine, maxLogBytes, store } = this.#parts;
     this.#host = new LogHost({
       ...{ raft, machine, runtime, store, maxLogBytes },
-      isCrowded: () => this.#requests.isCrowded,
+      arrivals: this.#requests,
       send: (message) => this.#scripts.send(this.own, message),
       flush: () => links.flush(),
       settled: () => this.#memory.settle(),
@@ -271,8 +270,8 @@ export class StrictMember {
 
   #ticks(): void {
     const { hopeless } = this;
-    this.#reads.expire(hopeless === undefined ? this.#now : Number.POSITIVE_INFINITY);
-    this.#requests.tick(this.#now, () => this.reason);
+    this.#reads.expire(hopeless === undefined ? this.#now() : Number.POSITIVE_INFINITY);
+    this.#requests.tick(this.#now(), () => this.reason);
     if (hopeless !== undefined) this.#requests.giveUpAll(hopeless);
     this.#stream.tick();
   }
@@ -286,19 +285,25 @@ export class StrictMember {
   /** What has come together in this turn goes to the leader. */
   #tellLeader(raft: Raft): void {
     const { leader } = raft;
-    this.#leader.look(raft, this.#now, () => {
-      // What the last one was sent may be in no log.
-      this.#requests.sendAgain();
-      this.#reads.askAgain();
-    });
+    if (leader !== this.#leader.id) {
+      this.#leader.look(raft, this.#now(), () => {
+        // What the last one was sent may be in no log.
+        this.#requests.sendAgain();
+        this.#reads.askAgain();
+      });
+    }
     if (leader === undefined) return;
     this.#reads.ask(raft);
-    const { machine } = this.#parts;
+    const { machine, runtime } = this.#parts;
+    if (runtime.nextTurn !== undefined && this.#requests.lingers(runtime)) {
+      this.#touch();
+      return;
+    }
     for (;;) {
       const isAgreed = leader === raft.id && raft.log.committed === raft.log.last.index;
       const batch = this.#requests.next(machine.index, isAgreed);
       if (batch === undefined) return;
-      if (leader !== raft.id) this.own.send(nodeOf(leader), { type: "propose", batch });
+      if (leader !== raft.id) this.own.sendTo(leader, { type: "propose", batch });
       else if (!this.#writer.append(raft, batch)) {
         // The next turn tries again.
         this.#requests.notTaken();
@@ -313,13 +318,13 @@ export class StrictMember {
       machine.pass(entry.index);
       return;
     }
-    const applied = this.#scripts.around(entry, this.#raft?.role === "leader", (scripts) =>
+    const applied = this.#scripts.around(entry, this.#raft()?.role === "leader", (scripts) =>
       machine.apply(entry.command, entry.index, this.#requests, scripts),
     );
     this.#clock.applied(applied.time, entry.index <= this.#keptUntil);
-    this.#requests.applied(applied, this.#now);
+    this.#requests.applied(applied, this.#now());
     this.onApplied();
-    if (applied.differs && this.#raft?.role !== "leader" && this.#stream.repair()) {
+    if (applied.differs && this.#raft()?.role !== "leader" && this.#stream.repair()) {
       log.error(
         "The strict databases of this node differ from those of the leader. This node copies them from another member. Check its memory, and report it with the logs of all members.",
         { entry: entry.index },
@@ -329,7 +334,7 @@ export class StrictMember {
 
   #repaired(snapshot: Snapshot): void {
     // The log behind it may be gone by now.
-    if (snapshot.at.index < this.#raft!.log.start.index) return void this.#stream.repair();
+    if (snapshot.at.index < this.#raft()!.log.start.index) return void this.#stream.repair();
     this.#host!.repair(snapshot, () => this.#install(snapshot));
     this.#parts.log.warn("The strict databases of this node are a copy of another member's now.");
   }
@@ -346,7 +351,7 @@ export class StrictMember {
 
   // ---- Means ---------------------------------------------------------------------------------------------------------
 
-  get #raft(): Raft | undefined {
+  #raft(): Raft | undefined {
     return this.own.raft;
   }
 
@@ -374,7 +379,7 @@ export class StrictMember {
     this.close().catch(() => undefined);
   }
 
-  get #now(): number {
+  #now(): number {
     return this.#parts.runtime.monotonic();
   }
 }

@@ -18,20 +18,26 @@ const MOST_KEPT_BYTES = 4 * 1024 * 1024;
 
 export class Replies {
   #kept = new GrowingBytes(FIRST_BYTES);
-  /** Where those of each unit end, and what it would wait for. */
+  /** Where those of each unit end. */
   #ends: number[] = [];
-  #wishes: (KeyWish | undefined)[] = [];
-  /** What the replies of some units wait for, by their places. */
-  readonly #held = new Map<number, Promise<unknown>>();
+  /** By the places of some units: what it would wait for, and what its replies do. */
+  readonly #waits = new Map<
+    number,
+    { readonly wish: KeyWish | undefined; readonly held: Promise<unknown> | undefined }
+  >();
 
   /** Takes bytes of the unit that runs, which are only there until this returns. */
   readonly take = (bytes: Uint8Array): void => this.#kept.add(bytes);
 
-  /** A unit is done. `held`: its replies leave when that has resolved. */
-  end(wish: KeyWish | undefined, held?: Promise<unknown>): void {
-    if (held !== undefined) this.#held.set(this.#ends.length, held);
-    this.#ends.push(this.#kept.length);
-    this.#wishes.push(wish);
+  /** A unit is done. `held`: its replies leave when that has resolved. `ends`: it stands for several, whose replies end there in its own. */
+  end(wish: KeyWish | undefined, held?: Promise<unknown>, ends?: readonly number[]): void {
+    const all = this.#ends;
+    const first = all.length;
+    const from = first === 0 ? 0 : all[first - 1]!;
+    if (ends === undefined) all.push(this.#kept.length);
+    else for (const end of ends) all.push(from + end);
+    if (wish === undefined && held === undefined) return;
+    for (let index = first; index < all.length; index++) this.#waits.set(index, { wish, held });
   }
 
   /** All bytes, there until the next clear(). */
@@ -46,9 +52,9 @@ export class Replies {
       const end = this.#ends[index]!;
       const asker = askers[index]!;
       const replies = this.#kept.bytes.subarray(from, end);
-      const held = this.#held.size === 0 ? undefined : this.#held.get(index);
-      if (held === undefined) asker.answer(replies, this.#wishes[index]);
-      else held.then(asker.answer.bind(asker, replies.slice(), this.#wishes[index]));
+      const waits = this.#waits.size === 0 ? undefined : this.#waits.get(index);
+      if (waits?.held === undefined) asker.answer(replies, waits?.wish);
+      else waits.held.then(asker.answer.bind(asker, replies.slice(), waits.wish));
       from = end;
     }
   }
@@ -57,8 +63,7 @@ export class Replies {
     this.#kept.length = 0;
     if (this.#ends.length !== 0) {
       this.#ends = [];
-      this.#wishes = [];
-      if (this.#held.size !== 0) this.#held.clear();
+      if (this.#waits.size !== 0) this.#waits.clear();
     }
     if (this.#kept.bytes.length > MOST_KEPT_BYTES) this.#kept = new GrowingBytes(FIRST_BYTES);
   }

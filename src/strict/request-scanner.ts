@@ -44,7 +44,8 @@ export class RequestScanner {
   #runCount = 0;
   /** Where the number ends that was read last. */
   #at = 0;
-  /** The memory that was scanned last: chunks of sockets all lie in the same. */
+  /** What was scanned last, and its memory: chunks of sockets all lie in the same, and those of one length are one view. */
+  #bytes: Uint8Array | undefined;
   #buffer: ArrayBufferLike = new ArrayBuffer(0);
   #view = new DataView(this.#buffer);
 
@@ -64,10 +65,12 @@ export class RequestScanner {
 
   /** `maxBulkBytes`: longest argument, which is 99 or more. */
   scan(bytes: Uint8Array, from: number, maxBulkBytes: number): void {
-    const { length, buffer, byteOffset: offset } = bytes;
-    if (buffer !== this.#buffer) {
+    const { length, byteOffset: offset } = bytes;
+    if (bytes !== this.#bytes) {
+      const { buffer } = bytes;
+      if (buffer !== this.#buffer) this.#view = new DataView(buffer);
+      this.#bytes = bytes;
       this.#buffer = buffer;
-      this.#view = new DataView(buffer);
     }
     const view = this.#view;
     let end = from;

@@ -2,12 +2,14 @@
  * What the clients of this member want done by the log: batches with numbers, so that each is done once however often it is
  * sent. Every member runs the log, so the replies are found here when the batch is applied, and nobody sends them.
  */
+import type { Runtime } from "../base/runtime.ts";
 import type { LogIndex } from "../raft/position.ts";
 import { Crowd } from "./crowd.ts";
 import { type BatchPlace, BatchWriter, placeBatch, type Unit } from "./entry.ts";
 import { notAnswered, notRun, replyLost, type StrictError } from "./error.ts";
 import type { Applied, RepliesWanted } from "./machine.ts";
 import { type Asker, Replies } from "./replies.ts";
+import type { Arrivals } from "./turn-end.ts";
 
 interface Sealed {
   readonly number: number;
@@ -30,7 +32,7 @@ export interface RequestLimits {
   readonly maxWaitingBytes: number;
 }
 
-export class StrictRequests implements RepliesWanted {
+export class StrictRequests implements RepliesWanted, Arrivals {
   readonly #limits: RequestLimits;
   readonly #random: () => Uint8Array;
   #session: bigint;
@@ -72,36 +74,46 @@ export class StrictRequests implements RepliesWanted {
     return this.#crowd.half !== 0;
   }
 
+  lingers(clock: Pick<Runtime, "monotonic">): boolean {
+    const isOnlyOpen = this.#waiting.size === 0 && this.#askers.length !== 0;
+    return isOnlyOpen && this.#writer.length < FULL_BYTES && this.#crowd.isComing(clock);
+  }
+
   /** Whether the open batch has half of a crowd since the last unit, and shall leave before the turn is over. */
   get becomesDue(): boolean {
-    return this.#askers.length === this.#crowd.half && this.#isDue;
+    return this.#askers.length === this.#crowd.half && this.#isDue();
   }
 
   /** A crowd has two batches under way: members agree on one half while the other half gets its replies. */
-  get #isDue(): boolean {
+  #isDue(): boolean {
     const { half } = this.#crowd;
-    return half !== 0 && this.#askers.length >= half && this.#toSend - this.#floor < 2;
+    return half !== 0 && this.#askers.length >= half && this.#toSend - this.#floor() < 2;
   }
 
   #isReady(isAgreed: boolean): boolean {
     if (this.isEmpty) return false;
-    if (this.#toSend <= this.#floor || this.#writer.length >= FULL_BYTES) return true;
-    return this.isCrowded ? this.#isDue : isAgreed;
+    if (this.#toSend <= this.#floor() || this.#writer.length >= FULL_BYTES) return true;
+    return this.isCrowded ? this.#isDue() : isAgreed;
   }
 
-  /** Has a unit done, and tells `asker`; why not, where that is clear at once. `deadline`: in ms of Runtime.monotonic(). */
-  add(unit: Unit, asker: Asker, now: number, deadline: number): StrictError | undefined {
+  /** Has a unit done, and tells `asker`; why not, where that is clear at once. */
+  add(
+    unit: Unit,
+    asker: Asker,
+    clock: Pick<Runtime, "monotonic">,
+    timeoutMs: number,
+  ): StrictError | undefined {
     const { length } = unit.bytes;
     if (this.isEmpty) {
       this.#waitingBytes = 0;
-      this.#progressAt = now;
+      this.#progressAt = clock.monotonic();
       // Nothing is at stake: a session that has been forgotten meanwhile begins again.
       this.#since = undefined;
     } else if (this.#waitingBytes + length > this.#limits.maxWaitingBytes) {
       return notRun("too much waits for the strict databases already (--group-max-waiting)");
     }
     if (this.#writer.length !== 0 && this.#writer.length + length > MAX_BATCH_BYTES) this.#seal();
-    if (this.#askers.length === 0) this.#deadline = deadline;
+    if (this.#askers.length === 0) this.#deadline = clock.monotonic() + timeoutMs;
     this.#writer.add(unit);
     this.#waitingBytes += length;
     this.#askers.push(asker);
@@ -122,7 +134,7 @@ export class StrictRequests implements RepliesWanted {
     this.#since ??= applied;
     batch.wasSent = true;
     const { bytes, number } = batch;
-    const floor = this.#floor;
+    const floor = this.#floor();
     placeBatch(bytes, { session: this.#session, since: this.#since, number, floor });
     this.#toSend++;
     return bytes;
@@ -135,7 +147,7 @@ export class StrictRequests implements RepliesWanted {
 
   /** What was sent may be lost. */
   sendAgain(): void {
-    this.#toSend = this.#floor;
+    this.#toSend = this.#floor();
   }
 
   repliesTo({ session, number }: BatchPlace): Replies | undefined {
@@ -202,11 +214,12 @@ export class StrictRequests implements RepliesWanted {
     if (this.#askers.length === 0) return;
     const number = this.#nextNumber++;
     // It is placed when it is sent.
-    const bytes = this.#writer.seal({ session: this.#session, since: 0, number, floor: 0 });
+    const bytes = this.#writer.seal();
     const askers = this.#askers;
     const deadline = this.#deadline;
     this.#waiting.set(number, { number, bytes, askers, deadline, wasSent: false });
     this.#askers = [];
+    this.#crowd.closesBatch();
   }
 
   #giveUp(number: number, wasSent: boolean, why: string): void {
@@ -216,7 +229,7 @@ export class StrictRequests implements RepliesWanted {
   }
 
   /** The first one that waits. */
-  get #floor(): number {
+  #floor(): number {
     if (this.#waiting.size === 0) return this.#nextNumber;
     return this.#waiting.keys().next().value!;
   }

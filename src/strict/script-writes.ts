@@ -3,7 +3,6 @@
  * these writes in the place of the script, which takes much less time. Who has not heard of them, or wants the replies, runs the script.
  */
 import { Copies } from "../base/copies.ts";
-import { nodeOf } from "../group/member-id.ts";
 import type { OwnMember } from "../group/own-member.ts";
 import type { WrittenEntry } from "../group/written-entry.ts";
 import type { Message } from "../raft/message.ts";
@@ -46,10 +45,10 @@ export class ScriptWrites {
   }
 
   /** Sends a message; what its receiver has to know before it hears of commits goes first. */
-  send(own: Pick<OwnMember, "send" | "sendMessage">, message: Message): void {
+  send(own: Pick<OwnMember, "sendTo" | "sendMessage">, message: Message): void {
     if (message.type === "append") {
       const news = this.#newsFor(message.to, message.committed);
-      for (const entry of news) own.send(nodeOf(message.to), { type: "written", ...entry });
+      for (const { at, scripts } of news) own.sendTo(message.to, { type: "written", at, scripts });
     }
     own.sendMessage(message);
   }

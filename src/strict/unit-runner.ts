@@ -88,7 +88,7 @@ export class UnitRunner {
     if (lua !== undefined) lua.notesWrites = scripts?.noted !== undefined;
   }
 
-  /** Runs all of a unit; `take` gets the replies. Of the attempt of a client that may wait (BLPOP …), returns what for; undefined: nothing. */
+  /** Runs all of a unit; `take` gets the replies, and its `ends` become theirs. Of the attempt of a client that may wait (BLPOP …), returns what for; undefined: nothing. */
   run(unit: Unit, take: TakeReply = IGNORED): KeyWish | undefined {
     const { waits } = this.#store;
     const transaction = unit.isTransaction ? decodeTransaction(unit.bytes) : undefined;
@@ -185,7 +185,7 @@ export class UnitRunner {
   }
 
   #feed(
-    { protocol, noTouch }: Pick<Unit, "protocol" | "noTouch">,
+    { protocol, noTouch, ends }: Pick<Unit, "protocol" | "noTouch" | "ends">,
     database: number,
     requests: Uint8Array,
     take: TakeReply,
@@ -202,7 +202,10 @@ export class UnitRunner {
     client.database = database;
     client.noTouch = noTouch;
     client.send = take;
-    const outcome = this.#feeder.feed(client, [requests], requests.length);
+    const outcome =
+      ends === undefined
+        ? this.#feeder.feed(client, [requests], requests.length)
+        : this.#feeder.feedSeveral(client, requests, ends);
     client.send = IGNORED;
     return outcome;
   }

@@ -89,14 +89,14 @@ export class Units implements UnitTaker {
 
   serve(client: SessionClient, unit: Unit, count: number): boolean | LongRead {
     const { member } = this.#parts;
-    if (this.#isLocal(unit)) return this.#send(client, this.#read(unit, this.#slicerNow));
+    if (this.#isLocal(unit)) return this.#send(client, this.#read(unit, this.#slicerNow()));
     const { hopeless } = member;
     if (hopeless !== undefined) {
       client.send(errorReplies(notRun(hopeless), count));
       return true;
     }
     if (this.#needsNoLog(unit)) {
-      const replies = this.#readNow(unit, this.#slicerNow);
+      const replies = this.#readNow(unit, this.#slicerNow());
       if (replies !== undefined) return this.#send(client, replies);
       this.#answerLater(client, unit, count);
       return false;
@@ -187,7 +187,7 @@ export class Units implements UnitTaker {
   }
 
   /** The time of the table stays that of the log. */
-  get #slicerNow(): Slicer | undefined {
+  #slicerNow(): Slicer | undefined {
     const { machine, runtime } = this.#parts;
     const { store } = machine;
     if (store === undefined || runtime === undefined) return undefined;

@@ -6,6 +6,7 @@ import { Arguments } from "../../store/arguments.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { CONTEXT, type KernelExports, STATUS } from "../../store/kernel/kernel.ts";
 import type { KernelMemory } from "../../store/kernel/memory.ts";
+import { setMarks, takeMarks } from "./reply-marks.ts";
 
 const TEXT = new TextEncoder();
 
@@ -200,6 +201,16 @@ export class Feeder {
     }
   }
 
+  /** Runs the whole commands of several clients, so that their look-ups overlap; not in rings. `ends`: see setMarks() and takeMarks(). */
+  feedSeveral(client: FeedClient, requests: Uint8Array, ends: number[]): FeedOutcome {
+    setMarks(this.#memory.words, this.#fields, ends);
+    try {
+      return this.feed(client, [requests], requests.length);
+    } finally {
+      takeMarks(this.#memory.words, this.#fields, ends);
+    }
+  }
+
   /**
    * Reads on in a long command that came in part: `bytes` follow what the kernel has read of it. Returns how many bytes are
    * still needed at least, 0 when all of the command should be fed.
@@ -284,7 +295,7 @@ export class Feeder {
       this.#setOutLength(before + length);
     } else {
       this.#sendOutput(client);
-      client.send(writer.view());
+      this.#send(client, writer.view());
     }
     writer.clear();
   }
@@ -295,7 +306,7 @@ export class Feeder {
     const length = this.#field(CONTEXT.largeLength);
     this.#reply(client, (reply) => reply.bulkHeader(length));
     this.#sendOutput(client);
-    client.send(this.#memory.bytes.subarray(start, start + length));
+    this.#send(client, this.#memory.bytes.subarray(start, start + length));
     this.#reply(client, (reply) => reply.bulkEnd());
   }
 
@@ -305,7 +316,12 @@ export class Feeder {
     const length = words[at]!;
     if (length === 0) return;
     words[at] = 0;
-    client.send(this.#outputView(length));
+    this.#send(client, this.#outputView(length));
+  }
+
+  #send(client: FeedClient, bytes: Uint8Array): void {
+    this.#memory.words[this.#fields + CONTEXT.taken]! += bytes.length;
+    client.send(bytes);
   }
 
   #outputView(length: number): Uint8Array {

@@ -184,6 +184,9 @@ export const CONTEXT = {
   inputBytes: 11,
   output: 12,
   outputBytes: 13,
+  marksLeft: 28,
+  taken: 29,
+  marks: 1024,
 } as const;
 
 /** Flags of a connection (assembly/kernel/connection.ts); word 0 of it, and word 1 is the database. */

@@ -8,6 +8,7 @@ import { tableDigest } from "../../../src/store/replication/table-digest.ts";
 import {
   BatchWriter,
   encodeBegin,
+  placeBatch,
   SECRET_BYTES,
   stampBatch,
   type Unit,
@@ -44,6 +45,14 @@ export class Member {
     return new TextDecoder().decode(this.#apply(lines.map((line) => unitOf(line, false))).all);
   }
 
+  /** The replies that each of several clients gets, whose units are the next entry. */
+  runTogether(units: readonly Unit[]): string[] {
+    const replies: string[] = [];
+    const answer = (bytes: Uint8Array) => void replies.push(new TextDecoder().decode(bytes));
+    this.#apply(units).tell(units.map(() => ({ writes: true, answer, fail: () => {} })));
+    return replies;
+  }
+
   /** Applies a unit as the next entry. `asker`: left out where another member has sent it. */
   applyUnit(unit: Unit, asker?: Asker): void {
     this.#apply([unit], asker !== undefined).tell(asker === undefined ? [] : [asker]);
@@ -53,7 +62,8 @@ export class Member {
     const index = this.machine.index + 1;
     const writer = new BatchWriter();
     for (const unit of units) writer.add(unit);
-    const batch = writer.seal({ session: BigInt(index), since: index - 1, number: 1, floor: 1 });
+    const batch = writer.seal();
+    placeBatch(batch, { session: BigInt(index), since: index - 1, number: 1, floor: 1 });
     stampBatch(batch, this.timeOf(index), { index: 0, digest: 0 });
     const replies = new Replies();
     this.machine.apply(batch, index, { repliesTo: () => (isOwn ? replies : undefined) });

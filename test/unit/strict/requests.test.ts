@@ -1,6 +1,7 @@
 /** What clients want done by the log, while nobody takes it. */
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { StrictRequests } from "../../../src/strict/requests.ts";
+import { TurnEnd } from "../../../src/strict/turn-end.ts";
 
 const LIMITS = { maxWaitingBytes: 1000 };
 const unit = {
@@ -16,7 +17,7 @@ it("is given up in time though nobody has ever led", () => {
     answer: () => {},
     fail: ({ message }: Error) => void failed.push(message),
   };
-  requests.add(unit, asker, 0, 5000);
+  requests.add(unit, asker, { monotonic: () => 0 }, 5000);
   requests.tick(4999, () => "nobody leads");
   expect(failed).toEqual([]);
   requests.tick(5000, () => "nobody leads");
@@ -30,7 +31,7 @@ it("has two batches of a crowd under way, and one of a few clients", () => {
   /** After how many of them a batch leaves within the turn. */
   const come = (clients: number) =>
     Array.from({ length: clients }, (_, at) => at + 1).filter(() => {
-      requests.add(unit, asker, 0, 5000);
+      requests.add(unit, asker, { monotonic: () => 0 }, 5000);
       return requests.becomesDue && requests.next(0) !== undefined;
     });
   expect(come(8)).toEqual([]);
@@ -46,4 +47,47 @@ it("has two batches of a crowd under way, and one of a few clients", () => {
 
   for (let ticks = 0; ticks < 2; ticks++) requests.tick(0, () => "");
   expect(requests.isCrowded).toBe(false);
+});
+
+describe("when nothing is under way", () => {
+  /** So many clients have just had their replies. */
+  function answered(clients: number) {
+    const requests = new StrictRequests({ maxWaitingBytes: 1e6 }, () => new Uint8Array(8));
+    const tasks: (() => void)[] = [];
+    const later = (task: () => void) => void tasks.push(task);
+    const runtime = { now: 0, monotonic: () => runtime.now, nextTurn: later, endOfTurn: later };
+    const asker = { writes: true, answer: () => {}, fail: () => {} };
+    let hasLeft = false;
+    const end = new TurnEnd(runtime, requests, () => {
+      hasLeft = requests.next(0) !== undefined;
+    });
+    for (let left = clients; left > 0; left--) requests.add(unit, asker, runtime, 5000);
+    requests.giveUpAll("they are answered");
+    /** In which turn the next batch leaves. `comes`: whether a client does in a turn. */
+    return (comes: (turn: number) => boolean, turnMs = 0) => {
+      for (let turn = 1; turn < 1000; turn++) {
+        if (comes(turn)) {
+          requests.add(unit, asker, runtime, 5000);
+          end.await();
+        }
+        for (const task of tasks.splice(0)) task();
+        if (hasLeft) return turn;
+        runtime.now += turnMs;
+      }
+      return Number.POSITIVE_INFINITY;
+    };
+  }
+
+  it("a batch waits for half of a crowd that comes back", () => {
+    expect(answered(50)(() => true)).toBe(25);
+  });
+
+  it("it waits for a few turns where nobody comes, and for less where turns take long", () => {
+    expect(answered(50)((turn) => turn === 1)).toBe(10);
+    expect(answered(50)(() => true, 0.2)).toBe(3);
+  });
+
+  it("one of a few clients waits for nobody", () => {
+    expect(answered(15)(() => true)).toBe(1);
+  });
 });

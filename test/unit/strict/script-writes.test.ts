@@ -15,6 +15,7 @@ import { Border } from "../../../src/strict/border.ts";
 import {
   BatchWriter,
   encodeBegin,
+  placeBatch,
   SECRET_BYTES,
   stampBatch,
   type Unit,
@@ -85,7 +86,8 @@ const writer = new BatchWriter();
 
 function entryOf(units: readonly Unit[], index: number): Uint8Array {
   for (const unit of units) writer.add(unit);
-  const batch = writer.seal({ session: BigInt(index), since: index - 1, number: 1, floor: 1 });
+  const batch = writer.seal();
+  placeBatch(batch, { session: BigInt(index), since: index - 1, number: 1, floor: 1 });
   stampBatch(batch, 1000 + index, { index: 0, digest: 0 });
   return batch;
 }
@@ -94,7 +96,7 @@ function entryOf(units: readonly Unit[], index: number): Uint8Array {
 function tell(leader: Member, follower: Member, committed: number): number {
   let heard = 0;
   const own: Parameters<ScriptWrites["send"]>[0] = {
-    send: (_, packet) => {
+    sendTo: (_, packet) => {
       const read = decodePacket(encodePacket(packet).slice());
       if (read.type !== "written") throw new Error(read.type);
       follower.writes.heard(read);

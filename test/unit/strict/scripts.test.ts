@@ -9,7 +9,13 @@ import { loadLua } from "../../../src/runtime/node/lua.ts";
 import type { Scripts } from "../../../src/scripts/scripts.ts";
 import { commands } from "../../../src/store/commands/commands.ts";
 import { Border } from "../../../src/strict/border.ts";
-import { BatchWriter, encodeBegin, SECRET_BYTES, stampBatch } from "../../../src/strict/entry.ts";
+import {
+  BatchWriter,
+  encodeBegin,
+  placeBatch,
+  SECRET_BYTES,
+  stampBatch,
+} from "../../../src/strict/entry.ts";
 import { StrictMachine } from "../../../src/strict/machine.ts";
 import { Replies } from "../../../src/strict/replies.ts";
 import { addLogScripts, functionInLog, scriptInLog } from "../../../src/strict/scripts.ts";
@@ -34,7 +40,8 @@ function run(machine: StrictMachine, index: number, words: readonly string[]): s
   const bytes = encodeRequest(words.map((word) => TEXT.encode(word)));
   const choices = { protocol: 2, noTouch: false, isRead: false, isTransaction: false } as const;
   writer.add({ database: 0, ...choices, bytes });
-  const batch = writer.seal({ session: BigInt(index), since: index - 1, number: 1, floor: 1 });
+  const batch = writer.seal();
+  placeBatch(batch, { session: BigInt(index), since: index - 1, number: 1, floor: 1 });
   stampBatch(batch, index, START);
   replies.clear();
   machine.apply(batch, index, { repliesTo: () => replies });
