@@ -1,4 +1,4 @@
-// Jobs of BullMQ, added and done: on redis-server, on a node alone, and on strict databases of three members, in turns.
+// Jobs of BullMQ, added and done: on redis-server without replicas and with two, on a node alone, and on strict databases of three members, in turns.
 
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -7,7 +7,7 @@ import type { Processes } from "./processes.ts";
 import { median } from "./quantile.ts";
 import { withRing } from "./ring-servers.ts";
 import type { Goal } from "./section.ts";
-import { ask, type Server, withServers } from "./servers.ts";
+import { ask, REPLICATED, type Server, withReplicatedRedis, withServers } from "./servers.ts";
 import { leaderFirst, STRICT_RACKS } from "./strict-members.ts";
 
 const PACKAGES = new URL("../../tools/packages/", import.meta.url);
@@ -54,47 +54,75 @@ export async function bullMqRows(
   say("programs: BullMQ");
   const bullMq = createRequire(new URL("package.json", PACKAGES))("bullmq") as BullMq;
   const shape = { racks: STRICT_RACKS, level: "dc_quorum", flags: ["--strict", "all"] };
-  const [ofRedis, alone, strict] = await withServers(processes, (pair) =>
-    withRing(processes, shape, async (members) => {
-      const servers = [pair["redis-server"], pair.Ringlet, (await leaderFirst(members))[0]!];
-      const runs = servers.map((): Rates[] => []);
-      for (let run = -WARM_UPS; run < repetitions; run++) {
-        for (const [at, server] of servers.entries()) {
-          const rates = await addAndDo(bullMq, server);
-          if (run >= 0) runs[at]!.push(rates);
-        }
-      }
-      return runs;
-    }),
+  const [ofRedis, replicated, alone, strict] = await withServers(processes, (pair) =>
+    withReplicatedRedis(processes, ([primary]) =>
+      withRing(processes, shape, async (members) => {
+        const [leader] = await leaderFirst(members);
+        return inTurns(
+          bullMq,
+          [pair["redis-server"], primary!, pair.Ringlet, leader!],
+          repetitions,
+        );
+      }),
+    ),
   );
-  const results = (["added", "done"] as const).flatMap((what) => [
-    resultOf(`BullMQ, jobs ${what}, a node alone`, 1, what, ofRedis!, alone!),
-    resultOf(`BullMQ, jobs ${what}, three strict members`, 0.7, what, ofRedis!, strict!),
-  ]);
+  const rows: string[][] = [];
+  const goals: Goal[] = [];
+  for (const what of ["added", "done"] as const) {
+    const [ofOne, ofThree] = ["a node alone", "three strict members"].map(
+      (who) => `BullMQ, jobs ${what}, ${who}`,
+    ) as [string, string];
+    for (const [name, ours, limit] of [
+      [ofOne, alone!, 1],
+      [ofThree, strict!, 0.7],
+    ] as const) {
+      const { cells, ratio } = compared(what, ofRedis!, ours);
+      rows.push([name, "redis-server", ...cells]);
+      const value = ratio.toFixed(2);
+      goals.push({
+        what: `${name}: over redis-server`,
+        value,
+        limit: `≥ ${limit}`,
+        met: ratio >= limit,
+      });
+    }
+    rows.push([ofThree, REPLICATED, ...compared(what, replicated!, strict!).cells]);
+  }
   return {
-    rows: results.map(({ row }) => row),
-    goals: results.map(({ goal }) => goal),
+    rows,
+    goals,
     method: `One process adds ${JOBS} jobs, ${AT_A_TIME} at a time. Then its worker does them, as many at a time.`,
   };
 }
 
-function resultOf(
-  name: string,
-  limit: number,
+/** The runs of each server. */
+async function inTurns(
+  bullMq: BullMq,
+  servers: readonly Server[],
+  repetitions: number,
+): Promise<Rates[][]> {
+  const runs = servers.map((): Rates[] => []);
+  for (let run = -WARM_UPS; run < repetitions; run++) {
+    for (const [at, server] of servers.entries()) {
+      const rates = await addAndDo(bullMq, server);
+      if (run >= 0) runs[at]!.push(rates);
+    }
+  }
+  return runs;
+}
+
+/** `cells`: both rates, and their ratio. */
+function compared(
   what: keyof Rates,
   ofRedis: readonly Rates[],
   ofRinglet: readonly Rates[],
-): { row: string[]; goal: Goal } {
+): { cells: string[]; ratio: number } {
   const [theirs, ours] = [ofRedis, ofRinglet].map((runs) => median(runs.map((run) => run[what])));
   const ratio = ours! / theirs!;
   const ratios = ofRinglet.map((run, at) => run[what] / ofRedis[at]![what]);
   const range = `${Math.min(...ratios).toFixed(2)} – ${Math.max(...ratios).toFixed(2)}`;
   const rates = [theirs!, ours!].map((rate) => (rate / 1000).toFixed(1));
-  const value = ratio.toFixed(2);
-  return {
-    row: [name, "redis-server", ...rates, `**${value}** (${range})`],
-    goal: { what: `${name}: over redis-server`, value, limit: `≥ ${limit}`, met: ratio >= limit },
-  };
+  return { cells: [...rates, `**${ratio.toFixed(2)}** (${range})`], ratio };
 }
 
 async function addAndDo({ Queue, Worker }: BullMq, { port }: Server): Promise<Rates> {

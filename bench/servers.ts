@@ -2,7 +2,7 @@
 
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -59,6 +59,35 @@ export async function startRedis(
     { cwd: tmpdir(), stdio: ["ignore", "ignore", "inherit"] },
   );
   return started(processes, child, { name: program, port, statsPort: undefined });
+}
+
+/** What tables call a redis-server with two replicas. It waits for neither of them before it replies. */
+export const REPLICATED = "redis-server and two replicas";
+
+/** Starts such three, runs `work` when the replicas follow, and stops them. The primary is the first. */
+export async function withReplicatedRedis<T>(
+  processes: Processes,
+  work: (servers: readonly Server[]) => Promise<T>,
+): Promise<T> {
+  // Replicas write the first copy to a file.
+  const folder = mkdtempSync(join(tmpdir(), "ringlet-bench-"));
+  const servers: Server[] = [];
+  try {
+    for (const at of [0, 1, 2]) {
+      const own = ["--dir", folder, "--dbfilename", `${at}.rdb`, "--repl-diskless-sync-delay", "0"];
+      const follows = at === 0 ? [] : ["--replicaof", "127.0.0.1", `${servers[0]!.port}`];
+      servers.push(await startRedis(processes, "redis-server", [...own, ...follows]));
+    }
+    const until = performance.now() + START_MS;
+    while ((await ask(servers[0]!.port, "INFO replication")).match(/state=online/g)?.length !== 2) {
+      if (performance.now() > until) throw new Error("the replicas of redis-server do not follow");
+      await new Promise((resolve) => setTimeout(resolve, 50));
+    }
+    return await work(servers);
+  } finally {
+    for (const server of servers) await server.stop();
+    rmSync(folder, { recursive: true, force: true });
+  }
 }
 
 /** `flags`: of `ringlet serve`, besides those for its own addresses. */

@@ -11,7 +11,7 @@ import { median } from "./quantile.ts";
 import { KEYS, type Load, redisBenchmark } from "./redis-benchmark.ts";
 import { withRing } from "./ring-servers.ts";
 import { type BenchSection, type Goal, goalCell } from "./section.ts";
-import { type Server, startRedis } from "./servers.ts";
+import { REPLICATED, type Server, startRedis, withReplicatedRedis } from "./servers.ts";
 import { leaderFirst, STRICT_RACKS } from "./strict-members.ts";
 import type { BenchTable } from "./table.ts";
 
@@ -51,7 +51,7 @@ interface Result {
   readonly cpuUs: readonly number[];
 }
 
-/** There are many rows and servers: with runs of this length, all of it takes six minutes. */
+/** There are many rows and servers: with runs of this length, all of it takes ten minutes. */
 const LONGEST_RUN_MS = 500;
 
 export async function strictBench(
@@ -89,15 +89,17 @@ function publishedOf(
 ): Published {
   const lines = new Map<string, string[]>();
   for (const table of [inMemory, synced]) {
-    for (const [label, ofRedis, , , strict, ratio] of table.rows) {
+    for (const [label, ofRedis, , , strict, ratio, , , , overReplicated] of table.rows) {
       const name = label!.split(",")[0] + (table === synced ? ", synced" : "");
-      lines.set(name, [...(lines.get(name) ?? [name]), `${ofRedis} / ${strict}`, `**${ratio}**`]);
+      const ratios = `**${ratio}**${overReplicated === "-" ? "" : ` (${overReplicated})`}`;
+      lines.set(name, [...(lines.get(name) ?? [name]), `${ofRedis} / ${strict}`, ratios]);
     }
   }
   const columns = pipelines.flatMap((pipeline) => [`k/s at pipeline ${pipeline}`, "ratio"]);
   const text = `${measuredBy("strict", quick)} ${repetitions} runs. Three members in three racks with \`--strict all\`, and one
 redis-server without replicas, all on this machine. The clients connect to the leader. The first of two rates is that of
-redis-server. The row that is synced compares \`appendfsync always\` with members that have \`--data\`.
+redis-server. The ratio in brackets is over a redis-server with two replicas on this machine, which waits for neither of
+them. The row that is synced compares \`appendfsync always\` with members that have \`--data\`.
 
 ${plainTable(["command", ...columns], [...lines.values()])}`;
   return { name: "strict", text };
@@ -125,7 +127,10 @@ async function withSides<T>(
       (strict) =>
         withRing(processes, shape, async (ring) => {
           const sides = [{ name: "strict", servers: await leaderFirst(strict) }, ...plain];
-          return work(folder === undefined ? [...sides, { name: "ring", servers: ring }] : sides);
+          if (folder !== undefined) return work(sides);
+          return withReplicatedRedis(processes, (servers) =>
+            work([...sides, { name: "ring", servers: ring }, { name: REPLICATED, servers }]),
+          );
         }),
     );
   } finally {
@@ -163,6 +168,7 @@ async function measureAll(
       const results = await inTurns(processes, measured, load, options);
       const strict = results.get("strict")!;
       const ratio = strict.perSecond / results.get("redis-server")!.perSecond;
+      const replicated = results.get(REPLICATED);
       const limit = limits[pipeline];
       const goal =
         limit === undefined
@@ -183,6 +189,7 @@ async function measureAll(
         ...[`${name}, P ${pipeline}`, rate("redis-server"), rate("valkey-server"), rate("ring")],
         ...[rate("strict"), ratio.toFixed(2), goalCell(goal)],
         ...[cpu(results.get("redis-server")!), cpu(strict)],
+        replicated === undefined ? "-" : (strict.perSecond / replicated.perSecond).toFixed(2),
       ]);
     }
   }
@@ -198,6 +205,7 @@ async function measureAll(
         "strict over redis-server",
       ],
       ...["goal", "redis-server CPU µs", "leader, followers CPU µs"],
+      `strict over ${REPLICATED}`,
     ],
     rows: cells,
   };
@@ -244,6 +252,6 @@ const FIRST_WARM_UP = [
 ] as const;
 
 const notes = ({ repetitions, runMs }: BenchOptions): string[] => [
-  `Three members in three racks with --strict all, a redis-server, a valkey-server where it is installed, and a ring of three at DC_QUORUM, all on this machine and all running. redis-benchmark with 50 clients talks to one of them at a time, in strict databases to the leader: ${repetitions} repetitions in turns, each of about ${runMs / 1000} s, after one that is not counted, and others before the first row. Every figure is a median.`,
+  `Three members in three racks with --strict all, a redis-server, one with two replicas, a valkey-server where it is installed, and a ring of three at DC_QUORUM, all on this machine and all running. redis-benchmark with 50 clients talks to one of them at a time, in strict databases to the leader: ${repetitions} repetitions in turns, each of about ${runMs / 1000} s, after one that is not counted, and others before the first row. Every figure is a median.`,
   "Synced: redis-server with appendfsync always, and the members with --data. CPU is user and system time per command, of each process.",
 ];
