@@ -4,6 +4,7 @@
 import { batchLookInside, batchLooksNowhere } from "./batch-elements";
 import { CTX_HASHES, CTX_LAYOUT, CTX_SLOTS } from "./context";
 import { RING } from "./features";
+import { PAGE_BYTES } from "./memory/pages";
 import { slotRecord, tableLayout, tableProbeFrom } from "./table/table";
 
 /** Keys in a batch from which looking them up together pays. */
@@ -51,7 +52,11 @@ export function lookUpTogether(hashes: u32, first: u32, count: u32): void {
   const end = first + (count << 2);
   let loaded: u32 = 0;
   // Nothing is ever written at address 0 and behind it: there no slot is taken.
-  for (let at = first; at < end; at += 4) loaded ^= load<u32>(load<u32>(at));
+  for (let at = first; at < end; at += 4) {
+    // Both ends of the eight slots that are looked at next, as far as they are in the segment.
+    const home = load<u32>(at);
+    loaded ^= load<u32>(home) ^ load<u32>(min(home + 56, home | (PAGE_BYTES - 8)));
+  }
   for (let at = first; at < end; at += 4) {
     const home = load<u32>(at);
     if (home != 0) store<u32>(at, tableProbeFrom(home, load<u32>(hashes + (at - first))));

@@ -1,8 +1,11 @@
 // INCR and its kind, APPEND: writes whose result depends on the value that is there.
 
+import { accessClock } from "../clock";
+import { RING } from "../features";
+import { copyCalled } from "../memory/bytes";
 import { integerLength, parsedInteger, parseInteger, writeInteger } from "../number";
-import { FLAG_RAW, FLAG_TAGGED, recordBytes, recordExpiry, recordFlags, recordRoom, recordSetFlags, recordSetValueLength, recordValue, recordValueLength } from "../records/record";
-import { noRoom, NOT_AN_INTEGER, replyInteger, STRING_TOO_LONG, WRONG_TYPE } from "../reply";
+import { FLAG_RAW, FLAG_TAGGED, recordBytes, recordExpiry, recordFlags, recordRoom, recordSetAccess, recordSetFlags, recordSetValueLength, recordValue, recordValueLength } from "../records/record";
+import { noRoom, NOT_AN_INTEGER, outEnd, outNext, replyInteger, setOutput, STRING_TOO_LONG, WRONG_TYPE } from "../reply";
 import { entryChanged, entryWrite } from "../table/entries";
 import { makeRoom } from "../table/room";
 import { argument, argumentLength, database, DONE, findKey, isObject, maxValueBytes, refuse, touch } from "./command";
@@ -49,10 +52,13 @@ function incrementBy(argv: u32, hash: u32, by: i64): i32 {
     if (isObject(record)) {
       return refuse(WRONG_TYPE);
     }
-    if (!parseInteger(recordValue(record), recordValueLength(record))) {
+    const digits = recordValue(record);
+    const length = recordValueLength(record);
+    if (!parseInteger(digits, length)) {
       return refuse(NOT_AN_INTEGER);
     }
     value = parsedInteger;
+    if (!RING && countOn(record, digits, length, value, by)) return DONE;
     expiry = recordExpiry(record);
   }
   if ((by > 0 && value > i64.MAX_VALUE - by) || (by < 0 && value < i64.MIN_VALUE - by)) {
@@ -66,6 +72,25 @@ function incrementBy(argv: u32, hash: u32, by: i64): i32 {
   writeInteger(recordValue(written), value);
   replyInteger(value);
   return DONE;
+}
+
+/** Changes a counter in its place, by the digits of the reply; false, with nothing done, where it gets more digits or fewer, or is no plain one. */
+// @ts-ignore: decorator
+@inline
+function countOn(record: u32, digits: u32, length: u32, value: i64, by: i64): bool {
+  const sum = value + by;
+  // An overflow is below 0, too.
+  if ((value | sum) < 0 || recordFlags(record) != database) return false;
+  const reply = outNext;
+  replyInteger(sum);
+  if (outNext - reply != length + 3) {
+    setOutput(reply, outEnd);
+    return false;
+  }
+  copyCalled(digits, reply + 1, length);
+  recordSetAccess(record, accessClock, database);
+  entryChanged(record);
+  return true;
 }
 
 export function commandAppend(argv: u32, argc: u32, hash: u32): i32 {

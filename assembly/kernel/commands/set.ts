@@ -214,7 +214,7 @@ function setWith(argv: u32, hash: u32, value: u32, options: u32, expiry: u64): i
   const writes = !((options & OPTION_NX && record != 0) || (options & OPTION_XX && record == 0));
   if (writes && !roomToWrite(argv, 1, value)) return outOfMemory();
   // Making room may have removed or moved the entry.
-  record = findKey(argv, 1, hash);
+  if (writes && record != 0) record = findKey(argv, 1, hash);
   const before = outNext;
   if (getting) {
     if (record == 0) replyNull();

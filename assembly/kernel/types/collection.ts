@@ -187,7 +187,9 @@ function releaseEmpty(block: u32): void {
 /** Puts the element of prepare() into a small collection, at a place. False: it is a large one now, or, if it is not, there is no memory. */
 export function putSmall(index: u32): bool {
   while (!isLarge) {
-    const at = leafInsert(root, rootEnd, index, newBytes, slotShift(root) != 0 ? <u32>preparedHash() : 0, hasValues(kind));
+    // Nobody looks for an element of a list by its tag.
+    const tag = slotShift(root) != 0 && kind != LIST ? <u32>preparedHash() : 0;
+    const at = leafInsert(root, rootEnd, index, newBytes, tag, hasValues(kind));
     if (at != 0) {
       if (putPrepared(at)) noteLong(root);
       return true;
