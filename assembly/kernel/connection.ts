@@ -19,6 +19,8 @@ export const CONNECTION_RESP3: u32 = 2;
 export const CONNECTION_NO_TOUCH: u32 = 4;
 /** The client has not sent the password: short commands only. */
 export const CONNECTION_UNAUTHENTICATED: u32 = 8;
+/** Not in rings: nobody here wants the replies, so commands and errors are not counted. */
+export const CONNECTION_UNHEARD: u32 = 16;
 
 export const CONNECTION_READ_LEVEL: u32 = 16;
 export const CONNECTION_WRITE_LEVEL: u32 = 17;

@@ -18,6 +18,7 @@ import {
   CONNECTION_NO_TOUCH,
   CONNECTION_RESP3,
   CONNECTION_UNAUTHENTICATED,
+  CONNECTION_UNHEARD,
   connectionIsOfRing,
 } from "./connection";
 import {
@@ -169,7 +170,7 @@ export function resume(context: u32): i32 {
 /** Runs and parses batches until the input is through, or something stops it; a STATUS_. */
 function runAll(context: u32, connection: u32, flags: u32, ofRing: bool): i32 {
   while (true) {
-    const status = runBatch(context, (flags & CONNECTION_HOST) != 0, ofRing);
+    const status = runBatch(context, flags, ofRing);
     if (status != STATUS_DONE) return status;
     const parsed = load<i32>(context, CTX_PARSE_STATUS);
     if (parsed == REQUEST_INCOMPLETE) return STATUS_DONE;
@@ -281,7 +282,7 @@ function isScript(argv: u32): bool {
 }
 
 /** Runs what is left of the batch; STATUS_DONE when it is through. */
-function runBatch(context: u32, toHost: bool, ofRing: bool): i32 {
+function runBatch(context: u32, flags: u32, ofRing: bool): i32 {
   let next = load<u32>(context, CTX_BATCH_NEXT);
   const count = load<u32>(context, CTX_BATCH_COUNT);
   // A command whose value the host sends counts as done when the host resumes.
@@ -294,7 +295,7 @@ function runBatch(context: u32, toHost: bool, ofRing: bool): i32 {
     const reply = outNext;
     if (!RING && load<u32>(context, CTX_MARKS_LEFT) != 0) passMarks(context);
     let outcome = HOST;
-    if (command != 0 && !toHost) {
+    if (command != 0 && !(flags & CONNECTION_HOST)) {
       const hash = batchHash(context, next);
       tableHint(batchSlot(context, next));
       if (!RING) batchKnow(next);
@@ -309,7 +310,7 @@ function runBatch(context: u32, toHost: bool, ofRing: bool): i32 {
     next++;
     if (outcome != LARGE) store<u32>(context, load<u32>(entry, BATCH_END), CTX_CONSUMED);
     if (outcome == DONE) {
-      countCall(command, reply);
+      if (RING || !(flags & CONNECTION_UNHEARD)) countCall(command, reply);
       arenaMaintain();
       if (RING || readyCount == 0) continue;
       store<u32>(context, next, CTX_BATCH_NEXT);

@@ -7,11 +7,12 @@ import type { ClientRegistry } from "../doors/resp/clients.ts";
 import type { LaterReply, LateWrite } from "../doors/resp/feeder.ts";
 import { UNBLOCKED } from "../doors/resp/waiting.ts";
 import type { KeyWish } from "../store/waits/key-wish.ts";
-import { type Done, errorReplies } from "./units.ts";
+import type { Done, Units } from "./units.ts";
 import { RETRY_MS, type WaiterId, type WaitingLines } from "./waiting-lines.ts";
 
 export interface BlockedParts {
   readonly lines: WaitingLines;
+  readonly units: Pick<Units, "errorReplies">;
   readonly runtime: Pick<Runtime, "after">;
   readonly clients: Pick<ClientRegistry, "setWaiting">;
   /** Has the command run by the log, with these arguments; without any, the others only hear that it waits no more. Rejects with StrictError. */
@@ -46,7 +47,7 @@ export class BlockedClient {
       if (found !== undefined) return raw(found);
       return (reply) => (this.#end === "error" ? reply.error(UNBLOCKED) : reply.nullArray());
     } catch (error) {
-      return raw(errorReplies(error, 1));
+      return raw(this.#parts.units.errorReplies(error, 1));
     } finally {
       // If that is lost, the others pass it over when its turn has come.
       if (lines.leave(this.#waiter)) attempt(this.#waiter, undefined).catch(() => undefined);

@@ -12,7 +12,7 @@ import type { StrictMachine } from "./machine.ts";
 import type { StrictMember } from "./member.ts";
 import { SCRIPTS_IN_LOG } from "./scripts.ts";
 import { decodeReplies, encodeTransaction, type StrictTransaction } from "./transaction.ts";
-import { type Done, errorReplies, type Units } from "./units.ts";
+import type { Done, Units } from "./units.ts";
 import type { PlacedKey } from "./watches.ts";
 
 export interface TransactionsParts {
@@ -53,7 +53,7 @@ export class ClientTransactions {
       session.watched.addInRing(watched, undefined);
       return (reply) => reply.ok();
     } catch (error) {
-      return (reply) => reply.raw(errorReplies(error, 1));
+      return (reply) => reply.raw(this.#parts.units.errorReplies(error, 1));
     }
   }
 
@@ -99,7 +99,7 @@ export class ClientTransactions {
         }
       };
     } catch (error) {
-      return (reply) => reply.raw(errorReplies(error, 1));
+      return (reply) => reply.raw(this.#parts.units.errorReplies(error, 1));
     }
   }
 

@@ -41,7 +41,7 @@ import { SCRIPT_READS, type TellMessage } from "./scripts.ts";
 import { TableFigures } from "./table-figures.ts";
 import { decodeReplies } from "./transaction.ts";
 import { joined } from "./unit-runner.ts";
-import { type Done, errorReplies, Units } from "./units.ts";
+import { type Done, Units } from "./units.ts";
 import { type WaiterId, WaitingLines } from "./waiting-lines.ts";
 
 export interface DatabasesParts {
@@ -118,6 +118,7 @@ export class StrictDatabases implements StrictDoor {
       hurry: member.hurry,
     });
     machine.waiting = this.#lines;
+    machine.onError = this.figures.countError;
     machine.onStore((store) => {
       this.#lines.moveTo(store);
       this.changes.moveTo(store);
@@ -221,7 +222,12 @@ export class StrictDatabases implements StrictDoor {
     clients: Pick<ClientRegistry, "setWaiting">,
   ): LaterReply {
     if (row.facts.flags.includes("blocking")) {
-      const parts = { lines: this.#lines, runtime: this.#parts.runtime, clients };
+      const parts = {
+        lines: this.#lines,
+        runtime: this.#parts.runtime,
+        clients,
+        units: this.#units,
+      };
       const attempt = this.#attempt.bind(this, session);
       return new BlockedClient({ ...parts, attempt }, session.facts.id, wordsOf(args)).reply;
     }
@@ -289,7 +295,7 @@ export class StrictDatabases implements StrictDoor {
       const [answer] = (await this.#transactions.run(session, { once, commands }))!;
       return (reply) => reply.raw(answer!);
     } catch (error) {
-      return (reply) => reply.raw(errorReplies(error, 1));
+      return (reply) => reply.raw(this.#units.errorReplies(error, 1));
     }
   }
 }

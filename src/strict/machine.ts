@@ -74,6 +74,8 @@ export class StrictMachine {
   #onStore: (store: EmbeddedStore) => void = () => {};
   /** Hears of the clients of all members that wait at keys. */
   waiting: Waiting | undefined;
+  /** See UnitRunner. */
+  onError: UnitRunner["onError"] = () => {};
   #sessions = new Sessions(MAX_SESSIONS);
   #index: LogIndex = 0;
   #time = 0;
@@ -324,6 +326,7 @@ export class StrictMachine {
     addScripts?.(store);
     const runner = new UnitRunner(store, table, log);
     runner.onAttempt = (waiter, wanted) => this.waiting?.hear(waiter, wanted);
+    runner.onError = (line) => this.onError(line);
     return { secret, store, runner, isMoving: false };
   }
 

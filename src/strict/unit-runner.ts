@@ -34,6 +34,7 @@ const IGNORED: TakeReply = () => {};
 /** Scripts by their texts are remembered, so every member runs them. */
 const BY_DIGEST = "evalsha";
 const OF_SCRIPT = { protocol: 2, noTouch: false } as const;
+const MINUS = 45;
 const TEXT = new TextEncoder();
 
 export class UnitRunner {
@@ -47,6 +48,10 @@ export class UnitRunner {
   readonly numbered = new NumberedWrites();
   /** Hears of the attempts of clients that may wait. */
   onAttempt: Waiting["hear"] = () => {};
+  /** Hears of the errors that the host makes for who wants the replies, each from its "-" on. */
+  onError: (line: Uint8Array) => void = () => {};
+  /** Whether somebody wants the replies to what runs. */
+  #isHeard = false;
   /** What the last command would wait for. */
   #missing: { readonly wish: KeyWish; readonly wanted: Wanted } | undefined;
   /** Of the entry that is applied, and how many were run. */
@@ -95,6 +100,7 @@ export class UnitRunner {
     const { lua } = (this.#store.scripts as Scripts | undefined) ?? {};
     if (lua !== undefined) lua.rights.isFull = unit.isFull === true;
     this.#missing = undefined;
+    this.#isHeard = take !== IGNORED;
     // Nobody is served in between.
     const missing = waits.asOne(() => {
       if (transaction !== undefined) this.#runTransaction(unit, transaction, take);
@@ -118,6 +124,7 @@ export class UnitRunner {
    */
   read(unit: Unit, take: TakeReply, slicer: Slicer): FeedOutcome {
     this.#slicer = slicer;
+    this.#isHeard = true;
     try {
       return this.#feed(unit, unit.database, unit.bytes, take);
     } finally {
@@ -196,6 +203,7 @@ export class UnitRunner {
     words[at] =
       (protocol === 3 ? CONNECTION.resp3 : 0) |
       (noTouch ? CONNECTION.noTouch : 0) |
+      (this.#isHeard ? 0 : CONNECTION.unheard) |
       (this.#store.watch === undefined ? 0 : CONNECTION.host);
     words[at + 1] = database;
     client.protocol = protocol;
@@ -241,6 +249,8 @@ export class UnitRunner {
       store.countsHits = false;
       if (name === BY_DIGEST) this.#noteScript();
     }
+    const written = this.#isHeard ? reply.view() : undefined;
+    if (written?.[before] === MINUS) this.onError(written.subarray(before));
     return undefined;
   }
 

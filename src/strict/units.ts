@@ -92,7 +92,7 @@ export class Units implements UnitTaker {
     if (this.#isLocal(unit)) return this.#send(client, this.#read(unit, this.#slicerNow()));
     const { hopeless } = member;
     if (hopeless !== undefined) {
-      client.send(errorReplies(notRun(hopeless), count));
+      client.send(this.errorReplies(notRun(hopeless), count));
       return true;
     }
     if (this.#needsNoLog(unit)) {
@@ -101,11 +101,19 @@ export class Units implements UnitTaker {
       this.#answerLater(client, unit, count);
       return false;
     }
-    const asker = new ClientAsker(client, count, !unit.isRead);
+    const asker = new ClientAsker(this, client, count, !unit.isRead);
     const refusal = member.order(unit, asker, this.#limits.requestTimeoutMs);
     if (refusal === undefined) client.awaitAnswer();
-    else client.send(errorReplies(refusal, count));
+    else client.send(this.errorReplies(refusal, count));
     return refusal !== undefined;
+  }
+
+  /** The reply to each of `count` requests that has failed, which counts as so many errors. Throws any other error than StrictError. */
+  errorReplies(error: unknown, count: number): Uint8Array {
+    if (!(error instanceof StrictError)) throw error;
+    const replies = TEXT.encode(`-${error.message.replace(/[\r\n]/g, " ")}\r\n`.repeat(count));
+    for (let left = count; left > 0; left--) this.#parts.machine.onError(replies);
+    return replies;
   }
 
   #send(client: SessionClient, replies: Uint8Array): true | LongRead {
@@ -118,12 +126,12 @@ export class Units implements UnitTaker {
   perform(unit: Unit): Uint8Array | Promise<Uint8Array> {
     if (this.#isLocal(unit)) return this.#read(unit).slice();
     const { hopeless } = this.#parts.member;
-    if (hopeless !== undefined) return errorReplies(notRun(hopeless), 1);
+    if (hopeless !== undefined) return this.errorReplies(notRun(hopeless), 1);
     const isRead = this.#needsNoLog(unit);
     const replies = isRead ? this.#readNow(unit) : undefined;
     if (replies !== undefined) return replies.slice();
     const later = isRead ? this.#readLater(unit) : this.propose(unit).then((done) => done.replies);
-    return later.catch((error: unknown) => errorReplies(error, 1));
+    return later.catch((error: unknown) => this.errorReplies(error, 1));
   }
 
   /** Has the log run a unit. Rejects with StrictError. */
@@ -135,7 +143,7 @@ export class Units implements UnitTaker {
       const answer = (replies: Uint8Array, wish: KeyWish | undefined): void =>
         resolve({ replies: replies.slice(), wish });
       const asker = { writes: !unit.isRead, answer, fail };
-      const isFull = !unit.isRead && !this.hasRoom(unit.bytes.length);
+      const isFull = !unit.isRead && unit.isEviction !== true && !this.hasRoom(unit.bytes.length);
       const refusal = member.order({ ...unit, isFull }, asker, this.#limits.requestTimeoutMs);
       if (refusal !== undefined) fail(refusal);
     });
@@ -165,7 +173,7 @@ export class Units implements UnitTaker {
   #answerLater(client: SessionClient, unit: Unit, count: number): void {
     client.awaitAnswer();
     this.#readLater(unit)
-      .catch((error: unknown) => errorReplies(error, count))
+      .catch((error: unknown) => this.errorReplies(error, count))
       .then((replies) => client.answer(replies));
   }
 
@@ -219,11 +227,13 @@ export class Units implements UnitTaker {
 
 /** Requests of a client that came together. */
 class ClientAsker implements Asker {
+  readonly #units: Units;
   readonly #client: SessionClient;
   readonly #count: number;
   readonly writes: boolean;
 
-  constructor(client: SessionClient, count: number, writes: boolean) {
+  constructor(units: Units, client: SessionClient, count: number, writes: boolean) {
+    this.#units = units;
     this.#client = client;
     this.#count = count;
     this.writes = writes;
@@ -234,12 +244,6 @@ class ClientAsker implements Asker {
   }
 
   fail(error: StrictError): void {
-    this.#client.answer(errorReplies(error, this.#count));
+    this.#client.answer(this.#units.errorReplies(error, this.#count));
   }
-}
-
-/** The reply to each of `count` requests that has failed. Throws any other error than StrictError. */
-export function errorReplies(error: unknown, count: number): Uint8Array {
-  if (!(error instanceof StrictError)) throw error;
-  return TEXT.encode(`-${error.message.replace(/[\r\n]/g, " ")}\r\n`.repeat(count));
 }

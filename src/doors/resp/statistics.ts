@@ -80,6 +80,8 @@ export interface AddedFigures {
   /** Commands of this node's clients that have gone there as they came, by their names. */
   readonly calls: ReadonlyMap<string, Counter>;
   of(name: keyof typeof FIGURE): number;
+  /** Tells of the error replies that their kernel has not counted, each from its "-" on. */
+  onError(listener: (line: Uint8Array) => void): void;
 }
 
 export class Statistics {
@@ -106,14 +108,12 @@ export class Statistics {
     this.#store = store;
     this.#added = added;
     this.#clients = clients;
+    added?.onError((line) => this.countError(line));
   }
 
   /** Takes a sample for the rates and the peak: call it several times a second. `now`: ms of a monotonic clock. */
   sample(now: number): void {
-    this.#opsPerSecond.sample(
-      this.kernelCommands + this.hostCommands.total + this.strictCommands("total"),
-      now,
-    );
+    this.#opsPerSecond.sample(this.commands("total"), now);
     this.#inputPerSecond.sample(this.#clients.inputBytes, now);
     this.#outputPerSecond.sample(this.#clients.outputBytes, now);
     this.notePeak();
@@ -137,6 +137,12 @@ export class Statistics {
     let calls = 0;
     for (const counter of this.#added?.calls.values() ?? []) calls += counter[since];
     return calls;
+  }
+
+  /** All commands, whoever has run them. */
+  commands(since: "total" | "sinceReset"): number {
+    const ofKernel = since === "total" ? this.kernelCommands : this.kernelCommandsSinceReset;
+    return ofKernel + this.hostCommands[since] + this.strictCommands(since);
   }
 
   /** Calls of a command since the last reset, whoever has run them. */

@@ -190,7 +190,13 @@ export const CONTEXT = {
 } as const;
 
 /** Flags of a connection (assembly/kernel/connection.ts); word 0 of it, and word 1 is the database. */
-export const CONNECTION = { host: 1, resp3: 2, noTouch: 4, unauthenticated: 8 } as const;
+export const CONNECTION = {
+  host: 1,
+  resp3: 2,
+  noTouch: 4,
+  unauthenticated: 8,
+  unheard: 16,
+} as const;
 
 /** Flags of a record, and its offsets in the kernel of rings (assembly/kernel/records/record.ts); record-layout.ts has those of either. */
 export const RECORD = {

@@ -167,6 +167,9 @@ describe("operators", () => {
       (await one!.send(recover))[0]!.startsWith("-MAYLOSE nothing was changed"),
     );
     expect((await one!.send(["SET", "kept", 2]))[0]).toMatch(/^-(CLUSTERDOWN|UNKNOWN) /);
+    expect((await one!.send(["INFO", "errorstats"]))[0]).toMatch(
+      /errorstat_(CLUSTERDOWN|UNKNOWN):count=1\r/,
+    );
     expect(await one!.send([...recover, "ACCEPT-DATA-LOSS"])).toEqual(["+OK\r\n"]);
     await until(async () => (await one!.send(["SET", "new", 1]))[0] === "+OK\r\n");
     expect((await one!.send(["EXISTS", "kept"]))[0]).toBe(":1\r\n");

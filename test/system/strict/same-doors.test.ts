@@ -165,6 +165,29 @@ describe.each([
     expect(figure("ringlet_memory_used_bytes(?:\\{.*\\})?")).toBeGreaterThan(100_000);
   });
 
+  it("counts errors at the member whose client gets them, each once", async () => {
+    await first.execute(["FLUSHALL"]);
+    await first.set("text", "x");
+    await Promise.all(nodes.map((node) => node.execute(["CONFIG", "RESETSTAT"])));
+    const socket = createConnection(last.address);
+    const lines = [
+      ...["INCR text", "LPUSH text a", "LLEN text", "SETBIT text -1 1"],
+      ...["MULTI", "LPUSH text a", "EXEC", "BLPOP text 1", "QUIT"],
+    ];
+    socket.write(lines.map((line) => `${line}\r\n`).join(""));
+    expect(String(Buffer.concat(await socket.toArray())).match(/^-\w+/gm)).toHaveLength(6);
+    const errorsOf = async (node: Node) => {
+      // It has run all of it when it answers a read.
+      await node.get("text");
+      return String(await node.execute(["INFO", "errorstats"])).match(/errorstat_.*\d/g) ?? [];
+    };
+    expect((await errorsOf(last)).toSorted()).toEqual([
+      "errorstat_ERR:count=2",
+      "errorstat_WRONGTYPE:count=4",
+    ]);
+    for (const other of nodes.slice(0, -1)) expect(await errorsOf(other)).toEqual([]);
+  });
+
   it("takes many commands in lines, with few entries of the log", async () => {
     const entries = async () =>
       Number(/master_repl_offset:(\d+)/.exec(String(await last.execute(["INFO"])))![1]);

@@ -47,6 +47,11 @@ class Cluster {
   async wait(at: number, name: string, line: string): Promise<void> {
     const parts: ConstructorParameters<typeof BlockedClient>[0] = {
       ...{ lines: this.lines[at]!, runtime },
+      units: {
+        errorReplies: (error) => {
+          throw error;
+        },
+      },
       clients: { setWaiting: (_, release) => void this.releases.set(name, release) },
       attempt: async (waiter, words) => {
         const commands =

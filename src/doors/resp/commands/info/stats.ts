@@ -8,12 +8,7 @@ export const stats: Section = {
   lines({ statistics, channels }) {
     return [
       ["total_connections_received", statistics.acceptedClients],
-      [
-        "total_commands_processed",
-        statistics.kernelCommandsSinceReset +
-          statistics.hostCommands.sinceReset +
-          statistics.strictCommands("sinceReset"),
-      ],
+      ["total_commands_processed", statistics.commands("sinceReset")],
       ["instantaneous_ops_per_sec", Math.round(statistics.opsPerSecond)],
       ["total_net_input_bytes", statistics.inputBytes],
       ["total_net_output_bytes", statistics.outputBytes],
