@@ -57,20 +57,14 @@ export class FieldWriter {
     return this;
   }
 
-  /** Begins bytes that are written field by field; returns what endBytes() needs. */
-  beginBytes(): number {
-    return this.#out.take(4);
+  /** Leaves room for so many bytes, which are written later; where they begin. */
+  skip(bytes: number): number {
+    return this.#out.take(bytes);
   }
 
-  endBytes(begun: number): this {
+  /** What was written since skip(4) returned `begun` becomes one field of bytes. */
+  endBytes(begun: number): void {
     this.#out.view.setUint32(begun, this.#out.length - begun - 4, true);
-    return this;
-  }
-
-  /** Leaves room for so many bytes, which somebody else writes. */
-  skip(bytes: number): this {
-    this.#out.take(bytes);
-    return this;
   }
 
   /** Text as UTF-8. */

@@ -93,10 +93,16 @@ export class StrictDatabases implements StrictDoor {
   #hear: TellMessage = () => {};
   #watch: CommandWatch<EmbeddedStore> | undefined;
   readonly #series: StrictSeries = {
-    resume: async (name) => {
+    resume: async (session, name) => {
       const fresh = toHex(this.#parts.runtime.randomBytes(16));
-      const [found] = (await this.#transactions.run(NOBODY, { resume: { name, fresh } }))!;
-      return latin1(found!);
+      try {
+        const [found] = (await this.#transactions.run(NOBODY, { resume: { name, fresh } }))!;
+        const series = latin1(found!);
+        session.strictSeries = series;
+        return (reply) => reply.bulk(series);
+      } catch (error) {
+        return (reply) => reply.raw(this.#units.errorReplies(error, 1));
+      }
     },
     claim: async (once) => (await this.#transactions.run(NOBODY, { once }))!.length === 0,
   };

@@ -13,8 +13,8 @@
  */
 import { RingletError } from "../base/errors.ts";
 import { setU32 } from "../base/little-endian.ts";
-import { MOST_ENDS } from "../doors/resp/reply-marks.ts";
 import type { ReadsFrom } from "../doors/resp/session.ts";
+import { MOST_ENDS } from "./reply-marks.ts";
 
 /** What clients of one connection want done in one go. */
 export interface Unit {

@@ -19,6 +19,7 @@ import { runNow } from "../store/slices/steps.ts";
 import type { KeyWish } from "../store/waits/key-wish.ts";
 import type { Unit } from "./entry.ts";
 import { NumberedWrites } from "./numbered-writes.ts";
+import { setMarks, takeMarks } from "./reply-marks.ts";
 import type { EntryScripts } from "./script-writes.ts";
 import { decodeTransaction, encodeReplies, type StrictTransaction } from "./transaction.ts";
 import type { Waiting, Wanted } from "./waiting-lines.ts";
@@ -210,12 +211,14 @@ export class UnitRunner {
     client.database = database;
     client.noTouch = noTouch;
     client.send = take;
-    const outcome =
-      ends === undefined
-        ? this.#feeder.feed(client, [requests], requests.length)
-        : this.#feeder.feedSeveral(client, requests, ends);
-    client.send = IGNORED;
-    return outcome;
+    const feeder = this.#feeder;
+    if (ends !== undefined) setMarks(words, feeder.fields, ends);
+    try {
+      return feeder.feed(client, [requests], requests.length);
+    } finally {
+      client.send = IGNORED;
+      if (ends !== undefined) takeMarks(this.#store.memory.words, feeder.fields, ends);
+    }
   }
 
   #execute(args: Arguments, reply: RespWriter): LaterReply | undefined {

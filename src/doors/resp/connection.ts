@@ -78,11 +78,6 @@ export class RespConnection
     return this.#ended;
   }
 
-  /** Whether a command has come in part. */
-  get midCommand(): boolean {
-    return this.pendingInputBytes !== 0 && !this.waiting;
-  }
-
   get mustWait(): boolean {
     if (this.#rest !== undefined) {
       return this.stream.bufferedBytes > MAX_AHEAD_BYTES && !this.#rest.isPressed;

@@ -6,7 +6,6 @@ import { Arguments } from "../../store/arguments.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { CONTEXT, type KernelExports, STATUS } from "../../store/kernel/kernel.ts";
 import type { KernelMemory } from "../../store/kernel/memory.ts";
-import { setMarks, takeMarks } from "./reply-marks.ts";
 
 const TEXT = new TextEncoder();
 
@@ -143,6 +142,11 @@ export class Feeder {
     this.#args = new Arguments(store.memory);
   }
 
+  /** Where its context lies, in words. */
+  get fields(): number {
+    return this.#fields;
+  }
+
   /** Gives the context's memory back; the feeder cannot be used any more. */
   close(): void {
     this.#kernel.contextClose(this.#context);
@@ -198,16 +202,6 @@ export class Feeder {
           return this.#finish(client, input);
       }
       status = kernel.resume(this.#context);
-    }
-  }
-
-  /** Runs the whole commands of several clients, so that their look-ups overlap; not in rings. `ends`: see setMarks() and takeMarks(). */
-  feedSeveral(client: FeedClient, requests: Uint8Array, ends: number[]): FeedOutcome {
-    setMarks(this.#memory.words, this.#fields, ends);
-    try {
-      return this.feed(client, [requests], requests.length);
-    } finally {
-      takeMarks(this.#memory.words, this.#fields, ends);
     }
   }
 

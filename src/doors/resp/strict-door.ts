@@ -76,8 +76,8 @@ export interface StrictRow extends CatalogueRow {
 }
 
 export interface StrictSeries {
-  /** Goes on with a series, or begins another one where nobody remembers it: its name. Rejects with RingletError. */
-  resume(name: string): Promise<string>;
+  /** Has a client go on with a series, or with a new one where nobody remembers it. The reply is its name, or the error. */
+  resume(session: Session, name: string): LaterReply;
   /** Notes that a command with a number is about to run; false: it was noted before, and may have run. Rejects with RingletError. */
   claim(write: NumberedWrite): Promise<boolean>;
 }

@@ -80,7 +80,7 @@ export class RingGroupLinks implements GroupLinks {
     if (writer === undefined) return;
     const before = writer.length;
     try {
-      const begun = writer.text(group).beginBytes();
+      const begun = writer.text(group).skip(4);
       write(writer, packet);
       writer.endBytes(begun);
     } catch (error) {
@@ -98,7 +98,8 @@ export class RingGroupLinks implements GroupLinks {
     way.writer ??= new FieldWriter();
     if (way.writer.length !== 0) return way.writer;
     this.#waiting.push(way);
-    return way.writer.skip(FRAME_BYTES.request);
+    way.writer.skip(FRAME_BYTES.request);
+    return way.writer;
   }
 
   #followMembers(): void {

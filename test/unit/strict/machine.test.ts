@@ -1,6 +1,6 @@
 // What an entry does depends on the log and the state alone.
 import { expect, it } from "vitest";
-import { MOST_ENDS } from "../../../src/doors/resp/reply-marks.ts";
+import { MOST_ENDS } from "../../../src/strict/reply-marks.ts";
 import { joined } from "../../../src/strict/unit-runner.ts";
 import { Member, unitOf } from "./machine-under-test.ts";
 

@@ -1,11 +1,7 @@
 // RINGLET RESUME: the numbered writes of this connection, those of an earlier one among them.
 
-import { RingletError } from "../../../../base/errors.ts";
 import { CommandError, syntaxError } from "../../../../store/commands/command.ts";
-import type { LaterReply } from "../../feeder.ts";
-import type { Session } from "../../session.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";
-import type { StrictSeries } from "../../strict-door.ts";
 import { RINGLET } from "./family.ts";
 
 export const resume: SessionCommand = subcommand(
@@ -31,20 +27,9 @@ export const resume: SessionCommand = subcommand(
     }
     const wanted = args.length === 3 ? args.text(2) : "";
     const series = host.strict?.series;
-    if (series !== undefined) return resumeStrict(series, session, wanted);
+    if (series !== undefined) return series.resume(session, wanted);
     session.writeSeries = host.writeSeries.resume(wanted);
     reply.bulk(session.writeSeries.name);
     return undefined;
   },
 );
-
-async function resumeStrict(series: StrictSeries, session: Session, name: string): LaterReply {
-  try {
-    const found = await series.resume(name);
-    session.strictSeries = found;
-    return (reply) => reply.bulk(found);
-  } catch (error) {
-    if (!(error instanceof RingletError)) throw error;
-    return (reply) => reply.error(error.message);
-  }
-}

@@ -1,5 +1,5 @@
 /** Where the replies of each client end, when one feed() runs the commands of several. assembly/kernel/context.ts says what marks are. */
-import { CONTEXT } from "../../store/kernel/kernel.ts";
+import { CONTEXT } from "../store/kernel/kernel.ts";
 
 /** Clients in one feed(), at most. */
 export const MOST_ENDS = 1024;
