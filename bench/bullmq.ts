@@ -69,9 +69,8 @@ export async function bullMqRows(
   const rows: string[][] = [];
   const goals: Goal[] = [];
   for (const what of ["added", "done"] as const) {
-    const [ofOne, ofThree] = ["a node alone", "three strict members"].map(
-      (who) => `BullMQ, jobs ${what}, ${who}`,
-    ) as [string, string];
+    const ofOne = `BullMQ, jobs ${what}, a node alone`;
+    const ofThree = `BullMQ, jobs ${what}, three strict members`;
     for (const [name, ours, limit] of [
       [ofOne, alone!, 1],
       [ofThree, strict!, 0.7],

@@ -13,8 +13,10 @@
  *                      5 u32 ms since that has heard it last, 2^32 - 1 where it never has
  *   ACCUSED   0 u8 9   1 u32 incarnation   5 u32 ms for which it has not answered   9 names: who is accused, by whom
  */
+
 import { RingletError } from "../base/errors.ts";
 import { fromLatin1, latin1 } from "../base/latin1.ts";
+import { u32At } from "../base/little-endian.ts";
 import type { RecordVersion } from "./member-record.ts";
 
 /** A record as it is compared. */
@@ -215,8 +217,7 @@ class Reader {
   }
 
   u32(): number {
-    const [a, b, c, d] = this.bytes(4) as unknown as [number, number, number, number];
-    return (a | (b << 8) | (c << 16) | (d << 24)) >>> 0;
+    return u32At(this.bytes(4), 0);
   }
 
   name(): string {

@@ -60,10 +60,10 @@ export class Eviction {
   /** To be called when entries were applied, and several times a second. */
   readonly look = (): void => {
     const { settings, member } = this.#parts;
+    const limit = settings.get("maxMemoryBytes") * FULL;
     if (this.#isDeleting) return;
-    const limit = member.leads ? settings.get("maxMemoryBytes") * FULL : 0;
-    const store = limit === 0 ? undefined : this.#parts.store();
-    const policy = store === undefined ? "noeviction" : settings.get("maxMemoryPolicy");
+    const store = limit !== 0 && member.leads ? this.#parts.store() : undefined;
+    const policy = settings.get("maxMemoryPolicy");
     if (store !== undefined && usedAfterFreeing(store, limit) > limit && mayEvict(store, policy)) {
       void this.#delete(this.#choose(store, policy, limit));
     } else this.#leftBytes = Number.POSITIVE_INFINITY;

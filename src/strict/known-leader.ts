@@ -58,9 +58,8 @@ export class KnownLeader {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Looks at who leads now. Where that is news, `first` is called in front of the listeners. */
-  look({ leader, id, log }: Raft, now: number, first: () => void): void {
-    if (leader === this.#id) return;
+  /** Another member leads than `id` says, or none. `first` is called in front of the listeners. */
+  changed({ leader, id, log }: Raft, now: number, first: () => void): void {
     this.#id = leader;
     this.#since = now;
     if (leader === id) this.#leadsFrom = log.last.index;

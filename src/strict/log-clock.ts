@@ -40,7 +40,7 @@ export class LogClock {
     // Time goes on from when this member has stamped it, or it would stand still while entries are agreed on.
     if (stamped[0] === time) stamped.shift();
     else {
-      if (stamped.length !== 0) stamped.length = 0;
+      stamped.length = 0;
       this.#time = this.#applied;
       this.#since = this.#heardAt;
     }

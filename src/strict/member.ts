@@ -286,7 +286,7 @@ export class StrictMember {
   #tellLeader(raft: Raft): void {
     const { leader } = raft;
     if (leader !== this.#leader.id) {
-      this.#leader.look(raft, this.#now(), () => {
+      this.#leader.changed(raft, this.#now(), () => {
         // What the last one was sent may be in no log.
         this.#requests.sendAgain();
         this.#reads.askAgain();
