@@ -246,7 +246,8 @@ it("reads what memcached says to what the codec writes", async (context) => {
     { command: "incr", key: n, delta: 1n, noreply: false },
     { command: "set", ...item, key: n, value: ascii("10") },
     { command: "incr", key: n, delta: 5n, noreply: false },
-    { command: "decr", key: n, delta: 6n, noreply: false },
+    // As many digits as before: whether memcached pads a shorter number is up to its threads.
+    { command: "decr", key: n, delta: 4n, noreply: false },
     { command: "incr", key, delta: 1n, noreply: false },
     { command: "touch", key: n, exptime: 100, noreply: false },
     { command: "gat", exptime: 50, keys: [n] },
@@ -297,7 +298,7 @@ it("reads what memcached says to what the codec writes", async (context) => {
     "NOT_FOUND",
     "STORED",
     15n,
-    9n,
+    11n,
     "CLIENT_ERROR",
     "TOUCHED",
     [[3, 2]],

@@ -143,7 +143,7 @@ export async function runCommand(client: LineClient, command: string): Promise<s
  */
 export function withoutPadding(answer: string): string {
   return answer
-    .replace(/^(VALUE n\S+ \d+) \d+((?: \d+)?)\r\n(\d+) *\r\n/gm, (_, head, cas, digits) => {
+    .replace(/^(VALUE n\S* \d+) \d+((?: \d+)?)\r\n(\d+) *\r\n/gm, (_, head, cas, digits) => {
       return `${head} ${digits.length}${cas}\r\n${digits}\r\n`;
     })
     .replace(/^VA \d+((?: \S+)*)\r\n(\d+) *\r\n/gm, (_, flags, digits) => {

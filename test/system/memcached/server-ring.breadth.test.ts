@@ -13,6 +13,7 @@ import { Asker, REQ_FORWARD } from "../dnode-driver/driver-peer.ts";
 import { freePort } from "../other-servers.ts";
 import { RestartableServer, temporaryFolder } from "../restartable-server.ts";
 import { until } from "../until.ts";
+import { withoutPadding } from "./generated-commands.ts";
 import { LineClient } from "./servers.ts";
 
 const KEYS = Array.from({ length: 30 }, (_, i) => `key:${i}`);
@@ -122,8 +123,11 @@ it.for([
     expect(await at(2).ask("decr n 25\r\nincr key:1 1\r\nincr none 1\r\n")).toBe(
       "9\r\nCLIENT_ERROR cannot increment or decrement non-numeric value\r\nNOT_FOUND\r\n",
     );
+    // memcached keeps the length of 34 unless it is using the item just then. All must get what the first server made of it.
+    const shortened = await equal(servers, ["n"]);
+    expect(withoutPadding(shortened)).toBe("VALUE n 7 1\r\n9\r\nEND\r\n");
     expect(await at(0).ask("touch n 100\r\ntouch none 1\r\n")).toBe("TOUCHED\r\nNOT_FOUND\r\n");
-    expect(await at(1).ask("gat 200 n none\r\n")).toBe("VALUE n 7 2\r\n9 \r\nEND\r\n");
+    expect(await at(1).ask("gat 200 n none\r\n")).toBe(shortened);
     expect(
       await at(1).ask("ms key:4 2 F9 T0\r\nhi\r\nmg key:4 v f s k\r\nmd key:5\r\nmg key:5 v\r\n"),
     ).toBe("HD\r\nVA 2 f9 s2 kkey:4\r\nhi\r\nHD\r\nEN\r\n");
@@ -134,7 +138,7 @@ it.for([
     expect(await at(0).ask("delete key:6\r\ndelete key:6\r\n")).toBe("DELETED\r\nNOT_FOUND\r\n");
     const all = await equal(servers, [...KEYS, "n", "m"]);
     expect(all).not.toContain("VALUE key:6 ");
-    expect(all).toContain("VALUE n 7 2\r\n9 \r\n");
+    expect(await equal(servers, ["n"])).toBe(shortened);
     for (const server of servers) {
       const client = new LineClient(server.port);
       expect(await client.ask("mg n t\r\n")).toMatch(/^HD t(?:1[5-9]\d|20\d)\r\n$/);
