@@ -62,7 +62,7 @@ export abstract class ClientConnection<Session extends OpenConnection["session"]
   inputBytes = 0;
   outputBytes = 0;
   /** Time of the last byte received, ms since the epoch. */
-  lastInputAt: number;
+  lastInputAt = 0;
 
   /** The client gets what it does not ask for from the server behind the node: it need not send anything. */
   isListener = false;

@@ -4,8 +4,6 @@ import { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
 import { MetricRegistry } from "../base/metrics.ts";
 import type { Runtime } from "../base/runtime.ts";
-import type { Settings } from "../base/settings/settings.ts";
-import type { MemoryShare } from "../base/shared-memory.ts";
 import type { ClientCodec } from "../codec/client-codec.ts";
 import type { RequestLimits } from "../codec/request-writer.ts";
 import { hostOf } from "../link/failure.ts";
@@ -19,6 +17,7 @@ import type { RingView } from "../ring/report/view.ts";
 import { HeldStream } from "../store/disk/held-stream.ts";
 import type { ByteStream, Listener, RefusedStream } from "../transport/stream.ts";
 import { readAdvertised } from "./advertised.ts";
+import { DoorLimits } from "./door-limits.ts";
 import type { MemberDoors } from "./member-doors.ts";
 import { addChangeMetrics } from "./metrics/change-metrics.ts";
 import { addDiskMetrics } from "./metrics/disk-metrics.ts";
@@ -144,7 +143,7 @@ export class ServedNode {
       ...(shutdown === undefined ? {} : { shutdown }),
     });
     const { commander, metrics } = this;
-    const limits = doorLimits(settings, node.share);
+    const limits = new DoorLimits(settings, node.share);
     this.limits = limits;
     const serve =
       behind === undefined
@@ -305,49 +304,3 @@ function needed<T>(part: T | undefined, name: keyof ServedNodeParts): T {
 
 const MEMCACHED_BEHIND =
   "the data of this node is in a memcached server, which runs no Redis commands: use a memcached client";
-
-/**
- * The settings of a node as the door reads them, at every use. What it reads for each chunk of a client is kept in fields: to look a setting up
- * by its name takes as long as a short command.
- */
-function doorLimits(settings: Settings, share: MemoryShare | undefined): RespDoorLimits {
-  const limits = {
-    outputLimitBytes: settings.get("outputLimitBytes") || Number.POSITIVE_INFINITY,
-    commandsPerSecond: settings.get("clientCommandsPerSecond"),
-    bytesPerSecond: settings.get("clientBytesPerSecond"),
-    get maxClients() {
-      return settings.get("maxClients");
-    },
-    get maxRequestBytes() {
-      return settings.get("maxRequestBytes");
-    },
-    get inFlightBudgetBytes() {
-      return Math.min(settings.get("inFlightBudgetBytes"), share?.clientRoom ?? Infinity);
-    },
-    get stalledRequestMs() {
-      return settings.get("stalledRequestMs");
-    },
-    get idleTimeoutMs() {
-      return settings.get("idleTimeoutSeconds") * 1000;
-    },
-    get protectedMode() {
-      return settings.get("protectedMode");
-    },
-    get clientsPerAddress() {
-      return settings.get("clientsPerAddress") || Number.POSITIVE_INFINITY;
-    },
-    get burstMs() {
-      return settings.get("clientBurstMs");
-    },
-  };
-  settings.onChange("outputLimitBytes", (bytes) => {
-    limits.outputLimitBytes = bytes || Number.POSITIVE_INFINITY;
-  });
-  settings.onChange("clientCommandsPerSecond", (commands) => {
-    limits.commandsPerSecond = commands;
-  });
-  settings.onChange("clientBytesPerSecond", (bytes) => {
-    limits.bytesPerSecond = bytes;
-  });
-  return limits;
-}

@@ -1,0 +1,54 @@
+/**
+ * The settings of a node as its doors read them, at every use. What they read for each chunk of a client is kept in fields: to look a setting up
+ * by its name takes as long as a short command. So does a field of an object literal that has getters.
+ */
+import type { Settings } from "../base/settings/settings.ts";
+import type { MemoryShare } from "../base/shared-memory.ts";
+import type { RespDoorLimits } from "./resp/door.ts";
+
+export class DoorLimits implements RespDoorLimits {
+  readonly #settings: Settings;
+  readonly #share: MemoryShare | undefined;
+  outputLimitBytes = 0;
+  commandsPerSecond = 0;
+  bytesPerSecond = 0;
+
+  constructor(settings: Settings, share: MemoryShare | undefined) {
+    this.#settings = settings;
+    this.#share = share;
+    const read = (): void => {
+      this.outputLimitBytes = settings.get("outputLimitBytes") || Infinity;
+      this.commandsPerSecond = settings.get("clientCommandsPerSecond");
+      this.bytesPerSecond = settings.get("clientBytesPerSecond");
+    };
+    read();
+    settings.onChange("outputLimitBytes", read);
+    settings.onChange("clientCommandsPerSecond", read);
+    settings.onChange("clientBytesPerSecond", read);
+  }
+
+  get maxClients(): number {
+    return this.#settings.get("maxClients");
+  }
+  get maxRequestBytes(): number {
+    return this.#settings.get("maxRequestBytes");
+  }
+  get inFlightBudgetBytes(): number {
+    return Math.min(this.#settings.get("inFlightBudgetBytes"), this.#share?.clientRoom ?? Infinity);
+  }
+  get stalledRequestMs(): number {
+    return this.#settings.get("stalledRequestMs");
+  }
+  get idleTimeoutMs(): number {
+    return this.#settings.get("idleTimeoutSeconds") * 1000;
+  }
+  get protectedMode(): boolean {
+    return this.#settings.get("protectedMode");
+  }
+  get clientsPerAddress(): number {
+    return this.#settings.get("clientsPerAddress") || Infinity;
+  }
+  get burstMs(): number {
+    return this.#settings.get("clientBurstMs");
+  }
+}
