@@ -10,8 +10,9 @@ export class GuardedClock {
   readonly #monotonic: () => number;
   readonly #maxStepMs: number;
   /** The wall clock less the monotonic one, as it was last believed. */
-  #base: number;
-  #isInDoubt = false;
+  #base = 0;
+  /** What the wall clock said last, if that was believed. */
+  #believed = Number.NaN;
 
   /** `wall`: ms since the epoch; `monotonic`: ms that never go back; `maxStepMs`: a larger step is doubted. */
   constructor(wall: () => number, monotonic: () => number, maxStepMs = MAX_CLOCK_STEP_MS) {
@@ -24,26 +25,27 @@ export class GuardedClock {
   /** Milliseconds since the epoch: the wall clock, or while it is in doubt what it would be had it not jumped. */
   now(): number {
     const wall = this.#wall();
+    // Many clients are heard within a millisecond.
+    if (wall === this.#believed) return wall;
     const monotonic = this.#monotonic();
     const expected = this.#base + monotonic;
     if (Math.abs(wall - expected) <= this.#maxStepMs) {
       this.#base = wall - monotonic;
-      this.#isInDoubt = false;
+      this.#believed = wall;
       return wall;
     }
-    this.#isInDoubt = true;
+    this.#believed = Number.NaN;
     return Math.floor(expected);
   }
 
   /** Whether the wall clock has jumped, and nobody has confirmed where it is now. */
   get isInDoubt(): boolean {
     this.now();
-    return this.#isInDoubt;
+    return Number.isNaN(this.#believed);
   }
 
   /** Others confirm the wall clock: it is believed from now on. */
   believe(): void {
     this.#base = this.#wall() - this.#monotonic();
-    this.#isInDoubt = false;
   }
 }

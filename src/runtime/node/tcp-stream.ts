@@ -5,6 +5,7 @@ import { Views } from "../../base/views.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
 import { GatheredReplies } from "./gathered-replies.ts";
 import { HandleWriter, type SocketHandle, WriteParts } from "./handle-writer.ts";
+import { nodeRuntime } from "./node-runtime.ts";
 import { StayAwake } from "./stay-awake.ts";
 
 /**
@@ -37,7 +38,7 @@ export class SharedBuffers {
   constructor(areOfClients = false) {
     if (!areOfClients) return;
     this.replies = new GatheredReplies();
-    this.awake = new StayAwake();
+    this.awake = new StayAwake(nodeRuntime);
   }
 
   /** Writes a copy of `bytes`. A socket that does not take a long one at once keeps the buffer that it is in. */
@@ -139,13 +140,7 @@ export class TcpStream implements ByteStream {
   start(handler: StreamHandler): void {
     this.#handler = handler;
     const accepted = this.#accepted;
-    const { replies, awake } = this.#buffers;
-    const received = (bytes: Uint8Array): void => {
-      awake?.heard(performance.now());
-      replies?.begin(this, bytes.length);
-      handler.received(bytes);
-    };
-    const adopted = accepted && adopt(accepted, this.#buffers, received);
+    const adopted = accepted && adopt(accepted, this.#buffers.read, (length) => this.#read(length));
     const reading = adopted?.socket;
     if (adopted !== undefined) this.#socket = adopted.socket;
     const socket = this.#socket;
@@ -171,6 +166,15 @@ export class TcpStream implements ByteStream {
       socket.on("data", (bytes: Buffer) => handler.received(bytes));
     }
     socket.resume();
+  }
+
+  /** So many bytes were read into the buffer of all. */
+  #read(length: number): boolean {
+    const { received, replies, awake } = this.#buffers;
+    awake?.heard();
+    replies?.begin(this, length);
+    this.#handler!.received(received.first(length));
+    return true;
   }
 
   /** Bytes that a dialled socket has read. */
@@ -255,24 +259,14 @@ interface AdoptedHandle extends SocketHandle {
  */
 function adopt(
   accepted: Socket,
-  { read: buffer, received: views }: SharedBuffers,
-  received: (bytes: Uint8Array) => void,
+  buffer: Uint8Array,
+  callback: (length: number) => boolean,
 ): { socket: Socket; handle: SocketHandle } | undefined {
   const owner = accepted as Socket & { _handle?: AdoptedHandle | null };
   const handle = owner._handle;
   const isKnown = typeof handle?.useUserBuffer === "function" && handle.writeQueueSize === 0;
   if (!isKnown) return undefined;
-  const options: AdoptingOptions = {
-    handle,
-    allowHalfOpen: true,
-    onread: {
-      buffer,
-      callback: (length) => {
-        received(views.first(length));
-        return true;
-      },
-    },
-  };
+  const options: AdoptingOptions = { handle, allowHalfOpen: true, onread: { buffer, callback } };
   owner._handle = null;
   const socket = new Socket(options as ConstructorParameters<typeof Socket>[0]);
   return { socket, handle };
