@@ -52,21 +52,27 @@ export class Eviction {
   #isDeleting = false;
   /** What the data would take by now if nothing had been written since keys were chosen last, in bytes. */
   #leftBytes = Number.POSITIVE_INFINITY;
+  /** The setting, which is needed after every entry. */
+  #maxBytes: number;
 
   constructor(parts: EvictionParts) {
     this.#parts = parts;
+    this.#maxBytes = parts.settings.get("maxMemoryBytes");
+    parts.settings.onChange("maxMemoryBytes", (bytes) => {
+      this.#maxBytes = bytes;
+    });
   }
 
   /** To be called when entries were applied, and several times a second. */
   readonly look = (): void => {
     const { settings, member } = this.#parts;
-    const limit = settings.get("maxMemoryBytes") * FULL;
+    const limit = this.#maxBytes * FULL;
     if (this.#isDeleting) return;
     const store = limit !== 0 && member.leads ? this.#parts.store() : undefined;
-    const policy = settings.get("maxMemoryPolicy");
-    if (store !== undefined && usedAfterFreeing(store, limit) > limit && mayEvict(store, policy)) {
-      void this.#delete(this.#choose(store, policy, limit));
-    } else this.#leftBytes = Number.POSITIVE_INFINITY;
+    const isFull = store !== undefined && usedAfterFreeing(store, limit) > limit;
+    const policy = isFull ? settings.get("maxMemoryPolicy") : "noeviction";
+    if (isFull && mayEvict(store, policy)) void this.#delete(this.#choose(store, policy, limit));
+    else this.#leftBytes = Number.POSITIVE_INFINITY;
   };
 
   /** Keys by their databases. */

@@ -368,7 +368,7 @@ export class LogHost {
   /** A state is kept: half of the log before it may go. */
   #isKept(snapshot: Snapshot): void {
     const { raft, runtime } = this.#parts;
-    this.#logBytes /= 2;
+    this.#logBytes = Math.ceil(this.#logBytes / 2);
     this.#shortenedAt = runtime.monotonic();
     const { index } = snapshot.at;
     raft.snapshotTaken(snapshot, index - this.#middle(index));

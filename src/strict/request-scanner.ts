@@ -19,6 +19,7 @@ const SHORTEST_ARGUMENT = 6;
 const LOWER = 0x20;
 /** Digits of a length that is looked at. */
 const MAX_DIGITS = 9;
+const MAX_HEAD_BYTES = 32;
 /** Arguments of one command. */
 const MAX_ARGUMENTS = 1024 * 1024;
 
@@ -46,8 +47,14 @@ export class RequestScanner {
   #at = 0;
   /** What was scanned last, and its memory: chunks of sockets all lie in the same, and those of one length are one view. */
   #bytes: Uint8Array | undefined;
+  #offset = 0;
   #buffer: ArrayBufferLike = new ArrayBuffer(0);
   #view = new DataView(this.#buffer);
+  /** What the last command began with, up to its first argument: the next one often does, too, whoever sends it. 0 bytes: nothing is kept. */
+  readonly #head = new DataView(new ArrayBuffer(MAX_HEAD_BYTES));
+  #headLength = 0;
+  #headArgc = 0;
+  #headOf: Known | undefined;
 
   constructor(commands: Iterable<PlainCommand>) {
     for (const { name, writes, readsClock, calls } of commands) {
@@ -65,49 +72,46 @@ export class RequestScanner {
 
   /** `maxBulkBytes`: longest argument, which is 99 or more. */
   scan(bytes: Uint8Array, from: number, maxBulkBytes: number): void {
-    const { length, byteOffset: offset } = bytes;
     if (bytes !== this.#bytes) {
       const { buffer } = bytes;
       if (buffer !== this.#buffer) this.#view = new DataView(buffer);
       this.#bytes = bytes;
       this.#buffer = buffer;
+      this.#offset = bytes.byteOffset;
     }
+    const { length } = bytes;
+    const offset = this.#offset;
     const view = this.#view;
     let end = from;
     let count = 0;
     let anyWrites = false;
     let runs = 0;
     this.readsClock = false;
-    // What the command before began with, up to its first argument: the next one often does, too.
-    let headLength = 0;
-    let before = from;
-    let argc = 0;
-    let writes = false;
+    const head = this.#head;
+    let running: Known | undefined;
     commands: while (end < length) {
-      let at = end + headLength;
-      if (
-        headLength === 0 ||
-        at > length ||
-        !isRepeated(view, offset + before, offset + end, headLength)
-      ) {
-        let known: Known | undefined;
+      let known = this.#headOf;
+      let argc = this.#headArgc;
+      let at = end + this.#headLength;
+      if (at === end || at > length || !isRepeated(head, view, offset + end, at - end)) {
         if (bytes[end] === STAR) {
           argc = this.#number(bytes, end, STAR);
           if (argc < 1 || argc > MAX_ARGUMENTS) break;
           at = this.#endOfArgument(bytes, this.#at, maxBulkBytes);
           if (at < 0) break;
           known = this.#find(bytes, this.#at, at - 2 - this.#at);
-          headLength = at - end;
+          this.#keepHead(offset + end, at - end, argc, known);
         } else {
           const line = inlineRequest(bytes, end, maxBulkBytes);
           if (line === undefined) break;
           known = this.#find(bytes, end, line.nameLength);
           at = line.end;
           argc = 0;
-          headLength = 0;
         }
-        if (known === undefined) break;
-        writes = known.writes;
+      }
+      if (known === undefined) break;
+      if (known !== running) {
+        running = known;
         if (known.readsClock) this.readsClock = true;
         this.#runs[runs] = known;
         this.#before[runs++] = count;
@@ -120,10 +124,9 @@ export class RequestScanner {
         else at = this.#endOfArgument(bytes, at, maxBulkBytes);
         if (at < 0) break commands;
       }
-      before = end;
       end = at;
       count++;
-      if (writes) anyWrites = true;
+      if (known.writes) anyWrites = true;
     }
     this.end = end;
     this.count = count;
@@ -138,6 +141,19 @@ export class RequestScanner {
       this.#runs[run]!.calls.total += end - before;
       end = before;
     }
+  }
+
+  /** `at`: where the head is in the memory that is scanned. */
+  #keepHead(at: number, length: number, argc: number, known: Known | undefined): void {
+    if (length > MAX_HEAD_BYTES) return;
+    const last = length - 4;
+    for (let index = 0; index < last; index += 4) {
+      this.#head.setInt32(index, this.#view.getInt32(at + index, true), true);
+    }
+    this.#head.setInt32(last, this.#view.getInt32(at + last, true), true);
+    this.#headLength = length;
+    this.#headArgc = argc;
+    this.#headOf = known;
   }
 
   /** Where the next argument begins, -1 where this one is not whole, or none; #at is where its bytes do. */
@@ -178,13 +194,13 @@ export class RequestScanner {
   }
 }
 
-/** Whether `length` bytes at `at`, four or more, are those at `from`. */
-function isRepeated(view: DataView, from: number, at: number, length: number): boolean {
+/** Whether `length` bytes at `at`, four or more, are those that `head` begins with. */
+function isRepeated(head: DataView, view: DataView, at: number, length: number): boolean {
   const last = length - 4;
   for (let index = 0; index < last; index += 4) {
-    if (view.getInt32(from + index, true) !== view.getInt32(at + index, true)) return false;
+    if (head.getInt32(index, true) !== view.getInt32(at + index, true)) return false;
   }
-  return view.getInt32(from + last, true) === view.getInt32(at + last, true);
+  return head.getInt32(last, true) === view.getInt32(at + last, true);
 }
 
 /** Bytes of an argument whose length has one digit or two, with all that is around it; 0 for any other. */

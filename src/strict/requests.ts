@@ -46,6 +46,8 @@ export class StrictRequests implements RepliesWanted, Arrivals {
   readonly #waiting = new Map<number, Sealed>();
   #waitingBytes = 0;
   #nextNumber = 1;
+  /** The first one that waits, or else the next one. */
+  #floor = 1;
   /** The next one that is to be sent. */
   #toSend = 1;
   /** What was applied when the first one was sent of those that wait; undefined: none was. */
@@ -87,12 +89,12 @@ export class StrictRequests implements RepliesWanted, Arrivals {
   /** A crowd has two batches under way: members agree on one half while the other half gets its replies. */
   #isDue(): boolean {
     const { half } = this.#crowd;
-    return half !== 0 && this.#askers.length >= half && this.#toSend - this.#floor() < 2;
+    return half !== 0 && this.#askers.length >= half && this.#toSend - this.#floor < 2;
   }
 
   #isReady(isAgreed: boolean): boolean {
     if (this.isEmpty) return false;
-    if (this.#toSend <= this.#floor() || this.#writer.length >= FULL_BYTES) return true;
+    if (this.#toSend <= this.#floor || this.#writer.length >= FULL_BYTES) return true;
     return this.isCrowded ? this.#isDue() : isAgreed;
   }
 
@@ -134,7 +136,7 @@ export class StrictRequests implements RepliesWanted, Arrivals {
     this.#since ??= applied;
     batch.wasSent = true;
     const { bytes, number } = batch;
-    const floor = this.#floor();
+    const floor = this.#floor;
     placeBatch(bytes, { session: this.#session, since: this.#since, number, floor });
     this.#toSend++;
     return bytes;
@@ -147,7 +149,7 @@ export class StrictRequests implements RepliesWanted, Arrivals {
 
   /** What was sent may be lost. */
   sendAgain(): void {
-    this.#toSend = this.#floor();
+    this.#toSend = this.#floor;
   }
 
   repliesTo({ session, number }: BatchPlace): Replies | undefined {
@@ -228,16 +230,11 @@ export class StrictRequests implements RepliesWanted, Arrivals {
     }
   }
 
-  /** The first one that waits. */
-  #floor(): number {
-    if (this.#waiting.size === 0) return this.#nextNumber;
-    return this.#waiting.keys().next().value!;
-  }
-
   #take(number: number): readonly Asker[] | undefined {
     const batch = this.#waiting.get(number);
     if (batch === undefined) return undefined;
     this.#waiting.delete(number);
+    while (this.#floor < this.#nextNumber && !this.#waiting.has(this.#floor)) this.#floor++;
     this.#crowd.leave(batch.askers.length);
     this.#waitingBytes = Math.max(0, this.#waitingBytes - batch.bytes.length);
     this.#writer.reuse(batch.bytes);
@@ -252,6 +249,7 @@ export class StrictRequests implements RepliesWanted, Arrivals {
     this.#session = this.#newSession();
     this.#since = undefined;
     this.#nextNumber = 1;
+    this.#floor = 1;
     this.#toSend = 1;
     for (const batch of rest!) {
       const number = this.#nextNumber++;
