@@ -43,8 +43,9 @@ export interface LogHostParts {
   failed(error: unknown): void;
 }
 
-/** How long nothing may follow a commit until the others are told of it, in ms. */
+/** How long nothing may follow a commit until the others are told of it, in ms; and under a crowd, where such gaps come by chance. */
 const SILENT_MS = 2;
+const CROWDED_SILENT_MS = 6;
 /** How often that may pass under load, until they are told anyway. */
 const MOST_SILENCES = 4;
 /** Of a raft member with this host, which sees to it that what is held back follows. */
@@ -159,10 +160,10 @@ export class LogHost {
 
   /** What the others are not told at once, they are told when no entries follow, when nothing is committed without them, and now and then. */
   #tellLater(times = 1): void {
-    const { raft, runtime } = this.#parts;
+    const { raft, runtime, arrivals } = this.#parts;
     const { log } = raft;
     const [last, committed] = [log.last.index, log.committed];
-    this.#telling = runtime.after(SILENT_MS, () => {
+    this.#telling = runtime.after(arrivals.isCrowded ? CROWDED_SILENT_MS : SILENT_MS, () => {
       this.#telling = undefined;
       if (log.last.index === last || log.committed === committed || times === MOST_SILENCES) {
         this.tellAll();
