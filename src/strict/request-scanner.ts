@@ -4,6 +4,7 @@
  */
 import { fromLatin1 } from "../base/latin1.ts";
 import { inlineRequest } from "./inline-request.ts";
+import { RequestHead } from "./request-head.ts";
 
 /** What is known of a command that goes as it is. */
 interface Known extends Omit<PlainCommand, "name"> {
@@ -19,7 +20,6 @@ const SHORTEST_ARGUMENT = 6;
 const LOWER = 0x20;
 /** Digits of a length that is looked at. */
 const MAX_DIGITS = 9;
-const MAX_HEAD_BYTES = 32;
 /** Arguments of one command. */
 const MAX_ARGUMENTS = 1024 * 1024;
 
@@ -50,11 +50,8 @@ export class RequestScanner {
   #offset = 0;
   #buffer: ArrayBufferLike = new ArrayBuffer(0);
   #view = new DataView(this.#buffer);
-  /** What the last command began with, up to its first argument: the next one often does, too, whoever sends it. 0 bytes: nothing is kept. */
-  readonly #head = new DataView(new ArrayBuffer(MAX_HEAD_BYTES));
-  #headLength = 0;
-  #headArgc = 0;
-  #headOf: Known | undefined;
+  /** Of the last command, whoever has sent it. */
+  readonly #head = new RequestHead<Known>();
 
   constructor(commands: Iterable<PlainCommand>) {
     for (const { name, writes, readsClock, calls } of commands) {
@@ -90,17 +87,16 @@ export class RequestScanner {
     const head = this.#head;
     let running: Known | undefined;
     commands: while (end < length) {
-      let known = this.#headOf;
-      let argc = this.#headArgc;
-      let at = end + this.#headLength;
-      if (at === end || at > length || !isRepeated(head, view, offset + end, at - end)) {
+      let { command: known, argc } = head;
+      let at = end + head.length;
+      if (at === end || at > length || !head.isAt(view, offset + end)) {
         if (bytes[end] === STAR) {
           argc = this.#number(bytes, end, STAR);
           if (argc < 1 || argc > MAX_ARGUMENTS) break;
           at = this.#endOfArgument(bytes, this.#at, maxBulkBytes);
           if (at < 0) break;
           known = this.#find(bytes, this.#at, at - 2 - this.#at);
-          this.#keepHead(offset + end, at - end, argc, known);
+          if (known !== undefined) head.keep(view, offset + end, at - end, argc, known);
         } else {
           const line = inlineRequest(bytes, end, maxBulkBytes);
           if (line === undefined) break;
@@ -143,19 +139,6 @@ export class RequestScanner {
     }
   }
 
-  /** `at`: where the head is in the memory that is scanned. */
-  #keepHead(at: number, length: number, argc: number, known: Known | undefined): void {
-    if (length > MAX_HEAD_BYTES) return;
-    const last = length - 4;
-    for (let index = 0; index < last; index += 4) {
-      this.#head.setInt32(index, this.#view.getInt32(at + index, true), true);
-    }
-    this.#head.setInt32(last, this.#view.getInt32(at + last, true), true);
-    this.#headLength = length;
-    this.#headArgc = argc;
-    this.#headOf = known;
-  }
-
   /** Where the next argument begins, -1 where this one is not whole, or none; #at is where its bytes do. */
   #endOfArgument(bytes: Uint8Array, from: number, maxBulkBytes: number): number {
     const length = this.#number(bytes, from, DOLLAR);
@@ -192,15 +175,6 @@ export class RequestScanner {
     }
     return undefined;
   }
-}
-
-/** Whether `length` bytes at `at`, four or more, are those that `head` begins with. */
-function isRepeated(head: DataView, view: DataView, at: number, length: number): boolean {
-  const last = length - 4;
-  for (let index = 0; index < last; index += 4) {
-    if (head.getInt32(index, true) !== view.getInt32(at + index, true)) return false;
-  }
-  return head.getInt32(last, true) === view.getInt32(at + last, true);
 }
 
 /** Bytes of an argument whose length has one digit or two, with all that is around it; 0 for any other. */

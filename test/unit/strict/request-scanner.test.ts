@@ -93,3 +93,21 @@ it("stops in front of a command that came in part, wherever it is cut", () => {
     expect(scan(FIRST + second.slice(0, length)).end).toBe(FIRST.length);
   }
 });
+
+it.each([
+  request("x"),
+  request("get", "a"),
+  request("evalsha", "a"),
+  request("zrangebyx", "a"),
+  request("bitfield_ro", "a"),
+])("takes no other request for %j, which came before it", (text) => {
+  const name = text.split("\r\n")[2]!;
+  const own = new RequestScanner([{ name, writes: false, readsClock: false, calls: { total: 0 } }]);
+  const bytes = new TextEncoder().encode(text);
+  for (let at = 0; at < text.indexOf(name) + name.length + 2; at++) {
+    own.scan(bytes, 0, 100);
+    expect(own.count).toBe(1);
+    own.scan(bytes.with(at, 0x37), 0, 100);
+    expect(own.count, `a 7 at ${at}`).toBe(text[at] === "7" ? 1 : 0);
+  }
+});
