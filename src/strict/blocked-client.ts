@@ -15,9 +15,13 @@ export interface BlockedParts {
   readonly units: Pick<Units, "errorReplies">;
   readonly runtime: Pick<Runtime, "after">;
   readonly clients: Pick<ClientRegistry, "setWaiting">;
+  /** The client gets an error that the log has not made. */
+  failed(line: Uint8Array): void;
   /** Has the command run by the log, with these arguments; without any, the others only hear that it waits no more. Rejects with StrictError. */
   attempt(waiter: WaiterId, words: readonly Uint8Array[] | undefined): Promise<Done>;
 }
+
+const UNBLOCKED_REPLY = new TextEncoder().encode(`-${UNBLOCKED}\r\n`);
 
 export class BlockedClient {
   readonly reply: LaterReply;
@@ -45,7 +49,9 @@ export class BlockedClient {
       if (wish === undefined) return raw(replies);
       const found = await this.#wait(id, wish.args ?? words, wish);
       if (found !== undefined) return raw(found);
-      return (reply) => (this.#end === "error" ? reply.error(UNBLOCKED) : reply.nullArray());
+      if (this.#end !== "error") return (reply) => reply.nullArray();
+      this.#parts.failed(UNBLOCKED_REPLY);
+      return raw(UNBLOCKED_REPLY);
     } catch (error) {
       return raw(this.#parts.units.errorReplies(error, 1));
     } finally {

@@ -75,7 +75,7 @@ const NEEDS_ALL_KEYS =
 export class StrictDatabases implements StrictDoor {
   readonly group: StrictMember;
   readonly changes: ChangeStreams;
-  readonly figures = new TableFigures();
+  readonly figures = new TableFigures(() => this.#lines.counts);
   readonly describe = (host: DescribingHost) => describeStrict(this, host);
   readonly recover = (word: string | undefined) => recoverStrict(this.group, word);
   readonly addMetrics = addStrictMetrics;
@@ -229,10 +229,8 @@ export class StrictDatabases implements StrictDoor {
   ): LaterReply {
     if (row.facts.flags.includes("blocking")) {
       const parts = {
-        lines: this.#lines,
-        runtime: this.#parts.runtime,
-        clients,
-        units: this.#units,
+        ...{ lines: this.#lines, runtime: this.#parts.runtime, clients, units: this.#units },
+        failed: (line: Uint8Array) => this.figures.countError(line, row.fullName),
       };
       const attempt = this.#attempt.bind(this, session);
       return new BlockedClient({ ...parts, attempt }, session.facts.id, wordsOf(args)).reply;

@@ -326,7 +326,7 @@ export class StrictMachine {
     addScripts?.(store);
     const runner = new UnitRunner(store, table, log);
     runner.onAttempt = (waiter, wanted) => this.waiting?.hear(waiter, wanted);
-    runner.onError = (line) => this.onError(line);
+    runner.onError = (line, command) => this.onError(line, command);
     return { secret, store, runner, isMoving: false };
   }
 

@@ -21,6 +21,7 @@ import type { Unit } from "./entry.ts";
 import { NumberedWrites } from "./numbered-writes.ts";
 import { setMarks, takeMarks } from "./reply-marks.ts";
 import type { EntryScripts } from "./script-writes.ts";
+import type { HearError } from "./table-figures.ts";
 import { decodeTransaction, encodeReplies, type StrictTransaction } from "./transaction.ts";
 import type { Waiting, Wanted } from "./waiting-lines.ts";
 import { type PlacedKey, Watches } from "./watches.ts";
@@ -49,8 +50,8 @@ export class UnitRunner {
   readonly numbered = new NumberedWrites();
   /** Hears of the attempts of clients that may wait. */
   onAttempt: Waiting["hear"] = () => {};
-  /** Hears of the errors that the host makes for who wants the replies, each from its "-" on. */
-  onError: (line: Uint8Array) => void = () => {};
+  /** Hears of the errors that the host makes for who wants the replies. */
+  onError: HearError = () => {};
   /** Whether somebody wants the replies to what runs. */
   #isHeard = false;
   /** What the last command would wait for. */
@@ -239,7 +240,11 @@ export class UnitRunner {
         const { work } = call;
         const slicer = this.#slicer;
         if (slicer !== undefined) {
-          const textOf = (error: unknown) => this.#textOf(error, name, reply);
+          const textOf = (error: unknown): string => {
+            const text = this.#textOf(error, name, reply);
+            this.onError(TEXT.encode(`-${text}`), name);
+            return text;
+          };
           return new SlicedReply({ slicer, work, reply, textOf }).begin(reply);
         }
         runNow(work.steps(reply));
@@ -253,7 +258,7 @@ export class UnitRunner {
       if (name === BY_DIGEST) this.#noteScript();
     }
     const written = this.#isHeard ? reply.view() : undefined;
-    if (written?.[before] === MINUS) this.onError(written.subarray(before));
+    if (written?.[before] === MINUS) this.onError(written.subarray(before), name);
     return undefined;
   }
 

@@ -12,6 +12,7 @@ import { Group } from "../store/commands/stream/groups.ts";
 import { StreamValue } from "../store/commands/stream/stream-value.ts";
 import { Elements } from "../store/elements.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import type { AwaitedCounts } from "../store/waits/key-waits.ts";
 import type { AwaitedType } from "../store/waits/key-wish.ts";
 
 /** A client that waits: at which member, in this life of it, and which one there. */
@@ -93,6 +94,16 @@ export class WaitingLines implements Waiting {
     this.#self = self;
     this.#runtime = runtime;
     this.#hurry = hurry;
+  }
+
+  /** Of the clients of this member. */
+  get counts(): AwaitedCounts {
+    const own = [...this.#waiters.values()].filter(({ member }) => member === this.#self);
+    const lines = own.flatMap((waiter) => waiter.lines);
+    const keysOf = (some: readonly Line[]) =>
+      new Set(some.map(({ database, key }) => `${database} ${latin1(key)}`)).size;
+    const ofGroups = lines.filter(({ group }) => group !== undefined);
+    return { keys: keysOf(lines), withRemoval: keysOf(ofGroups) };
   }
 
   /** A client of this member may have to wait: `call` has it try again. */

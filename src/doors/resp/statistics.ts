@@ -5,6 +5,7 @@ import { KERNEL_COMMANDS } from "../../base/generated/commands.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { FIGURE } from "../../store/kernel/kernel.ts";
+import type { AwaitedCounts } from "../../store/waits/key-waits.ts";
 import type { ClientRegistry } from "./clients.ts";
 
 /** A number that only grows, and what it was at the last CONFIG RESETSTAT. */
@@ -79,7 +80,12 @@ const MAX_ERROR_CODE = 32;
 export interface AddedFigures {
   /** Commands of this node's clients that have gone there as they came, by their names. */
   readonly calls: ReadonlyMap<string, Counter>;
+  /** Of all commands of this node's clients there, those that have failed since the last reset(). */
+  failedOf(command: string): number;
   of(name: keyof typeof FIGURE): number;
+  /** Keys there at which clients of this node wait. */
+  awaited(): AwaitedCounts;
+  reset(): void;
   /** Tells of the error replies that their kernel has not counted, each from its "-" on. */
   onError(listener: (line: Uint8Array) => void): void;
 }
@@ -251,7 +257,7 @@ export class Statistics {
   /** CONFIG RESETSTAT, but for the counters of each command. */
   reset(): void {
     this.hostCommands.reset();
-    for (const counter of this.#added?.calls.values() ?? []) counter.reset();
+    this.#added?.reset();
     for (const counter of this.#hostErrors.values()) counter.reset();
     this.#kernelAtReset = KERNEL_COMMANDS.map((_, number) => this.#kernelCountsEver(number));
     for (const name of GROWING_FIGURES) this.#figuresAtReset.set(name, this.figure(name));

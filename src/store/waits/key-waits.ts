@@ -31,6 +31,12 @@ interface AwaitedKey {
   readonly waits: Set<KeyWait>;
 }
 
+/** Keys that somebody waits at, and those of them where somebody hears, too, that they are gone. */
+export interface AwaitedCounts {
+  readonly keys: number;
+  readonly withRemoval: number;
+}
+
 export class KeyWaits {
   readonly #store: AwaitedTable;
   /** By hash and database: see nameOf(). */
@@ -51,8 +57,7 @@ export class KeyWaits {
     return this.#keys.size === 0;
   }
 
-  /** Keys that somebody waits at, and those of them where somebody hears, too, that they are gone. */
-  get counts(): { readonly keys: number; readonly withRemoval: number } {
+  get counts(): AwaitedCounts {
     const places = [...this.#keys.values()].flat();
     const withRemoval = places.filter(({ waits }) => [...waits].some((wait) => wait.mindsRemoval));
     return { keys: places.length, withRemoval: withRemoval.length };

@@ -186,6 +186,61 @@ describe.each([
       "errorstat_WRONGTYPE:count=4",
     ]);
     for (const other of nodes.slice(0, -1)) expect(await errorsOf(other)).toEqual([]);
+    const failures = async () => {
+      const lines = String(await last.execute(["INFO", "commandstats"]));
+      const found = lines.matchAll(/cmdstat_(\w+):.*failed_calls=([1-9]\d*)/g);
+      return [...found].map(([, name, count]) => `${name} ${count}`).toSorted();
+    };
+    expect(await failures()).toEqual(["blpop 1", "incr 1", "llen 1", "lpush 2", "setbit 1"]);
+    await last.execute(["CONFIG", "RESETSTAT"]);
+    await expect(last.execute(["INCR", "text"])).rejects.toThrow("not an integer");
+    await expect(last.execute(["LCS", "text", "text", "NONE"])).rejects.toThrow("syntax");
+    expect(await failures()).toEqual(["incr 1", "lcs 1"]);
+  });
+
+  it("counts changes, and the keys at which its own clients wait", async () => {
+    const figureOf = async (node: Node, name: string) =>
+      Number(new RegExp(`\\n${name}:(\\d+)`).exec(String(await node.execute(["INFO"])))![1]);
+    await last.execute(["FLUSHALL"]);
+    await last.execute(["CONFIG", "RESETSTAT"]);
+    const before = await figureOf(last, "rdb_changes_since_last_save");
+    await last.execute(["MSET", "a", "1", "b", "2"]);
+    expect(await figureOf(last, "rdb_changes_since_last_save")).toBe(before + 2);
+    await last.execute(["XGROUP", "CREATE", "stream", "group", "$", "MKSTREAM"]);
+    const waits = [
+      "BLPOP x y 0",
+      "BZPOPMIN y 0",
+      "XREADGROUP GROUP group c BLOCK 0 STREAMS stream >",
+    ];
+    const sockets = waits.map((line) => {
+      const socket = createConnection(last.address);
+      onTestFinished(() => void socket.destroy());
+      socket.write(`CLIENT SETNAME waits\r\n${line}\r\n`);
+      return socket;
+    });
+    const blocked = (count: number) =>
+      until(
+        async () => (await figureOf(last, "blocked_clients")) === count,
+        () => `not ${count} clients wait`,
+      );
+    await blocked(3);
+    expect(await figureOf(last, "total_blocking_keys")).toBe(3);
+    expect(await figureOf(last, "total_blocking_keys_on_nokey")).toBe(1);
+    for (const other of nodes.slice(0, -1)) {
+      await other.get("a");
+      expect(await figureOf(other, "total_blocking_keys")).toBe(0);
+    }
+    const ask = async (lines: string) =>
+      String(Buffer.concat(await createConnection(last.address).end(lines).toArray()));
+    for (const [, id] of (await ask("CLIENT LIST\r\n")).matchAll(/^id=(\d+) .*name=waits /gm)) {
+      expect(await ask(`CLIENT UNBLOCK ${id} ERROR\r\n`)).toBe(":1\r\n");
+    }
+    for (const socket of sockets) socket.write("QUIT\r\n");
+    for (const socket of sockets) expect(String(await socket.toArray())).toContain("-UNBLOCKED");
+    expect(await figureOf(last, "total_blocking_keys")).toBe(0);
+    const info = String(await last.execute(["INFO", "errorstats", "commandstats"]));
+    expect(info).toContain("errorstat_UNBLOCKED:count=3\r\n");
+    expect(info).toMatch(/cmdstat_blpop:.*failed_calls=1\r/);
   });
 
   it("takes many commands in lines, with few entries of the log", async () => {

@@ -52,6 +52,7 @@ class Cluster {
           throw error;
         },
       },
+      failed: () => {},
       clients: { setWaiting: (_, release) => void this.releases.set(name, release) },
       attempt: async (waiter, words) => {
         const commands =

@@ -5,13 +5,15 @@ import type { Section } from "./section.ts";
 export const clients: Section = {
   title: "Clients",
   byDefault: true,
-  lines({ clients: registry, settings, store }) {
+  lines({ clients: registry, settings, store, strict }) {
     let longestInput = 0;
     let longestOutput = 0;
     for (const handle of registry) {
       longestInput = Math.max(longestInput, handle.pendingInputBytes);
       longestOutput = Math.max(longestOutput, handle.pendingOutputBytes);
     }
+    const own = store.waits.counts;
+    const added = strict?.figures.awaited();
     return [
       ["connected_clients", registry.size],
       ["cluster_connections", 0],
@@ -21,8 +23,8 @@ export const clients: Section = {
       ["blocked_clients", registry.blocked],
       ["tracking_clients", 0],
       ["clients_in_timeout_table", 0],
-      ["total_blocking_keys", store.waits.counts.keys],
-      ["total_blocking_keys_on_nokey", store.waits.counts.withRemoval],
+      ["total_blocking_keys", own.keys + (added?.keys ?? 0)],
+      ["total_blocking_keys_on_nokey", own.withRemoval + (added?.withRemoval ?? 0)],
     ];
   },
 };

@@ -11,7 +11,7 @@ export const commandstats: Section = {
   lines: (host) => [...host.table.allRows()].flatMap((row) => lineOf(host, row)),
 };
 
-function lineOf({ statistics }: CommandHost, row: CatalogueRow) {
+function lineOf({ statistics, strict }: CommandHost, row: CatalogueRow) {
   const { fullName, counters, kernelNumber } = row;
   const kernel = statistics.kernelCounts(kernelNumber);
   const calls = statistics.callsOf(row);
@@ -19,7 +19,8 @@ function lineOf({ statistics }: CommandHost, row: CatalogueRow) {
   if (calls === 0 && rejected === 0) return [];
   const microseconds = Math.round(counters.microseconds.sinceReset);
   const perCall = calls === 0 ? 0 : microseconds / calls;
-  const failed = counters.failed.sinceReset + kernel.failed;
+  const failed =
+    counters.failed.sinceReset + kernel.failed + (strict?.figures.failedOf(fullName) ?? 0);
   const value = `calls=${calls},usec=${microseconds},usec_per_call=${perCall.toFixed(2)},rejected_calls=${rejected},failed_calls=${failed}`;
   const line: Line = [`cmdstat_${fullName}`, value];
   return [line];

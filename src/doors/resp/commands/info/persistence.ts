@@ -32,10 +32,10 @@ function loadingLines({ ring, runtime, startedAt }: CommandHost): readonly Line[
   ];
 }
 
-function fileLines({ store, kept }: CommandHost): readonly Line[] {
+function fileLines({ store, statistics, kept }: CommandHost): readonly Line[] {
   return [
     // There are no snapshots of Redis's kind: all changes since the start.
-    ["rdb_changes_since_last_save", store.figure("changes")],
+    ["rdb_changes_since_last_save", statistics.figure("changes")],
     ["rdb_bgsave_in_progress", 0],
     ["rdb_last_bgsave_status", "ok"],
     ["aof_enabled", kept === undefined ? 0 : 1],
