@@ -12,7 +12,7 @@
  * run as one.
  */
 import { RingletError } from "../base/errors.ts";
-import { f64At, setF64, setU32, setU64, u32At, u64At } from "../base/little-endian.ts";
+import { setU32 } from "../base/little-endian.ts";
 import type { ReadsFrom } from "../doors/resp/session.ts";
 import { MOST_ENDS } from "./reply-marks.ts";
 
@@ -147,10 +147,11 @@ export class BatchWriter {
 
 /** Says where a batch stands that is sent. */
 export function placeBatch(batch: Uint8Array, { session, since, number, floor }: BatchPlace): void {
-  setU64(batch, HEAD_BYTES, session);
-  setF64(batch, HEAD_BYTES + 8, since);
-  setF64(batch, HEAD_BYTES + 16, number);
-  setF64(batch, HEAD_BYTES + 24, floor);
+  const view = viewOf(batch);
+  view.setBigUint64(HEAD_BYTES, session, true);
+  view.setFloat64(HEAD_BYTES + 8, since, true);
+  view.setFloat64(HEAD_BYTES + 16, number, true);
+  view.setFloat64(HEAD_BYTES + 24, floor, true);
 }
 
 /** Makes an entry of a batch: the leader says when it happens, and what its state is. */
@@ -176,8 +177,9 @@ export function encodeBegin(time: number, secret: Uint8Array): Uint8Array {
 export function decodeEntry(entry: Uint8Array): StrictEntry {
   const kind = KINDS[entry[0] ?? KINDS.length];
   if (entry.length < HEAD_BYTES || kind === undefined) throw badEntry();
-  const time = f64At(entry, 1);
-  const of = { index: f64At(entry, 9), digest: u32At(entry, 17) };
+  const view = viewOf(entry);
+  const time = view.getFloat64(1, true);
+  const of = { index: view.getFloat64(9, true), digest: view.getUint32(17, true) };
   switch (kind) {
     case "begin":
       return { kind, time, of, secret: entry.slice(HEAD_BYTES, HEAD_BYTES + SECRET_BYTES) };
@@ -185,31 +187,31 @@ export function decodeEntry(entry: Uint8Array): StrictEntry {
       return { kind, time, of };
     case "spread":
     case "batch":
-      return { kind: "batch", time, of, batch: decodeBatch(entry, kind === "spread") };
+      return { kind: "batch", time, of, batch: decodeBatch(entry, view, kind === "spread") };
   }
 }
 
-function decodeBatch(entry: Uint8Array, isSpread: boolean): Batch {
+function decodeBatch(entry: Uint8Array, view: DataView, isSpread: boolean): Batch {
   if (entry.length < START) throw badEntry();
   return {
-    session: u64At(entry, HEAD_BYTES),
-    since: f64At(entry, HEAD_BYTES + 8),
-    number: f64At(entry, HEAD_BYTES + 16),
-    floor: f64At(entry, HEAD_BYTES + 24),
-    units: (as) => (isSpread ? spreadUnits(entry, as) : unitsOf(entry, as)),
+    session: view.getBigUint64(HEAD_BYTES, true),
+    since: view.getFloat64(HEAD_BYTES + 8, true),
+    number: view.getFloat64(HEAD_BYTES + 16, true),
+    floor: view.getFloat64(HEAD_BYTES + 24, true),
+    units: (as) => (isSpread ? spreadUnits(entry, view, as) : unitsOf(entry, view, as)),
   };
 }
 
-function unitsOf(entry: Uint8Array, as: UnitsAs): readonly Unit[] {
+function unitsOf(entry: Uint8Array, view: DataView, as: UnitsAs): readonly Unit[] {
   const end = entry.length - COUNT_BYTES;
-  const heads = end - u32At(entry, end) * UNIT_HEAD_BYTES;
+  const heads = end - view.getUint32(end, true) * UNIT_HEAD_BYTES;
   if (heads < START) throw badEntry();
   const units: Unit[] = [];
   let from = START;
   for (let at = heads; at < end; ) {
     const flags = entry[at]!;
     const database = entry[at + 1]!;
-    let to = from + u32At(entry, at + 2);
+    let to = from + view.getUint32(at + 2, true);
     at += UNIT_HEAD_BYTES;
     const mayJoin = as !== "each" && (flags & (FLAG.transaction | FLAG.read)) === 0;
     let ends: number[] | undefined;
@@ -218,7 +220,7 @@ function unitsOf(entry: Uint8Array, as: UnitsAs): readonly Unit[] {
         ends ??= [to - from];
         if (ends.length === MOST_ENDS) break;
       }
-      to += u32At(entry, at + 2);
+      to += view.getUint32(at + 2, true);
       ends?.push(to - from);
       at += UNIT_HEAD_BYTES;
     }
@@ -232,11 +234,11 @@ function unitsOf(entry: Uint8Array, as: UnitsAs): readonly Unit[] {
   return units;
 }
 
-function spreadUnits(entry: Uint8Array, as: UnitsAs): readonly Unit[] {
+function spreadUnits(entry: Uint8Array, view: DataView, as: UnitsAs): readonly Unit[] {
   const units: Unit[] = [];
   for (let at = START; at < entry.length; ) {
     const start = at + UNIT_HEAD_BYTES;
-    const end = start + (start > entry.length ? 0 : u32At(entry, at + 2));
+    const end = start + (start > entry.length ? 0 : view.getUint32(at + 2, true));
     if (end > entry.length) throw badEntry();
     const unit = unitAt(entry[at]!, entry[at + 1]!, entry.subarray(start, end));
     if (as !== "writes" || !unit.isRead) units.push(unit);
@@ -263,10 +265,11 @@ function writeHead(
   time: number,
   { index, digest }: StateDigest,
 ): void {
-  entry[0] = KINDS.indexOf(kind);
-  setF64(entry, 1, time);
-  setF64(entry, 9, index);
-  setU32(entry, 17, digest);
+  const view = viewOf(entry);
+  view.setUint8(0, KINDS.indexOf(kind));
+  view.setFloat64(1, time, true);
+  view.setFloat64(9, index, true);
+  view.setUint32(17, digest, true);
 }
 
 const flagsOf = ({ protocol, noTouch, isRead, isTransaction, isEviction, isFull }: Unit): number =>
@@ -276,6 +279,9 @@ const flagsOf = ({ protocol, noTouch, isRead, isTransaction, isEviction, isFull 
   (isTransaction ? FLAG.transaction : 0) |
   (isEviction === true ? FLAG.eviction : 0) |
   (isFull === true ? FLAG.full : 0);
+
+const viewOf = (bytes: Uint8Array): DataView =>
+  new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
 const badEntry = (): RingletError =>
   new RingletError(
