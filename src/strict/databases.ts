@@ -7,6 +7,8 @@ import { describeStrict } from "../doors/described-strict.ts";
 import { addStrictMetrics } from "../doors/metrics/strict-metrics.ts";
 import { sizeOf } from "../doors/resp/admission.ts";
 import type { ClientRegistry } from "../doors/resp/clients.ts";
+import { Redirects } from "../doors/resp/clustering/redirects.ts";
+import { Replication } from "../doors/resp/clustering/replication.ts";
 import { recoverStrict } from "../doors/resp/commands/ringlet/recovery.ts";
 import { encodeRequest, type Feeder, type LaterReply, laterBytes } from "../doors/resp/feeder.ts";
 import type { NumberedWrite, Session } from "../doors/resp/session.ts";
@@ -79,6 +81,10 @@ export class StrictDatabases implements StrictDoor {
   readonly describe = (host: DescribingHost) => describeStrict(this, host);
   readonly recover = (word: string | undefined) => recoverStrict(this.group, word);
   readonly addMetrics = addStrictMetrics;
+  readonly redirects: StrictDoor["redirects"] = (parts) =>
+    new Redirects({ ...parts, strict: this });
+  readonly replication: StrictDoor["replication"] = (parts) =>
+    new Replication({ ...parts, group: this.group });
   readonly order = (unit: Unit) => this.#units.propose(unit);
   readonly watch: StrictDoor["watch"] = (session, args) =>
     this.#transactions.watch(session, wordsOf(args).slice(1));

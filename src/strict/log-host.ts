@@ -3,7 +3,7 @@
  * durable, more comes together for the next time. It also keeps the log short.
  */
 import type { Runtime, Timer } from "../base/runtime.ts";
-import type { LogFigures } from "../doors/resp/strict-door.ts";
+import type { LogFigures } from "../doors/resp/strict-group.ts";
 import { type Entry, type Snapshot, sizeOf } from "../raft/entry.ts";
 import type { DurableMark } from "../raft/log.ts";
 import type { Message } from "../raft/message.ts";

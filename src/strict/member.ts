@@ -3,7 +3,7 @@
  *
  *   units of clients ──> StrictRequests ──> the leader's log ──> machine of every member ──> replies, at the member that was asked
  */
-import type { LogFigures } from "../doors/resp/strict-door.ts";
+import type { LogFigures } from "../doors/resp/strict-group.ts";
 import type { KeptGroup } from "../group/group-store.ts";
 import type { Management } from "../group/operator.ts";
 import { OwnMember } from "../group/own-member.ts";

@@ -4,7 +4,6 @@ import type { MetricRegistry } from "../../base/metrics.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { DescribedGroup } from "../../group/described-group.ts";
-import type { GroupStatus } from "../../group/status.ts";
 import type { WatchedKey } from "../../ring/commands/execute-request.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { ChangeStreams } from "../../store/changes/streams.ts";
@@ -12,9 +11,12 @@ import type { CommandWatch } from "../../store/command-watch.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { CatalogueRow } from "./catalogue.ts";
 import type { ClientRegistry } from "./clients.ts";
+import type { Redirects, RedirectsParts } from "./clustering/redirects.ts";
+import type { Replication, ReplicationParts } from "./clustering/replication.ts";
 import type { FeedClient, Feeder, LaterReply } from "./feeder.ts";
 import type { NumberedWrite, Session } from "./session.ts";
 import type { AddedFigures } from "./statistics.ts";
+import type { AgreedDatabases } from "./strict-group.ts";
 import type { Transaction } from "./transaction.ts";
 
 /** The error of a transaction that has or watches keys of strict databases and of others. */
@@ -37,35 +39,6 @@ export interface DoorFeeder extends Pick<Feeder, "scan" | "hostCommands"> {
     parts: readonly Uint8Array[],
     total: number,
   ): ReturnType<Feeder["feed"]>;
-}
-
-/** A log, and when it was shortened last because the state stands for its beginning. */
-export interface LogFigures {
-  readonly entries: number;
-  readonly bytes: number;
-  /** So many ms ago; undefined: never. */
-  readonly shortenedMs: number | undefined;
-}
-
-/** The group of members that agrees on them, for operators. */
-export interface StrictGroup {
-  /** Who leads, as groups name members; undefined: nobody is known to. */
-  readonly leader: string | undefined;
-  /** Whether this member does. */
-  readonly leads: boolean;
-  /** Why nothing can be done for a while; undefined: it can, or somebody will lead in a moment. */
-  readonly hopeless: string | undefined;
-  /** Calls `listener` when somebody else leads than before, or nobody; returns what ends that. */
-  onLeader(listener: () => void): () => void;
-  readonly status: GroupStatus | undefined;
-  readonly hindrance: string | undefined;
-  readonly isReady: boolean;
-  /** What lies in the log of this member; undefined: it has none yet. */
-  readonly log: LogFigures | undefined;
-  /** States that it has copied from others. */
-  readonly takenStates: number;
-  manage(action: "add" | "remove" | "lead", member: string): Promise<void>;
-  recover(): void;
 }
 
 /** A command as these databases look at it. */
@@ -93,8 +66,7 @@ export interface DescribingHost {
   };
 }
 
-export interface StrictDoor {
-  readonly group: StrictGroup;
+export interface StrictDoor extends AgreedDatabases {
   /** Has the log of this member outlive a loss of power; undefined: it is kept in memory only. */
   readonly disk: { sync(): Promise<void> } | undefined;
   /** How old reads may be that this member answers by itself, in ms; undefined: nobody knows. */
@@ -106,10 +78,11 @@ export interface StrictDoor {
   /** `view`: what describe() returns. */
   addMetrics(metrics: MetricRegistry, view: () => DescribedGroup | undefined): void;
   readonly figures: AddedFigures;
+  /** What clients of Redis Cluster and of Sentinel need of them. They make it, so that a node without them does not load it. */
+  redirects(parts: Omit<RedirectsParts, "strict">): Redirects;
+  replication(parts: Omit<ReplicationParts, "group">): Replication;
   /** What changes in them, as this member takes it. */
   readonly changes: ChangeStreams;
-  /** Whether a database is one of them. */
-  covers(database: number): boolean;
   /** The table of a database as this member has it; undefined: it is none of them, or not there yet. */
   storeOf(index: number): EmbeddedStore | undefined;
   /** Stands in front of a feeder: takes the requests that go to these databases as they are. */

@@ -5,8 +5,8 @@ import type { ClientRegistry } from "../clients.ts";
 import type { Channels } from "../messages/channels.ts";
 import type { ClusterMembers } from "../pushes/members-news.ts";
 import type { StrictDoor } from "../strict-door.ts";
-import { Redirects } from "./redirects.ts";
-import { Replication } from "./replication.ts";
+import type { Redirects } from "./redirects.ts";
+import type { Replication } from "./replication.ts";
 import { ServingMembers } from "./serving-members.ts";
 import { SwitchNews } from "./switch-news.ts";
 
@@ -36,8 +36,8 @@ export class Clustering {
     const { strict, clients, channels, runtime, clientAddress = () => undefined, name } = parts;
     this.serving = new ServingMembers({ ...parts, clientAddress });
     const { serving } = this;
-    this.redirects = strict && new Redirects({ strict, clients, serving });
-    this.replication = strict && new Replication({ runtime, serving, group: strict.group });
+    this.redirects = strict?.redirects({ clients, serving });
+    this.replication = strict?.replication({ runtime, serving });
     this.news = new SwitchNews({ strict, serving, channels, name });
   }
 }

@@ -7,12 +7,12 @@ import type { Arguments } from "../../../store/arguments.ts";
 import { type Command, CommandError } from "../../../store/commands/command.ts";
 import type { ClientRegistry } from "../clients.ts";
 import type { Session } from "../session.ts";
-import type { StrictDoor } from "../strict-door.ts";
+import type { AgreedDatabases } from "../strict-group.ts";
 import { keySlot } from "./key-slot.ts";
 import type { ServingMembers } from "./serving-members.ts";
 
 export interface RedirectsParts {
-  readonly strict: StrictDoor;
+  readonly strict: AgreedDatabases;
   readonly serving: ServingMembers;
   readonly clients: ClientRegistry;
 }

@@ -9,14 +9,14 @@ import { placeName } from "../../../ring/placement/member.ts";
 import type { MemberView } from "../../../ring/report/view.ts";
 import type { ClusterMembers } from "../pushes/members-news.ts";
 import type { Session } from "../session.ts";
-import type { StrictDoor } from "../strict-door.ts";
+import type { AgreedDatabases } from "../strict-group.ts";
 import { SLOTS } from "./key-slot.ts";
 
 export interface ServingParts {
   readonly runtime: Pick<Runtime, "after">;
   /** Undefined for a node that is alone. */
   readonly members: ClusterMembers | undefined;
-  readonly strict: StrictDoor | undefined;
+  readonly strict: AgreedDatabases | undefined;
   /** Where clients reach this node, as it tells others; undefined: nowhere. */
   readonly clientAddress: () => HostPort | undefined;
   /** Forty hexadecimal digits that name a node that is alone. */

@@ -1,10 +1,10 @@
 /** Tells clients that follow a Sentinel when another member leads: the messages that a Sentinel publishes then. Each member tells its own clients. */
 import type { Channels } from "../messages/channels.ts";
-import type { StrictDoor } from "../strict-door.ts";
+import type { AgreedDatabases } from "../strict-group.ts";
 import type { ServingMember, ServingMembers } from "./serving-members.ts";
 
 export interface SwitchNewsParts {
-  readonly strict: StrictDoor | undefined;
+  readonly strict: AgreedDatabases | undefined;
   readonly serving: ServingMembers;
   readonly channels: Pick<Channels, "tell">;
   /** Of the cluster; undefined for a node that is alone. */

@@ -7,7 +7,7 @@ import type { GroupMember, GroupRole, Votes } from "../../../../group/status.ts"
 import { CommandError, syntaxError } from "../../../../store/commands/command.ts";
 import type { LaterReply } from "../../feeder.ts";
 import { type CommandHost, type SessionCommand, subcommand } from "../../session-command.ts";
-import type { StrictGroup } from "../../strict-door.ts";
+import type { StrictGroup } from "../../strict-group.ts";
 import { RINGLET, whenGroupsCome } from "./family.ts";
 
 type Agreeing = Pick<StrictGroup, "status" | "hindrance" | "manage" | "recover">;

@@ -1,6 +1,6 @@
 /** What an operator must know before a member of strict databases decides alone (RINGLET GROUP RECOVER strict). */
 import { CommandError } from "../../../../store/commands/command.ts";
-import type { StrictGroup } from "../../strict-door.ts";
+import type { StrictGroup } from "../../strict-group.ts";
 
 /** What says in the command that writes may be lost. */
 const ACCEPTS_LOSS = "accept-data-loss";
