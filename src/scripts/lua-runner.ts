@@ -78,7 +78,7 @@ export class LuaRunner {
 
   /** Whether the script that runs has written anything. */
   get hasWritten(): boolean {
-    return this.rights.hasWritten || this.#lua?.scripts.wroteItself() === 1;
+    return this.#commands?.hasWritten === true;
   }
 
   /** Bytes that scripts use now. */

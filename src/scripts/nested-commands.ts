@@ -273,14 +273,19 @@ export class NestedCommands {
   /** Whether a script may add data. What it has begun it may end, whatever the limit. */
   #hasRoom(): boolean {
     const store = this.#store;
-    const { isFull, allowsOom, hasWritten } = this.rights;
+    const { isFull, allowsOom } = this.rights;
     if (this.#isOverLimit || (store.maxMemoryBytes === 0 && !isFull)) return true;
-    const mayGoOn = allowsOom || hasWritten || this.#lua.scripts.wroteItself() === 1;
+    const mayGoOn = allowsOom || this.hasWritten;
     if (isFull) return mayGoOn;
     if (!store.makeRoom(0) && !mayGoOn) return false;
     this.#isOverLimit = true;
     store.kernel.setMaxMemory(0, 0);
     return true;
+  }
+
+  /** Whether the script that runs has written anything, through here or by itself. */
+  get hasWritten(): boolean {
+    return this.rights.hasWritten || this.#lua.scripts.wroteItself() === 1;
   }
 
   #refuse(text: string): number {
