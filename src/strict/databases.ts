@@ -65,11 +65,6 @@ export interface DatabasesParts {
 const OWN_WAY: ReadonlySet<string> = new Set(["migrate", "watch"]);
 /** Those that look at the table of the node, though no argument of theirs counts as a key. */
 const ON_OWN_TABLE: ReadonlySet<string> = new Set(["debug object", "debug populate"]);
-/** Reads whose replies change with the time alone. */
-const READ_CLOCK: ReadonlySet<string> = new Set([
-  ...["eval_ro", "evalsha_ro", "fcall_ro"],
-  ...["object|idletime", "xinfo|consumers", "xpending"],
-]);
 const NOBODY: UnitClient = { database: 0, protocol: 2, noTouch: true, reads: "newest" };
 const NEEDS_ALL_KEYS =
   "NOPERM scripts in strict databases need a ticket for all keys and commands; nothing was run";
@@ -145,7 +140,7 @@ export class StrictDatabases implements StrictDoor {
       plain.map((command) => ({
         name: command.name,
         writes: command.flags.includes("write") || keepsResults(command),
-        readsClock: READ_CLOCK.has(command.name),
+        readsClock: command.readsClock === true,
         calls: this.figures.counterFor(command.name),
       })),
     );
@@ -246,7 +241,7 @@ export class StrictDatabases implements StrictDoor {
     const { numbered } = session;
     session.numbered = undefined;
     return numbered === undefined
-      ? this.#runWords(session, words, isRead, READ_CLOCK.has(row.fullName))
+      ? this.#runWords(session, words, isRead, row.facts.readsClock)
       : this.#runOnce(session, words, numbered);
   }
 

@@ -27,6 +27,7 @@ const freq: Subcommand = {
 const idletime: Subcommand = {
   ...about("idletime", "2.2.3", "Answers how many seconds ago a key was last looked at."),
   help: ["Answers how many seconds ago <key> was last looked at."],
+  readsClock: true,
   run: withEntry(({ database, reply }, entry) => {
     reply.integer(database.idleSeconds(entry));
   }),

@@ -8,6 +8,7 @@ export const evalRo: Command = {
   name: "eval_ro",
   syntax: "script numkeys [key [key ...]] [arg [arg ...]]",
   redisServer: { withoutKeys: "eval_ro" },
+  readsClock: true,
   since: "7.0.0",
   summary: "Runs a script in Lua that may not write.",
   run(call) {

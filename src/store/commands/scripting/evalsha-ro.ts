@@ -8,6 +8,7 @@ export const evalshaRo: Command = {
   name: "evalsha_ro",
   syntax: "sha1 numkeys [key [key ...]] [arg [arg ...]]",
   redisServer: { withoutKeys: "evalsha_ro" },
+  readsClock: true,
   since: "7.0.0",
   summary: "Runs a script in Lua by its SHA-1; it may not write.",
   run(call) {

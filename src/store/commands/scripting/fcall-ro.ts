@@ -8,6 +8,7 @@ export const fcallRo: Command = {
   name: "fcall_ro",
   syntax: "function numkeys [key [key ...]] [arg [arg ...]]",
   redisServer: { withoutKeys: "fcall_ro" },
+  readsClock: true,
   since: "7.0.0",
   summary: "Runs a function that has the flag no-writes.",
   run(call) {

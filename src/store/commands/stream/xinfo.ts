@@ -14,6 +14,7 @@ const consumers: Subcommand = {
   ...about("consumers", 4, "Tells the consumers of a group."),
   syntax: "key groupname",
   help: ["Tells the consumers of a group."],
+  readsClock: true,
   run: onlyAlone("streams", (call) => {
     const { args, reply, store } = call;
     const group = Group.find(streamAt(call), args.text(3));

@@ -14,6 +14,7 @@ export const xpending: Command = {
   arity: -3,
   syntax: "key group [[IDLE min-idle-time:integer] start:string end:string count [consumer]]",
   flags: ["readonly"],
+  readsClock: true,
   keys: ONE_KEY,
   group: "stream",
   since: "5.0.0",
