@@ -2,12 +2,17 @@
 export class Copies {
   #block = new Uint8Array(0);
   #filled = 0;
+  readonly #blockBytes: number;
+
+  constructor(blockBytes = 64 * 1024) {
+    this.#blockBytes = blockBytes;
+  }
 
   of(bytes: Uint8Array): Uint8Array {
     const { length } = bytes;
-    if (length > BLOCK_BYTES / 8) return bytes.slice();
+    if (length > this.#blockBytes / 8) return bytes.slice();
     if (this.#filled + length > this.#block.length) {
-      this.#block = new Uint8Array(BLOCK_BYTES);
+      this.#block = new Uint8Array(this.#blockBytes);
       this.#filled = 0;
     }
     const at = this.#filled;
@@ -16,5 +21,3 @@ export class Copies {
     return this.#block.subarray(at, this.#filled);
   }
 }
-
-const BLOCK_BYTES = 64 * 1024;

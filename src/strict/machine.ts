@@ -2,6 +2,7 @@
  * What the members of strict databases agree on: a table of its own, and which batches of each member are done. What an entry does depends on
  * the log and this state alone, so the limits of a node (memory, CONFIG) are looked at before something comes into the log.
  */
+import { Copies } from "../base/copies.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import type { Logger } from "../base/logger.ts";
 import type { CommandTable } from "../doors/resp/command-table.ts";
@@ -59,6 +60,8 @@ const MAX_SESSIONS = 4096;
 const DIGESTS = 8192;
 /** Bytes of a part of the state, unless a single record takes more. */
 const PART_BYTES = 256 * 1024;
+/** V8 collects all garbage whenever buffers have grown by a few MB, and the system gives no memory for what is not used. */
+const CHANGES_BLOCK_BYTES = 32 * 1024 * 1024;
 const NOTHING = new Uint8Array(0);
 
 interface Live {
@@ -244,6 +247,7 @@ export class StrictMachine {
   restore(parts: readonly Uint8Array[] = []): StateTaker {
     let hasHead = false;
     const changes: Uint8Array[] = [];
+    const copies = new Copies(CHANGES_BLOCK_BYTES);
     let lastHead: Uint8Array | undefined;
     let live: Live | undefined;
     let time = 0;
@@ -290,7 +294,7 @@ export class StrictMachine {
       },
       takeMoving: ({ kind, bytes }) => {
         if (kind === "page") takeFrames(live!.store, bytes);
-        else if (kind === "change") changes.push(bytes.slice());
+        else if (kind === "change") changes.push(copies.of(bytes));
         else lastHead = bytes.slice();
       },
       takeChange: () => {

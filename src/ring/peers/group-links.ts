@@ -26,8 +26,8 @@ interface Way {
 }
 
 const NOTHING = new Uint8Array(0);
-/** Memory that is kept for each member, in bytes. */
-const MAX_KEPT_BYTES = 1024 * 1024;
+/** Memory that is kept for each member, in bytes: a turn in which a state is given has a few MB. */
+const MAX_KEPT_BYTES = 4 * 1024 * 1024;
 
 export class RingGroupLinks implements GroupLinks {
   readonly self: string;
