@@ -1,6 +1,7 @@
 // What a benchmark writes into docs/performance.md, between the marks of its part.
 
 import { readFileSync, writeFileSync } from "node:fs";
+import { availableParallelism, cpus } from "node:os";
 
 const PAGE = new URL("../../docs/performance.md", import.meta.url);
 
@@ -21,9 +22,12 @@ export function publish({ name, text }: Published): void {
   writeFileSync(PAGE, `${page.slice(0, from)}\n${text.trim()}\n\n${page.slice(to)}`);
 }
 
-/** The command of a part that writes its own results, as its text begins. */
-export const measuredBy = (name: string, isQuick: boolean): string =>
-  `\`npm run bench -- --only ${name} --publish\`${isQuick ? ", with --quick" : ""}.`;
+/** The command and the processors of a part that writes its own results, as its first paragraph. */
+export function measuredBy(name: string, isQuick: boolean): string {
+  const command = `npm run bench -- --only ${name}${isQuick ? " --quick" : ""} --publish`;
+  const processor = cpus()[0]?.model.replace(/\((?:R|TM)\)/g, "") ?? "unknown processor";
+  return `\`${command}\`, on ${availableParallelism()} × ${processor}.\n\n`;
+}
 
 /** A table as the pages have it: its columns are not padded. */
 export function plainTable(

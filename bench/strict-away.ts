@@ -100,7 +100,7 @@ export async function strictAwayBench(
     }
   }
   const text = [
-    `${measuredBy("strict-away", options.quick)} Three members have ${KEYS.toLocaleString("en")} keys. One of them is away for`,
+    `${measuredBy("strict-away", options.quick)}Three members have ${KEYS.toLocaleString("en")} keys. One of them is away for`,
     `${missed.toLocaleString("en")} writes, and returns while clients go on writing. The first of two rates is that of the two that are left.`,
     "",
     plainTable(

@@ -55,7 +55,7 @@ export async function strictFailoverBench(
     }
   });
   const text = [
-    `${measuredBy("strict-failover", quick)} Time until a client of another member has its first`,
+    `${measuredBy("strict-failover", quick)}Time until a client of another member has its first`,
     "write done after the leader has gone, in ms.",
     "",
     plainTable(

@@ -59,7 +59,7 @@ export async function strictPauseBench(
     }
   }
   const text = [
-    `${measuredBy("strict-pause", quick)} Longest pause of a member while clients write, and a state of`,
+    `${measuredBy("strict-pause", quick)}Longest pause of a member while clients write, and a state of`,
     `${keys.toLocaleString("en")} keys is copied by another member (in memory) or written to disks.`,
     "",
     plainTable(
