@@ -4,9 +4,6 @@ import { afterAnyTime } from "../../base/long-timer.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import { afterTurn } from "./after-turn.ts";
 
-/** The global is a getter, which takes as long as to read the clock. */
-const { performance } = globalThis;
-
 export const nodeRuntime: Runtime = {
   now: () => Date.now(),
   monotonic: () => performance.now(),
