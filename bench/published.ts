@@ -19,14 +19,25 @@ export function publish({ name, text }: Published): void {
   const from = page.indexOf(begin) + begin.length;
   const to = page.indexOf(end, from);
   if (from < begin.length || to < 0) throw new Error(`docs/performance.md has no marks of ${name}`);
-  writeFileSync(PAGE, `${page.slice(0, from)}\n${text.trim()}\n\n${page.slice(to)}`);
+  writeFileSync(PAGE, `${page.slice(0, from)}\n${wrapped(text.trim())}\n\n${page.slice(to)}`);
 }
 
-/** The command and the processors of a part that writes its own results, as its first paragraph. */
+/** Fills the lines of paragraphs up to 120 columns; tables stay as they are. */
+const wrapped = (text: string): string =>
+  text
+    .split("\n\n")
+    .map((block) =>
+      block.startsWith("|")
+        ? block
+        : block.replaceAll("\n", " ").replace(/(?=.{121})(.{1,120}) /g, "$1\n"),
+    )
+    .join("\n\n");
+
+/** The command and the processors of a part that writes its own results, as its text begins. */
 export function measuredBy(name: string, isQuick: boolean): string {
   const command = `npm run bench -- --only ${name}${isQuick ? " --quick" : ""} --publish`;
   const processor = cpus()[0]?.model.replace(/\((?:R|TM)\)/g, "") ?? "unknown processor";
-  return `\`${command}\`, on ${availableParallelism()} × ${processor}.\n\n`;
+  return `\`${command}\`, on ${availableParallelism()} × ${processor}. `;
 }
 
 /** A table as the pages have it: its columns are not padded. */

@@ -101,7 +101,7 @@ export async function strictAwayBench(
   }
   const text = [
     `${measuredBy("strict-away", options.quick)}Three members have ${KEYS.toLocaleString("en")} keys. One of them is away for`,
-    `${missed.toLocaleString("en")} writes, and returns while clients go on writing. The first of two rates is that of the two that are left.`,
+    `${missed.toLocaleString("en")} writes, and returns while clients go on writing. The first rate is without it.`,
     "",
     plainTable(
       ["the member was", "values", "it gets", "equal after", "k/s of clients", "ratio"],

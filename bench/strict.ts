@@ -97,8 +97,8 @@ function publishedOf(
   }
   const columns = pipelines.flatMap((pipeline) => [`k/s at pipeline ${pipeline}`, "ratio"]);
   const text = `${measuredBy("strict", quick)}${repetitions} runs. Three members in three racks with \`--strict all\`, and one
-redis-server without replicas, all on this machine. The clients connect to the leader. The first of two rates is that of
-redis-server. The ratio in brackets is over a redis-server with two replicas on this machine, which waits for neither of
+redis-server without replicas. The clients connect to the leader. The first of two rates is that of
+redis-server. The ratio in brackets is over a redis-server with two replicas, which waits for neither of
 them. The row that is synced compares \`appendfsync always\` with members that have \`--data\`.
 
 ${plainTable(["command", ...columns], [...lines.values()])}`;
