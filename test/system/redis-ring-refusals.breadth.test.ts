@@ -84,10 +84,15 @@ const another = (server: Redis): Redis => clientOf({ port: server.options.port! 
 
 /** Waits until a server answers a read with an error. */
 async function refused(server: Redis, code: string): Promise<void> {
-  await until(async () => {
-    const said = await server.get("nothing").catch(String);
-    return said?.includes(`${code} `) === true;
-  });
+  const answers = new Set<string>();
+  await until(
+    async () => {
+      const said = String(await server.get("nothing").catch(String));
+      answers.add(said);
+      return said.includes(`${code} `);
+    },
+    () => `no ${code} among the answers: ${[...answers].join("; ")}`,
+  );
 }
 
 async function save(server: Redis, status: "ok" | "err"): Promise<void> {
@@ -180,5 +185,27 @@ it("has clients wait until a server has loaded where all of them load", async (c
   expect(await loading()).toBe("loading:1");
   for (const end of ends) await end();
   await until(async () => (await loading()) === "loading:0");
+  await until(async () => (await client!.get("old0").catch(String)) === OLD);
+});
+
+it("says so, too, where the nodes connect anew while all servers load", async (context) => {
+  const ring = await startRing(context, "DC_ONE", places(2), DEBUGGED);
+  const [client] = await clientsOf(ring);
+  await fill(client!);
+  await becomeEqual(ring.servers);
+  const servers = ring.servers.map((server) => clientOf(server));
+  await Promise.all(servers.map((server) => REFUSALS.LOADING!(server)));
+  // A node that has lost its server uses it again when it has seen that no FLUSHALL was missed there.
+  await Promise.all(servers.map((server) => server.call("CLIENT", "KILL", "TYPE", "normal")));
+  for (const member of ring.members) {
+    const lines = ["does not answer;", "refuses commands"];
+    await until(
+      async () => lines.every((line) => member.log.includes(line)),
+      () => member.log,
+    );
+  }
+  await expect(client!.get("old0")).rejects.toThrow(/^LOADING /);
+  await expect(client!.incr("number")).rejects.toThrow(/^LOADING /);
+  for (const server of servers) await server.config("SET", "key-load-delay", "0");
   await until(async () => (await client!.get("old0").catch(String)) === OLD);
 });

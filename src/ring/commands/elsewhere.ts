@@ -32,6 +32,10 @@ export function isLoading(port: RingPort): boolean {
   });
 }
 
+/** What the server behind a replica says that loads; undefined: none does. */
+export const loadingOf = (port: RingPort, { local }: ReplicaSet): string | undefined =>
+  local.map((member) => port.troubleOf?.(member)).find((says) => says?.startsWith(LOADING));
+
 const LOADING = "LOADING ";
 
 /** Says of a transaction that no server takes that nothing of it was run. */

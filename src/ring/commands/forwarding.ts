@@ -7,6 +7,7 @@ import type { Member, ReplicaSet } from "../placement/topology.ts";
 import { neededReplicas } from "../quorum/levels.ts";
 import { mayBeRead, QuorumFailure } from "../quorum/quorum.ts";
 import { REQUEST_KIND } from "../ring-api.ts";
+import { loadingOf } from "./elsewhere.ts";
 import { type ExecuteRequest, encodeExecute, type RequestId } from "./execute-request.ts";
 import type { ReplicaCommand } from "./own-copy.ts";
 import type { RingContext } from "./ring-context.ts";
@@ -66,7 +67,7 @@ export class Forwarding {
         next?.cancel();
         const member = isOver ? undefined : left.shift();
         if (member === undefined) {
-          if (waiting === 0) reject(nobodyAnswers(request, set, says));
+          if (waiting === 0) reject(this.#nobodyAnswers(request, set, says));
           return;
         }
         waiting++;
@@ -89,6 +90,17 @@ export class Forwarding {
       };
       askNext();
     });
+  }
+
+  /** Why no replica has done it: what a server `says`, or that one loads, which a replica does not tell that cannot use it yet. */
+  #nobodyAnswers(
+    { options }: Pick<ExecuteRequest, "options">,
+    set: ReplicaSet,
+    says = loadingOf(this.#context.port, set),
+  ): RingletError {
+    if (says !== undefined) return allRefuse(says);
+    const n = set.local.length;
+    return new QuorumFailure(0, neededReplicas(options.level, n), n, false);
   }
 
   /** Asks one replica to read. Throws NO_ANSWER at the deadline, and what request() and the replica throw. */
@@ -124,7 +136,7 @@ export class Forwarding {
     let says = refusal && saidByServer(refusal);
     for (;;) {
       const executor = this.#executorOf(set, refused);
-      if (executor === undefined) throw nobodyAnswers(request, set, says);
+      if (executor === undefined) throw this.#nobodyAnswers(request, set, says);
       if (executor === port.topology.self) {
         try {
           return await here();
@@ -239,15 +251,4 @@ function isSilent(error: unknown): error is RingletError {
 function codeOf(error: unknown): string {
   if (error instanceof RingletError) return error.code;
   throw error;
-}
-
-/** `says`: what the server behind one of them says. */
-function nobodyAnswers(
-  { options }: Pick<ExecuteRequest, "options">,
-  set: ReplicaSet,
-  says: string | undefined,
-): RingletError {
-  if (says !== undefined) return allRefuse(says);
-  const n = set.local.length;
-  return new QuorumFailure(0, neededReplicas(options.level, n), n, false);
 }
