@@ -25,7 +25,7 @@ export function isOutdone(port: RingPort, { local }: ReplicaSet): boolean {
  */
 export function isLoading(port: RingPort): boolean {
   if (port.refusal?.startsWith(LOADING) === true) return true;
-  const loads = (member: Member) => port.troubleOf?.(member)?.startsWith(LOADING) === true;
+  const loads = (member: Member) => loadingAt(port, member) !== undefined;
   return port.sets.some(({ local }) => {
     if (!local.some(loads)) return false;
     return !local.some((member) => port.isUp(member) && port.isReadable(member) && !loads(member));
@@ -34,7 +34,12 @@ export function isLoading(port: RingPort): boolean {
 
 /** What the server behind a replica says that loads; undefined: none does. */
 export const loadingOf = (port: RingPort, { local }: ReplicaSet): string | undefined =>
-  local.map((member) => port.troubleOf?.(member)).find((says) => says?.startsWith(LOADING));
+  local.map((member) => loadingAt(port, member)).find((says) => says !== undefined);
+
+function loadingAt(port: RingPort, member: Member): string | undefined {
+  const says = port.troubleOf?.(member);
+  return says?.startsWith(LOADING) ? says : undefined;
+}
 
 const LOADING = "LOADING ";
 
