@@ -26,7 +26,7 @@ export class RequestHead<Command> {
     this.command = command;
   }
 
-  /** Whether it lies at `at`, where there are so many bytes as it has. A loop would take twice as long. */
+  /** Whether it lies at `at`, where there are so many bytes as it has. A loop over them is slower. */
   isAt(view: DataView, at: number): boolean {
     const words = this.#words;
     const end = at + this.length;
