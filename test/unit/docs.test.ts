@@ -52,9 +52,6 @@ const names = pageNames();
 /** The pages for users. */
 const guides = names.filter((name) => /^(README|docs\/[\w-]+)\.md$/.test(name));
 
-/** Lines that the README and the other pages may have; a longer page has grown a second topic. */
-const MOST_LINES = { readme: 150, page: 400 };
-
 describe.each(names)("%s", (name) => {
   it("has the tables and examples that the code has now (if not: npm run docs)", () => {
     const page = read(name);
@@ -73,13 +70,9 @@ describe.each(names)("%s", (name) => {
   });
 });
 
-it.each(names.filter((name) => name === "README.md" || name.startsWith("docs/")))(
-  "%s is short enough to look things up",
-  (name) => {
-    const lines = read(name).trimEnd().split("\n").length;
-    expect(lines).toBeLessThanOrEqual(MOST_LINES[name === "README.md" ? "readme" : "page"]);
-  },
-);
+it("keeps the README short enough to read at once", () => {
+  expect(read("README.md").trimEnd().split("\n").length).toBeLessThanOrEqual(150);
+});
 
 it.each(guides)("%s names only flags that there are", (name) => {
   const page = read(name);

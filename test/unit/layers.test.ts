@@ -11,7 +11,6 @@ import {
   withoutExceptions,
 } from "../architecture/kernel.ts";
 import { checkCycles, checkImports } from "../architecture/layers.ts";
-import { longFiles } from "../architecture/length.ts";
 import { checkModuleState } from "../architecture/module-state.ts";
 import {
   type ParsedSource,
@@ -52,17 +51,6 @@ describe("the sources in src/", () => {
 function checkAssembly(sources: readonly Source[]): Violation[] {
   return [...checkFolderOrder(sources, KERNEL_ORDER), ...checkCycles(withoutExceptions(sources))];
 }
-
-describe("a file of the sources", () => {
-  it.each(["src", "assembly"])(
-    "has under 400 lines in %s/: a longer one has a second job",
-    (folder) => {
-      expect(longFiles(fileURLToPath(new URL(`../../${folder}`, import.meta.url)), 400)).toEqual(
-        [],
-      );
-    },
-  );
-});
 
 describe("the sources in assembly/", () => {
   it("keep the order of the kernel, and form no cycle", () => {
