@@ -1,4 +1,5 @@
 import { RingletError } from "../base/errors.ts";
+import { LATEST_LOG_VERSION } from "../base/log-version.ts";
 import type { MemoryShare } from "../base/shared-memory.ts";
 import { ChangeFeed } from "./changes/feed.ts";
 import type { CommandWatch } from "./command-watch.ts";
@@ -87,6 +88,8 @@ export class EmbeddedStore implements Table {
   /** Those that were counted on the host. */
   hostHits = 0;
   hostMisses = 0;
+  /** The rules that commands follow, one of LOG_VERSION. Strict databases set it from their log. */
+  logVersion = LATEST_LOG_VERSION;
   readonly databases: readonly Database[];
   /** What nobody sees yet, or any more: see slices/aside.ts. Only a node that is alone has it. */
   readonly aside: Database;

@@ -1,0 +1,17 @@
+/**
+ * Versions of the rules by which the entries of a strict database's log are applied. All members
+ * must apply an entry by the same rules, so every change to what a command stores, or to what a
+ * script can observe, belongs to a version. Standalone nodes and rings always use the latest.
+ */
+export const LOG_VERSION = {
+  /** The rules of a log that has no version entry. */
+  initial: 1,
+  /**
+   * Scripts are deterministic and their work is bounded, small integer sets are sorted, and
+   * cursors fit into Lua's numbers.
+   */
+  deterministicScripts: 2,
+} as const;
+
+/** The newest log version that this release can apply. */
+export const LATEST_LOG_VERSION: number = LOG_VERSION.deterministicScripts;
