@@ -1,7 +1,8 @@
 // Programs of other makers that tests need. On a contributor's machine a missing one skips the test, with what to install;
 // in CI, where .ci/run installs them, it fails the test.
-import { accessSync, constants } from "node:fs";
+import { accessSync, constants, existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
+import { fileURLToPath } from "node:url";
 import type { TestContext } from "vitest";
 
 /** What to install for each program. */
@@ -18,8 +19,16 @@ const PROGRAMS = {
 
 export type Program = keyof typeof PROGRAMS;
 
+/** Servers that Debian does not package, with their conda-forge packages. `.ci/run` installs them. */
+const SERVERS = {
+  "redis-8.8": "redis-server=8.8.0",
+  "valkey-9.1": "valkey-server=9.1.0",
+} as const;
+
+const ROOT = fileURLToPath(new URL("../../", import.meta.url));
+
 /** The program's path, or undefined when it is not installed. */
-export function findProgram(name: Program): string | undefined {
+export function findProgram(name: Program | "micromamba"): string | undefined {
   const folders = (process.env.PATH ?? "").split(delimiter).filter((folder) => folder !== "");
   return folders.map((folder) => join(folder, name)).find(isExecutable);
 }
@@ -27,6 +36,28 @@ export function findProgram(name: Program): string | undefined {
 /** The program's path; without it the test is skipped with the command that installs it, or fails in CI. */
 export function requireProgram(context: TestContext, name: Program): string {
   return requireFound(context, findProgram(name), `${name} is missing: ${PROGRAMS[name]}`);
+}
+
+/**
+ * Returns the path of a server's `redis-server` program; `redis-cli` is in the same folder. A missing
+ * server skips the test. In CI it fails the test, unless the machine has no micromamba to install it.
+ */
+export function requireServer(context: TestContext, name: keyof typeof SERVERS): string {
+  const program = join(ROOT, "build", name, "bin/redis-server");
+  if (isExecutable(program)) return program;
+  const advice = `${name} is missing: micromamba create -p build/${name} -c conda-forge ${SERVERS[name]}`;
+  if (findProgram("micromamba") === undefined) context.skip(advice);
+  return requireFound<string>(context, undefined, advice);
+}
+
+/**
+ * Returns the path of `tools/<name>`, a folder with its own package.json and lock file. If its
+ * packages are not installed, the test is skipped, or fails in CI.
+ */
+export function requirePackages(context: TestContext, name: string): string {
+  const folder = join(ROOT, "tools", name);
+  const found = existsSync(join(folder, "node_modules")) ? folder : undefined;
+  return requireFound(context, found, `packages are missing: npm ci --prefix tools/${name}`);
 }
 
 /** `found`; where it is undefined, the test is skipped with `advice`, or fails in CI. */

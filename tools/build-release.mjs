@@ -1,0 +1,45 @@
+// Builds earlier releases from the git history into build/released-<commit>, for tests of clusters
+// whose members run two versions. Usage: node tools/build-release.mjs <commit>…
+// Exits with code 3 if the history lacks a commit, as in a shallow clone.
+import { execFileSync, spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { takeLock } from "./lock.mjs";
+
+const root = fileURLToPath(new URL("../", import.meta.url));
+
+/** The build script of each release. */
+const BUILD_SCRIPTS = { "4dfb69c": ".ci/build.mjs", "1eb10f76": "tools/build.mjs" };
+
+for (const commit of process.argv.slice(2)) {
+  if (!Object.hasOwn(BUILD_SCRIPTS, commit)) {
+    console.error(`unknown release ${commit}; known: ${Object.keys(BUILD_SCRIPTS).join(", ")}`);
+    process.exit(2);
+  }
+  if (spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: root }).status !== 0) {
+    console.error(`the git history lacks the release ${commit}: run git fetch --unshallow`);
+    process.exit(3);
+  }
+  const folder = join(root, "build", `released-${commit}`);
+  mkdirSync(join(root, "build"), { recursive: true });
+  const unlock = await takeLock(`${folder}.lock`, () => {});
+  try {
+    if (!existsSync(folder)) build(commit, folder);
+  } finally {
+    unlock();
+  }
+}
+
+function build(commit, folder) {
+  const draft = mkdtempSync(join(root, "build", "releasing-"));
+  try {
+    const sources = execFileSync("git", ["archive", commit], { cwd: root, maxBuffer: 2 ** 30 });
+    execFileSync("tar", ["-x", "-C", draft], { input: sources });
+    symlinkSync(join(root, "node_modules"), join(draft, "node_modules"));
+    execFileSync(process.execPath, [BUILD_SCRIPTS[commit]], { cwd: draft, stdio: "inherit" });
+    renameSync(draft, folder);
+  } finally {
+    rmSync(draft, { recursive: true, force: true });
+  }
+}
