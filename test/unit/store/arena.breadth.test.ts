@@ -6,7 +6,7 @@ import { RandomSource } from "./random-source.ts";
 import { openKernel, openStore } from "./store-under-test.ts";
 import { TableModel } from "./table-model.ts";
 
-const kernel = openKernel();
+const kernel = openKernel("types");
 
 describe("the arena", () => {
   test.each(["kernel", "types"] as const)(
@@ -45,7 +45,7 @@ describe("the arena", () => {
 
   test("takes and gives back pages for values above 256 KiB", () => {
     const random = new RandomSource(5);
-    const model = new TableModel(openStore({}, openKernel()));
+    const model = new TableModel(openStore({}, openKernel("types")));
     for (let i = 0; i < 2000; i++) {
       const key = `key:${random.below(40)}`;
       if (random.chance(0.3)) model.remove(0, key);
@@ -91,7 +91,7 @@ describe("at the ceiling", () => {
 
   test("a write is refused and changes nothing", () => {
     const random = new RandomSource(6);
-    const model = new TableModel(openStore({ ceilingBytes }, openKernel()));
+    const model = new TableModel(openStore({ ceilingBytes }, openKernel("types")));
     let refused = 0;
     for (let i = 0; i < 60_000; i++) {
       const key = `key:${random.below(30_000)}`;
@@ -109,7 +109,7 @@ describe("at the ceiling", () => {
   });
 
   test("a value that can never fit is refused", () => {
-    const model = new TableModel(openStore({ ceilingBytes }, openKernel()));
+    const model = new TableModel(openStore({ ceilingBytes }, openKernel("types")));
     model.write(0, "key", 10, 1);
     expect(model.write(0, "key", ceilingBytes, 2)).toBe("refused");
     expect(model.extend(0, "key", ceilingBytes)).toBe("refused");
@@ -118,7 +118,7 @@ describe("at the ceiling", () => {
 
   test("room appears again when entries go, as often as they do", () => {
     const random = new RandomSource(14);
-    const model = new TableModel(openStore({ ceilingBytes }, openKernel()));
+    const model = new TableModel(openStore({ ceilingBytes }, openKernel("types")));
     let written = 0;
     const fillUp = () => {
       while (model.store.makeRoom(1100)) {
@@ -139,7 +139,7 @@ describe("at the ceiling", () => {
   });
 
   test("a host object that does not fit is not taken in", () => {
-    const store = openStore({ ceilingBytes }, openKernel());
+    const store = openStore({ ceilingBytes }, openKernel("types"));
     const database = store.databases[0]!;
     const object = {
       type: "hash",

@@ -8,7 +8,7 @@ import { RandomSource } from "./random-source.ts";
 import { openKernel, openStore, START_MS } from "./store-under-test.ts";
 import { TableModel } from "./table-model.ts";
 
-const kernel = openKernel();
+const kernel = openKernel("types");
 const MIB = 1024 * 1024;
 const maxMemoryBytes = 4 * MIB;
 
@@ -71,7 +71,7 @@ describe.each(evicting)("%s", (maxMemoryPolicy) => {
     const random = new RandomSource(12);
     const store = openStore(
       { maxMemoryBytes: 90 * MIB, maxMemoryPolicy, ceilingBytes: 100 * MIB },
-      openKernel(),
+      openKernel("types"),
     );
     const database = store.databases[0]!;
     let refused = 0;
@@ -86,7 +86,7 @@ describe.each(evicting)("%s", (maxMemoryPolicy) => {
 
   test("stays under the limit with objects of the host", () => {
     const random = new RandomSource(9);
-    const store = openStore({ maxMemoryBytes, maxMemoryPolicy }, kernel);
+    const store = openStore({ maxMemoryBytes, maxMemoryPolicy }, openKernel("kernel"));
     for (let i = 0; i < 20_000; i++) {
       const bytes = random.below(random.chance(0.05) ? 200_000 : 1000);
       expect(store.makeRoom(bytes + 100)).toBe(true);
@@ -124,7 +124,7 @@ describe("a volatile policy", () => {
 
 describe("objects that wait for the host", () => {
   test("are moved by compaction, and all come to the host in the end", () => {
-    const store = openStore({}, openKernel());
+    const store = openStore({}, openKernel("kernel"));
     const database = store.databases[0]!;
     const name = (i: number) => `${i}`.padEnd(1000, ".");
     for (let i = 0; i < 10_000; i++) {

@@ -5,7 +5,7 @@ import { RandomSource } from "./random-source.ts";
 import { openKernel, openStore, START_MS } from "./store-under-test.ts";
 import { TableModel } from "./table-model.ts";
 
-const kernel = openKernel();
+const kernel = openKernel("types");
 
 describe("an entry that expires", () => {
   test("is there until its millisecond comes", () => {

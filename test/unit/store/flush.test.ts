@@ -6,7 +6,7 @@ import { RandomSource } from "./random-source.ts";
 import { openKernel, openStore } from "./store-under-test.ts";
 import { TableModel } from "./table-model.ts";
 
-const kernel = openKernel();
+const kernel = openKernel("types");
 /** Several segments of the index. */
 const MANY = breadth(20_000, 40_000);
 

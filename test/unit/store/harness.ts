@@ -20,7 +20,7 @@ import {
 import { CONNECTION } from "../../../src/store/kernel/kernel.ts";
 import { type LongWork, runNow } from "../../../src/store/slices/steps.ts";
 import { type Decoded, decodeReply } from "./decode-reply.ts";
-import { openKernel, openStore } from "./store-under-test.ts";
+import { openStore } from "./store-under-test.ts";
 
 /** An argument: text is one character per byte. */
 export type Argument = string | number | bigint | Uint8Array;
@@ -28,7 +28,10 @@ export type Argument = string | number | bigint | Uint8Array;
 export interface HarnessOptions extends EmbeddedStoreOptions {
   /** Who runs a command that both know: the kernel by default. */
   readonly runBy?: "kernel" | "host";
-  /** Whether it has the kernel of nodes that are alone, with every type of value. */
+  /**
+   * True: the store of a standalone node (types.wasm). False: the store of a ring member
+   * (kernel.wasm, with tombstones). The default is true unless `tombstones` is set.
+   */
   readonly types?: boolean;
   /** Of the replies; 2 by default. */
   readonly protocol?: 2 | 3;
@@ -51,7 +54,7 @@ export class Harness {
   }
 
   constructor({ runBy = "kernel", protocol = 2, types, ...options }: HarnessOptions = {}) {
-    this.store = openStore(options, openKernel(types ? "types" : "kernel"));
+    this.store = openStore({ tombstones: types === false, ...options });
     this.#feeder = new Feeder(this.store);
     this.protocol = protocol;
     this.#kernelConnection = this.store.kernel.connectionOpen() >>> 0;

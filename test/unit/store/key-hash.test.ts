@@ -16,7 +16,8 @@ describe("the reference", () => {
 });
 
 describe("the hash of the table", () => {
-  const store = openStore();
+  // Only the records of a ring member hold the hash.
+  const store = openStore({ tombstones: true });
   const database = store.databases[0]!;
 
   /** The secret part of the hash that the kernel has written into the record of a key. */
@@ -55,7 +56,7 @@ describe("the hash of the table", () => {
   });
 
   test("has the same lower bits on every node, spread evenly also for keys that are alike", () => {
-    const other = openStore();
+    const other = openStore({ tombstones: true });
     other.kernel.reset(2 ** 28, 1n, 2n, 1);
     const leafOf = (store: typeof other, text: string): number => {
       const { pointer, length } = store.place(new TextEncoder().encode(text));

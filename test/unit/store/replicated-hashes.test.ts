@@ -2,8 +2,6 @@
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { encodeWrite, FRAME_FLAG } from "../../../src/link/frame.ts";
-import { HashObject } from "../../../src/store/objects/hash.ts";
-import { StampedHashObject } from "../../../src/store/objects/stamped-hash.ts";
 import { recordFrames } from "../../../src/store/replication/apply.ts";
 import { HashCopy } from "../../../src/store/replication/hash-copy.ts";
 import { versionOf } from "../../../src/store/replication/versions.ts";
@@ -443,12 +441,10 @@ describe("expiries that the kernel sets", () => {
 });
 
 describe("a store of a single node", () => {
-  test("has hashes without stamps, and notes nothing", () => {
+  test("stores hashes in the kernel, not as replicated objects", () => {
     const single = new Harness({ runBy: "host" });
     single.run("hset", "h", "f", "1");
-    const hash = single.database.object(single.find("h"));
-    expect(hash).toBeInstanceOf(HashObject);
-    expect(hash).not.toBeInstanceOf(StampedHashObject);
+    expect([single.run("hget", "h", "f"), single.store.objects.count]).toEqual(["1", 0]);
     expect(openStore().replicated).toBe(false);
   });
 });

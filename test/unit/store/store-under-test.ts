@@ -1,4 +1,4 @@
-/** The embedded store over build/kernel.wasm, with a fixed secret, as the tests of src/store/ use it. */
+/** The embedded store with a fixed secret, as the tests of src/store/ use it. */
 import { loadModule, readModule } from "../../../src/runtime/node/wasm-file.ts";
 import { EmbeddedStore, type EmbeddedStoreOptions } from "../../../src/store/embedded-store.ts";
 import type { KernelExports } from "../../../src/store/kernel/kernel.ts";
@@ -17,10 +17,13 @@ export function openKernel(name: "kernel" | "types" = "kernel"): KernelExports {
   return loadModule<KernelExports>(name, modules[name]);
 }
 
-/** An empty store in `kernel`, by default in an instance of its own. */
+/**
+ * Returns an empty store. By default it runs the kernel that a real node would: kernel.wasm for a
+ * ring member, which has tombstones, and types.wasm for a standalone node.
+ */
 export function openStore(
   options: EmbeddedStoreOptions = {},
-  kernel: KernelExports = openKernel(),
+  kernel: KernelExports = openKernel(options.tombstones ? "kernel" : "types"),
 ): EmbeddedStore {
   const store = new EmbeddedStore(kernel, SECRET, options);
   store.setNow(START_MS);

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { failed, settle, TestNode } from "./node-under-test.ts";
 
 /** A node with every type of value. */
-const openNode = () => new TestNode({}, undefined, undefined, "types");
+const openNode = () => new TestNode();
 
 describe("a client that waits", () => {
   it("gets what another one writes, as soon as that is done", async () => {

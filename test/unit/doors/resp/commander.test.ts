@@ -153,7 +153,8 @@ describe("errors that the kernel answers", () => {
     expect(info).toContain("errorstat_WRONGTYPE:count=1\r\n");
     expect(info).toContain("errorstat_OOM:count=1\r\n");
     expect(info).toContain("total_error_replies:3\r\n");
-    expect(info).toContain("rdb_changes_since_last_save:2\r\n");
+    // SET is one change. HSET is two: it creates the hash and sets the field.
+    expect(info).toContain("rdb_changes_since_last_save:3\r\n");
     client.run("CONFIG", "RESETSTAT");
     expect(client.run("INFO", "errorstats")).toBe("# Errorstats\r\n");
     expect(client.run("INFO", "commandstats")).not.toContain("cmdstat_incr");

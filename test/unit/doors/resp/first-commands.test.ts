@@ -9,7 +9,7 @@ import { encodeRequest } from "../../store/harness.ts";
 import { failed, settle, TestNode } from "./node-under-test.ts";
 
 const nodeWith = (loadAll: () => Promise<CommandSet>) =>
-  new TestNode({}, undefined, undefined, "types", {
+  new TestNode({}, undefined, undefined, {
     ...firstCommands,
     late: lateCommands(loadAll),
   });
@@ -60,10 +60,7 @@ const PIPELINE = [
 it("answers what one answers that has all commands, wherever the first of the others stands", async () => {
   for (let first = 0; first < PIPELINE.length; first += breadth(5, 1)) {
     const pipeline = PIPELINE.slice(first).join("");
-    const [whole, node] = [
-      new TestNode({}, undefined, undefined, "types"),
-      nodeWith(async () => nodeCommands),
-    ];
+    const [whole, node] = [new TestNode(), nodeWith(async () => nodeCommands)];
     const replies = [whole, node].map((one) => {
       const client = one.connect();
       client.sendBytes(pipeline);

@@ -11,7 +11,7 @@ it.each([
   ["ZREMRANGEBYSCORE", "z", "-inf", "(1"],
   ["ZADD", "z", "+inf", "last"],
 ])("%s %s %s %s runs in the kernel", (...command) => {
-  const client = new TestNode({}, undefined, undefined, "types").connect();
+  const client = new TestNode().connect();
   const byHost = () =>
     Number(/host_commands:(\d+)/.exec(String(client.run("INFO", "ringlet")))![1]);
   client.run("ZADD", "z", 1, "a", 2, "b");

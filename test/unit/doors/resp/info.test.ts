@@ -95,9 +95,9 @@ describe("INFO", () => {
       keyspace_hits: "1",
       keyspace_misses: "2",
       total_error_replies: "1",
-      kernel_commands: "4",
-      host_commands: "2",
-      host_commands_percent: "33.33",
+      kernel_commands: "5",
+      host_commands: "1",
+      host_commands_percent: "16.67",
       db0: "keys=2,expires=1,avg_ttl=0,keys_with_volatile_items=0",
     });
     expect(Number(stats.total_net_input_bytes)).toBeGreaterThan(100);

@@ -94,19 +94,18 @@ export class TestNode {
   #nextPort = 50_000;
 
   /**
-   * `tickets`: what reads those of clients; `share`: of memory that it has together with others; `kernel`: "types" is that of nodes that are
-   * alone, with every type of value; `commands`: those that it begins with.
+   * Starts a standalone node. `tickets` verifies the tickets of clients, `share` is a memory budget
+   * shared with other nodes, and `commands` are the commands that are loaded at start-up.
    */
   constructor(
     settings: Partial<SettingValues> = {},
     tickets?: Tickets,
     share?: MemoryShare,
-    kernel?: "kernel" | "types",
     commands = nodeCommands,
   ) {
     const node = new RingletNode({
       runtime: this.runtime,
-      kernel: openKernel(kernel),
+      kernel: openKernel("types"),
       log: { ...SILENT, warn: (message) => void this.warnings.push(message) },
       settings,
       share,

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { commands } from "../../../../src/store/commands/commands.ts";
 import { breadth } from "../../../breadth.ts";
-import { Harness } from "../harness.ts";
+import { Harness, type HarnessOptions } from "../harness.ts";
 import { RandomSource } from "../random-source.ts";
 import { START_MS } from "../store-under-test.ts";
 
@@ -16,11 +16,13 @@ describe.each(["kernel", "host"] as const)("run by the %s", (runBy) => {
 
   const stampOf = (key: string): bigint => db.database.stamp(db.find(key));
 
-  beforeEach(() => {
-    db = new Harness({ runBy });
+  function open(options: HarnessOptions = {}): void {
+    db = new Harness({ runBy, ...options });
     db.setHash("hash");
     run("set", "string", "value");
-  });
+  }
+
+  beforeEach(() => open());
 
   test("DEL and UNLINK remove keys of any type, and count those that were there", () => {
     run("set", "k", "v");
@@ -171,7 +173,18 @@ describe.each(["kernel", "host"] as const)("run by the %s", (runBy) => {
       expect(stampOf("other")).toBeGreaterThan(before);
     });
 
-    test("move a hash itself, and let go of what was there", () => {
+    test("move a hash, and free the value that it replaces", () => {
+      run("hset", "other", "a", "b");
+      expect(run("rename", "hash", "other")).toBe("OK");
+      expect(run("hgetall", "other")).toEqual(["field", "value"]);
+      expect(run("rename", "other", "string")).toBe("OK");
+      expect(run("type", "string")).toBe("hash");
+      run("del", "string");
+      expect(db.store.figure("liveBytes")).toBe(0);
+    });
+
+    test("move the hash object of a ring member, and free the one that it replaces", () => {
+      open({ tombstones: true });
       const hash = db.database.object(db.find("hash"));
       run("hset", "other", "a", "b");
       expect(db.store.objects.count).toBe(2);
@@ -183,7 +196,7 @@ describe.each(["kernel", "host"] as const)("run by the %s", (runBy) => {
       expect(run("rename", "other", "string")).toBe("OK");
       expect(run("type", "string")).toBe("hash");
       run("del", "string");
-      expect([db.store.objects.count, db.store.figure("liveBytes")]).toEqual([0, 0]);
+      expect(db.store.objects.count).toBe(0);
     });
 
     test("count the bytes of a hash once", () => {
@@ -231,12 +244,13 @@ describe.each(["kernel", "host"] as const)("run by the %s", (runBy) => {
       expect(run("object", "encoding", "other")).toBe("raw");
     });
 
-    test("copies a hash deeply", () => {
+    test.each([false, true])("copies a hash deeply; in a ring: %s", (tombstones) => {
+      open({ tombstones });
       run("expire", "hash", 10);
       expect(run("copy", "hash", "other")).toBe(1);
       run("hset", "hash", "field", "new");
       expect([run("hget", "other", "field"), run("ttl", "other")]).toEqual(["value", 10]);
-      expect(db.store.objects.count).toBe(2);
+      expect(db.store.objects.count).toBe(tombstones ? 2 : 0);
     });
 
     test("overwrites only with REPLACE", () => {

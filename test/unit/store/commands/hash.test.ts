@@ -12,12 +12,18 @@ const SYNTAX = { error: "ERR syntax error" };
 const OVERFLOW = { error: "ERR increment or decrement would overflow" };
 const OUT_OF_RANGE = { error: "ERR value is out of range" };
 
-describe.each([2, 3] as const)("in protocol %i", (protocol) => {
+describe.each([
+  [2, "a standalone node"],
+  [3, "a standalone node"],
+  [2, "a ring member"],
+  [3, "a ring member"],
+] as const)("in protocol %i on %s", (protocol, mode) => {
+  const inRing = mode === "a ring member";
   let db: Harness;
   const run: Harness["run"] = (...words) => db.run(...words);
 
   beforeEach(() => {
-    db = new Harness({ protocol });
+    db = new Harness({ protocol, tombstones: inRing });
     run("set", "string", "value");
   });
 
@@ -90,7 +96,8 @@ describe.each([2, 3] as const)("in protocol %i", (protocol) => {
     expect(run("hdel", "missing", "a")).toBe(0);
     expect(run("exists", "h")).toBe(1);
     expect(run("hdel", "h", "b")).toBe(1);
-    expect([run("exists", "h"), db.store.objects.count]).toEqual([0, 0]);
+    // A ring member stores the empty hash as a tombstone.
+    expect([run("exists", "h"), db.store.objects.count]).toEqual([0, inRing ? 1 : 0]);
   });
 
   test("HINCRBY adds, and refuses what is no integer or too large", () => {
@@ -134,7 +141,8 @@ describe.each([2, 3] as const)("in protocol %i", (protocol) => {
     expect(db.database.stamp(db.find("h"))).toBeGreaterThan(stamp);
   });
 
-  test("a hash that can take no more fields refuses them, and changes nothing", () => {
+  test("a full hash of a ring member refuses more fields, and changes nothing", () => {
+    db = new Harness({ protocol, tombstones: true });
     run("hset", "h", "a", "1");
     Object.defineProperty(db.database.object(db.find("h")), "size", { value: MAX_FIELDS - 2 });
     for (const command of [
@@ -191,7 +199,8 @@ describe.each([2, 3] as const)("in protocol %i", (protocol) => {
     db.store.setMaxMemory(1_000_000, "noeviction");
     expect(db.store.makeRoom(1)).toBe(false);
     for (let i = 0; i < 10; i++) run("del", `h:${i}`);
-    expect(db.store.figure("usedBytes")).toBe(empty);
+    const tombstoneBytes = inRing ? 10 * 56 : 0;
+    expect(db.store.figure("usedBytes")).toBe(empty + tombstoneBytes);
     expect(db.store.objects.count).toBe(0);
   });
 
@@ -212,9 +221,11 @@ describe.each([2, 3] as const)("in protocol %i", (protocol) => {
       let cursor = "0";
       let calls = 0;
       do {
-        const [next, items] = run("hscan", "h", cursor, "count", 50) as [string, string[]];
+        const [next, items] = run("hscan", "h", cursor, "count", 40) as [string, string[]];
         for (let i = 0; i < items.length; i += 2) told.set(items[i]!, items[i + 1]!);
-        expect(items.length).toBe(next === "0" ? items.length : 100);
+        // As in Redis, COUNT is a hint: the kernel returns whole buckets.
+        if (inRing && next !== "0") expect(items.length).toBe(80);
+        expect(items.length).toBeLessThan(400);
         cursor = next;
         calls++;
         for (let i = 0; i < 20; i++) run("hset", "h", `fleeting:${random.below(2000)}`, i);

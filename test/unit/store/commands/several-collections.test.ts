@@ -194,7 +194,7 @@ it("SRANDMEMBER and ZRANDMEMBER give members, different ones unless they may rep
 });
 
 it("a ring refuses them with the reason", () => {
-  const harness = new Harness();
+  const harness = new Harness({ tombstones: true });
   for (const command of [
     ["SINTER", "a", "b"],
     ["ZUNION", 1, "a"],

@@ -5,7 +5,7 @@ import { Harness } from "../harness.ts";
 
 describe("consumers that wait", () => {
   it("get one entry each, and none wakes the others for nothing", async () => {
-    const node = new TestNode({}, undefined, undefined, "types");
+    const node = new TestNode();
     const [one, two, writer] = [node.connect(), node.connect(), node.connect()];
     expect(writer.run("XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")).toBe("OK");
     one.send(["XREADGROUP", "GROUP", "g", "one", "BLOCK", "0", "STREAMS", "s", ">"]);

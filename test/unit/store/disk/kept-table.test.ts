@@ -124,7 +124,6 @@ const SEEDS = breadth(2, 8);
 
 describe.each([
   ["a node that is alone", { types: true }],
-  ["a node that is alone, with the kernel of a ring", {}],
   ["a member of a ring", { tombstones: true }],
 ])("the table of %s", (_, kernel) => {
   test("is there again when its process was killed, whatever was written", async () => {

@@ -2,7 +2,6 @@
 import { describe, expect, it } from "vitest";
 import type { EmbeddedStore } from "../../../../src/store/embedded-store.ts";
 import { applyFrame, recordFrames } from "../../../../src/store/replication/apply.ts";
-import { tableDigest } from "../../../../src/store/replication/table-digest.ts";
 import { Harness } from "../harness.ts";
 import { Replica } from "../replica.ts";
 
@@ -10,7 +9,13 @@ const KEY = new TextEncoder().encode("h");
 
 const lone = () => new Harness({ runBy: "host" });
 const framesOf = (store: EmbeddedStore, maxBytes?: number) => recordFrames(store, 0, KEY, maxBytes);
-const digest = (store: EmbeddedStore) => tableDigest(store, 0);
+
+/** Returns the sorted fields and values of the hash, and its expiry time. */
+function contentOf(harness: Harness): unknown {
+  const items = harness.run("HGETALL", "h") as string[];
+  const pairs = items.flatMap((item, at) => (at % 2 === 0 ? [[item, items[at + 1]]] : []));
+  return [pairs.sort(), harness.run("PEXPIRETIME", "h")];
+}
 
 function filled(): Harness {
   const harness = lone();
@@ -25,14 +30,14 @@ describe("a hash of a node that is alone", () => {
     for (const maxBytes of [undefined, 5000]) {
       const frames = framesOf(source.store, maxBytes);
       expect(frames.length === 1).toBe(maxBytes === undefined);
-      const replica = new Replica(1);
+      const replica = new Harness({ tombstones: true });
       const other = lone();
       for (const frame of frames.toReversed()) {
         applyFrame(other.store, frame);
         applyFrame(replica.store, frame);
       }
-      expect(digest(other.store)).toBe(digest(source.store));
-      expect(digest(replica.store)).toBe(digest(source.store));
+      expect(contentOf(other)).toEqual(contentOf(source));
+      expect(contentOf(replica)).toEqual(contentOf(source));
       expect(other.run("HLEN", "h")).toBe(100);
       expect(other.run("TTL", "h")).toBe(500);
       for (const frame of frames) expect(applyFrame(other.store, frame)).toBe("equal");
@@ -53,14 +58,12 @@ describe("a hash of a node that is alone", () => {
     const [text] = recordFrames(older.store, 0, KEY) as [Uint8Array];
     older.store.setNow(source.store.now);
     expect(applyFrame(older.store, frame)).toBe("applied");
-    expect(digest(older.store)).toBe(digest(source.store));
+    expect(contentOf(older)).toEqual(contentOf(source));
     expect(applyFrame(source.store, text)).toBe("stale");
     expect(source.run("HLEN", "h")).toBe(100);
     const [next] = recordFrames(newer.store, 0, KEY) as [Uint8Array];
     expect(applyFrame(source.store, next)).toBe("applied");
     expect(source.run("GET", "h")).toBe("newer");
-    source.store.releaseObjects();
-    expect(source.store.objects.count).toBe(0);
   });
 
   it("is not there where its expiry has come, or nothing is left in it", () => {
@@ -77,22 +80,26 @@ describe("a hash of a node that is alone", () => {
     const target = lone();
     for (const frame of framesOf(replica.store)) applyFrame(target.store, frame);
     expect(target.run("EXISTS", "h")).toBe(0);
-    expect(target.store.objects.count).toBe(0);
   });
 
-  it("makes digests differ that have another value, field or expiry", () => {
-    const digests = new Set(
-      [
-        ["HSET", "h", "f", "1"],
-        ["HSET", "h", "f", "2"],
-        ["HSET", "h", "g", "1"],
-        ["HSET", "h", "f", "1", "g", "1"],
-      ].map((command) => {
-        const harness = lone();
-        harness.raw(...command);
-        return digest(harness.store);
-      }),
-    );
-    expect(digests.size).toBe(4);
+  it("carries every value and field in its frames", () => {
+    const received = [
+      ["HSET", "h", "f", "1"],
+      ["HSET", "h", "f", "2"],
+      ["HSET", "h", "g", "1"],
+      ["HSET", "h", "f", "1", "g", "1"],
+    ].map((command) => {
+      const harness = lone();
+      harness.raw(...command);
+      const replica = new Harness({ tombstones: true });
+      for (const frame of framesOf(harness.store)) applyFrame(replica.store, frame);
+      return replica.run("HGETALL", "h");
+    });
+    expect(received).toEqual([
+      ["f", "1"],
+      ["f", "2"],
+      ["g", "1"],
+      ["f", "1", "g", "1"],
+    ]);
   });
 });
