@@ -89,7 +89,8 @@ export {
 export { hostInstall, hostNode, hostObjectDigest, hostObserve, hostPeek, hostUntrimmed } from "./kernel/types/objects";
 export { listingBegin, listingNext } from "./kernel/table/listing";
 export { hostWatch } from "./kernel/table/watched";
-export { freePages, takePages } from "./kernel/memory/pages";
+export { assertIntact } from "./kernel/intact";
+export { freePages, keepWorkingRoom, liftCeiling, reserveForDisk, takePages } from "./kernel/memory/pages";
 export { ringSetCounters } from "./kernel/ring/coordinate/counters";
 export { slotsDoubt } from "./kernel/ring/waiting/ended-epochs";
 export { nextEvent } from "./kernel/ring/waiting/events";
@@ -133,6 +134,7 @@ export {
   refuseWrites,
   setCeiling,
   setMaxMemory,
+  shrinkTo,
 } from "./kernel/table/room";
 
 // @ts-ignore: decorator

@@ -7,6 +7,7 @@ import { countLarge } from "./calls";
 import { DONE, LARGE, largeLength, largePointer, setDatabase } from "./commands/command";
 import { decimalsBegin, unread, unreadAs } from "./decimal";
 import { hashed, run } from "./generated/commands";
+import { setRunningNested } from "./intact";
 import { identify } from "./names";
 import { keyHash } from "./records/key-hash";
 import { outNext, setOutput, setProtocol } from "./reply";
@@ -51,7 +52,9 @@ export function runFor(database: u32, flags: u32, argv: u32, argc: u32, out: u32
 
 /** As runFor(), and counts the command. */
 export function nestedRun(database: u32, flags: u32, argv: u32, argc: u32, out: u32, room: u32): i32 {
+  setRunningNested(true);
   const outcome = runFor(database, flags, argv, argc, out, room);
+  setRunningNested(false);
   if (outcome == DONE || outcome == LARGE) countLarge(ran);
   return outcome;
 }

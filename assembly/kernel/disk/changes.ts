@@ -15,7 +15,7 @@ import { now } from "../clock";
 import { RING } from "../features";
 import { FLAG_OBJECT, FLAG_TOMBSTONE, recordDatabase, recordExpiry, recordFlags, recordKeyLength, recordNode } from "../records/record";
 import { close, elementsInit, isAside, markWhole, tellCollection } from "./elements";
-import { forgetFrames, frames, framesLength, regionClose, regionInit, regionOpen, takeFrame, takeLost } from "./region";
+import { forgetFrames, frames, framesLength, hasGap, regionClose, regionInit, regionOpen, takeFrame, takeLost } from "./region";
 import { ceilingInit, ceilingWritten, ENTRY_HEADER_BYTES, entrySeal, needsCeiling } from "./entry";
 
 /** In `aux` of a WRITE: the record with this stamp, or an older one, has been removed and nothing is known of the key. */
@@ -142,9 +142,9 @@ function tell(record: u32): void {
 
 // ---- What the host calls --------------------------------------------------------------------------------------------
 
-/** Whether there is something to write: a change, or a stamp above the ceiling that is kept. */
+/** Whether there is something to write: a change (also one that there was no memory for), or a stamp above the ceiling that is kept. */
 export function changesWait(): bool {
-  return pending != 0 || framesLength != 0 || needsCeiling();
+  return pending != 0 || framesLength != 0 || hasGap || needsCeiling();
 }
 
 /** Makes frames of all that has changed, and returns how many bytes they take; changesFrames() is where they are. */

@@ -5,6 +5,9 @@
 //   static tables  | pages (first whole page behind the heap base)                | one spare page, never handed out
 //
 // pageMap holds one byte per page: 0 free, 1 taken. Code may read up to 64 KiB behind a region; it never traps.
+//
+// Writes stop at the ceiling, less the reserve of a node with a disk. Persistence uses that reserve. Where the reserve is too small,
+// persistence lifts the ceiling (liftCeiling()), because the alternative is to lose data that was acknowledged.
 
 export const PAGE_BYTES: u32 = 65536;
 /** Pages that wasm32 can address, less a margin so that no address computation wraps. */
@@ -16,9 +19,22 @@ export const MAX_PAGES: u32 = 65520;
 const GROW_PAGES: u32 = 512;
 const FIRST_GROW_PAGES: u32 = 64;
 
+/** The reserve for a disk: an eighth of the ceiling, and at most 256 MiB. */
+const RESERVE_SHIFT: u32 = 3;
+const MAX_RESERVE_PAGES: u32 = 4096;
+/** Pages that a node needs beside its data to start and to serve clients: contexts, links and buffers. */
+const WORKING_PAGES: u32 = 128;
+
 const pageMap: usize = memory.data(65536, 16);
 
+let ceilingPages: u32 = MAX_PAGES;
+/** The end of data that was loaded beyond the ceiling, plus WORKING_PAGES; otherwise 0. */
+let loadedPages: u32 = 0;
+let hasReserve: bool = false;
+let isLifted: bool = false;
+/** Derived by updateLimits(): takePages() stays below the first, and writes are refused at the second. */
 let limitPages: u32 = MAX_PAGES;
+let writeLimitPages: u32 = MAX_PAGES;
 let firstPage: u32 = 0;
 /** No page below is free. */
 let hint: u32 = 0;
@@ -30,6 +46,9 @@ export function pagesInit(ceilingBytes: u32): void {
   firstPage = (<u32>__heap_base + PAGE_BYTES - 1) >> 16;
   hint = firstPage;
   takenPages = 0;
+  loadedPages = 0;
+  hasReserve = false;
+  isLifted = false;
   memory.fill(pageMap, 0, 65536);
   setLimitBytes(ceilingBytes);
 }
@@ -37,18 +56,51 @@ export function pagesInit(ceilingBytes: u32): void {
 /** At most so many bytes of memory are used from now on; what is taken already stays. */
 export function setLimitBytes(bytes: u32): void {
   const pages = bytes >> 16;
-  limitPages = pages < firstPage + 64 ? firstPage + 64 : pages > MAX_PAGES ? MAX_PAGES : pages;
+  ceilingPages = pages < firstPage + 64 ? firstPage + 64 : pages > MAX_PAGES ? MAX_PAGES : pages;
+  updateLimits();
 }
 
-/** Pages that may still be taken before the ceiling. */
+/** Keeps a part of the memory below the ceiling free for persistence from now on. */
+export function reserveForDisk(): void {
+  hasReserve = true;
+  updateLimits();
+}
+
+/** Pages of that reserve, whether or not it is kept. */
+export function reservePages(): u32 {
+  return min(ceilingPages >> RESERVE_SHIFT, MAX_RESERVE_PAGES);
+}
+
+/** With 1, ignores the ceiling until the next call with 0. Returns the previous value. */
+export function liftCeiling(lifted: u32): u32 {
+  const previous = isLifted;
+  isLifted = lifted != 0;
+  updateLimits();
+  return previous ? 1 : 0;
+}
+
+/** After loading data with the ceiling lifted: leaves room to work in, however much the data takes. Writes still stop at the ceiling. */
+export function keepWorkingRoom(): void {
+  let end = min(<u32>memory.size(), MAX_PAGES);
+  while (end > firstPage && load<u8>(pageMap + end - 1) == 0) end--;
+  loadedPages = end + WORKING_PAGES > ceilingPages ? min(end + WORKING_PAGES, MAX_PAGES) : 0;
+  updateLimits();
+}
+
+function updateLimits(): void {
+  limitPages = isLifted ? MAX_PAGES : max(ceilingPages, loadedPages);
+  writeLimitPages = isLifted ? MAX_PAGES : ceilingPages - (hasReserve ? reservePages() : 0);
+}
+
+/** Pages that writes may still take. */
 export function pagesLeft(): u32 {
   const taken = firstPage + takenPages;
-  return taken >= limitPages ? 0 : limitPages - taken;
+  return taken >= writeLimitPages ? 0 : writeLimitPages - taken;
 }
 
-/** Pages below the ceiling, taken or not. */
+/** Pages that writes may use, taken or not. */
 export function pagesOverall(): u32 {
-  return limitPages - firstPage;
+  return writeLimitPages - firstPage;
 }
 
 /**
@@ -95,7 +147,9 @@ function take(page: u32, count: u32): u32 {
     const grow = needed - have;
     // An eighth of what there is: pages that nothing has touched take no resident memory.
     const least = min(max(have, FIRST_GROW_PAGES), GROW_PAGES);
-    const step = max(min(max(have >> 3, least), limitPages + 1 - min(have, limitPages)), grow);
+    // The memory grows beyond the ceiling only when it has to, and in small steps.
+    const most = needed <= ceilingPages + 1 ? ceilingPages + 1 - have : min(have >> 5, MAX_PAGES + 1 - have);
+    const step = max(min(max(have >> 3, least), most), grow);
     if (memory.grow(step) < 0 && memory.grow(grow) < 0) return 0;
   }
   memory.fill(pageMap + page, 1, count);

@@ -9,7 +9,7 @@ import { compactNow } from "./compaction";
 import { freeDetached, hasDetached } from "./detached";
 import { drop, expiryHeld, setEvicting } from "./entries";
 import { hostBytes } from "./host-objects";
-import { pagesLeft, pagesOverall, setLimitBytes, takePages } from "../memory/pages";
+import { pagesLeft, pagesOverall, setLimitBytes, takenPages, takePages } from "../memory/pages";
 import { recordDatabase } from "../records/record";
 import { leastLiked, POLICY_REFUSE } from "./policies";
 import { CHARGED_SLOT_BYTES, chargedTableBytes, slotRecord, tablePages } from "./table";
@@ -139,8 +139,21 @@ function clear(bytes: u32): bool {
   const before = liveBytes;
   const most = <u64>max(bytes, SEGMENT_BYTES) * MAX_EVICTED_RATIO;
   while (!fits(bytes)) {
-    if (freeDetached() || compactNow() || (!RING && freeKept())) continue;
+    if (reclaim()) continue;
     if (policy == POLICY_REFUSE || before - liveBytes > most || !evict()) return false;
+  }
+  return true;
+}
+
+/** Frees some memory that holds no live data; false if there is none. */
+function reclaim(): bool {
+  return freeDetached() || compactNow() || (!RING && freeKept());
+}
+
+/** Frees and compacts until the pages in use take at most `bytes`, and returns whether they do. Evicts nothing. May move records. */
+export function shrinkTo(bytes: f64): bool {
+  while (<f64>takenPages * 65536 > bytes) {
+    if (!reclaim()) return false;
   }
   return true;
 }

@@ -1,0 +1,14 @@
+// Detects a trap in a command that scripts.wasm has called directly, where the host cannot tell it from a trap in Lua.
+
+let isRunningNested: bool = false;
+
+// @ts-ignore: decorator
+@inline
+export function setRunningNested(isRunning: bool): void {
+  isRunningNested = isRunning;
+}
+
+/** Traps if such a command has started and never finished. */
+export function assertIntact(): void {
+  if (isRunningNested) unreachable();
+}
