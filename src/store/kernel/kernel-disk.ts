@@ -1,5 +1,11 @@
 /** What `kernel.wasm` exports for disks (assembly/kernel/disk/): what has changed, entries of files, and taking them in again. */
 export interface DiskKernelExports {
+  /** Keeps a part of the memory below the ceiling free for persistence from now on. */
+  reserveForDisk(): void;
+  /** With 1, ignores the ceiling until the next call with 0. Returns the previous value. */
+  liftCeiling(lifted: number): number;
+  /** After loading data with the ceiling lifted: leaves room to work in, however much the data takes. */
+  keepWorkingRoom(): void;
   /** Begins to note changes; 0 at the ceiling. */
   changesBegin(): number;
   changesEnd(): void;

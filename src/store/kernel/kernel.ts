@@ -8,6 +8,8 @@ import type { RingKernelExports } from "./kernel-ring.ts";
 export interface KernelExports extends RingKernelExports, DiskKernelExports {
   readonly memory: WebAssembly.Memory;
   reset(ceilingBytes: number, seedLow: bigint, seedHigh: bigint, tombstones: number): void;
+  /** Throws if the kernel has trapped, also in a command that a script called without the host. */
+  assertIntact(): void;
   setLimits(maxBulkBytes: number): void;
   setNow(milliseconds: number): void;
   setNodeIndex(index: number): void;
@@ -19,6 +21,8 @@ export interface KernelExports extends RingKernelExports, DiskKernelExports {
   /** Evicts so many keys at most while the data takes more than the limit; whether there may be more. */
   evictSome(most: number): number;
   makeRoomInPlace(bytes: number, growth: number): number;
+  /** Frees and compacts until the pages in use take at most `bytes`, and returns whether they do. */
+  shrinkTo(bytes: number): number;
   refuseWrites(refused: number): void;
   /** Lets in what adds no more than so many bytes, at the limit, too; less than 0: no more. */
   holdRoom(bytes: number): void;
