@@ -67,7 +67,7 @@ export { takeReleased } from "./kernel/table/host-objects";
 export { refusedBy, trustRecords } from "./kernel/table/graves";
 export { connectionGive as connectionClose, connectionOpen } from "./kernel/connection";
 export { contextClose, contextOpen, inputReserve } from "./kernel/context";
-export { followStamp, holdStamp, observeStamp, setNodeIndex, setNow } from "./kernel/clock";
+export { followStamp, holdStamp, observeStamp, setLoading, setNodeIndex, setNow } from "./kernel/clock";
 export { callsOf, failedOf, rejectedOf } from "./kernel/calls";
 export { feed, resume, scan } from "./kernel/feed";
 export { changesBegin, changesEnd, changesFilled, changesForget, changesFrames, changesGather, changesLeftOut, changesLost, changesRoom, changesSeal, changesTaken, changesWait } from "./kernel/disk/changes";

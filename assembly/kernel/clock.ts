@@ -5,6 +5,9 @@ import { RING } from "./features";
 
 /** Milliseconds since the Unix epoch, as the host gave them last. */
 export let now: u64 = 0;
+/** Keys and fields with an expiry up to this time have expired: `now`, or 0 while loading. */
+export let expiredUpTo: u64 = 0;
+let isLoading: bool = false;
 /** The newest stamp minted or seen. */
 export let lastStamp: u64 = 0;
 /** Changes of entries: stamps minted, and removals that need none. */
@@ -17,7 +20,14 @@ export let accessClock: u32 = 0;
 /** Sets the time, in milliseconds since the Unix epoch. */
 export function setNow(milliseconds: f64): void {
   now = <u64>milliseconds;
+  expiredUpTo = isLoading ? 0 : now;
   accessClock = <u32>((now / 1000) & 0xffffff);
+}
+
+/** Turns expiry off (1) or on again (0). See EmbeddedStore.setLoading(). */
+export function setLoading(loading: u32): void {
+  isLoading = loading != 0;
+  expiredUpTo = isLoading ? 0 : now;
 }
 
 /** Sets the index of this node (0–65,535) that its stamps carry. A node that is alone has none. */

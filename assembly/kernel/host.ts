@@ -3,7 +3,7 @@
 
 import { arenaMaintain, compact } from "./table/compaction";
 import { keepsTombstones } from "./records/tombstones";
-import { lastStamp, now, accessClock } from "./clock";
+import { accessClock, expiredUpTo, lastStamp } from "./clock";
 import { detach, freeDetached, hasDetached } from "./table/detached";
 import { noteFloor } from "./disk/changes";
 import {
@@ -113,7 +113,7 @@ export function hostWalk(database: u32, cursor: u32, out: u32): u32 {
     const record = load<u32>(out + (i << 2));
     if (recordFlags(record) & FLAG_TOMBSTONE) continue;
     const expiry = recordExpiry(record);
-    if ((expiry != 0 && expiry <= now) || (!RING && isOver(record, now))) continue;
+    if ((expiry != 0 && expiry <= expiredUpTo) || (!RING && isOver(record, expiredUpTo))) continue;
     store<u32>(out + (live << 2), record);
     live++;
   }

@@ -206,7 +206,7 @@ export class Database extends EntryReader {
    */
   setExpiry(key: Key, expiry: number): boolean {
     const store = this.#store;
-    if (expiry !== 0 && expiry <= store.now) return this.remove(key);
+    if (expiry !== 0 && expiry <= store.expiredUpTo) return this.remove(key);
     const hash = store.replicated ? this.#hash(key) : undefined;
     const was = hash?.expiry ?? 0;
     const { kernel } = store;

@@ -105,6 +105,7 @@ export class EmbeddedStore implements Table {
   #scratch = 0;
   #scratchPages = 0;
   #now = 0;
+  #isLoading = false;
   #isHeld = false;
   #maxMemoryBytes = 0;
   #maxMemoryPolicy: MaxMemoryPolicy = "noeviction";
@@ -168,6 +169,20 @@ export class EmbeddedStore implements Table {
     if (milliseconds === this.#now) return;
     this.#now = milliseconds;
     this.kernel.setNow(milliseconds);
+  }
+
+  /** Keys and fields with an expiry up to this time, in ms since the epoch, have expired. */
+  get expiredUpTo(): number {
+    return this.#isLoading ? 0 : this.#now;
+  }
+
+  /**
+   * Turns expiry off while an append-only file is replayed, as Redis does: a later command may
+   * change or remove an expiry that has passed since the file was written. Needs types.wasm.
+   */
+  setLoading(isLoading: boolean): void {
+    this.#isLoading = isLoading;
+    this.types!.setLoading(isLoading ? 1 : 0);
   }
 
   /** Takes no more than the others leave. */

@@ -30,6 +30,7 @@ export interface Table {
   readonly journal: Journal;
   /** The time the kernel works with, in ms since the epoch. */
   readonly now: number;
+  readonly expiredUpTo: number;
   /** Up to which size lists are "listpack". */
   readonly listListpackSize: number;
   /** A page of linear memory that walk() has the kernel write to. */

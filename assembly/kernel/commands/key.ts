@@ -1,6 +1,6 @@
 // DEL, UNLINK, EXPIRE and its kind, TTL, PTTL, PERSIST: what concerns a key whatever its type.
 
-import { now } from "../clock";
+import { expiredUpTo, now } from "../clock";
 import { RING } from "../features";
 import { parsedInteger, parseInteger } from "../number";
 import { expiryTime, storedExpiry } from "../records/far-expiry";
@@ -56,7 +56,7 @@ function expire(argv: u32, hash: u32, unit: i64, absolute: bool): i32 {
   }
   const expiry = value * unit + base;
   // A time that has passed removes the key now.
-  if (expiry <= <i64>now) entryRemove(database, foundSlot);
+  if (expiry <= <i64>expiredUpTo) entryRemove(database, foundSlot);
   else if (!entrySetExpiry(database, foundSlot, storedExpiry(<u64>expiry)) && !RING) return refuse(noRoom());
   return answer(1);
 }

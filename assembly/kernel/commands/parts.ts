@@ -1,6 +1,6 @@
 // Parts of strings: GETRANGE, SETRANGE, GETBIT, SETBIT; and GETEX, TYPE.
 
-import { now } from "../clock";
+import { expiredUpTo } from "../clock";
 import { HASH, LIST, SET, SORTED_SET, STREAM } from "../collections/kinds";
 import { kindOf } from "../collections/shape";
 import { parsedInteger } from "../number";
@@ -176,7 +176,7 @@ export function commandGetex(argv: u32, argc: u32, hash: u32): i32 {
   if (isExpiry && !readExpiry(argv, 3, unit, isAbsolute)) return DONE;
   const start = outNext;
   commandGet(argv, argc, hash);
-  if (isExpiry && expiryRead <= now) {
+  if (isExpiry && expiryRead <= expiredUpTo) {
     entryRemove(database, foundSlot);
   } else if (isExpiry) {
     if (entrySetExpiry(database, foundSlot, expiryRead)) return DONE;

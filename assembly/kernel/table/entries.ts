@@ -2,7 +2,7 @@
 //
 // Addresses of records and slots hold until the next call of entryWrite(), entryRemove() or a look-up that may expire.
 
-import { accessClock, mintStamp, nodeIndex, noteChange, now } from "../clock";
+import { accessClock, expiredUpTo, mintStamp, nodeIndex, noteChange } from "../clock";
 import { noteGone } from "../disk/changes";
 import { RING } from "../features";
 import { copyBytes } from "../memory/bytes";
@@ -290,7 +290,7 @@ export function drop(database: u32, slot: u32): void {
  * whose time has come.
  */
 export function entryExpire(database: u32, slot: u32): bool {
-  if (!(slotMarks(slot) & MARK_VOLATILE) || recordExpiry(slotRecord(slot)) > now) {
+  if (!(slotMarks(slot) & MARK_VOLATILE) || recordExpiry(slotRecord(slot)) > expiredUpTo) {
     if (RING || !(slotMarks(slot) & MARK_FIELDS) || !expireFields(database, slot, slotRecord(slot))) return false;
     drop(database, slot);
     return true;

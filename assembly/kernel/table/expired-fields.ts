@@ -12,7 +12,7 @@ import { readScore } from "../collections/order";
 import { mark, openMark } from "../collections/readers";
 import { isLargeAt, kindOf, MARK_AT, SCORES_AT, TREE_AT } from "../collections/shape";
 import { place, removeAt, seekEnd, seekHash } from "../collections/tree";
-import { now } from "../clock";
+import { expiredUpTo } from "../clock";
 import { changesOn, noteWritten } from "../disk/changes";
 import { tellGone } from "../disk/elements";
 import { elementHash } from "../records/key-hash";
@@ -59,7 +59,7 @@ export function expireFields(database: u32, slot: u32, record: u32): bool {
   while (load<u32>(order, TREE_COUNT) != 0) {
     seekEnd(order, false);
     openElement(elementAt(leaf, leafEnd, 0), true);
-    if (readScore(valueAt, valueLength) > <f64>now) break;
+    if (readScore(valueAt, valueLength) > <f64>expiredUpTo) break;
     // Another collection may be told first, whose elements are opened then.
     const name = nameAt;
     const length = nameLength;

@@ -6,7 +6,7 @@
 
 import { copyCalled } from "../memory/bytes";
 import { freePages, PAGE_BYTES, takePages } from "../memory/pages";
-import { now } from "../clock";
+import { expiredUpTo } from "../clock";
 import { RING } from "../features";
 import { writeInteger } from "../number";
 import { recordExpiry, recordKey, recordKeyLength } from "../records/record";
@@ -81,7 +81,7 @@ function begin(): void {
   index = database;
   next = 0;
   isThrough = false;
-  began = now;
+  began = expiredUpTo;
   groupNext = 0;
   groupCount = 0;
   aheadLength = 0;

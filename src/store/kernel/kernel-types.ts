@@ -1,5 +1,7 @@
 /** What `types.wasm` exports, the kernel of a node that is alone, beside what both kernels do (assembly/kernel/collections/). */
 export interface TypesKernelExports {
+  /** 1: nothing expires until it is called with 0. */
+  setLoading(loading: number): void;
   /** Begins random numbers anew: what is drawn from then on depends on `seed` alone. */
   randomSeed(seed: bigint): void;
   /** Until it is called with 0, keys that are removed are counted and told as evicted. */

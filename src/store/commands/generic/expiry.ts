@@ -24,7 +24,7 @@ export function setExpiry(call: Call, form: ExpiryForm): void {
     reply.integer(0);
     return;
   }
-  if (expiry <= call.store.now) database.remove(call.key(1));
+  if (expiry <= call.store.expiredUpTo) database.remove(call.key(1));
   else database.setExpiry(call.key(1), storedExpiry(expiry));
   reply.integer(1);
 }

@@ -97,7 +97,7 @@ export const expiringAt = (form: ExpiryForm): Command["run"] =>
     const options = readExpiryOptions(args, 3, at);
     const fields = readFields(call, at + 1);
     const expiry = readFieldExpiry(call, 2, form);
-    const isOver = expiry <= store.now;
+    const isOver = expiry <= store.expiredUpTo;
     const before = expiriesOf(call, fields);
     const seen = new Set<string>();
     const changed: number[] = [];

@@ -37,7 +37,7 @@ export const hgetex: Command = {
     const elements = openElements(store, database, call.key(1), KIND.hash);
     const { expiry, persist } = options;
     const expiresAt = expiry === undefined ? 0 : readFieldExpiry(call, expiry.index, expiry.form);
-    const isOver = expiry !== undefined && expiresAt <= store.now;
+    const isOver = expiry !== undefined && expiresAt <= store.expiredUpTo;
     const gone = new Set<string>();
     reply.array(fields.length);
     for (const index of fields) {

@@ -45,7 +45,7 @@ export const hsetex: Command = {
       reply.integer(0);
       return;
     }
-    if (expiry !== undefined && expiresAt <= store.now) {
+    if (expiry !== undefined && expiresAt <= store.expiredUpTo) {
       removeFields(call, fields);
     } else {
       runWords(call, [
