@@ -37,8 +37,8 @@ export class OwnLinks implements GroupLinks {
     return this.#links.hash(bytes);
   }
 
-  send(to: string, _: string, packet: Uint8Array): void {
-    if (this.#isMember(to)) this.#links.send(to, this.#fullName, packet);
+  send(to: string, name: string, packet: Uint8Array): void {
+    if (this.#isMember(to)) this.#links.send(to, this.#channelOf(name), packet);
   }
 
   flush(): void {
@@ -46,14 +46,14 @@ export class OwnLinks implements GroupLinks {
   }
 
   onPacket(
-    _: string,
+    name: string,
     listener: (from: string, packet: Uint8Array) => void,
     isBrief?: boolean,
   ): void {
     const take = (from: string, packet: Uint8Array): void => {
       if (this.#isMember(from)) listener(from, packet);
     };
-    this.#links.onPacket(this.#fullName, take, isBrief);
+    this.#links.onPacket(this.#channelOf(name), take, isBrief);
   }
 
   onUnknown(): void {}
@@ -63,6 +63,11 @@ export class OwnLinks implements GroupLinks {
       // Who has left is told of, too: its link was one of a member.
       if (!isUp || this.#isMember(name)) listener(name, isUp);
     });
+  }
+
+  /** A group may have further channels, whose names begin with its full name. */
+  #channelOf(name: string): string {
+    return name.startsWith(this.#fullName) ? name : this.#fullName;
   }
 
   #isMember(name: string): boolean {

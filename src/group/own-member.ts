@@ -66,6 +66,8 @@ export interface MemberOwner {
   append(batch: Uint8Array, from: NodeId): void;
   /** See ReceivedParts. */
   written?(entry: WrittenEntry): void;
+  /** See ReceivedParts; left out: no node is. */
+  isOutdated?(node: string): boolean;
   /** No member has the log any more: the group begins again, empty, behind this entry. */
   beginEmpty(after: LogIndex): void;
   /** A tick begins. */
@@ -130,6 +132,7 @@ export class OwnMember {
       foreign: (node) => texts.foreign(node),
       append: (batch, from) => owner.append(batch, from),
       written: (entry) => owner.written?.(entry),
+      isOutdated: (node) => owner.isOutdated?.(node) === true,
       begin: () => this.#beginOrFail(),
     });
   }

@@ -35,6 +35,8 @@ export interface ReceivedParts {
   append(batch: Uint8Array, from: NodeId): void;
   /** The leader tells what scripts have written; the bytes are there until this returns. Left out: nobody asks. */
   written?: ((entry: WrittenEntry) => void) | undefined;
+  /** Whether a node runs a release that cannot apply the log, so it must neither lead nor write. */
+  isOutdated(node: string): boolean;
   /** Another node has said who it is: the group may begin now. */
   begin(): void;
   touch(): void;
@@ -72,7 +74,7 @@ export class Received {
         break;
       case "propose":
         // If it is not taken, the sender will find it missing in the log.
-        append(packet.batch, this.#idOf(from) ?? from);
+        if (!this.#parts.isOutdated(from)) append(packet.batch, this.#idOf(from) ?? from);
         break;
       case "written":
         this.#parts.written?.(packet);
@@ -122,6 +124,7 @@ export class Received {
   #message(from: string, message: Message): void {
     const { founding, standstill, states } = this.#parts;
     const raft = this.#parts.raft();
+    if (message.type === "ask-vote" && this.#parts.isOutdated(from)) return;
     if (isOfElection(message)) standstill.heard(message);
     if (message.to !== founding.id || raft === undefined) return;
     if (message.type !== "snapshot") {

@@ -4,6 +4,7 @@
  *   head    u8 kind   f64 time, ms since the epoch   f64 index, u32 digest: what the state of the leader was there
  *   begin   16 bytes: the secret of the table's hash, with which the state begins
  *   time    nothing: only time has passed
+ *   version u32: the log version by whose rules all later entries are applied
  *   batch   u64 session   f64 since, number, floor (see Sessions)
  *           what clients want, one behind the other: requests as they send them, or a transaction (transaction.ts)
  *           for each of these units: u8 flags   u8 database   u32 length     u32 how many units there are
@@ -13,6 +14,7 @@
  */
 import { RingletError } from "../base/errors.ts";
 import { setU32 } from "../base/little-endian.ts";
+import { LATEST_LOG_VERSION, LOG_VERSION } from "../base/log-version.ts";
 import type { ReadsFrom } from "../doors/resp/session.ts";
 import { MOST_ENDS } from "./reply-marks.ts";
 
@@ -65,11 +67,16 @@ export interface Batch extends BatchPlace {
 export type StrictEntry = { readonly time: number; readonly of: StateDigest } & (
   | { readonly kind: "begin"; readonly secret: Uint8Array }
   | { readonly kind: "time" }
+  | { readonly kind: "version"; readonly version: number }
   | { readonly kind: "batch"; readonly batch: Batch }
 );
 
-/** "spread": a batch as the first release had them, with the head of each unit in front of it. */
-const KINDS = ["begin", "time", "spread", "batch"] as const;
+/**
+ * "spread": a batch as the first release had them, with the head of each unit in front of it.
+ * "batch2": a batch from log version 2 on. A release that knows only version 1 stops at it, also if
+ * it has copied a state and has never seen the version entry.
+ */
+const KINDS = ["begin", "time", "spread", "batch", "version", "batch2"] as const;
 const HEAD_BYTES = 21;
 const PLACE_BYTES = 32;
 const UNIT_HEAD_BYTES = 6;
@@ -155,8 +162,29 @@ export function placeBatch(batch: Uint8Array, { session, since, number, floor }:
 }
 
 /** Makes an entry of a batch: the leader says when it happens, and what its state is. */
-export function stampBatch(batch: Uint8Array, time: number, of: StateDigest): void {
-  writeHead(batch, "batch", time, of);
+export function stampBatch(
+  batch: Uint8Array,
+  time: number,
+  of: StateDigest,
+  logVersion: number = LOG_VERSION.initial,
+): void {
+  writeHead(batch, logVersion === LOG_VERSION.initial ? "batch" : "batch2", time, of);
+}
+
+export function encodeVersion(time: number, of: StateDigest, version: number): Uint8Array {
+  const entry = new Uint8Array(HEAD_BYTES + 4);
+  writeHead(entry, "version", time, of);
+  setU32(entry, HEAD_BYTES, version);
+  return entry;
+}
+
+/** Returns the version. Throws RingletError STRICT_BAD_ENTRY if this release does not know it. */
+export function knownLogVersion(version: number): number {
+  if (version <= LATEST_LOG_VERSION) return version;
+  throw new RingletError(
+    "STRICT_BAD_ENTRY",
+    `the strict databases use log version ${version}, and this release supports versions up to ${LATEST_LOG_VERSION}: upgrade this member`,
+  );
 }
 
 export function encodeTime(time: number, of: StateDigest): Uint8Array {
@@ -185,8 +213,12 @@ export function decodeEntry(entry: Uint8Array): StrictEntry {
       return { kind, time, of, secret: entry.slice(HEAD_BYTES, HEAD_BYTES + SECRET_BYTES) };
     case "time":
       return { kind, time, of };
+    case "version":
+      if (entry.length < HEAD_BYTES + 4) throw badEntry();
+      return { kind, time, of, version: knownLogVersion(view.getUint32(HEAD_BYTES, true)) };
     case "spread":
     case "batch":
+    case "batch2":
       return { kind: "batch", time, of, batch: decodeBatch(entry, view, kind === "spread") };
   }
 }

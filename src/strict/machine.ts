@@ -4,6 +4,7 @@
  */
 import { Copies } from "../base/copies.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
+import { LOG_VERSION } from "../base/log-version.ts";
 import type { Logger } from "../base/logger.ts";
 import type { CommandTable } from "../doors/resp/command-table.ts";
 import type { FeedOutcome } from "../doors/resp/feeder.ts";
@@ -16,7 +17,14 @@ import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
 import { ANY_LINK, LATEST_STAMP } from "../store/kernel/kernel-ring.ts";
 import { TablePages } from "../store/replication/table-pages.ts";
 import type { Slicer } from "../store/slices/slicer.ts";
-import { type Batch, type BatchPlace, decodeEntry, type StateDigest, type Unit } from "./entry.ts";
+import {
+  type Batch,
+  type BatchPlace,
+  decodeEntry,
+  knownLogVersion,
+  type StateDigest,
+  type Unit,
+} from "./entry.ts";
 import { MovingState } from "./moving-state.ts";
 import type { Replies } from "./replies.ts";
 import { keysIn, makeRoomFor } from "./room-for-keys.ts";
@@ -104,6 +112,11 @@ export class StrictMachine {
     return this.#index;
   }
 
+  /** The version by whose rules the next entry is applied. */
+  get logVersion(): number {
+    return this.#live?.store.logVersion ?? LOG_VERSION.initial;
+  }
+
   get of(): StateDigest {
     return { index: this.#index, digest: this.#digest };
   }
@@ -153,10 +166,19 @@ export class StrictMachine {
       this.#onStore(this.#live.store);
     }
     this.#live?.store.setNow(this.#time);
+    if (entry.kind === "version") this.#switchTo(entry.version);
     const batch = entry.kind === "batch" ? entry.batch : undefined;
     if (batch !== undefined) turn = this.#applyBatch(batch, index, wanted, scripts);
     this.#noteIndex(index);
     return { time: this.#time, batch, turn, differs };
+  }
+
+  #switchTo(version: number): void {
+    if (this.#live === undefined || version <= this.logVersion) return;
+    this.#live.store.logVersion = version;
+    this.#parts.log.info(`The strict databases use log version ${version} from here on.`, {
+      entry: this.#index + 1,
+    });
   }
 
   /** The work of a quiet moment, see EmbeddedStore. */
@@ -218,6 +240,7 @@ export class StrictMachine {
     const live = this.#live;
     const writer = new FieldWriter().integer(this.#time).bytes(live?.secret ?? NOTHING);
     for (const { size } of live?.store.databases ?? []) writer.integer(size);
+    if (this.logVersion !== LOG_VERSION.initial) writer.integer(this.logVersion);
     return writer.done();
   }
 
@@ -229,7 +252,9 @@ export class StrictMachine {
     head.u64(BigInt.asUintN(64, store.kernel.lastStampSeen())).bytes(runner.watches.encode());
     const scripts = scriptsOf(store);
     head.list(scripts?.remembered ?? []).list(scripts?.libraries.codes ?? []);
-    return head.bytes(runner.numbered.encode()).done();
+    head.bytes(runner.numbered.encode());
+    if (store.logVersion === LOG_VERSION.initial) return head.done();
+    return head.u32(store.logVersion).done();
   }
 
   /** Goes on with a state that was kept; no parts: nothing was done up to `index`. */
@@ -276,6 +301,8 @@ export class StrictMachine {
       const libraries = head.list();
       scripts?.libraries.remember(libraries);
       live.runner.numbered.restore(head.bytes());
+      if (head.isAtEnd) return;
+      live.store.logVersion = knownLogVersion(head.u32());
     };
     return {
       take: (part) => {
@@ -288,8 +315,9 @@ export class StrictMachine {
         const secret = reader.bytes().slice();
         const sizes: number[] = [];
         // The first release does not tell them.
-        while (!reader.isAtEnd) sizes.push(reader.integer());
+        while (!reader.isAtEnd && sizes.length < DATABASES) sizes.push(reader.integer());
         live = this.#begin(secret, sizes);
+        if (!reader.isAtEnd) live.store.logVersion = knownLogVersion(reader.integer());
         live.store.setNow(time);
       },
       takeMoving: ({ kind, bytes }) => {
@@ -321,6 +349,7 @@ export class StrictMachine {
   #begin(secret: Uint8Array, counts: readonly number[] = []): Live {
     const { makeKernel, table, log, ceilingBytes, maxBulkBytes, addScripts } = this.#parts;
     const store = new EmbeddedStore(makeKernel(), secret, { ceilingBytes, maxBulkBytes });
+    store.logVersion = LOG_VERSION.initial;
     // The member that was asked has looked at their length, by a limit of its own.
     store.types!.readAnyLength();
     // Cursors of SCAN go on at every member.

@@ -21,4 +21,6 @@ export interface MemberParts {
   readonly store: StrictStore | undefined;
   /** Bytes of the log from which on it is shortened, to half. */
   readonly maxLogBytes?: number;
+  /** The newest log version that this member announces; left out: the latest. */
+  readonly maxLogVersion?: number;
 }

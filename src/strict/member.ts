@@ -18,6 +18,7 @@ import { KnownLeader } from "./known-leader.ts";
 import { LogClock } from "./log-clock.ts";
 import { LIMITS, LogHost } from "./log-host.ts";
 import { LogMemory } from "./log-memory.ts";
+import { LogVersions } from "./log-versions.ts";
 import { LogWriter } from "./log-writer.ts";
 import type { MemberParts } from "./member-parts.ts";
 import { HAS_LEFT, memberTexts } from "./member-texts.ts";
@@ -36,6 +37,7 @@ export class StrictMember {
   /** Looks after the votes, and has the log of the group. */
   readonly own: OwnMember;
   readonly #clock: LogClock;
+  readonly #versions: LogVersions;
   readonly #writer: LogWriter;
   readonly #requests: StrictRequests;
   readonly #memory = new LogMemory();
@@ -60,7 +62,13 @@ export class StrictMember {
     this.#parts = parts;
     this.#leader = new KnownLeader(runtime.monotonic());
     this.#clock = new LogClock({ wall: () => runtime.now(), monotonic: () => runtime.monotonic() });
-    this.#writer = new LogWriter({ machine, clock: this.#clock, runtime });
+    this.#versions = new LogVersions(parts);
+    this.#writer = new LogWriter({
+      machine,
+      clock: this.#clock,
+      versions: this.#versions,
+      runtime,
+    });
     this.#requests = new StrictRequests(
       { maxWaitingBytes: settings.get("groupMaxWaitingBytes") },
       () => runtime.randomBytes(8),
@@ -100,6 +108,7 @@ export class StrictMember {
           if (raft !== undefined && this.#writer.append(raft, batch)) raft.hurry(from);
         },
         written: (entry) => this.#scripts.heard(entry),
+        isOutdated: (node) => this.#versions.isOutdated(node),
         beginEmpty: (after) => {
           this.#emptyAfter = after;
         },
@@ -118,6 +127,7 @@ export class StrictMember {
 
   /** Joins the others. Throws RingletError DISK_FAILED, and as findGroup(). */
   async start(): Promise<void> {
+    this.#versions.start();
     this.hasState = await this.own.start();
     if (!this.hasState) return void this.#awaitState();
     this.#parts.log.info("The strict databases go on with the data on the disk.");
@@ -274,6 +284,7 @@ export class StrictMember {
     this.#requests.tick(this.#now(), () => this.reason);
     if (hopeless !== undefined) this.#requests.giveUpAll(hopeless);
     this.#stream.tick();
+    this.#versions.tick();
   }
 
   #keepStore(store: StrictStore): void {
