@@ -1,7 +1,7 @@
 import { latin1 } from "../base/latin1.ts";
 import { EntryReader } from "./entry-reader.ts";
 import { RECORD } from "./kernel/kernel.ts";
-import { HashObject } from "./objects/hash.ts";
+import type { HashObject } from "./objects/hash.ts";
 import { hashAt, installHash, isUntrimmed, newHash } from "./objects/hash-records.ts";
 import type { HostObject } from "./objects/objects.ts";
 import { StampedHashObject } from "./objects/stamped-hash.ts";
@@ -121,7 +121,6 @@ export class Database extends EntryReader {
   /** A hash for a key that has no entry, to be filled and given to addHash(). */
   newHash(key: Key): HashObject {
     const store = this.#store;
-    if (!store.replicated) return new HashObject();
     const record = peekRecord(store, this.index, key);
     const hidden = record === 0 ? undefined : hashAt(store, record);
     return hidden ?? newHash(store, this.index, record);
@@ -326,8 +325,8 @@ export class Database extends EntryReader {
       store.types === undefined && this.isObject(entry)
         ? store.objects.get(this.length(entry))
         : undefined;
-    if (object instanceof HashObject) object.changeAll();
     if (!(object instanceof StampedHashObject)) return;
+    object.changeAll();
     object.overwrite(stampOfRecord(store, entry), this.expiry(entry));
     installHash(store, this.index, key, object);
   }

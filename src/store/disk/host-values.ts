@@ -7,11 +7,9 @@ import { latin1 } from "../../base/latin1.ts";
 import { decodeWrite, frameHead, type WriteFrame } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { RECORD } from "../kernel/kernel.ts";
-import { AUX_PART } from "../kernel/kernel-disk.ts";
 import { AUX_LEFT_OUT } from "../kernel/kernel-ring.ts";
 import { HashObject } from "../objects/hash.ts";
 import { decodeHashState } from "../objects/hash-state.ts";
-import { changeLoneHash } from "../objects/standalone-hash.ts";
 import { peekRecord } from "../records.ts";
 import { effectFrame, recordEffects } from "../replication/effect.ts";
 import { applyElements, changedHashFrame } from "../replication/element-frames.ts";
@@ -41,12 +39,7 @@ export function putValuesIn(store: EmbeddedStore): void {
 
 function changedFrames(store: EmbeddedStore, database: number, key: Uint8Array): Uint8Array[] {
   const elements = objectAt(store, database, key)?.takeChanged();
-  const isPart = elements !== undefined && !store.replicated;
-  return recordEffects(store, database, key, { elements }).map((effect) => {
-    const frame = effectFrame(effect);
-    if (isPart) frame[AUX_OFFSET] = AUX_PART;
-    return frame;
-  });
+  return recordEffects(store, database, key, { elements }).map((effect) => effectFrame(effect));
 }
 
 function objectAt(store: EmbeddedStore, database: number, key: Uint8Array): HashObject | undefined {
@@ -62,16 +55,15 @@ function objectAt(store: EmbeddedStore, database: number, key: Uint8Array): Hash
   return object instanceof HashObject ? object : undefined;
 }
 
-/** Takes in what has changed in the hash of a node that is alone. Throws OutOfMemory. */
+/**
+ * Applies the changed fields of a hash, as earlier releases stored them for standalone nodes.
+ * Throws OutOfMemory.
+ */
 export function takeChangedHash(store: EmbeddedStore, write: WriteFrame): void {
-  const { database, key, value, stamp, node, expiry } = write;
+  if (store.types === undefined) return;
+  const { value, stamp, node, expiry } = write;
   const state = decodeHashState(value, stampFrom(stamp, node), Number(expiry));
-  if (store.types !== undefined) {
-    const taken = applyElements(store, changedHashFrame(write, state));
-    if (taken === "noMemory") throw store.outOfMemory();
-    return;
+  if (applyElements(store, changedHashFrame(write, state)) === "noMemory") {
+    throw store.outOfMemory();
   }
-  changeLoneHash(store, database, store.place(key), state, store.hashLimits);
 }
-
-const AUX_OFFSET = 6;

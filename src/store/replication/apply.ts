@@ -16,7 +16,6 @@ import { hashAt, installHash, newHash } from "../objects/hash-records.ts";
 import { decodeHashState, type HashState } from "../objects/hash-state.ts";
 import { ObjectStateError } from "../objects/object-state-error.ts";
 import type { StampedHashObject } from "../objects/stamped-hash.ts";
-import { installLoneHash } from "../objects/standalone-hash.ts";
 import { floorOf, peekRecord, stampOfRecord } from "../records.ts";
 import { effectFrame, recordEffects } from "./effect.ts";
 import { applyElements, hasElements, hashFrame } from "./element-frames.ts";
@@ -165,7 +164,7 @@ function applyHash(store: EmbeddedStore, write: WriteFrame): Applied {
   if (!isNewer(stamp, floorOf(store, database))) return "stale";
   if (!store.makeRoom(key.length + value.length) && !fitsInPlace(store, write, state))
     return "noMemory";
-  if (!store.replicated) return applyLoneHash(store, write, state);
+  if (!store.replicated) return applyStandaloneHash(store, write, state);
   const placed = store.place(key);
   const entry = peekRecord(store, database, placed);
   const held = entry === 0 ? undefined : hashAt(store, entry);
@@ -207,22 +206,10 @@ function growthOf(hash: StampedHashObject, fields: HashState["fields"]): number 
   return growth;
 }
 
-/** On a node that is alone a hash has one stamp, that of its record: the newer one takes the place of the other, whole. */
-function applyLoneHash(store: EmbeddedStore, write: WriteFrame, state: HashState): Applied {
-  if (store.types !== undefined) {
-    const frame = hashFrame(store, write, state);
-    return frame === undefined ? applyNothing(store, write) : applyElements(store, frame);
-  }
-  const outcome = installLoneHash(
-    store,
-    write.database,
-    store.place(write.key),
-    state,
-    store.hashLimits,
-  );
-  if (outcome === "conflict") throw typeConflict();
-  if (outcome !== "empty") return outcome;
-  return applyNothing(store, write);
+/** On a standalone node a hash has one stamp, that of its record, so a newer hash replaces it whole. */
+function applyStandaloneHash(store: EmbeddedStore, write: WriteFrame, state: HashState): Applied {
+  const frame = hashFrame(store, write, state);
+  return frame === undefined ? applyNothing(store, write) : applyElements(store, frame);
 }
 
 /** The hash that a write has left has no fields any more. */

@@ -8,7 +8,6 @@ import { encodeFloor, encodeWrite, FRAME_FLAG } from "../../link/frame.ts";
 import { RECORD } from "../kernel/kernel.ts";
 import { hashAt } from "../objects/hash-records.ts";
 import { encodeHashState, splitState } from "../objects/hash-state.ts";
-import { loneHashState } from "../objects/standalone-hash.ts";
 import { bodyAt, expiryOf, flagsOf, isTagged, peekRecord, stampOfRecord } from "../records.ts";
 import type { Entry, Key, Table } from "../table.ts";
 import { hashStateAt } from "./element-frames.ts";
@@ -126,7 +125,7 @@ function readRecord(
 ): Effect[] {
   const told =
     store.types === undefined
-      ? (hashAt(store, entry)?.state(part.elements) ?? loneHashState(store, entry, part.elements))
+      ? hashAt(store, entry)?.state(part.elements)
       : hashStateAt(store, database, store.place(key));
   if (told !== undefined) {
     return splitState(told, part.maxBytes).map((state) => {

@@ -1,7 +1,6 @@
 /** A digest of what a database holds, to compare replicas: equal where keys, values, expiries and stamps are. */
 
 import type { EmbeddedStore } from "../embedded-store.ts";
-import { loneHashDigest } from "../objects/standalone-hash.ts";
 import { StateDigest } from "../objects/state-digest.ts";
 import { recordStamp } from "./apply.ts";
 
@@ -28,10 +27,7 @@ function objectsDigest(store: EmbeddedStore, index: number): bigint {
     for (const entry of entries) {
       if (!database.isObject(entry)) continue;
       const key = database.key(entry);
-      const held = store.replicated
-        ? recordStamp(store, index, key)?.digest
-        : loneHashDigest(store, entry);
-      digest.add([key, String(held)]);
+      digest.add([key, String(recordStamp(store, index, key)?.digest)]);
     }
     cursor = next;
   } while (cursor !== 0);
