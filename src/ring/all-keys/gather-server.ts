@@ -1,6 +1,7 @@
 // Tells other nodes (and this one) about the keys that this node holds and is to tell about.
 
 import { FieldWriter } from "../../base/fields.ts";
+import { Glob } from "../../store/commands/glob.ts";
 import { isMeant } from "../../store/commands/scan-options.ts";
 import type { Database, Entry } from "../../store/database.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
@@ -98,7 +99,8 @@ export class EmbeddedKeys implements KeyTeller {
   }
 
   async scan(request: ScanRequest, told: ToldKeys): Promise<ScanStep> {
-    const { database: number, cursor, count, pattern, type } = request;
+    const { database: number, cursor, count, type } = request;
+    const pattern = request.pattern && new Glob(request.pattern);
     const database = this.#database(number);
     const keys: Uint8Array[] = [];
     let seen = 0;

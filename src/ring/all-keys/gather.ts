@@ -3,6 +3,7 @@
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader } from "../../base/fields.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
+import type { ScanOptions } from "../../store/commands/scan-options.ts";
 import { KeptReplies } from "../../store/slices/kept-replies.ts";
 import { runNow } from "../../store/slices/steps.ts";
 import type { RequestOptions } from "../commands/execute-request.ts";
@@ -25,13 +26,6 @@ import { isShort, SCAN_START, ScanCursors } from "./scan-cursor.ts";
 import { ScanWalk } from "./scan-walk.ts";
 import { ScannedKeys } from "./scanned-keys.ts";
 
-/** What SCAN asks for beside its cursor. */
-export interface ScanWishes {
-  readonly count: number;
-  readonly pattern: Uint8Array | undefined;
-  readonly type: string | undefined;
-}
-
 /** Whom a command asks, and until when, in ms of Runtime.monotonic(): of all its steps together. */
 interface Look {
   readonly view: GatherView;
@@ -47,18 +41,10 @@ const MAX_SCAN_COUNT = 100_000;
 export class Gather {
   readonly #context: RingContext;
   readonly #server: GatherServer;
-  #cursors: ScanCursors | undefined;
 
   constructor(context: RingContext, server: GatherServer) {
     this.#context = context;
     this.#server = server;
-  }
-
-  /** Those of the topology as it is: a walk begins anew when members have joined or left. */
-  #cursorsNow(): ScanCursors {
-    const { topology } = this.#context.port;
-    if (this.#cursors?.digest !== topology.digest) this.#cursors = new ScanCursors(topology);
-    return this.#cursors;
   }
 
   /** DBSIZE. Throws RANGE_UNREACHABLE, as all that ask do, at the deadline at the latest. */
@@ -100,14 +86,16 @@ export class Gather {
     { database, protocol }: RequestOptions,
     deadline: number,
     cursor: bigint,
-    wishes: ScanWishes,
+    options: Pick<ScanOptions, "count" | "pattern" | "type">,
   ): Promise<Uint8Array> {
     const { port } = this.#context;
+    const wishes = { pattern: options.pattern?.pattern, type: options.type };
     const walk = new ScanWalk(port, {
       surely: (member) => this.#tells(member),
       perhaps: (member) => this.#mayTell(member, database),
     });
-    const cursors = this.#cursorsNow();
+    // A scan starts again when members have joined or left.
+    const cursors = new ScanCursors(port.topology, cursor);
     const { marks } = cursors;
     const place = cursor === SCAN_START ? undefined : cursors.decode(cursor);
     const { stop, isSame } =
@@ -115,7 +103,7 @@ export class Gather {
         ? { stop: walk.first(), isSame: false }
         : walk.resume(place.member, (other) => walk.markOf(other, marks) === place.mark);
     const local = isSame ? place!.local : 0;
-    const count = Math.min(wishes.count, MAX_SCAN_COUNT);
+    const count = Math.min(options.count, MAX_SCAN_COUNT);
     const { teller, view } = stop;
     const look = { view, tellers: [teller], deadline };
     const step = await this.#scan(teller, look, { ...wishes, database, cursor: local, count });

@@ -5,6 +5,11 @@
  *   ((topology × members + member) × marks + mark) × 2^25 + place
  *
  * `topology` is 1 to 100, and there are as many marks as have room.
+ *
+ * Narrow cursors stay below 2^46, so they survive the 14 digits of Lua's `tostring` and `cjson`.
+ * Wide cursors use all 53 bits, and are always above 2^46. Rings of more than 40 members need them
+ * to have enough marks. Members of older releases know only wide cursors and restart the scan at a
+ * narrow one, so a scan that has received a wide cursor continues with wide cursors.
  */
 import { indexesIn, type Topology } from "../placement/topology.ts";
 
@@ -23,6 +28,10 @@ export const SCAN_START = 0n;
 
 const PLACES = 2 ** 25;
 const TOPOLOGIES = 100;
+const NARROW_LIMIT = 2 ** 46;
+const WIDE_LIMIT = 2 ** 53;
+/** With fewer marks, a scan would too often fail to notice that a member has restarted. */
+const MIN_MARKS = 512;
 /** Cursors below this are kept as they are; of others, the lowest bits must be 0. */
 const LOW = 2 ** 24;
 const ZERO_BITS = 8;
@@ -37,17 +46,19 @@ export function isShort(local: number): boolean {
 }
 
 export class ScanCursors {
-  readonly digest: string;
   readonly #members: number;
   readonly #topology: number;
   /** How many marks can be told apart. */
   readonly marks: number;
 
-  constructor({ members, digest }: Pick<Topology, "members" | "digest">) {
-    this.digest = digest;
+  /** `received` is the cursor that the client has sent. */
+  constructor({ members, digest }: Pick<Topology, "members" | "digest">, received = SCAN_START) {
     this.#members = indexesIn({ members });
     this.#topology = 1 + (Number.parseInt(digest.slice(-8), 16) % TOPOLOGIES);
-    this.marks = Math.floor(2 ** 53 / PLACES / (TOPOLOGIES + 1) / this.#members);
+    const marksBelow = (limit: number) =>
+      Math.floor(limit / PLACES / (TOPOLOGIES + 1) / this.#members);
+    const isNarrow = received < NARROW_LIMIT && marksBelow(NARROW_LIMIT) >= MIN_MARKS;
+    this.marks = marksBelow(isNarrow ? NARROW_LIMIT : WIDE_LIMIT);
   }
 
   encode({ member, mark, local }: ScanPlace): bigint {

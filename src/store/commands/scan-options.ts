@@ -2,7 +2,7 @@
 
 import type { ArgumentReader } from "../arguments.ts";
 import { CommandError, syntaxError } from "./command.ts";
-import { matchesGlob } from "./glob.ts";
+import { Glob } from "./glob.ts";
 import { readInteger } from "./parse.ts";
 
 /** The options of a scan. */
@@ -10,7 +10,7 @@ export interface ScanOptions {
   /** About how many elements one call looks at. */
   count: number;
   /** Which elements are told. */
-  pattern: Uint8Array | undefined;
+  pattern: Glob | undefined;
   /** Of keys: Redis's name of the type that is told. */
   type: string | undefined;
   /** Of fields and members: they are told alone. */
@@ -57,7 +57,7 @@ export function readScanOptions(args: ArgumentReader, from: number, own?: ScanWo
       options.count = Number(readInteger(args, i + 1));
       if (options.count < 1) throw syntaxError();
     } else if (option === "match") {
-      options.pattern = args.bytes(i + 1);
+      options.pattern = new Glob(args.bytes(i + 1));
     } else if (option === "type" && own === "type") {
       options.type = args.word(i + 1);
     } else {
@@ -68,6 +68,6 @@ export function readScanOptions(args: ArgumentReader, from: number, own?: ScanWo
 }
 
 /** Whether a key or field, which `text` tells, is one that the pattern means; without a pattern, all are. */
-export function isMeant(pattern: Uint8Array | undefined, text: () => Uint8Array): boolean {
-  return pattern === undefined || matchesGlob(pattern, text());
+export function isMeant(pattern: Glob | undefined, text: () => Uint8Array): boolean {
+  return pattern === undefined || pattern.matches(text());
 }

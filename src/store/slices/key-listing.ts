@@ -1,6 +1,6 @@
 /** The keys of a database that fit a pattern, as they are at one moment: the kernel lists them while others write (KEYS). */
 import { concat } from "../../codec/concat.ts";
-import { matchesGlob } from "../commands/glob.ts";
+import { Glob } from "../commands/glob.ts";
 import type { Database } from "../database.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { LISTED, LISTING } from "../kernel/kernel.ts";
@@ -47,7 +47,7 @@ export class KeyListing implements Unfinished {
   readonly #store: EmbeddedStore;
   readonly #database: Database;
   /** Undefined: all keys fit. */
-  readonly #pattern: Uint8Array | undefined;
+  readonly #pattern: Glob | undefined;
   readonly #found: KeptReplies;
   /** The beginning of a bulk string that goes on in the next part. */
   #rest: Uint8Array = NOTHING;
@@ -61,7 +61,7 @@ export class KeyListing implements Unfinished {
   constructor(store: EmbeddedStore, database: Database, pattern: Uint8Array, found: KeptReplies) {
     this.#store = store;
     this.#database = database;
-    this.#pattern = pattern.length === 1 && pattern[0] === STAR ? undefined : pattern;
+    this.#pattern = pattern.length === 1 && pattern[0] === STAR ? undefined : new Glob(pattern);
     this.#found = found;
     if (store.kernel.listingBegin(database.index) === 0) throw store.outOfMemory();
     store.listing = this;
@@ -125,7 +125,7 @@ export class KeyListing implements Unfinished {
   }
 
   #test(key: Uint8Array): void {
-    if (this.#pattern === undefined || matchesGlob(this.#pattern, key)) this.#found.bulk(key);
+    if (this.#pattern === undefined || this.#pattern.matches(key)) this.#found.bulk(key);
   }
 }
 

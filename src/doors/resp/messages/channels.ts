@@ -6,7 +6,7 @@ import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import type { Runtime } from "../../../base/runtime.ts";
 import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "../../../ring/messages/audience.ts";
 import type { MessageLinks } from "../../../ring/messages/message-links.ts";
-import { matchesGlob } from "../../../store/commands/glob.ts";
+import { Glob } from "../../../store/commands/glob.ts";
 import type { Subscriber } from "./subscriber.ts";
 import { Tape } from "./tape.ts";
 
@@ -22,6 +22,8 @@ export interface ChannelsParts {
 interface Subscription {
   readonly name: Uint8Array;
   readonly subscribers: Set<Subscriber>;
+  /** The compiled name of a pattern subscription, from the first message on. */
+  glob?: Glob;
 }
 
 /** Bytes of messages that leave before the turn is over. */
@@ -45,6 +47,8 @@ export class Channels {
     pattern: new Map(),
     shard: new Map(),
   };
+  /** Compiled patterns of other members' clients. Cleared when most of them are out of use. */
+  readonly #remoteGlobs = new Map<string, Glob>();
   readonly #tapes = { 2: new Tape(2), 3: new Tape(3) };
   /** Those who have heard something in this turn. */
   #hearing: Subscriber[] = [];
@@ -134,8 +138,10 @@ export class Channels {
       count += this.#write(kind, undefined, subscription.subscribers, channel, text);
     }
     if (kind !== "channel" || this.#all.pattern.size === 0) return count;
-    for (const { name, subscribers } of this.#all.pattern.values()) {
-      if (matchesGlob(name, channel)) {
+    for (const pattern of this.#all.pattern.values()) {
+      const { name, subscribers } = pattern;
+      pattern.glob ??= new Glob(name);
+      if (pattern.glob.matches(channel)) {
         count += this.#write("pattern", name, subscribers, channel, text);
       }
     }
@@ -204,8 +210,12 @@ export class Channels {
     if (audience === undefined) return 0;
     let count = audience.counts(kind).get(latin1(channel)) ?? 0;
     if (kind === "shard") return count;
-    for (const [pattern, subscribers] of audience.counts("pattern")) {
-      if (matchesGlob(fromLatin1(pattern), channel)) count += subscribers;
+    const patterns = audience.counts("pattern");
+    const globs = this.#remoteGlobs;
+    if (globs.size > 2 * patterns.size) globs.clear();
+    for (const [pattern, subscribers] of patterns) {
+      if (!globs.has(pattern)) globs.set(pattern, new Glob(fromLatin1(pattern)));
+      if (globs.get(pattern)!.matches(channel)) count += subscribers;
     }
     return count;
   }

@@ -22,8 +22,8 @@ export const scan: Command = {
     "Returns the keys of the database in steps. Keys that exist throughout are all returned.",
   ring: { overAll: true },
   pattern(args) {
-    const { pattern } = readScanOptions(args, 2, "type");
-    return pattern === undefined ? "*" : latin1(pattern);
+    const glob = readScanOptions(args, 2, "type").pattern;
+    return glob === undefined ? "*" : latin1(glob.pattern);
   },
   run(call) {
     const { args, database, reply, store } = call;

@@ -7,6 +7,7 @@ import { KIND } from "../../kernel/kernel-types.ts";
 import type { Computation } from "../../slices/computation.ts";
 import type { Steps } from "../../slices/steps.ts";
 import type { Call } from "../command.ts";
+import type { Glob } from "../glob.ts";
 import { isMeant, readCursor, readScanOptions } from "../scan-options.ts";
 import { fullText, scoreText } from "../score-text.ts";
 import { combine, type Source } from "../sources.ts";
@@ -53,7 +54,7 @@ function* membersBetween(
   source: Source,
   start: number,
   end: number,
-  pattern: Uint8Array | undefined,
+  pattern: Glob | undefined,
 ): Computation<Member[]> {
   const isWhole = start === 0 && end === HASHES;
   const isInside = ({ bytes }: Views, from: number, to: number) => {

@@ -132,6 +132,22 @@ describe("SCAN", () => {
     expect(isShort(0x01000001)).toBe(false);
   });
 
+  it("continues with the wide cursors of older members, and starts with narrow ones", () => {
+    const seeds = [0, 1, 2].map((i) => `127.0.0.1:${9000 + i}:rack:dc:${i}`);
+    const listen = { host: "127.0.0.1", port: 9000 };
+    const topology = buildTopology({ listen, seeds, rack: "rack", datacenter: "dc", tokens: "0" });
+    const wide = new ScanCursors(topology, 2n ** 52n);
+    expect(wide.marks).toBe(Math.floor(2 ** 28 / 101 / 3));
+    const narrow = new ScanCursors(topology);
+    const place = { member: 2, mark: narrow.marks - 1, local: 0xffffff00 };
+    for (const cursors of [wide, narrow]) {
+      const cursor = cursors.encode(place);
+      expect(new ScanCursors(topology, cursor).decode(cursor)).toEqual(place);
+    }
+    expect(narrow.encode(place)).toBeLessThan(10n ** 14n);
+    expect(wide.decode(narrow.encode(place))).toBeUndefined();
+  });
+
   it("takes cursors that nobody gave as a new walk", async () => {
     const cluster = await filled();
     const reply = await cluster.node(0).run("DC_ONE", "scan", "18446744073709551615");

@@ -2,12 +2,12 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";
-import { matchesGlob } from "../../../../src/store/commands/glob.ts";
+import { Glob } from "../../../../src/store/commands/glob.ts";
 import { breadth } from "../../../breadth.ts";
 import { matchesGlobSlowly } from "../../../reference/glob.ts";
 
 const matches = (pattern: string, text: string, ignoreCase = false) =>
-  matchesGlob(fromLatin1(pattern), fromLatin1(text), ignoreCase);
+  new Glob(fromLatin1(pattern), ignoreCase).matches(fromLatin1(text));
 
 describe("a pattern", () => {
   test.each([
@@ -54,6 +54,63 @@ describe("a pattern", () => {
       }),
       { numRuns: breadth(3000, 20_000) },
     );
+  });
+
+  test("gives the same answers when it is used for one text after another", () => {
+    const part = fc.constantFrom("*", "?", "[ab]", "[^a]", "[ -\xff]", "[b-?]", "\\a", "a", "b");
+    const text = fc.string({ unit: fc.constantFrom("a", "b", "?", "\x1f", "\x80"), maxLength: 7 });
+    fc.assert(
+      fc.property(fc.string({ unit: part, maxLength: 7 }), fc.array(text), (pattern, texts) => {
+        const glob = new Glob(fromLatin1(pattern));
+        expect(texts.map((one) => glob.matches(fromLatin1(one)))).toEqual(
+          texts.map((one) => matchesGlobSlowly(pattern, one)),
+        );
+      }),
+      { numRuns: breadth(1000, 10_000) },
+    );
+  });
+
+  test("finds long sections between stars as the reference does", () => {
+    const mostly = (usual: string, ...rare: string[]) =>
+      fc.oneof(
+        { arbitrary: fc.constant(usual), weight: 30 },
+        { arbitrary: fc.constantFrom(...rare), weight: 1 },
+      );
+    const token = fc.oneof(mostly("a", "b", "[^a]"), fc.constantFrom("?", "[ab]"));
+    const section = fc.string({ unit: token, minLength: 30, maxLength: 70, size: "max" });
+    const text = fc.string({ unit: mostly("a", "b"), minLength: 60, maxLength: 200, size: "max" });
+    const outcomes = new Set<boolean>();
+    fc.assert(
+      fc.property(section, section, text, (first, second, text) => {
+        const pattern = `*${first}*${second}*a`;
+        outcomes.add(matches(pattern, text));
+        expect(matches(pattern, text)).toBe(matchesGlobSlowly(pattern, text));
+      }),
+      { numRuns: breadth(200, 3000) },
+    );
+    expect(outcomes.size).toBe(2);
+  });
+
+  test.each([
+    ["stars", `${"*".repeat(100_000)}b`],
+    ["a class", `*[${"b-z".repeat(33_000)}]*`],
+    ["literals", "a".repeat(100_000)],
+  ])("of 100 kB of %s is read once, however many texts it is matched against", (_, text) => {
+    const bytes = fromLatin1(text);
+    const glob = new Glob(bytes);
+    expect(glob.matches(fromLatin1("aaaa"))).toBe(false);
+    // A matcher that read the pattern again would now match everything.
+    bytes.fill("*".charCodeAt(0));
+    expect(glob.matches(fromLatin1("aaaa"))).toBe(false);
+  });
+
+  test("of 100 kB is matched against a text of a megabyte without backtracking", () => {
+    const text = "a".repeat(1_000_000);
+    for (const section of ["a".repeat(100_000), "a?".repeat(50_000), "[ab]".repeat(25_000)]) {
+      expect(matches(`*${section}b`, text)).toBe(false);
+      expect(matches(`*${section}b*`, text)).toBe(false);
+    }
+    expect(matches(`*${"a?".repeat(10_000)}b*`, `${text}b`)).toBe(true);
   });
 
   test("with more than a thousand stars fits nothing, as in Redis", () => {

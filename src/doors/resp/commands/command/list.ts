@@ -2,7 +2,7 @@
 
 import { fromLatin1 } from "../../../../base/latin1.ts";
 import { syntaxError } from "../../../../store/commands/command.ts";
-import { matchesGlob } from "../../../../store/commands/glob.ts";
+import { Glob } from "../../../../store/commands/glob.ts";
 import type { CatalogueRow } from "../../catalogue.ts";
 import { categoriesOf } from "../../categories.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
@@ -38,8 +38,8 @@ function readFilter({ args }: SessionCall): (row: CatalogueRow) => boolean {
       return (row) => categoriesOf(row).includes(category);
     }
     case "pattern": {
-      const pattern = args.bytes(4);
-      return (row) => matchesGlob(pattern, fromLatin1(row.fullName), true);
+      const pattern = new Glob(args.bytes(4), true);
+      return (row) => pattern.matches(fromLatin1(row.fullName));
     }
     default:
       throw syntaxError();

@@ -1,7 +1,7 @@
 // CONFIG GET: the parameters whose names fit one of the patterns.
 
 import { fromLatin1 } from "../../../../base/latin1.ts";
-import { matchesGlob } from "../../../../store/commands/glob.ts";
+import { Glob } from "../../../../store/commands/glob.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";
 import { allParameters, CONFIG, findParameter } from "./family.ts";
 
@@ -26,8 +26,9 @@ export const get: SessionCommand = subcommand(
         if (parameter !== undefined) found.set(name, parameter.read(host.settings));
         continue;
       }
+      const pattern = new Glob(args.bytes(i), true);
       for (const [each, parameter] of allParameters(host)) {
-        if (!matchesGlob(args.view(i), fromLatin1(each), true)) continue;
+        if (!pattern.matches(fromLatin1(each))) continue;
         found.set(each, parameter.read(host.settings));
       }
     }

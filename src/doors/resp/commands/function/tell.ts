@@ -5,13 +5,13 @@ import type { Library, LibraryFunction } from "../../../../scripts/libraries.ts"
 import type { Scripts } from "../../../../scripts/scripts.ts";
 import type { ArgumentReader } from "../../../../store/arguments.ts";
 import { CommandError } from "../../../../store/commands/command.ts";
-import { matchesGlob } from "../../../../store/commands/glob.ts";
+import { Glob } from "../../../../store/commands/glob.ts";
 import type { Reply } from "../../../../store/reply.ts";
 
 export function tellLibraries(scripts: Scripts, args: ArgumentReader, reply: Reply): void {
   const { pattern, withCode } = readOptions(args);
-  const fits = ({ name }: Library) =>
-    pattern === undefined || matchesGlob(pattern, fromLatin1(name), true);
+  const glob = pattern && new Glob(pattern, true);
+  const fits = ({ name }: Library) => glob === undefined || glob.matches(fromLatin1(name));
   const found = [...scripts.libraries].filter(fits);
   reply.array(found.length);
   for (const library of found) tell(library, withCode, reply);
