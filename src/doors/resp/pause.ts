@@ -1,16 +1,13 @@
 // CLIENT PAUSE: commands of clients wait until a time, all of them or only those that write.
 
 import type { Runtime, Timer } from "../../base/runtime.ts";
+import type { Arguments } from "../../store/arguments.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";
+import type { CommandRow } from "./command-table.ts";
+import { type PausedNode, waitsInWritePause } from "./paused-writes.ts";
 import type { Session } from "./session.ts";
 
 export type PauseMode = "all" | "write";
-
-/** What a pause asks of a command. */
-interface PausedCommand {
-  readonly fullName: string;
-  readonly write: boolean;
-}
 
 export class Pause {
   readonly #runtime: Runtime;
@@ -38,9 +35,16 @@ export class Pause {
   }
 
   /** Whether a command of a session must wait. */
-  holds({ transaction }: Session, { fullName, write }: PausedCommand): boolean {
+  holds(session: Session, row: CommandRow, args?: Arguments, node?: PausedNode): boolean {
     if (this.#mode === undefined) return false;
-    return this.#mode === "all" || write || (fullName === "exec" && transaction?.writes === true);
+    if (args === undefined || node === undefined) {
+      return (
+        this.#mode === "all" ||
+        row.write ||
+        (row.fullName === "exec" && session.transaction?.writes === true)
+      );
+    }
+    return this.#mode === "all" || waitsInWritePause(node, session, row, args);
   }
 
   /** Resolves when the pause that is on now is over. */
