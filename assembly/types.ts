@@ -28,6 +28,8 @@ import { awaitedInit } from "./kernel/table/awaited";
 import { observersInit } from "./kernel/table/observers";
 import { watchedInit } from "./kernel/table/watched";
 import { expiredFields, expiredFieldsInit } from "./kernel/table/expired-fields";
+import { fieldEventsInit } from "./kernel/table/field-events";
+import { setIntegerOrder } from "./kernel/types/integer-order";
 import { goneInit } from "./kernel/types/gone-members";
 import { setMaxBulkBytes } from "./codec/resp-request";
 
@@ -57,6 +59,8 @@ export { putWhole as collectionFrame, wholeBytes as collectionFrameBytes } from 
 export { settle as collectionSettle } from "./kernel/types/collection";
 export { fieldExpire, fieldExpiry } from "./kernel/types/fields";
 export { createStream as streamMake, putEntry as streamPut, rankOfName as streamRank, removeFrom as streamRemove } from "./kernel/types/streams";
+export { fieldEventsEnable, fieldEventsLength, fieldEventsTake } from "./kernel/table/field-events";
+export { setIntegerOrder } from "./kernel/types/integer-order";
 export { setPacked } from "./kernel/types/encoding";
 export { nestedGet, nestedPut, nestedRun, ranLarge, ranLargeLength, ranLength, runFor, unreadKind, unreadNumber } from "./kernel/run";
 export { randomSeed, randomState } from "./kernel/random";
@@ -81,7 +85,8 @@ export { hostWatch } from "./kernel/table/watched";
 export { awaitHash, readyKeys, takeReady } from "./kernel/table/awaited";
 export { hashOfKey } from "./kernel/host";
 export { hostNode, hostObserve, hostPeek } from "./kernel/types/objects";
-export { freePages, takePages } from "./kernel/memory/pages";
+export { assertIntact } from "./kernel/intact";
+export { freePages, keepWorkingRoom, liftCeiling, reserveForDisk, takePages } from "./kernel/memory/pages";
 export { copiedBytes, copyCollections, copyChoose, copyNeeds, copyOnlyBy, copyWalk } from "./kernel/ring/replica/copy";
 export { digest } from "./kernel/ring/replica/digest";
 export { isTooFarAhead } from "./kernel/ring/limits";
@@ -97,6 +102,7 @@ export {
   refuseWrites,
   setCeiling,
   setMaxMemory,
+  shrinkTo,
 } from "./kernel/table/room";
 
 /**
@@ -117,6 +123,8 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, _: u32): v
   digestsInit();
   gravesInit();
   expiredFieldsInit();
+  fieldEventsInit();
+  setIntegerOrder(1);
   goneInit();
   entriesInit();
   blocksInit();

@@ -61,8 +61,12 @@ export class OpenElements {
     return told.filter((member) => member !== undefined);
   }
 
+  /** Returns the element with a rank in the stored order, without sorting an intset. */
   at(rank: number): Element {
-    return this.read(rank, 1)[0]!;
+    return this.#written(
+      (to, room) => this.#kernel.collectionRead(rank, 1, to, room, 0),
+      copied,
+    )[0]!;
   }
 
   /** The element with a name that lies in linear memory. */
@@ -113,7 +117,7 @@ export class OpenElements {
       const from = rank + told.length;
       const left = count - told.length;
       const some = this.#written(
-        (to, room) => this.#kernel.collectionRead(from, left, to, room),
+        (to, room) => this.#kernel.collectionRead(from, left, to, room, 1),
         tell,
       );
       if (told.length === 0 && some.length === Math.min(count, this.size - rank)) return some;

@@ -1,10 +1,11 @@
 import { RingletError } from "../base/errors.ts";
-import { LATEST_LOG_VERSION } from "../base/log-version.ts";
+import { LATEST_LOG_VERSION, LOG_VERSION } from "../base/log-version.ts";
 import type { MemoryShare } from "../base/shared-memory.ts";
 import { ChangeFeed } from "./changes/feed.ts";
 import type { CommandWatch } from "./command-watch.ts";
 import type { CounterKeys } from "./counter-keys.ts";
 import { Database, type Key, type Table } from "./database.ts";
+import { FieldEvents } from "./field-events.ts";
 import {
   ASIDE,
   DATABASES,
@@ -65,6 +66,7 @@ export class EmbeddedStore implements Table {
   readonly journal = new Journal();
   /** What changes in the table, for its disk and for those who follow it. */
   readonly changes: ChangeFeed;
+  readonly fieldEvents = new FieldEvents(this);
   /** The keys that are declared counters; undefined: none. */
   counters: CounterKeys | undefined;
   /** What runs scripts, a ScriptRunner (commands/scripting/script-runner.ts); undefined: nothing does. */
@@ -88,8 +90,6 @@ export class EmbeddedStore implements Table {
   /** Those that were counted on the host. */
   hostHits = 0;
   hostMisses = 0;
-  /** The rules that commands follow, one of LOG_VERSION. Strict databases set it from their log. */
-  logVersion = LATEST_LOG_VERSION;
   readonly databases: readonly Database[];
   /** What nobody sees yet, or any more: see slices/aside.ts. Only a node that is alone has it. */
   readonly aside: Database;
@@ -105,6 +105,7 @@ export class EmbeddedStore implements Table {
   #scratch = 0;
   #scratchPages = 0;
   #now = 0;
+  #logVersion = LATEST_LOG_VERSION;
   #isLoading = false;
   #isHeld = false;
   #maxMemoryBytes = 0;
@@ -145,9 +146,20 @@ export class EmbeddedStore implements Table {
     this.aside = new Database(this, ASIDE);
   }
 
+  /** The rules that commands follow, one of LOG_VERSION. Strict databases set it from their log. */
+  get logVersion(): number {
+    return this.#logVersion;
+  }
+
+  set logVersion(version: number) {
+    this.#logVersion = version;
+    this.types?.setIntegerOrder(version >= LOG_VERSION.deterministicScripts ? 1 : 0);
+  }
+
   /** Who leads clients through this store; of a member of a ring, see joinRing(). */
   get walker(): Walker {
     this.#walker ??= new Walker(this.randomBelow(RUNS));
+    this.#walker.usesLongName = this.logVersion < LOG_VERSION.deterministicScripts;
     return this.#walker;
   }
 
@@ -346,6 +358,7 @@ export class EmbeddedStore implements Table {
   afterCommand(): void {
     this.releaseObjects();
     this.kernel.hostMaintain();
+    this.fieldEvents.deliver();
     if (!this.waits.isEmpty) this.waits.serve();
   }
 
@@ -357,6 +370,7 @@ export class EmbeddedStore implements Table {
     this.kernel.tick(expiring ? TICK_SLOTS : 0, TICK_COMPACT_BYTES);
     if (this.replicated && expiring) this.#trimObjects();
     this.releaseObjects();
+    this.fieldEvents.deliver();
     if (!this.waits.isEmpty) this.waits.serve();
   }
 

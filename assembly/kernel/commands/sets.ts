@@ -1,6 +1,6 @@
 // Sets.
 
-import { nameAt, nameLength, openElement } from "../collections/element";
+import { nameAt, nameLength, openEach, openElement } from "../collections/element";
 import { SET } from "../collections/kinds";
 import { parsedInteger, parseInteger } from "../number";
 import { random } from "../random";
@@ -8,6 +8,7 @@ import { outNext, replyArray, replyInteger, replyNull, replySet, SYNTAX_ERROR } 
 import { flags, removeKey, setFlags, settle, size } from "../types/collection";
 import { drawElement } from "../types/draw";
 import { longestPacked, mostPacked, NUMBERS, PACKED, SPREAD } from "../types/encoding";
+import { keepIntegerOrder, sortedElement, sortIntegers } from "../types/integer-order";
 import { find, put, PUT_NEW, PUT_NOTHING, remove } from "../types/named";
 import { createFor, hasRoomFor, NOTHING, openKey, openToRead, OTHER, outOfMemory, removeNames, replyIsThere, replyItem, replySize, roomToAdd, tooLong } from "./collection";
 import { answer, argument, argumentLength, DONE, HOST, readInteger, refuse } from "./command";
@@ -28,6 +29,7 @@ export function noteMember(member: u32, length: u32): void {
       if (size() > mostPacked(0)) setFlags(SPREAD);
       return;
     }
+    keepIntegerOrder();
   }
   setFlags(length > longestPacked(SET) || size() > mostPacked(SET) ? SPREAD : PACKED);
 }
@@ -86,7 +88,13 @@ export function commandSmembers(argv: u32, argc: u32, hash: u32): i32 {
 /** Replies all members, which are so many. */
 function replyMembers(start: u32, count: u32): i32 {
   replySet(count);
-  return replyElements(start, 0, count, NAMES);
+  if (count < 2 || !sortIntegers()) return replyElements(start, 0, count, NAMES);
+  // These members always fit into an empty output.
+  for (let rank: u32 = 0; rank < count; rank++) {
+    openEach(sortedElement(rank), false);
+    if (!replyItem(nameAt, nameLength)) return tooLong(start);
+  }
+  return DONE;
 }
 
 /** Members that SPOP draws one by one. */

@@ -17,6 +17,7 @@ import { changesOn, noteWritten } from "../disk/changes";
 import { tellGone } from "../disk/elements";
 import { elementHash } from "../records/key-hash";
 import { FLAG_OBJECT, recordDatabase, recordFlags, recordHash, recordKey, recordKeyLength, recordValue } from "../records/record";
+import { queueFieldEvent } from "./field-events";
 import { MARK_FIELDS, slotMarks, slotSet, tableFind } from "./table";
 
 /** Fields that have gone by themselves. */
@@ -55,6 +56,7 @@ export function expireFields(database: u32, slot: u32, record: u32): bool {
   const root = recordValue(record);
   const order = root + SCORES_AT;
   const before = mark;
+  const expiredBefore = expiredFields;
   openMark(load<u32>(root, MARK_AT));
   while (load<u32>(order, TREE_COUNT) != 0) {
     seekEnd(order, false);
@@ -78,7 +80,9 @@ export function expireFields(database: u32, slot: u32, record: u32): bool {
     slotSet(database, slot, record, slotMarks(slot) & ~MARK_FIELDS);
   }
   openMark(before);
-  return load<u32>(root + TREE_AT, TREE_COUNT) == 0;
+  const isEmpty = load<u32>(root + TREE_AT, TREE_COUNT) == 0;
+  if (expiredFields != expiredBefore) queueFieldEvent(database, record, isEmpty);
+  return isEmpty;
 }
 
 function removeField(tree: u32, name: u32, length: u32): void {

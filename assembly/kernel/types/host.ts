@@ -14,6 +14,7 @@ import { elementHash, keyHash } from "../records/key-hash";
 import { FLAG_OBJECT, recordFlags } from "../records/record";
 import { entryFind } from "../table/entries";
 import { isLarge, kind, openRecord, openRoot, record, root, rootEnd, size, tree } from "./collection";
+import { sortedElement, sortIntegers } from "./integer-order";
 import { find } from "./named";
 import { findMember, rankOfSought } from "./sorted";
 import { findEntry } from "./streams";
@@ -40,12 +41,14 @@ export function collectionSize(): u32 {
   return size();
 }
 
-/** Writes up to `count` elements from a rank on to `to`, as far as `room` goes; how many. */
-export function collectionRead(rank: u32, count: u32, to: u32, room: u32): u32 {
+/** Writes up to `count` elements from a rank on to `to`, as far as `room` goes; how many. `inOrder`: an intset is read in ascending order. */
+export function collectionRead(rank: u32, count: u32, to: u32, room: u32, inOrder: bool): u32 {
   begin(to, room);
   const last = min(count, size() - min(rank, size()));
-  if (last != 0) walkFrom(rank);
-  for (let done: u32 = 0; done < last; done++) if (!put(walkOn())) return done;
+  if (last == 0) return 0;
+  const isSorted = inOrder && sortIntegers();
+  walkFrom(rank);
+  for (let done: u32 = 0; done < last; done++) if (!put(isSorted ? sortedElement(rank + done) : walkOn())) return done;
   return last;
 }
 
@@ -68,8 +71,8 @@ export function collectionNeeds(): u32 {
 export function collectionStep(cursor: u32, to: u32, room: u32): u32 {
   begin(to, room);
   stepped = 0;
-  if (!isLarge || !isHashed(kind)) {
-    stepped = collectionRead(0, size(), to, room);
+  if (!isLarge || !isHashed(kind) || sortIntegers()) {
+    stepped = collectionRead(0, size(), to, room, true);
     return 0;
   }
   seekHash(tree, <u64>cursor << 32);

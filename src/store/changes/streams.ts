@@ -6,6 +6,7 @@ import { toHex } from "../../base/hex.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import { frameHead } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
+import type { FieldEvent } from "../field-events.ts";
 import { GAP, isChange } from "./change.ts";
 import type { FeedListener } from "./feed.ts";
 import { type FollowedKeys, Followers } from "./followers.ts";
@@ -40,6 +41,7 @@ export class ChangeStreams implements FeedListener {
   readonly #followers = new Followers<ChangeFollower>();
   #log: ChangeLog;
   #run = "";
+  #onFieldEvent: ((event: FieldEvent) => void) | undefined;
   #lingering: Timer | undefined;
 
   constructor(parts: ChangeStreamsParts) {
@@ -92,9 +94,16 @@ export class ChangeStreams implements FeedListener {
   /** Another table takes the place of the one so far: those who follow are told that they may have missed something. */
   moveTo(store: EmbeddedStore): void {
     this.#store = store;
+    store.fieldEvents.listen(this.#onFieldEvent);
     if (this.#run === "") return;
     store.changes.follow(this);
     this.missed();
+  }
+
+  /** Sets the listener for expired hash fields, of this table and of those that replace it. */
+  onFieldEvent(listener: ((event: FieldEvent) => void) | undefined): void {
+    this.#onFieldEvent = listener;
+    this.#store?.fieldEvents.listen(listener);
   }
 
   close(): void {

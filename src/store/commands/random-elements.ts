@@ -33,7 +33,7 @@ export function replyRandom(call: Call, kind: DrawnKind): void {
   const { args, database, reply, store } = call;
   const isOne = args.length === 2;
   const wanted = isOne ? { count: 1, withValues: false } : readWanted(call, OPTIONS[kind]);
-  database.find(call.key(1));
+  const entry = database.find(call.key(1));
   const elements = openElements(store, database, call.key(1), kind);
   const { size } = elements;
   if (isOne) {
@@ -43,6 +43,12 @@ export function replyRandom(call: Call, kind: DrawnKind): void {
   }
   const { count, withValues } = wanted;
   const length = drawnOf(size, count);
+  if (size !== 0 && count >= size && database.encoding(entry) === "intset") {
+    // The whole set, in ascending order.
+    reply.array(size);
+    for (const name of elements.names(0, size)) reply.latin1(name);
+    return;
+  }
   const held = length > 1 ? HeldElements.hold(store) : undefined;
   if (held !== undefined) {
     const drawing = { ...wanted, database, key: args.bytes(1), kind };

@@ -38,8 +38,13 @@ export interface TypesKernelExports {
   /** Opens what is at a key: one of KIND, 0 for nothing. It stays open until the next command or write. */
   collectionOpen(database: number, key: number, length: number): number;
   collectionSize(): number;
-  /** Writes up to `count` elements from a rank on; how many. */
-  collectionRead(rank: number, count: number, to: number, room: number): number;
+  /**
+   * Writes up to `count` elements from a rank on, and returns how many. With `inOrder` 1, an intset
+   * is read in ascending order.
+   */
+  collectionRead(rank: number, count: number, to: number, room: number, inOrder: number): number;
+  /** Turns the ascending order of intsets on (1) or off (0). */
+  setIntegerOrder(enabled: number): void;
   /** Members of the open sorted set with lower scores. */
   collectionBelow(score: number): number;
   /** Moves elements of the open collection, a large one that has more, to a key aside; of a set, random ones. 0: there is no memory. */
@@ -70,6 +75,10 @@ export interface TypesKernelExports {
   fieldExpiry(name: number, length: number): number;
   /** Has a field, which is there, go at such a time, or never, 0; 0: there is no memory. */
   fieldExpire(name: number, length: number, expiry: number): number;
+  /** The queue of hashes whose fields have expired: see field-events.ts. */
+  fieldEventsEnable(enabled: number): void;
+  fieldEventsLength(): number;
+  fieldEventsTake(): number;
   /** Hashes of a database with fields that expire. */
   withFieldsCount(database: number): number;
   /** The rank of the next element of the open list that is equal to a value, among `most` from a rank on, or backwards; -1: there is none. */

@@ -1,7 +1,11 @@
 /** What Redis calls that which a command has done to a key: the class of the event in front of its name. */
 
-/** Of a command: its events for the key at `position` among its keys. `words`: the command, its options in lower case. */
-export type EventsOf = (words: readonly string[], position: number) => readonly string[];
+/** Of a command: its events for the key at `position` among its keys. `words`: the command, its options in lower case. `now`: in ms since the epoch. */
+export type EventsOf = (
+  words: readonly string[],
+  position: number,
+  now: number,
+) => readonly string[];
 
 /** Where nothing is left of a key, "del" tells of it; these commands say so themselves, or would not tell of what they have not made. */
 export const ONLY_GONE: ReadonlySet<string> = new Set([
@@ -39,17 +43,12 @@ const FIXED: Readonly<Record<string, string>> = {
   getdel: "gdel",
   getset: "$set",
   hdel: "hhdel",
-  hexpire: "hhexpire",
-  hexpireat: "hhexpire",
   hgetdel: "hhdel",
   hincrby: "hhincrby",
   hincrbyfloat: "hhincrbyfloat",
   hmset: "hhset",
   hpersist: "hhpersist",
-  hpexpire: "hhexpire",
-  hpexpireat: "hhexpire",
   hset: "hhset",
-  hsetex: "hhset,hhexpire",
   hsetnx: "hhset",
   incr: "$incrby",
   incrby: "$incrby",
@@ -122,11 +121,44 @@ const lmove: EventsOf = (words, position) =>
 const lmpop: EventsOf = (words) => [`l${listSide(side(words, ["left", "right"]))}pop`];
 const zmpop: EventsOf = (words) => [`zzpop${side(words, ["min", "max"])}`];
 
+/** Returns true if an expiry is not in the future. `unit` is one of EXPIRES. */
+function isOver(unit: string, time: string | undefined, now: number): boolean {
+  // A word that is too long for an option is empty here, and is a time far in the future.
+  const ms = (time ? Number(time) : Number.POSITIVE_INFINITY) * (unit.startsWith("e") ? 1000 : 1);
+  return ms <= (unit.endsWith("at") ? now : 0);
+}
+
+const hexpire =
+  (unit: string): EventsOf =>
+  (words, _, now) => [isOver(unit, words[2], now) ? "hhexpired" : "hhexpire"];
+
+/** Returns what the options of HGETEX or HSETEX do to the expiry of fields. */
+function fieldExpiry(words: readonly string[], now: number): "none" | "set" | "over" {
+  const at = words
+    .slice(0, words.indexOf("fields", 2))
+    .findLastIndex((word) => EXPIRES.includes(word));
+  if (at < 2) return "none";
+  return isOver(words[at]!, words[at + 1], now) ? "over" : "set";
+}
+
+const HGETEX = { none: ["hhpersist"], set: ["hhexpire"], over: ["hhexpired"] };
+const HSETEX = {
+  none: ["hhset"],
+  set: ["hhset", "hhexpire"],
+  over: ["hhset", "hhexpire", "hhexpired"],
+};
+
 /** Those that depend on their options. */
 const BY_OPTIONS: Readonly<Record<string, EventsOf>> = {
   set: (words) => (hasExpiry(words.slice(1)) ? ["$set", "gexpire"] : ["$set"]),
   getex: (words) => [hasExpiry(words) ? "gexpire" : "gpersist"],
   zadd: (words) => [words.slice(2).includes("incr") ? "zzincr" : "zzadd"],
+  hexpire: hexpire("ex"),
+  hexpireat: hexpire("exat"),
+  hpexpire: hexpire("px"),
+  hpexpireat: hexpire("pxat"),
+  hgetex: (words, _, now) => HGETEX[fieldExpiry(words, now)],
+  hsetex: (words, _, now) => HSETEX[fieldExpiry(words, now)],
   lmove,
   blmove: lmove,
   lmpop,

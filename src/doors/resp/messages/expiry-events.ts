@@ -1,6 +1,6 @@
 /**
- * Tells clients that listen to Redis's channels of keys when one has expired or was evicted, as notify-keyspace-events asks for it. It follows the changes of this node,
- * which are gathered only while somebody wants to know.
+ * Sends keyspace notifications for expired and evicted keys, and for expired hash fields. It follows
+ * the changes of this node, which are gathered only while notify-keyspace-events asks for them.
  */
 import type { Logger } from "../../../base/logger.ts";
 import type { Settings } from "../../../base/settings/settings.ts";
@@ -9,9 +9,10 @@ import { isEviction, readChange } from "../../../store/changes/change.ts";
 import { ChangeReader } from "../../../store/changes/reader.ts";
 import type { ChangeStreams } from "../../../store/changes/streams.ts";
 import { OutOfMemory } from "../../../store/embedded-store.ts";
+import type { FieldEvent } from "../../../store/field-events.ts";
 import { DATABASES } from "../../../store/kernel/kernel.ts";
 import type { Channels } from "./channels.ts";
-import { wantedEvents } from "./event-classes.ts";
+import { type WantedEvents, wantedEvents } from "./event-classes.ts";
 import { tellOfKey } from "./key-channels.ts";
 
 export interface ExpiryEventsParts {
@@ -37,7 +38,10 @@ export class ExpiryEvents {
 
   #follow(): void {
     const { settings, streams, log } = this.#parts;
-    const { classes } = wantedEvents(settings.get("keyspaceEvents"));
+    const wanted = wantedEvents(settings.get("keyspaceEvents"));
+    const { classes } = wanted;
+    const wantsFields = classes.has("x") || classes.has("h") || classes.has("g");
+    streams.onFieldEvent(wantsFields ? (event) => this.#tellOfFields(wanted, event) : undefined);
     const isWanted = classes.has("x") || classes.has("e");
     if (isWanted === (this.#reader !== undefined)) return;
     if (!isWanted) {
@@ -53,6 +57,14 @@ export class ExpiryEvents {
         "Clients get no events of expired or evicted keys, because there is too little memory. Free some, then turn notify-keyspace-events off and on again.",
       );
     }
+  }
+
+  #tellOfFields(wanted: WantedEvents, event: FieldEvent): void {
+    const { channels } = this.#parts;
+    const { classes } = wanted;
+    // Valkey puts this event in the class of expiry events, and Redis in that of hash events.
+    if (classes.has("x") || classes.has("h")) tellOfKey(channels, wanted, event, "hexpired");
+    if (event.isDeleted && classes.has("g")) tellOfKey(channels, wanted, event, "del");
   }
 
   #tell(): void {

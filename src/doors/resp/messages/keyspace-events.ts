@@ -76,12 +76,14 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
       args.size(index) > MAX_WORD_BYTES ? "" : args.word(index),
     );
     const seen = this.#look(watched, words);
+    // Looking at the keys has removed their expired fields, and those events come first.
+    store.fieldEvents.deliver();
     const result = run();
     if (events === undefined) {
       for (const one of seen) if (one.stamp === undefined) this.#tell("mkeymiss", one);
       return result;
     }
-    const told = seen.map((one, position) => ({ one, names: events(words, position) }));
+    const told = seen.map((one, position) => ({ one, names: events(words, position, store.now) }));
     const name = words[0]!;
     if (LAST_FIRST.has(name)) told.reverse();
     if (NEW_FIRST.has(name)) for (const { one } of told) this.#tellNew(store, one);

@@ -1,5 +1,7 @@
 // What SINTER, SUNION and SDIFF, and their STORE forms, make of several sets.
 
+import { LOG_VERSION } from "../../../base/log-version.ts";
+import type { EmbeddedStore } from "../../embedded-store.ts";
 import { KIND } from "../../kernel/kernel-types.ts";
 import type { Computation } from "../../slices/computation.ts";
 import { KeptReplies } from "../../slices/kept-replies.ts";
@@ -14,7 +16,7 @@ const STEP_MEMBERS = 500;
 
 /** Comes to the members of a new set, some at a time. */
 type Parts = Generator<readonly string[], void, void>;
-export type SetOperation = (sources: readonly Source[]) => Parts;
+export type SetOperation = (sources: readonly Source[], store: EmbeddedStore) => Parts;
 
 /** Replies what an operation makes of the sets at all arguments; it must come to each member once. */
 export const replyingOf = (operation: SetOperation): Command["run"] =>
@@ -22,7 +24,7 @@ export const replyingOf = (operation: SetOperation): Command["run"] =>
     combine(call, argumentsFrom(call, 1), [KIND.set], () => ({
       *compute(sources): Computation<KeptReplies> {
         const found = new KeptReplies();
-        for (const names of operation(sources)) {
+        for (const names of operation(sources, call.store)) {
           for (const name of names) found.latin1(name);
           yield;
         }
@@ -36,7 +38,7 @@ export const replyingOf = (operation: SetOperation): Command["run"] =>
 export const storingOf = (operation: SetOperation): Command["run"] =>
   onlyAlone("sets", (call) => {
     combine(call, argumentsFrom(call, 2), [KIND.set], () => ({
-      compute: (sources) => make(call.store, "sadd", elementsOf(operation(sources))),
+      compute: (sources) => make(call.store, "sadd", elementsOf(operation(sources, call.store))),
       ...writing(call, 1),
     }));
   });
@@ -47,6 +49,46 @@ function* elementsOf(parts: Parts): ElementParts {
 
 const argumentsFrom = ({ args }: Call, first: number): number[] =>
   Array.from({ length: args.length - first }, (_, i) => first + i);
+
+/** Returns the most members of a set that is sorted if they are all integers. */
+const maxSorted = (store: EmbeddedStore): number =>
+  store.logVersion < LOG_VERSION.deterministicScripts
+    ? 0
+    : Math.min(store.packedLimits(0).entries, MAX_SORTED);
+
+/** The kernel's limit for sorting (assembly/kernel/types/integer-order.ts). */
+const MAX_SORTED = 4096;
+const INTEGER = /^(?:0|-?[1-9][0-9]{0,18})$/;
+
+const isInteger = (name: string): boolean =>
+  INTEGER.test(name) && (name.length < 19 || BigInt.asIntN(64, BigInt(name)) === BigInt(name));
+
+/** Sorts the result of an operation if Redis would collect it in an intset. */
+export const inIntsetOrder = (operation: SetOperation): SetOperation =>
+  function* (sources, store) {
+    const most = maxSorted(store);
+    let integers: string[] | undefined = [];
+    for (const names of operation(sources, store)) {
+      if (integers === undefined) {
+        yield names;
+      } else if (integers.length + names.length <= most && names.every(isInteger)) {
+        integers.push(...names);
+        yield [];
+      } else {
+        yield integers.concat(names);
+        integers = undefined;
+      }
+    }
+    if (integers !== undefined)
+      yield Array.from(BigInt64Array.from(integers, BigInt).sort(), String);
+  };
+
+/**
+ * The members that SUNIONSTORE adds. A new set gets its encoding from the number of members that are
+ * added first, so duplicates are left out if the result may be an intset.
+ */
+export const storedUnion: SetOperation = (sources, store) =>
+  sources.every(({ size }) => size <= maxSorted(store)) ? union(sources) : all(sources);
 
 /** The members that all sets have: those of the smallest one are looked for in the others. */
 export function* intersection(sources: readonly Source[]): Parts {
@@ -66,7 +108,7 @@ function among(names: readonly string[], source: Source, isThere: boolean): read
 }
 
 /** The members of all sets, one that several have as often. */
-export function* all(sources: readonly Source[]): Parts {
+function* all(sources: readonly Source[]): Parts {
   for (const source of sources) {
     for (let rank = 0; rank < source.size; rank += STEP_MEMBERS) {
       yield source.open().names(rank, STEP_MEMBERS);

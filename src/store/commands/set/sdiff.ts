@@ -1,7 +1,7 @@
 // SDIFF key [key …]
 
 import { ALL_KEYS, type Command } from "../command.ts";
-import { difference, replyingOf } from "./operations.ts";
+import { difference, inIntsetOrder, replyingOf } from "./operations.ts";
 
 export const sdiff: Command = {
   name: "sdiff",
@@ -15,5 +15,5 @@ export const sdiff: Command = {
   complexity: "O(N), N being the members of all sets",
   summary: "Returns the members of the first set that no other one has.",
   ring: { lacks: true },
-  run: replyingOf(difference),
+  run: replyingOf(inIntsetOrder(difference)),
 };

@@ -1,7 +1,7 @@
 // SUNION key [key …]
 
 import { ALL_KEYS, type Command } from "../command.ts";
-import { replyingOf, union } from "./operations.ts";
+import { inIntsetOrder, replyingOf, union } from "./operations.ts";
 
 export const sunion: Command = {
   name: "sunion",
@@ -15,5 +15,5 @@ export const sunion: Command = {
   complexity: "O(N), N being the members of all sets",
   summary: "Returns the members of several sets, each once.",
   ring: { lacks: true },
-  run: replyingOf(union),
+  run: replyingOf(inIntsetOrder(union)),
 };

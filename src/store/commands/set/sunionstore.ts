@@ -1,7 +1,7 @@
 // SUNIONSTORE destination key [key …]
 
 import { ALL_KEYS, type Command } from "../command.ts";
-import { all, storingOf } from "./operations.ts";
+import { storedUnion, storingOf } from "./operations.ts";
 
 export const sunionstore: Command = {
   name: "sunionstore",
@@ -19,5 +19,5 @@ export const sunionstore: Command = {
   complexity: "O(N), N being the members of all sets",
   summary: "Stores the members of several sets as one set, and returns how many they are.",
   ring: { lacks: true },
-  run: storingOf(all),
+  run: storingOf(storedUnion),
 };

@@ -1,0 +1,49 @@
+/** Reports the hashes whose fields have expired (assembly/kernel/table/field-events.ts). */
+import type { Table } from "./table.ts";
+
+export interface FieldEvent {
+  readonly database: number;
+  readonly key: Uint8Array;
+  /** Whether the last field has expired, so that the key no longer exists. */
+  readonly isDeleted: boolean;
+}
+
+/** Offsets within an event in the kernel's queue. */
+const EVENT = { keyLength: 0, database: 4, isDeleted: 5, key: 6 } as const;
+
+export class FieldEvents {
+  readonly #table: Pick<Table, "types" | "memory">;
+  #listener: ((event: FieldEvent) => void) | undefined;
+
+  constructor(table: Pick<Table, "types" | "memory">) {
+    this.#table = table;
+  }
+
+  /** Replaces the listener. Without a listener, the kernel queues no events. */
+  listen(listener: ((event: FieldEvent) => void) | undefined): void {
+    this.deliver();
+    this.#listener = listener;
+    this.#table.types?.fieldEventsEnable(listener === undefined ? 0 : 1);
+  }
+
+  /** Passes all queued events to the listener. */
+  deliver(): void {
+    const listener = this.#listener;
+    if (listener === undefined) return;
+    const { types, memory } = this.#table;
+    const length = types?.fieldEventsLength() ?? 0;
+    if (length === 0) return;
+    const start = types!.fieldEventsTake() >>> 0;
+    const events = memory.bytes.slice(start, start + length);
+    const view = new DataView(events.buffer);
+    for (let at = 0; at < length; ) {
+      const end = at + EVENT.key + view.getUint32(at + EVENT.keyLength, true);
+      listener({
+        database: events[at + EVENT.database]!,
+        key: events.subarray(at + EVENT.key, end),
+        isDeleted: events[at + EVENT.isDeleted] === 1,
+      });
+      at = end;
+    }
+  }
+}
