@@ -26,6 +26,13 @@ import { isShort, SCAN_START, ScanCursors } from "./scan-cursor.ts";
 import { ScanWalk } from "./scan-walk.ts";
 import { ScannedKeys } from "./scanned-keys.ts";
 
+export type KeyFilter = (key: Uint8Array) => boolean;
+
+export interface GatherOptions extends RequestOptions {
+  /** Limits the command to some keys (--cluster-enabled); undefined: all keys. */
+  readonly share?: KeyFilter | undefined;
+}
+
 /** Whom a command asks, and until when, in ms of Runtime.monotonic(): of all its steps together. */
 interface Look {
   readonly view: GatherView;
@@ -37,6 +44,8 @@ interface Look {
 const KEYS_AT_ONCE = 5_000;
 /** Keys that SCAN asks for at most, whatever its COUNT. */
 const MAX_SCAN_COUNT = 100_000;
+/** Keys that RANDOMKEY draws before it scans for a key of the share. */
+const DRAWS_FOR_SHARE = 32;
 
 export class Gather {
   readonly #context: RingContext;
@@ -48,14 +57,19 @@ export class Gather {
   }
 
   /** DBSIZE. Throws RANGE_UNREACHABLE, as all that ask do, at the deadline at the latest. */
-  async size({ database, protocol }: RequestOptions, deadline: number): Promise<Uint8Array> {
+  async size({ database, protocol, share }: GatherOptions, deadline: number): Promise<Uint8Array> {
+    if (share !== undefined) {
+      let count = 0;
+      for await (const keys of this.#pages(database, deadline)) count += keys.filter(share).length;
+      return written(protocol, (reply) => reply.integer(count));
+    }
     const sizes = await this.#sizes(database, this.#look(database, deadline));
     return written(protocol, (reply) => reply.integer(sizes.reduce((sum, size) => sum + size, 0)));
   }
 
   /** KEYS pattern. */
   async keys(
-    { database, protocol }: RequestOptions,
+    { database, protocol, share }: GatherOptions,
     deadline: number,
     pattern: Uint8Array,
   ): Promise<Uint8Array> {
@@ -67,7 +81,7 @@ export class Gather {
         let cursor = 0;
         do {
           const step = await this.#scan(teller, look, { database, cursor, ...wishes });
-          for (const key of step.keys) found.bulk(key);
+          for (const key of step.keys) if (share?.(key) !== false) found.bulk(key);
           cursor = step.next;
         } while (cursor !== 0);
       }),
@@ -83,7 +97,7 @@ export class Gather {
    * keys may be told twice, and none that is there all the time is missed.
    */
   async scan(
-    { database, protocol }: RequestOptions,
+    { database, protocol, share }: GatherOptions,
     deadline: number,
     cursor: bigint,
     options: Pick<ScanOptions, "count" | "pattern" | "type">,
@@ -124,22 +138,63 @@ export class Gather {
     return written(protocol, (reply) => {
       reply.array(2);
       reply.latin1(String(end));
-      reply.array(keys.length);
-      for (const key of keys) reply.bulk(key);
+      const shared = share === undefined ? keys : keys.filter(share);
+      reply.array(shared.length);
+      for (const key of shared) reply.bulk(key);
     });
   }
 
   /** RANDOMKEY: a member by how many keys it tells about, then one of them. */
-  async random({ database, protocol }: RequestOptions, deadline: number): Promise<Uint8Array> {
+  async random(options: GatherOptions, deadline: number): Promise<Uint8Array> {
+    const key = await this.#randomKey(options, deadline);
+    return written(options.protocol, (reply) => (key ? reply.bulk(key) : reply.null()));
+  }
+
+  async #randomKey(
+    { database, share }: GatherOptions,
+    deadline: number,
+  ): Promise<Uint8Array | undefined> {
     const look = this.#look(database, deadline);
     const sizes = await this.#sizes(database, look);
-    const order = this.#drawOrder(look.tellers, sizes);
-    for (const teller of order) {
+    if (share === undefined) return this.#draw(database, look, sizes);
+    for (let draws = 0; draws < DRAWS_FOR_SHARE; draws++) {
+      const key = await this.#draw(database, look, sizes);
+      if (key === undefined || share(key)) return key;
+    }
+    for await (const keys of this.#pages(database, deadline)) {
+      const shared = keys.filter(share);
+      if (shared.length !== 0) return shared[this.#context.store.randomBelow(shared.length)];
+    }
+    return undefined;
+  }
+
+  async #draw(
+    database: number,
+    look: Look,
+    sizes: readonly number[],
+  ): Promise<Uint8Array | undefined> {
+    for (const teller of this.#drawOrder(look.tellers, sizes)) {
       const body = await this.#ask(teller, look, { kind: "random", database });
       const [key] = new FieldReader(body).list();
-      if (key !== undefined) return written(protocol, (reply) => reply.bulk(key));
+      if (key !== undefined) return key;
     }
-    return written(protocol, (reply) => reply.null());
+    return undefined;
+  }
+
+  /** Yields all keys of a database. Each page has its own timeout, so any number of keys works. */
+  async *#pages(database: number, deadline: number): AsyncGenerator<readonly Uint8Array[]> {
+    const { runtime, requestTimeoutMs } = this.#context;
+    let look = this.#look(database, deadline);
+    const request = { database, count: KEYS_AT_ONCE, pattern: undefined, type: undefined };
+    for (const teller of look.tellers) {
+      let cursor = 0;
+      do {
+        const step = await this.#scan(teller, look, { ...request, cursor });
+        yield step.keys;
+        cursor = step.next;
+        look = { ...look, deadline: runtime.monotonic() + requestTimeoutMs() };
+      } while (cursor !== 0);
+    }
   }
 
   #look(database: number, deadline: number): Look {

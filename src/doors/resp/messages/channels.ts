@@ -18,6 +18,9 @@ export interface ChannelsParts {
   readonly limitBytes: () => number;
 }
 
+/** Whose subscribers are counted: those of this member, or those of all members. */
+type CountScope = "member" | "cluster";
+
 /** Something that clients have subscribed to. */
 interface Subscription {
   readonly name: Uint8Array;
@@ -113,11 +116,12 @@ export class Channels {
   }
 
   /** What somebody has subscribed to, at this node or another one, with the number of subscribers. */
-  counts(kind: SubscriptionKind): ReadonlyMap<string, number> {
+  counts(kind: SubscriptionKind, scope: CountScope = "cluster"): ReadonlyMap<string, number> {
     const own = [...this.#all[kind]].map(
       ([name, { subscribers }]) => [name, subscribers.size] as const,
     );
     const counts = new Map<string, number>(own);
+    if (scope === "member") return counts;
     for (const [name, count] of this.#parts.elsewhere?.audience.counts(kind) ?? []) {
       counts.set(name, (counts.get(name) ?? 0) + count);
     }
@@ -125,9 +129,10 @@ export class Channels {
   }
 
   /** How many have subscribed to one thing. */
-  count(kind: SubscriptionKind, name: string): number {
-    const elsewhere = this.#parts.elsewhere?.audience.counts(kind).get(name) ?? 0;
-    return (this.#all[kind].get(name)?.subscribers.size ?? 0) + elsewhere;
+  count(kind: SubscriptionKind, name: string, scope: CountScope = "cluster"): number {
+    const own = this.#all[kind].get(name)?.subscribers.size ?? 0;
+    if (scope === "member") return own;
+    return own + (this.#parts.elsewhere?.audience.counts(kind).get(name) ?? 0);
   }
 
   /** Has those who listen at this node hear a message; how many they are. */
