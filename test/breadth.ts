@@ -1,6 +1,6 @@
 /**
- * What a random test repeats, or how much data it has: `few` where every commit waits for it, `many` where the same file runs for
- * breadth. `npm run long` finds the files that import this one, and runs them so.
+ * Chooses how often a random test repeats, or how much data it uses: `few` by default, and `many`
+ * where RINGLET_BREADTH is set, as in `.ci/run --full` and in every `*.breadth.test.ts`.
  */
 export function breadth<T>(few: T, many: T): T {
   return process.env.RINGLET_BREADTH === undefined ? few : many;

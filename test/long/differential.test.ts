@@ -3,6 +3,7 @@
  * order, chance or a clock decide, and so must be what the keys hold in the end. RINGLET_SEED replays a run, RINGLET_ROUNDS makes it longer.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { SEED } from "../seed.ts";
 import { type Cluster, places, startCluster } from "../system/cluster-harness.ts";
 import { bitmapCommand } from "../system/differential/bitmap-commands.ts";
 import type { CommandSource } from "../system/differential/command-source.ts";
@@ -39,8 +40,6 @@ const ROUNDS = Number(process.env.RINGLET_ROUNDS ?? 30);
 const COMMANDS_PER_ROUND = 150;
 /** How far apart the clocks of the two sides may be. */
 const EXPIRY_TOLERANCE_MS = 60_000;
-
-const seed = Number(process.env.RINGLET_SEED ?? Date.now() % 0x1_0000_0000);
 
 describe.skipIf(redisServerPath === undefined)(
   redisServerPath === undefined ? REDIS_IS_MISSING : "commands, against redis-server",
@@ -85,7 +84,7 @@ describe.skipIf(redisServerPath === undefined)(
         const redis = new SocketTarget("redis-server", redisServer.client);
         const ours = targets[name]!();
         for (let round = 0; round < ROUNDS; round++) {
-          await compare(redis, ours, FAMILIES[family]!, seed + round);
+          await compare(redis, ours, FAMILIES[family]!, SEED + round);
         }
       });
     });

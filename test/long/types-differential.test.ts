@@ -1,8 +1,9 @@
 /**
- * A million random commands on all types, the same to redis-server, or valkey-server, and to a node that is alone: every reply must be equal to the
+ * Random commands on all types (a million for breadth), the same to redis-server, or valkey-server, and to a node that is alone: every reply must be equal to the
  * byte, but where order or chance decide. The commands are always the same ones; RINGLET_SEED takes others, RINGLET_ROUNDS more of them.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { breadth } from "../breadth.ts";
 import { bitmapCommand } from "../system/differential/bitmap-commands.ts";
 import {
   listCommand,
@@ -76,7 +77,7 @@ const SERVERS = [
     path: redisServerPath,
     advice: REDIS_IS_MISSING,
     families: FAMILIES,
-    rounds: 125,
+    rounds: breadth(15, 125),
     seed: 2821008901,
     isLeftOut: () => false,
   },
@@ -85,7 +86,7 @@ const SERVERS = [
     path: valkeyServerPath,
     advice: "skipped: valkey-server is not installed (conda-forge: valkey-server)",
     families: { ...FAMILIES, "fields that expire": fieldCommand },
-    rounds: 25,
+    rounds: breadth(5, 25),
     seed: 5000,
     isLeftOut: isAnsweredOtherwise,
   },

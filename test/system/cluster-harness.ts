@@ -1,4 +1,5 @@
 // Starts clusters of `ringlet serve` processes, and kills, pauses and restarts members of them. Every process ends with its test.
+import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { decodeReply } from "../unit/store/decode-reply.ts";
@@ -14,6 +15,11 @@ import {
 import { until } from "./until.ts";
 
 const HOST = "127.0.0.1";
+/**
+ * The election timeout for test files that share the cores (see vitest.config.ts). With the default
+ * of 300 ms, a leader that waits for a core loses its lead in the middle of a test.
+ */
+const ELECTION_MS = process.env.RINGLET_TEST_ELECTION_MS;
 
 /** Where a member stands in its cluster. */
 export interface Place {
@@ -74,7 +80,11 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     ];
     const secret = options.secretOf?.(i);
     const run = options.runOf?.(i) ?? {};
-    const env = { ...run.env, ...(secret === undefined ? {} : { RINGLET_CLUSTER_SECRET: secret }) };
+    const env = {
+      ...(ELECTION_MS === undefined ? {} : { RINGLET_GROUP_ELECTION: ELECTION_MS }),
+      ...run.env,
+      ...(secret === undefined ? {} : { RINGLET_CLUSTER_SECRET: secret }),
+    };
     return new ClusterMember(clients, peers, { ...run, flags, env, keep: options.keep ?? false });
   });
   const cluster = new Cluster(members);
@@ -263,7 +273,8 @@ export async function freePorts(count: number): Promise<number[]> {
   const held: ReturnType<typeof createServer>[] = [];
   const ports: number[] = [];
   while (ports.length < count) {
-    const port = FIRST_PORT + SHARES * Math.floor(Math.random() * PORTS_OF_SHARE) + SHARE;
+    // Not seeded: two checkouts that run the same file at once must try different ports.
+    const port = FIRST_PORT + SHARES * randomInt(PORTS_OF_SHARE) + SHARE;
     if (given.has(port)) continue;
     const server = createServer();
     const listens = new Promise<boolean>((resolve) => {

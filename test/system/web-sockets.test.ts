@@ -1,5 +1,4 @@
 /** WebSockets whose other side does wrong: each hears why it is closed, the node counts it, and goes on. */
-import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
@@ -165,7 +164,9 @@ describe("the node goes on", () => {
   it("when frames are random bytes", async () => {
     const random = new Random(11);
     const sockets = await Promise.all(Array.from({ length: 50 }, () => openRaw()));
-    for (const socket of sockets) socket.end(randomBytes(random.between(1, 5000)));
+    for (const socket of sockets) {
+      socket.end(Uint8Array.from({ length: random.between(1, 5000) }, () => random.below(256)));
+    }
     await Promise.all(sockets.map((socket) => socket.closed || once(socket, "close")));
     expect(await node.execute(["PING"])).toBe("PONG");
   });

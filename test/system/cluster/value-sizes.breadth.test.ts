@@ -1,7 +1,7 @@
 /**
  * Values of every size on every way between members: within a rack (to their owner, or kept here), to another rack, to another
  * datacenter; over links with and without encryption; in the members' own tables, and in servers behind them. With
- * RINGLET_ALL_VALUES=1, as .ci/run has it, all combinations run and the longest value too, without it some.
+ * RINGLET_ALL_VALUES=1, as in `.ci/run --full`, all combinations run and the longest value too, without it some.
  */
 import { createHash, generateKeyPairSync } from "node:crypto";
 import { writeFileSync } from "node:fs";

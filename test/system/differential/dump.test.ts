@@ -1,6 +1,7 @@
 /** Values go from redis-server to a node by DUMP and RESTORE, and back: what keys hold must be the same, in whatever encoding the server has them. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { redisValues } from "../../../src/store/rdb/redis-values.ts";
+import { SEED } from "../../seed.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import { type Argument, Harness } from "../../unit/store/harness.ts";
 import { RandomSource } from "../../unit/store/random-source.ts";
@@ -23,7 +24,6 @@ const FAMILIES: readonly [string, CommandSource][] = [
 ];
 const ROUNDS = Number(process.env.RINGLET_ROUNDS ?? 3);
 const COMMANDS_PER_ROUND = 200;
-const seed = Number(process.env.RINGLET_SEED ?? Date.now() % 0x1_0000_0000);
 
 /** What a key holds, and how the servers call that. */
 const questionsOf = (key: string): Argument[][] => [
@@ -64,7 +64,7 @@ describe.skipIf(redisServerPath === undefined)(
     const ask = async (...command: Argument[]) => (await server.client.send([command]))[0]!;
 
     test.each(FAMILIES)("of the %s family", async (_, source) => {
-      for (let round = seed; round < seed + ROUNDS; round++) {
+      for (let round = SEED; round < SEED + ROUNDS; round++) {
         const ours = open();
         const random = new RandomSource(round);
         const now = Date.now();

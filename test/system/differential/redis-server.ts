@@ -24,7 +24,7 @@ const FOLDERS = (process.env.PATH ?? "").split(delimiter);
 /** Path of redis-server; undefined where it is not installed. */
 export const redisServerPath = findServer("redis-server", FOLDERS);
 /** The same of valkey-server, which .ci/run puts into build/. */
-export const valkeyServerPath = findServer("valkey-server", ["build/valkey/bin", ...FOLDERS]);
+export const valkeyServerPath = findServer("valkey-server", ["build/valkey-9.1/bin", ...FOLDERS]);
 
 /** What to tell about a test that needs it. */
 export const REDIS_IS_MISSING =

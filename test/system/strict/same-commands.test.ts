@@ -5,6 +5,7 @@
 import { readdirSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Reply } from "../../../src/node/plain-reply.ts";
+import { SEED } from "../../seed.ts";
 import { RandomSource } from "../../unit/store/random-source.ts";
 import { type CommandSource, KEYS } from "../differential/command-source.ts";
 import { saysTheSame } from "../differential/equivalence.ts";
@@ -16,7 +17,6 @@ import { type StrictTarget, startTarget } from "./targets.ts";
 const FOLDER = new URL("../differential/", import.meta.url);
 const ROUNDS = Number(process.env.RINGLET_ROUNDS ?? 4);
 const COMMANDS_PER_ROUND = 150;
-const seed = Number(process.env.RINGLET_SEED ?? Date.now() % 0x1_0000_0000);
 
 const sources: [string, CommandSource][] = [];
 for (const file of readdirSync(FOLDER).filter((name) => name.endsWith("-commands.ts"))) {
@@ -38,7 +38,7 @@ afterAll(async () => {
 });
 
 it.each(sources)("%s", async (_, source) => {
-  for (let round = seed; round < seed + ROUNDS; round++) {
+  for (let round = SEED; round < SEED + ROUNDS; round++) {
     const random = new RandomSource(round);
     const now = Date.now();
     const commands = Array.from({ length: COMMANDS_PER_ROUND }, () => source(random, now));
