@@ -2,61 +2,64 @@ import { readdirSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { defineConfig } from "vitest/config";
 
-/** Breadth, which takes long and rarely finds what the other tests do not: beside those, but run by `npm run long`. */
-const BREADTH = "test/{unit,system}/**/*.breadth.test.ts";
+const FILES = readdirSync("test", { recursive: true, encoding: "utf8" })
+  .map((path) => `test/${path.replaceAll("\\", "/")}`)
+  .filter((path) => path.endsWith(".test.ts"));
 
-/** Files that do more where they are run for breadth: those that import test/breadth.ts. */
-const broader = ["test/unit", "test/system"]
-  .flatMap((folder) =>
-    readdirSync(folder, { recursive: true, encoding: "utf8" }).map((path) => `${folder}/${path}`),
-  )
-  .map((path) => path.replaceAll("\\", "/"))
-  .filter((path) => path.endsWith(".test.ts"))
-  .filter((path) => readFileSync(path, "utf8").includes('/breadth.ts"'));
+const isBreadth = (path: string) => path.endsWith(".breadth.test.ts");
+const filesIn = (folder: string) =>
+  FILES.filter((path) => path.startsWith(`test/${folder}/`) && !isBreadth(path));
+
+/** Matches a test that kills or pauses a process, by itself or through one of two helpers. */
+const KILLS_OR_PAUSES =
+  /(?<!socket)\.(kill|pause)\(\)|SIGSTOP|\/(killed-under-load|paused-replica)\.ts"/;
+const isSerial = (path: string) =>
+  !path.startsWith("test/unit/") && KILLS_OR_PAUSES.test(readFileSync(path, "utf8"));
+
+const COMMON = {
+  setupFiles: ["test/setup.ts"],
+  testTimeout: 120_000,
+  hookTimeout: 120_000,
+  // As long as until() waits.
+  expect: { poll: { timeout: 30_000 } },
+};
 
 /**
- * Four projects: `unit` needs nothing but this machine and is part of `npm run check`; `system` starts real nodes and real clients;
- * `long` is run by CI behind `npm test`; `soak` holds what is too long for CI and runs only by `npm run soak`.
+ * Returns two projects for tests that start processes. Failure detection and elections depend on
+ * time, so the files that kill or pause processes run one at a time, after all others. The others
+ * share the cores, and their clusters get a longer election timeout (see startCluster()).
  */
+function projectsOf(name: string, files: string[], { isolate = true, env = {} } = {}) {
+  const common = { ...COMMON, isolate, globalSetup: ["test/system/global-setup.ts"] };
+  const shared = {
+    name,
+    include: files.filter((path) => !isSerial(path)),
+    env: { ...env, RINGLET_TEST_ELECTION_MS: "750" },
+  };
+  const serial = {
+    name: `${name}-serial`,
+    include: files.filter(isSerial),
+    env,
+    fileParallelism: false,
+    sequence: { groupOrder: 1 },
+  };
+  return [{ test: { ...common, ...shared } }, { test: { ...common, ...serial } }];
+}
+
+/** Each file belongs to exactly one project. CONTRIBUTING.md says which command runs which. */
 export default defineConfig({
   test: {
-    // System tests wait, too: three files at a time on two cores.
+    // System tests spend much of their time waiting, so two cores can run three files at a time.
     maxWorkers: Math.max(3, availableParallelism()),
-    // What a run has made of each file is there for the next.
+    // Caches transformed modules between runs.
     experimental: { fsModuleCache: true, fsModuleCachePath: "build/vitest-cache" },
     projects: [
-      {
-        test: {
-          name: "unit",
-          include: ["test/unit/**/*.test.ts"],
-          exclude: [BREADTH],
-          // No module keeps state (a layer rule), so that all files of a worker can use the same ones.
-          isolate: false,
-          testTimeout: 120_000,
-        },
-      },
-      {
-        test: {
-          name: "system",
-          include: ["test/system/**/*.test.ts"],
-          exclude: [BREADTH],
-          isolate: false,
-          globalSetup: ["test/system/global-setup.ts"],
-          testTimeout: 120_000,
-          hookTimeout: 120_000,
-        },
-      },
-      {
-        test: {
-          name: "long",
-          include: ["test/long/**/*.test.ts", BREADTH, ...broader],
-          env: { RINGLET_BREADTH: "true" },
-          globalSetup: ["test/system/global-setup.ts"],
-          testTimeout: 120_000,
-          hookTimeout: 120_000,
-        },
-      },
-      { test: { name: "soak", include: ["test/soak/**/*.test.ts"], testTimeout: 21_600_000 } },
+      // No module has state (a layer rule), so the files of one worker can share their modules.
+      { test: { ...COMMON, name: "unit", include: filesIn("unit"), isolate: false } },
+      ...projectsOf("system", filesIn("system"), { isolate: false }),
+      ...projectsOf("long", filesIn("long")),
+      ...projectsOf("breadth", FILES.filter(isBreadth), { env: { RINGLET_BREADTH: "true" } }),
+      { test: { name: "soak", include: filesIn("soak"), testTimeout: 21_600_000 } },
     ],
   },
 });
