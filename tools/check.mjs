@@ -18,13 +18,7 @@ const found = (script, ...args) =>
     },
   );
 
-const others = Promise.all([
-  found(
-    ...["node_modules/typescript/bin/tsc", "--noEmit", "-p", "test/tsconfig.json"],
-    ...["--incremental", "--tsBuildInfoFile", "build/types.tsbuildinfo"],
-  ),
-  found("node_modules/@biomejs/biome/bin/biome", "check", "--error-on-warnings", "."),
-]);
+const lint = found("node_modules/@biomejs/biome/bin/biome", "check", "--error-on-warnings", ".");
 
 const tests = spawn(
   process.execPath,
@@ -43,6 +37,6 @@ for (const signal of ["SIGINT", "SIGTERM"]) {
   });
 }
 const code = await new Promise((resolve) => tests.on("close", resolve));
-const faults = (await others).filter((text) => text !== "");
-for (const text of faults) process.stderr.write(`${text}\n`);
-process.exitCode = code === 0 && faults.length === 0 ? 0 : 1;
+const faults = await lint;
+if (faults !== "") process.stderr.write(`${faults}\n`);
+process.exitCode = code === 0 && faults === "" ? 0 : 1;

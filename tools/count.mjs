@@ -1,51 +1,69 @@
-// Counts what .ci/run has run, by the reports in the given folder, names what failed, and prints the last line of CI.
-// Exit code 1 when anything failed. <name>.check holds passed or failed; <name>.exit the exit code of a vitest run,
-// <name>.json its report.
-import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+// Summarizes a run of .ci/run from the reports in the given folder: durations, failures, and the last
+// line of CI. Exits with code 1 if anything failed.
+// steps.tsv has a line for each step: name, exit code, seconds. A step that ran vitest also has a
+// report, <name>.json, and counts by its tests. Any other step counts as one test.
+import { existsSync, readFileSync } from "node:fs";
+import { join, relative } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 
 const REASON_LINES = 30;
+const SLOWEST_FILES = 20;
 
 const folder = process.argv[2];
 const count = { passed: 0, failed: 0, skipped: 0 };
+const steps = readFileSync(join(folder, "steps.tsv"), "utf8").trim().split("\n").map(readStep);
 
-for (const file of readdirSync(folder).sort()) {
-  const name = file.replace(/\.\w+$/, "");
-  if (file.endsWith(".check")) countCheck(name);
-  if (file.endsWith(".exit")) countSuite(name);
-}
-if (count.passed === 0) fail("nothing was run");
-
-const skipped = count.skipped === 0 ? "" : `, ${count.skipped} skipped`;
-console.log(`${count.passed} passed, ${count.failed} failed${skipped}`);
+printDurations("Steps (installations and simulators overlap with others):", steps);
+printDurations("Slowest test files:", slowestFiles());
+for (const step of steps) countStep(step);
+if (count.skipped !== 0) console.log(`${count.skipped} skipped`);
+console.log(`${count.passed} passed, ${count.failed} failed`);
 process.exitCode = count.failed === 0 ? 0 : 1;
 
-function countCheck(name) {
-  if (read(`${name}.check`) === "passed") count.passed++;
-  else fail(name);
+function readStep(line) {
+  const [name, code, seconds] = line.split("\t");
+  const report = join(folder, `${name}.json`);
+  const files = existsSync(report)
+    ? JSON.parse(readFileSync(report, "utf8")).testResults
+    : undefined;
+  return { name, code: Number(code), seconds: Number(seconds), files };
 }
 
-function countSuite(name) {
-  const before = count.failed;
-  const report = existsSync(join(folder, `${name}.json`))
-    ? JSON.parse(read(`${name}.json`))
-    : undefined;
-  for (const file of report?.testResults ?? []) {
+function slowestFiles() {
+  return steps
+    .flatMap(({ files }) => files ?? [])
+    .map(({ name, startTime, endTime }) => ({
+      name: relative(process.cwd(), name),
+      seconds: Math.round((endTime - startTime) / 1000),
+    }))
+    .sort((one, other) => other.seconds - one.seconds)
+    .slice(0, SLOWEST_FILES);
+}
+
+function printDurations(title, rows) {
+  if (rows.length === 0) return;
+  console.log(title);
+  for (const { name, seconds } of rows) console.log(`${String(seconds).padStart(6)} s  ${name}`);
+  console.log();
+}
+
+function countStep({ name, code, files }) {
+  const failedBefore = count.failed;
+  for (const file of files ?? []) {
     for (const test of file.assertionResults) {
       if (test.status === "passed") count.passed++;
       else if (test.status === "failed") fail(`${name}: ${test.fullName}`, test.failureMessages);
       else count.skipped++;
     }
-    const blamed = file.assertionResults.some((test) => test.status === "failed");
-    if (file.status === "failed" && !blamed) fail(`${name}: ${file.name}: ${file.message}`);
+    const hasFailedTest = file.assertionResults.some((test) => test.status === "failed");
+    if (file.status === "failed" && !hasFailedTest) fail(`${name}: ${file.name}: ${file.message}`);
   }
-  // A run that ended badly without naming a test: cut off by its time limit, or an error outside of all tests.
-  const code = read(`${name}.exit`);
-  if (code !== "0" && count.failed === before) fail(`${name} ended with ${code}`);
+  // vitest can also fail without naming a test: at its time limit, or by an error outside all tests.
+  if (code !== 0 && count.failed === failedBefore) fail(`${name} exited with code ${code}`);
+  if (code === 0 && files === undefined) count.passed++;
 }
 
-/** With the reasons: of a long run, often only the end is at hand. */
+/** Prints the reasons again, because often only the end of a long log is available. */
 function fail(what, reasons = []) {
   count.failed++;
   console.log(`failed: ${what}`);
@@ -53,8 +71,4 @@ function fail(what, reasons = []) {
     const lines = stripVTControlCharacters(reason).split("\n").slice(0, REASON_LINES);
     console.log(lines.map((line) => `  ${line}`).join("\n"));
   }
-}
-
-function read(file) {
-  return readFileSync(join(folder, file), "utf8").trim();
 }
