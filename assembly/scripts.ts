@@ -3,10 +3,13 @@
 
 export { allocate, limitMemory, usedMemory } from "./scripts/memory";
 export { limitBuffers, replyRoom, requestRoom, textAt, textLength } from "./scripts/buffers";
-export { begin, compile, countAnew, drop, end, forget, goOn, hook, putFailure, putPlace, putResult, setGlobals, start } from "./scripts/run";
+export { begin, compile, drop, end, forget, goOn, putFailure, putPlace, putResult, setGlobals, start } from "./scripts/run";
+export { setOriginal, takeUnrepeatable } from "./scripts/control";
+export { reportWork } from "./scripts/work";
+export { protect } from "./scripts/sealed";
 export { mayRunCommand, redisCall, redisPcall, setTarget } from "./scripts/call";
 export { changeCalls, setArea, wroteItself } from "./scripts/kernel-call";
-export { beginWrites, noteWrite, spoilWrites, writesAt, writesLength } from "./scripts/writes";
+export { beginWrites, clearWrites, noteWrite, spoilWrites, writesAt, writesLength } from "./scripts/writes";
 export { loadString, missingGlobal, rawGet, rawSet, readOnly, setMetatable } from "./scripts/globals";
 export { pairs } from "./scripts/next";
 export {
@@ -23,7 +26,7 @@ export {
   statusReply,
 } from "./scripts/redis";
 export { format, toNumber } from "./scripts/strings";
-export { errorText, goOnCalling, goOnResuming, protectedCall, resumeThread, yieldThread } from "./scripts/threads";
+export { errorText, goOnCalling, goOnResuming, hook, protectedCall, resumeThread, yieldThread } from "./scripts/threads";
 export { sha1 } from "./scripts/sha1";
 export { random, randomSeed, seedRandom } from "./scripts/random";
 export {
@@ -43,6 +46,7 @@ export {
 export { jsonEncode } from "./scripts/json-encode";
 export { jsonDecode } from "./scripts/json-decode";
 export {
+  jsonArrayMetatable,
   jsonDepthIn,
   jsonDepthOut,
   jsonInvalidIn,

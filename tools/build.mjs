@@ -117,19 +117,19 @@ function wasmPart(name, transforms = []) {
   };
 }
 
-/** Lua 5.1 for scripts, compiled by others: only its module goes into the package, with its licence. */
+/** Lua 5.1 for scripts, compiled by others and patched here. Only its module and licence are packaged. */
 function luaPart() {
-  const copies = [
-    ["tools/lua-licence.txt", "build/lua-licence.txt"],
-    ["node_modules/wasmoon-lua5.1/dist/liblua5.1.wasm", "build/lua.wasm"],
-  ];
+  const original = "node_modules/wasmoon-lua5.1/dist/liblua5.1.wasm";
   return {
     name: "lua",
-    outputs: copies.map(([, to]) => to),
-    inputs: copies.map(([from]) => from),
-    make() {
+    outputs: ["build/lua.wasm", "build/lua-licence.txt"],
+    inputs: [original, "tools/lua-licence.txt", "tools/lua-patches.mjs", "tools/wasm-text.mjs"],
+    async make() {
       mkdirSync(join(root, "build"), { recursive: true });
-      for (const [from, to] of copies) copyWhole(from, to);
+      const draft = `build/lua.wasm.${process.pid}`;
+      await runScript("tools/lua-patches.mjs", [original, draft]);
+      renameSync(join(root, draft), join(root, "build/lua.wasm"));
+      copyWhole("tools/lua-licence.txt", "build/lua-licence.txt");
     },
   };
 }

@@ -2,12 +2,14 @@
 
 import { gettop, isnumber, pushlstring, pushnumber, tonumber, typerror } from "./lua";
 import { cString } from "./text";
+import { spend } from "./work";
 
 /** Added to a number, it leaves the number modulo 2^32 in the lowest bits. */
 const MAGIC: f64 = 6755399441055744;
 const HEX: usize = memory.data(8, 4);
 
 function bitsOf(state: u32, index: i32): u32 {
+  spend(10);
   const bits = <u32>reinterpret<u64>(tonumber(state, index) + MAGIC);
   if (bits == 0 && isnumber(state, index) == 0) typerror(state, index, cString("number"));
   return bits;

@@ -1,6 +1,8 @@
 // Areas in Lua's memory that grow: what a script sends to a command, the reply, and texts that are put together.
 
-import { error, free, malloc, pushlstring, realloc } from "./lua";
+import { noteUnrepeatable } from "./control";
+import { error, free, pushlstring, realloc } from "./lua";
+import { spend } from "./work";
 
 /** Where each area begins, and how many bytes it has. */
 const REQUEST: usize = memory.data(8, 4);
@@ -42,7 +44,8 @@ function roomIn(area: usize, bytes: u32): u32 {
 
 const NO_MEMORY = "not enough memory";
 
-function noMemory(): void {
+export function noMemory(): void {
+  noteUnrepeatable();
   const at = <u32>memory.data(32, 4);
   for (let i = 0; i < NO_MEMORY.length; i++) store<u8>(at + i, <u8>NO_MEMORY.charCodeAt(i));
   pushlstring(raiser, at, NO_MEMORY.length);
@@ -118,6 +121,7 @@ export function putByte(byte: u32): void {
 }
 
 export function putBytes(from: u32, length: u32): void {
+  spend(length >> 3);
   expect(length);
   memory.copy(textNext, from, length);
   textNext += length;

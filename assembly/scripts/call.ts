@@ -3,10 +3,11 @@
 //   request   address and length of each argument (u32), as they will be in the kernel's memory, then their bytes, with one between two
 
 import { beginText, copyOver, requestRoom, setRaiser, textLength, textStart } from "./buffers";
-import { runInKernel } from "./kernel-call";
+import { runInKernel, wasSlow } from "./kernel-call";
 import { createtable, error, gettop, NUMBER, pushboolean, STRING, stringLength, stringText, tonumber, typeAt, valueAt } from "./lua";
 import { pushReply } from "./replies-in";
 import { fail, push, putNumber, setField } from "./text";
+import { reportWork, spend, VALUE_WORK } from "./work";
 
 /** Runs the command in `bytes` bytes at `request`, and returns where its reply is. */
 // @ts-ignore: decorator
@@ -22,6 +23,17 @@ declare function placeRequest(bytes: u32): u32;
 // @ts-ignore: decorator
 @external("host", "mayRun")
 declare function mayRun(count: i32, request: u32, bytes: u32): i32;
+
+/** Estimates the work of the command in a request, which has just run. */
+// @ts-ignore: decorator
+@external("host", "commandWork")
+declare function commandWork(count: i32, request: u32, bytes: u32): i32;
+
+/** The work of a command whose time does not depend on the size of its keys. */
+const COMMAND_WORK: i32 = 300;
+/** Such commands between two reports. Even they may have to move a large value. */
+const FAST_COMMANDS: u32 = 32;
+let fastCommands: u32 = 0;
 
 /** What an error begins with. */
 const MINUS: u8 = 45;
@@ -53,7 +65,11 @@ function call(state: u32, raises: bool): i32 {
   const bytes = gather(state, count);
   if (bytes == 0) return refuse(state, "ERR Lua redis lib command arguments must be strings or integers", raises);
   let reply = bytes <= targetBytes ? runInKernel(count, request, bytes, target) : 0;
+  const mayBeSlow = reply == 0 || wasSlow;
   if (reply == 0) reply = runCommand(count, request, bytes);
+  spend(mayBeSlow ? commandWork(count, request, bytes) : COMMAND_WORK);
+  // The clock knows better than any estimate how long commands take.
+  if (mayBeSlow || ++fastCommands % FAST_COMMANDS == 0) reportWork();
   pushReply(state, reply);
   return raises && load<u8>(reply) == MINUS ? error(state) : 1;
 }
@@ -90,6 +106,7 @@ function gather(state: u32, count: i32): u32 {
       text = textStart;
       length = textLength();
     } else return 0;
+    spend(VALUE_WORK + (length >> 1));
     if (room - at <= length) {
       room = at + length + 1024;
       request = requestRoom(room + SPARE_BYTES);

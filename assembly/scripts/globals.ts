@@ -1,6 +1,7 @@
 // The functions of Lua that Redis has changed: those that write to tables, and loading code.
 
 import { beginText, putBytes, putText } from "./buffers";
+import { noteUnrepeatable } from "./control";
 import {
   checkany,
   checklstring,
@@ -19,15 +20,15 @@ import {
   tolstring,
   type,
 } from "./lua";
-import { loadText } from "./run";
-import { findReal } from "./sealed";
+import { loadText, setGlobalsOfLoaded } from "./run";
+import { findReal, isReadOnly } from "./sealed";
 import { badArgument, fail, failWithText, getField, push } from "./text";
 
 const LENGTH: usize = memory.data(4, 4);
 const READ_ONLY = "Attempt to modify a readonly table";
 
 function requireOpen(state: u32): void {
-  if (!findReal(state, 1)) return;
+  if (!isReadOnly(state, 1) && !findReal(state, 1)) return;
   push(state, READ_ONLY);
   error(state);
 }
@@ -76,6 +77,9 @@ export function setMetatable(state: u32): i32 {
       return fail(state, "cannot change a protected metatable");
     }
   }
+  if (isReadOnly(state, 1)) requireOpen(state);
+  // The metatable can make the table weak, now or later.
+  noteUnrepeatable();
   settop(state, 2);
   setmetatable(state, 1);
   return 1;
@@ -85,7 +89,10 @@ export function loadString(state: u32): i32 {
   const code = checklstring(state, 1, <u32>LENGTH);
   const length = load<u32>(LENGTH);
   const name = type(state, 2) <= NIL ? code : checklstring(state, 2, 0);
-  if (loadText(state, code, length, name) == 0) return 1;
+  if (loadText(state, code, length, name) == 0) {
+    setGlobalsOfLoaded(state);
+    return 1;
+  }
   pushnil(state);
   insert(state, -2);
   return 2;

@@ -2,7 +2,7 @@
 
 import { beginText, expect, putText, putTo, setRaiser, textLength, textNext, textStart } from "./buffers";
 import { isDigit, numberLength, numberOf } from "./json-numbers";
-import { mostNestedIn } from "./json-settings";
+import { ARRAY_MARK, marksArrays, mostNestedIn, OFF } from "./json-settings";
 import {
   checklstring,
   checkstack,
@@ -14,8 +14,11 @@ import {
   pushnumber,
   rawset,
   rawseti,
+  setmetatable,
 } from "./lua";
-import { badArgument, fail, failWithText, putInteger } from "./text";
+import { setReadOnly } from "./sealed";
+import { badArgument, fail, failWithText, putInteger, setField } from "./text";
+import { spend, VALUE_WORK } from "./work";
 
 const LENGTH: usize = memory.data(4, 4);
 
@@ -28,6 +31,7 @@ export function jsonDecode(state: u32): i32 {
   setRaiser(state);
   start = checklstring(state, 1, <u32>LENGTH);
   at = start;
+  spend(load<u32>(LENGTH));
   if (load<u32>(LENGTH) >= 2 && (load<u8>(start) == 0 || load<u8>(start, 1) == 0)) {
     return fail(state, "JSON parser does not support UTF-16 or UTF-32");
   }
@@ -47,6 +51,7 @@ function skip(): void {
 
 /** Reads the value that comes next, and puts it on top. */
 function pushValue(state: u32, depth: i32): void {
+  spend(VALUE_WORK);
   switch (load<u8>(at)) {
     case 34:
       pushString(state, "value");
@@ -120,8 +125,19 @@ function pushObject(state: u32, depth: i32): void {
   }
 }
 
+/** Gives the table on top a metatable, so that it is encoded as an array even when it is empty. */
+function markAsArray(state: u32): void {
+  if (checkstack(state, 4) == 0) fail(state, "stack overflow");
+  createtable(state, 0, 1);
+  pushboolean(state, 1);
+  setField(state, ARRAY_MARK);
+  setReadOnly(state, -1, true);
+  setmetatable(state, -2);
+}
+
 function pushList(state: u32, depth: i32): void {
   createtable(state, 0, 0);
+  if (marksArrays != OFF) markAsArray(state);
   at++;
   skip();
   if (load<u8>(at) == 93) {

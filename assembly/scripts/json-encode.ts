@@ -1,15 +1,18 @@
 // cjson.encode(), with the forms and messages of lua-cjson 2.1.
 
 import { beginText, expect, putByte, putText, putTo, setRaiser, textLength, textNext, textStart } from "./buffers";
-import { AS_NULL, digits, invalidOut, mostNestedOut, OFF, sparseAsObjects, sparseRatio, sparseSafe } from "./json-settings";
+import { isOriginal } from "./control";
+import { ARRAY_MARK, AS_NULL, digits, invalidOut, mostNestedOut, OFF, sparseAsObjects, sparseRatio, sparseSafe } from "./json-settings";
 import {
   BOOLEAN,
   checkstack,
+  getmetatable,
   gettop,
   LIGHT_USERDATA,
   next,
   NIL,
   NUMBER,
+  objlen,
   pop,
   pushlstring,
   pushnil,
@@ -24,7 +27,8 @@ import {
   typename,
 } from "./lua";
 import { highestIndex, itemsSeen } from "./table-keys";
-import { badArgument, failWithText, putInteger, putNumber } from "./text";
+import { badArgument, failWithText, getField, putInteger, putNumber } from "./text";
+import { spend, VALUE_WORK } from "./work";
 
 const LENGTH: usize = memory.data(4, 4);
 
@@ -39,6 +43,7 @@ export function jsonEncode(state: u32): i32 {
 
 /** Writes the value on top. */
 function put(state: u32, depth: i32): void {
+  spend(VALUE_WORK);
   switch (type(state, -1)) {
     case STRING:
       putString(state, -1);
@@ -56,6 +61,10 @@ function put(state: u32, depth: i32): void {
         putInteger(depth + 1);
         putText(")");
         failWithText(state);
+      }
+      if (isMarkedAsArray(state)) {
+        putList(state, objlen(state, -1), depth + 1);
+        return;
       }
       const length = listLength(state);
       if (length > 0) putList(state, length, depth + 1);
@@ -82,6 +91,15 @@ function refuse(state: u32, index: i32, reason: string): void {
   putText(": ");
   putText(reason);
   failWithText(state);
+}
+
+/** Whether the table on top has a metatable like those of cjson.decode_array_with_array_mt(). */
+function isMarkedAsArray(state: u32): bool {
+  if (isOriginal() || getmetatable(state, -1) == 0) return false;
+  getField(state, ARRAY_MARK);
+  const isMarked = toboolean(state, -1) != 0;
+  pop(state, 2);
+  return isMarked;
 }
 
 /** The highest index of the table on top, where it has no other keys; else -1. */
@@ -141,6 +159,7 @@ function putJsonNumber(state: u32, index: i32): void {
 function putString(state: u32, index: i32): void {
   const text = tolstring(state, index, <u32>LENGTH);
   const length = load<u32>(LENGTH);
+  spend(length);
   // Each byte takes six at most; most strings need no such room.
   expect(length > 4096 ? length + 16 : length * 6 + 2);
   putByte(34);

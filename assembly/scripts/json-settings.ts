@@ -16,7 +16,11 @@ export let mostNestedIn: i32 = 1000;
 export let digits: i32 = 14;
 export let invalidOut: i32 = OFF;
 export let invalidIn: i32 = ON;
+export let marksArrays: i32 = OFF;
 let keepsBuffer: i32 = ON;
+
+/** The field of a metatable that marks a table as a JSON array. */
+export const ARRAY_MARK = "__is_cjson_array";
 
 const LENGTH: usize = memory.data(4, 4);
 
@@ -29,6 +33,7 @@ export function resetJson(): void {
   digits = 14;
   invalidOut = OFF;
   invalidIn = ON;
+  marksArrays = OFF;
   keepsBuffer = ON;
 }
 
@@ -118,6 +123,12 @@ export function jsonInvalidOut(state: u32): i32 {
 export function jsonInvalidIn(state: u32): i32 {
   takeArguments(state, 1);
   invalidIn = choice(state, 1, invalidIn, false);
+  return 1;
+}
+
+export function jsonArrayMetatable(state: u32): i32 {
+  takeArguments(state, 1);
+  marksArrays = choice(state, 1, marksArrays, false);
   return 1;
 }
 

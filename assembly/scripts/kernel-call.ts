@@ -2,7 +2,7 @@
 // 32 bytes at a time, and replies come back 16 at a time, which is sooner than the host could copy them.
 
 import { replyRoom } from "./buffers";
-import { noteWrite } from "./writes";
+import { noteWrite, reserveWrite } from "./writes";
 
 // @ts-ignore: decorator
 @external("kernel", "nestedPut")
@@ -32,6 +32,8 @@ const FACTS_PLAIN: u32 = 2;
 const FACTS_WRITES: u32 = 4;
 const FACTS_GROWS: u32 = 8;
 const FACTS: u32 = FACTS_PLAIN | FACTS_WRITES | FACTS_GROWS;
+/** Its time may depend on the size of its keys. */
+const FACTS_SLOW: u32 = 16;
 
 // What nestedRun() answers.
 const DONE: i32 = 0;
@@ -54,6 +56,8 @@ let database: u32 = 0;
 let flags: u32 = 0;
 /** Whether the script has written something here. */
 let hasWritten: bool = false;
+/** Whether the last command that ran here has FACTS_SLOW. */
+export let wasSlow: bool = false;
 
 export function setArea(address: u32, bytes: u32): void {
   area = address;
@@ -85,6 +89,9 @@ export function runInKernel(count: i32, request: u32, bytes: u32, target: u32): 
   if ((facts & FACTS_PLAIN) == 0 || (facts & FACTS & ~rights) != 0) return 0;
   const arity = facts >> 8;
   if (arity < 0 ? count < -arity : count != arity) return 0;
+  // First, because the host may use the kernel's memory meanwhile.
+  if ((facts & FACTS_WRITES) != 0) reserveWrite(count, request);
+  wasSlow = (facts & FACTS_SLOW) != 0;
   for (let at: u32 = 0; at < bytes; at += 32) {
     nestedPut(target + at, v128.load(request + at), v128.load(request + at, 16));
   }

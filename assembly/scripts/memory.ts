@@ -1,5 +1,6 @@
 // The allocator of Lua. Small blocks are taken from lists by size, since Lua says how long a block was that it gives back.
 
+import { noteUnrepeatable } from "./control";
 import { free, gc, malloc, realloc } from "./lua";
 
 const UNIT_BITS: u32 = 4;
@@ -34,6 +35,11 @@ export function lookSeldom(state: u32): void {
   garbageOf = state;
   oftenFrom = most / PART;
   gc(state, SET_PAUSE, SELDOM);
+}
+
+/** Whether scripts have used a considerable part of their memory since lookSeldom(). */
+export function isMemoryTight(): bool {
+  return oftenFrom == u32.MAX_VALUE;
 }
 
 function lookOften(): void {
@@ -72,20 +78,27 @@ function unitsOf(bytes: u32): u32 {
   return (bytes + (1 << UNIT_BITS) - 1) >> UNIT_BITS;
 }
 
+function refuse(): u32 {
+  noteUnrepeatable();
+  return 0;
+}
+
 function resize(address: u32, before: u32, wanted: u32): u32 {
-  if (wanted > before && wanted - before > most - min(used, most)) return 0;
+  if (wanted > before && wanted - before > most - min(used, most)) return refuse();
   if (used > oftenFrom) lookOften();
   const moved = realloc(address, wanted);
-  if (moved != 0) used += wanted - before;
+  if (moved == 0) return refuse();
+  used += wanted - before;
   return moved;
 }
 
 function take(wanted: u32): u32 {
-  if (wanted > most - min(used, most)) return 0;
+  if (wanted > most - min(used, most)) return refuse();
   if (used > oftenFrom) lookOften();
   if (wanted > MOST_SMALL) {
     const address = malloc(wanted);
-    if (address != 0) used += wanted;
+    if (address == 0) return refuse();
+    used += wanted;
     return address;
   }
   const units = unitsOf(wanted);
@@ -97,7 +110,7 @@ function take(wanted: u32): u32 {
     if (end - next < bytes) {
       next = malloc(CHUNK_BYTES);
       end = next == 0 ? 0 : next + CHUNK_BYTES;
-      if (next == 0) return 0;
+      if (next == 0) return refuse();
     }
     address = next;
     next += bytes;

@@ -18,6 +18,7 @@ import {
   type,
 } from "./lua";
 import { fail, failWithText, putInteger } from "./text";
+import { spend, VALUE_WORK } from "./work";
 
 const LENGTH: usize = memory.data(4, 4);
 
@@ -95,6 +96,7 @@ function take(state: u32, bytes: u32): u64 {
 }
 
 function pushNext(state: u32): void {
+  spend(VALUE_WORK);
   const head = <u32>take(state, 1);
   if (head < 0x80) pushnumber(state, head);
   else if (head >= 0xe0) pushnumber(state, <i32>head - 256);

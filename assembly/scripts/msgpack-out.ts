@@ -22,6 +22,7 @@ import {
 } from "./lua";
 import { highestIndex, itemsSeen } from "./table-keys";
 import { badArgument } from "./text";
+import { spend, VALUE_WORK } from "./work";
 
 /** What is nested deeper becomes nil. */
 const MOST_NESTED: i32 = 16;
@@ -45,6 +46,7 @@ export function msgpackPack(state: u32): i32 {
 
 /** Packs the value on top, and removes it. */
 function put(state: u32, depth: i32): void {
+  spend(VALUE_WORK);
   const kind = type(state, -1);
   if (kind == STRING) {
     const text = tolstring(state, -1, <u32>LENGTH);

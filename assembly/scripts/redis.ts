@@ -1,6 +1,7 @@
 // The functions of the table `redis` that run no command.
 
 import { beginText, putByte, putBytes, putText, textLength, textStart } from "./buffers";
+import { noteUnrepeatable } from "./control";
 import {
   createtable,
   error,
@@ -19,6 +20,7 @@ import {
 } from "./lua";
 import { sha1 } from "./sha1";
 import { push, setField } from "./text";
+import { spend, VALUE_WORK } from "./work";
 
 /** Writes to the log of the node. */
 // @ts-ignore: decorator
@@ -42,6 +44,9 @@ declare function registerFunction(name: u32, length: u32, reference: i32, facts:
 
 const BAD_NAME =
   "Function names can only contain letters, numbers, or underscores(_) and must be at least one character long";
+
+const SHA1_WORK: i32 = 300;
+const LOG_WORK: i32 = 5000;
 
 const LENGTH: usize = memory.data(4, 4);
 
@@ -68,6 +73,7 @@ export function errorReply(state: u32): i32 {
   }
   let text = tolstring(state, 1, <u32>LENGTH);
   let length = load<u32>(LENGTH);
+  spend(length);
   if (length != 0 && load<u8>(text) == 45) {
     text++;
     length--;
@@ -94,7 +100,9 @@ export function statusReply(state: u32): i32 {
 export function sha1Hex(state: u32): i32 {
   if (gettop(state) != 1) return refuse(state, "ERR wrong number of arguments");
   const text = tolstring(state, 1, <u32>LENGTH);
-  pushlstring(state, sha1(text, text == 0 ? 0 : load<u32>(LENGTH)), 40);
+  const length = text == 0 ? 0 : load<u32>(LENGTH);
+  spend(SHA1_WORK + min(length, 1 << 28) * 3);
+  pushlstring(state, sha1(text, length), 40);
   return 1;
 }
 
@@ -106,11 +114,13 @@ export function logLine(state: u32): i32 {
   if (level < 0 || level > 3) return refuse(state, "ERR Invalid debug level.");
   beginText();
   for (let index = 2; index <= count; index++) {
+    spend(VALUE_WORK);
     const text = tolstring(state, index, <u32>LENGTH);
     if (text == 0) continue;
     if (index > 2) putByte(32);
     putBytes(text, load<u32>(LENGTH));
   }
+  spend(LOG_WORK + min(textLength(), 1 << 28) * 4);
   log(level, textStart, textLength());
   return 0;
 }
@@ -147,6 +157,7 @@ export function returnNothing(_state: u32): i32 {
 }
 
 export function clockSeconds(state: u32): i32 {
+  noteUnrepeatable();
   pushnumber(state, clock());
   return 1;
 }

@@ -2,6 +2,7 @@
 
 import { checkstack, createtable, pushboolean, pushlstring, pushnil, pushnumber, rawset, rawseti } from "./lua";
 import { fail, setField } from "./text";
+import { spend, VALUE_WORK } from "./work";
 
 let at: u32 = 0;
 
@@ -17,6 +18,7 @@ export function pushReply(state: u32, reply: u32): void {
 }
 
 function pushNext(state: u32): void {
+  spend(VALUE_WORK);
   const kind = load<u8>(at++);
   switch (kind) {
     case 58: // : integer

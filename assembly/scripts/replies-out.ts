@@ -22,6 +22,7 @@ import {
   type,
 } from "./lua";
 import { getField, putNumber, toInteger, writeInteger } from "./text";
+import { spend, VALUE_WORK } from "./work";
 
 /** Whether the client speaks RESP 3, and whether the script has chosen it. */
 let resp3: bool = false;
@@ -37,6 +38,7 @@ export function putReply(state: u32, client3: bool, script3: bool): void {
 }
 
 function put(state: u32): void {
+  spend(VALUE_WORK);
   switch (type(state, -1)) {
     case STRING:
       putString(state);
@@ -118,6 +120,7 @@ function field(state: u32, name: string, wanted: i32): bool {
 function putLine(state: u32): bool {
   const text = tolstring(state, -1, <u32>LENGTH);
   const length = load<u32>(LENGTH);
+  spend(length);
   expect(length + 2);
   for (let i: u32 = 0; i < length; i++) {
     const byte = load<u8>(text + i);

@@ -1,6 +1,7 @@
 // Runs scripts, one at a time, each as a coroutine: so a long one can be suspended while clients are answered.
 
-import { beginText, putByte, putBytes, putText, setRaiser, shrinkBuffers, textLength, textStart } from "./buffers";
+import { beginText, putByte, putBytes, putText, setRaiser, shrinkBuffers } from "./buffers";
+import { isOriginal, noteUnrepeatable } from "./control";
 import { beginCalls } from "./kernel-call";
 import {
   createtable,
@@ -9,7 +10,6 @@ import {
   gettop,
   learnTables,
   loadbuffer,
-  MASK_COUNT,
   newthread,
   NIL,
   pcall,
@@ -23,7 +23,6 @@ import {
   REGISTRY,
   resume,
   setfenv,
-  sethook,
   settop,
   STRING,
   TABLE,
@@ -33,20 +32,14 @@ import {
   typename,
   unref,
 } from "./lua";
-import { lookSeldom } from "./memory";
+import { isMemoryTight, lookSeldom } from "./memory";
 import { setNext } from "./next";
 import { putReply } from "./replies-out";
+import { setReadOnly } from "./sealed";
 import { setFormat } from "./strings";
-import { beginThreads, canSuspend, dropThreads, endScript, goOnThreads, lastThread, suspend } from "./threads";
+import { beginThreads, dropThreads, goOnThreads } from "./threads";
 import { cString, getField, push, putInteger, setField } from "./text";
-
-/** Asks whether a script that has run so many instructions more may go on: one of GO_ON, SUSPEND and END. */
-// @ts-ignore: decorator
-@external("host", "mayGoOn")
-declare function mayGoOn(canBeSuspended: bool): i32;
-
-const SUSPEND: i32 = 1;
-const END: i32 = 2;
+import { beginWork, currentThread, setHook } from "./work";
 
 const LENGTH: usize = memory.data(4, 4);
 /** A lua_Debug, and where it has the source and the line. */
@@ -60,10 +53,6 @@ const PRELUDE: u16 = 0x723d;
 /** How it is said what a function is: "C", or "tail" where only the call is known. */
 const IN_C: u8 = 67;
 const IS_GONE: u8 = 116;
-/** Where a script was when it was ended. */
-const PLACE_BYTES: u32 = 120;
-const place: usize = memory.data(120, 4);
-let placeLength: u32 = 0;
 
 let main: u32 = 0;
 let worker: u32 = 0;
@@ -73,18 +62,17 @@ let globals: i32 = 0;
 let libraryGlobals: i32 = 0;
 /** A function that is told whether a library is being loaded, by its reference. */
 let setLoading: i32 = 0;
-/** The place of hook() in the table of functions, and how many instructions run between two calls of it. */
-let hookAt: u32 = 0;
-let interval: i32 = 0;
+/** Whether the running code belongs to a library. */
+let isOfLibrary: bool = false;
 /** Where the addresses of arguments begin that are in the memory of the kernel. */
 let shift: u32 = 0;
 
-export function begin(state: u32, hook: u32, instructions: i32, next: i32, format: i32): void {
+export function begin(state: u32, hook: u32, next: i32, format: i32): void {
   main = state;
   setNext(next);
   setFormat(format);
-  hookAt = hook;
-  interval = instructions;
+  setHook(hook);
+  beginThreads(state);
   setRaiser(state);
   lookSeldom(state);
   learnTables(state);
@@ -101,6 +89,7 @@ export function setGlobals(forScripts: i32, forLibraries: i32, loading: i32): vo
 /** Compiles a script, or the code of a library; its reference, or -1, and the reason is the text. */
 export function compile(code: u32, length: u32, isLibrary: bool): i32 {
   setRaiser(main);
+  beginThreads(main);
   if (loadText(main, code, length, cString(isLibrary ? "@user_function" : "@user_script")) != 0) {
     beginText();
     putTop(main);
@@ -119,6 +108,13 @@ export function loadText(state: u32, code: u32, length: u32, name: u32): i32 {
   if (length == 0 || load<u8>(code) != 27) return loadbuffer(state, code, length, name);
   push(state, "compiled code cannot be loaded");
   return 1;
+}
+
+/** Gives the function on top, which loadstring() has compiled, the globals of the running code. */
+export function setGlobalsOfLoaded(state: u32): void {
+  if (!isOfLibrary || isOriginal()) return;
+  rawgeti(state, REGISTRY, libraryGlobals);
+  setfenv(state, -2);
 }
 
 export function forget(reference: i32): void {
@@ -141,7 +137,8 @@ export function start(reference: i32, pairs: u32, count: i32, moved: u32, keys: 
   setRaiser(worker);
   beginCalls(rights);
   beginThreads(worker);
-  placeLength = 0;
+  beginWork(worker);
+  isOfLibrary = way == FUNCTION || way == LIBRARY;
   shift = moved;
   settop(worker, 0);
   if (way == LIBRARY) {
@@ -152,16 +149,20 @@ export function start(reference: i32, pairs: u32, count: i32, moved: u32, keys: 
     return status;
   }
   if (way == FUNCTION) {
+    // A library can keep state between calls.
+    noteUnrepeatable();
     rawgeti(worker, REGISTRY, reference);
     pushList(pairs, keys);
     pushList(pairs + (keys << 3), count - keys);
     return goOn(2);
   }
   rawgeti(worker, REGISTRY, globals);
+  setReadOnly(worker, 1, false);
   pushList(pairs, keys);
   setField(worker, "KEYS");
   pushList(pairs + (keys << 3), count - keys);
   setField(worker, "ARGV");
+  setReadOnly(worker, 1, true);
   settop(worker, 0);
   rawgeti(worker, REGISTRY, reference);
   return goOn(0);
@@ -186,32 +187,15 @@ function pushList(pairs: u32, count: i32): void {
 /** Goes on with a script that was suspended, or begins one with arguments on the stack. As start(). */
 export function goOn(args: i32): i32 {
   goOnThreads();
-  return resume(worker, args);
-}
-
-/** Counts the instructions from here on anew: what is to end a script at the same place everywhere. */
-export function countAnew(instructions: i32): void {
-  interval = instructions;
-  if (worker != 0) sethook(worker, hookAt, MASK_COUNT, interval);
+  const status = resume(worker, args);
+  // On another node, the same script might run out of memory.
+  if (isMemoryTight()) noteUnrepeatable();
+  return status;
 }
 
 function makeWorker(): void {
   worker = newthread(main);
   workerReference = ref(main, REGISTRY);
-  sethook(worker, hookAt, MASK_COUNT, interval);
-}
-
-/** Lua calls it after so many instructions. */
-export function hook(state: u32, _record: u32): void {
-  const answer = mayGoOn(canSuspend(state));
-  if (answer == SUSPEND) suspend(state);
-  else if (answer == END) {
-    // What it has called is gone when the error arrives.
-    putPlaceOf(state);
-    placeLength = min(textLength(), PLACE_BYTES);
-    memory.copy(place, textStart, placeLength);
-    endScript(state);
-  }
 }
 
 // ---- What has come of it ------------------------------------------------------------------------------------------------
@@ -241,16 +225,8 @@ export function putFailure(): void {
 
 /** Writes where the script ended as the text, as @source:line; nothing where that is not known. */
 export function putPlace(): void {
-  if (placeLength == 0) putPlaceOf(lastThread());
-  else {
-    beginText();
-    putBytes(<u32>place, placeLength);
-  }
-}
-
-function putPlaceOf(state: u32): void {
   beginText();
-  if (!findPlace(state)) return;
+  if (!findPlace(currentThread)) return;
   let source = load<u32>(RECORD + RECORD_SOURCE);
   for (let byte = load<u8>(source); byte != 0; byte = load<u8>(++source)) putByte(byte);
   putByte(58);
@@ -290,6 +266,7 @@ export function drop(): void {
   if (worker == 0) return;
   unref(main, REGISTRY, workerReference);
   dropThreads(main);
+  beginThreads(main);
   worker = 0;
 }
 

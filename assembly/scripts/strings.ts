@@ -20,6 +20,7 @@ import {
   type,
 } from "./lua";
 import { badArgument, fail, failWithText, toInteger } from "./text";
+import { spend, VALUE_WORK } from "./work";
 
 const LENGTH: usize = memory.data(4, 4);
 const DIGITS: usize = memory.data(32, 4);
@@ -34,6 +35,7 @@ export function setFormat(reference: i32): void {
 export function format(state: u32): i32 {
   let at = checklstring(state, 1, <u32>LENGTH);
   const end = at + load<u32>(LENGTH);
+  spend(end - at);
   setRaiser(state);
   beginText();
   let argument = 1;
@@ -53,6 +55,7 @@ export function format(state: u32): i32 {
 
 /** Writes an argument as what begins at `from` says; where that ends. */
 function putValue(state: u32, from: u32, argument: i32): u32 {
+  spend(VALUE_WORK);
   if (type(state, argument) < NIL) badArgument(state, argument, "no value");
   let at = from + 1;
   let flags = 0;
@@ -213,6 +216,7 @@ export function toNumber(state: u32): i32 {
   }
   const text = checklstring(state, 1, <u32>LENGTH);
   if (base < 2 || base > 36) return badArgument(state, 2, "base out of range");
+  spend(load<u32>(LENGTH));
   readInBase(state, text, base);
   return 1;
 }

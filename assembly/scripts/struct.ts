@@ -15,6 +15,7 @@ import {
   type,
 } from "./lua";
 import { badArgument, badArgumentWithText, fail, failWithText, putInteger } from "./text";
+import { spend, VALUE_WORK } from "./work";
 
 const MAX_INTEGER_BYTES: u32 = 32;
 const MAX_ALIGNMENT: i32 = 8;
@@ -27,7 +28,8 @@ let isBig: bool = false;
 let alignment: u32 = 1;
 
 function beginFormat(state: u32): void {
-  format = checklstring(state, 1, 0);
+  format = checklstring(state, 1, <u32>LENGTH);
+  spend(load<u32>(LENGTH));
   isBig = false;
   alignment = 1;
 }
@@ -45,6 +47,7 @@ function numberOr(state: u32, other: i32): i32 {
 
 /** Bytes of an option; 0 where it has none of its own. */
 function sizeOf(state: u32, option: u32): u32 {
+  spend(VALUE_WORK);
   switch (option) {
     case 66: // B
     case 98:
@@ -200,6 +203,7 @@ export function structUnpack(state: u32): i32 {
       count++;
     } else if (option == 115) {
       while (at + size < length && load<u8>(data + at + size) != 0) size++;
+      spend(size);
       if (at + size >= length) return fail(state, "unfinished string in data");
       pushlstring(state, data + at, size);
       size++;

@@ -1,6 +1,7 @@
 // Whether a table of Lua is a list: it has no other keys than whole numbers from 1 on.
 
 import { next, NUMBER, pop, pushnil, tonumber, type } from "./lua";
+import { spend, VALUE_WORK } from "./work";
 
 /** How many items the table had that highestIndex() has looked at. */
 export let itemsSeen: f64 = 0;
@@ -11,6 +12,7 @@ export function highestIndex(state: u32): f64 {
   itemsSeen = 0;
   pushnil(state);
   while (next(state, -2) != 0) {
+    spend(VALUE_WORK);
     const key = type(state, -2) == NUMBER ? tonumber(state, -2) : 0;
     if (key < 1 || floor(key) != key) {
       pop(state, 2);

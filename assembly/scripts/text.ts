@@ -2,11 +2,14 @@
 
 import { beginText, expect, putByte, putText, putTo, textLength, textNext, textStart } from "./buffers";
 import { argerror, concat, error, insert, pushlstring, rawget, rawset, where } from "./lua";
+import { spend } from "./work";
 
 /** Writes a number with so many digits as C's %.*g does; 0 digits: as few as name it. Returns its length, 32 at most. */
 // @ts-ignore: decorator
 @external("host", "writeNumber")
 declare function writeNumber(value: f64, digits: i32, to: u32): u32;
+
+const FRACTION_WORK: i32 = 600;
 
 const SHORT: usize = memory.data(256, 8);
 
@@ -100,7 +103,10 @@ export function putNumber(value: f64, digits: i32): void {
   expect(40);
   const isPlain = digits == 0 || (digits == 14 && abs(value) < 1e14 && !(value == 0 && 1 / value < 0));
   if (isPlain && isWhole(value)) putTo(writeInteger(textNext, <i64>value));
-  else putTo(textNext + writeNumber(value, digits, textNext));
+  else {
+    spend(FRACTION_WORK);
+    putTo(textNext + writeNumber(value, digits, textNext));
+  }
 }
 
 /** A number for C, of 64 bits: what does not fit is the least one. */

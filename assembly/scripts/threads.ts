@@ -36,11 +36,13 @@ import {
   yieldNow,
 } from "./lua";
 import { badArgument, fail, getField, push } from "./text";
+import { mustSuspend, setCurrentThread, spend } from "./work";
 
 /** Calls of pcall() within each other that have a thread. Deeper ones are Lua's own. */
 const MOST: i32 = 100;
 /** Instead of a status: the thread has given way, and so must who has called it. */
 const GAVE_WAY: i32 = -1;
+const THREAD_WORK: i32 = 150;
 
 /** The thread for each depth, and its reference; 0: there is none yet. */
 const threads: usize = memory.data(100 * 8, 4);
@@ -53,8 +55,6 @@ let script: u32 = 0;
 /** The innermost thread that can be suspended with all around it; 0: what runs cannot be. */
 let running: u32 = 0;
 let isSuspended: bool = false;
-/** The script must end, whatever catches errors. */
-let isEnded: bool = false;
 
 /** Room for a lua_Debug. */
 const RECORD: usize = memory.data(128, 4);
@@ -64,13 +64,13 @@ export function beginThreads(thread: u32): void {
   script = thread;
   depth = 0;
   waitingCount = 0;
-  isEnded = false;
   goOnThreads();
 }
 
 /** It begins, or goes on after it was suspended. */
 export function goOnThreads(): void {
   running = script;
+  setCurrentThread(script);
   isSuspended = false;
 }
 
@@ -79,34 +79,26 @@ export function dropThreads(state: u32): void {
   for (let at = 0; at < MOST; at++) forgetThread(state, at);
 }
 
-/** The thread that has run last, of a script that was suspended. */
-export function lastThread(): u32 {
-  return waitingCount == 0 ? script : load<u32>(waiting);
-}
-
-export function canSuspend(state: u32): bool {
+function canSuspend(state: u32): bool {
   return state == running && canYield(state);
 }
 
-/** To be called from a hook. */
-export function suspend(state: u32): void {
+/** Lua calls this between two instructions. */
+export function hook(state: u32, _record: u32): void {
+  if (!mustSuspend(state, canSuspend(state))) return;
   isSuspended = true;
   yieldNow(state, 0);
 }
 
-export function endScript(state: u32): void {
-  isEnded = true;
-  push(state, "the script was ended");
-  error(state);
-}
-
 /** Runs a thread, or has it go on: its status, or GAVE_WAY. */
 function enter(state: u32, thread: u32, args: i32): i32 {
+  spend(THREAD_WORK);
   const around = running;
   running = canSuspend(state) ? thread : 0;
   // Instructions count on, and so do calls within each other, for which there is only so much room.
   store<i32>(thread, load<i32>(state, HOOK_COUNT), HOOK_COUNT);
   store<u16>(thread, load<u16>(state, CALLS), CALLS);
+  setCurrentThread(thread);
   const status = resume(thread, args);
   store<i32>(state, load<i32>(thread, HOOK_COUNT), HOOK_COUNT);
   if (status == YIELDED && isSuspended) {
@@ -115,6 +107,7 @@ function enter(state: u32, thread: u32, args: i32): i32 {
     return GAVE_WAY;
   }
   running = around;
+  setCurrentThread(state);
   return status;
 }
 
@@ -124,9 +117,9 @@ function giveBack(state: u32, thread: u32, status: i32): i32 {
   const isDone = status == DONE || status == YIELDED;
   const count = isDone ? gettop(thread) : 1;
   if (checkstack(state, count + 1) == 0) return fail(state, "too many results");
-  if (!isEnded) pushboolean(state, isDone);
+  pushboolean(state, isDone);
   xmove(thread, state, count);
-  return isEnded ? error(state) : count + 1;
+  return count + 1;
 }
 
 // ---- pcall() ------------------------------------------------------------------------------------------------------------
@@ -166,7 +159,7 @@ function endCall(state: u32, thread: u32, status: i32): i32 {
   pushboolean(state, 0);
   xmove(thread, state, 1);
   unref(state, REGISTRY, reference);
-  return isEnded ? error(state) : 2;
+  return 2;
 }
 
 function threadFor(state: u32): u32 {
@@ -195,7 +188,6 @@ function callPlainly(state: u32): i32 {
   pushboolean(state, 1);
   insert(state, 1);
   if (pcall(state, gettop(state) - 2, -1, 0) == 0) return gettop(state);
-  if (isEnded) return error(state);
   pushboolean(state, 0);
   replace(state, 1);
   return 2;

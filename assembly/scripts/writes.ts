@@ -1,12 +1,22 @@
 // What a script writes, noted as commands in RESP: other members of a strict database do these without the script.
 
-import { copyOver } from "./buffers";
-import { realloc } from "./lua";
+import { copyOver, noMemory } from "./buffers";
+import { free, malloc } from "./lua";
 import { writeInteger } from "./text";
 
-const FIRST_BYTES: u32 = 16 * 1024;
-/** What more than that is written is not noted. */
-const MOST_BYTES: u32 = 1024 * 1024;
+/** Has the host take the noted writes, and call clearWrites(). */
+// @ts-ignore: decorator
+@external("host", "flushWrites")
+declare function flushWrites(): void;
+
+// How writes are noted: not at all, in one piece of limited size, or in any number of pieces.
+const OFF: i32 = 0;
+const WHOLE: i32 = 1;
+const STREAMED: i32 = 2;
+
+const WHOLE_BYTES: u32 = 1024 * 1024;
+/** The usual size of a streamed piece. A longer command is a piece of its own. */
+const PIECE_BYTES: u32 = 256 * 1024;
 /** What stands in front of an argument, and the end of it, take no more. */
 const HEAD_BYTES: u32 = 16;
 
@@ -17,17 +27,21 @@ const LINE_END: u16 = 0x0a0d;
 let start: u32 = 0;
 let room: u32 = 0;
 let length: u32 = 0;
-let isNoted: bool = false;
+let mode: i32 = OFF;
 
-/** A script begins, of which it is to be noted. */
-export function beginWrites(isWanted: bool): void {
-  isNoted = isWanted;
+/** A script begins. `chosen` is OFF, WHOLE or STREAMED. */
+export function beginWrites(chosen: i32): void {
+  mode = chosen;
   length = 0;
 }
 
-/** It does something that is more than the writes say. */
+/** The script does more than its writes say, so other members must run it themselves. */
 export function spoilWrites(): void {
-  isNoted = false;
+  if (mode == WHOLE) mode = OFF;
+}
+
+export function clearWrites(): void {
+  length = 0;
 }
 
 export function writesAt(): u32 {
@@ -36,16 +50,43 @@ export function writesAt(): u32 {
 
 /** Bytes of what the last script has written; -1: that is not known. */
 export function writesLength(): i32 {
-  return isNoted ? length : -1;
+  return mode == OFF ? -1 : length;
 }
 
-/** The command of a request (call.ts) is a write. */
+/**
+ * Makes room to note the command of a request (call.ts). If streamed writes have no room, raises an
+ * error, so the command must not have run yet.
+ */
+export function reserveWrite(count: i32, request: u32): void {
+  if (mode == OFF) return;
+  const texts = request + (count << 3);
+  const textBytes = load<u32>(texts - 8) + load<u32>(texts - 4) - load<u32>(request);
+  const bytes = textBytes + (count + 1) * HEAD_BYTES + 32;
+  const most = mode == WHOLE ? WHOLE_BYTES : PIECE_BYTES;
+  if (length + bytes > most) {
+    if (mode == WHOLE) {
+      mode = OFF;
+      return;
+    }
+    flushWrites();
+  }
+  const wanted = max(most, bytes);
+  if (room >= wanted) return;
+  // Nothing is noted at this point: the room was missing from the start, or it was just flushed.
+  free(start);
+  start = malloc(wanted);
+  room = start == 0 ? 0 : wanted;
+  if (start != 0) return;
+  if (mode == STREAMED) noMemory();
+  mode = OFF;
+}
+
+/** Notes the command of a request. It cannot fail after reserveWrite() for the same request. */
 export function noteWrite(count: i32, request: u32): void {
-  if (!isNoted) return;
+  reserveWrite(count, request);
+  if (mode == OFF) return;
   const texts = request + (count << 3);
   const first = load<u32>(request);
-  const bytes = load<u32>(texts - 8) + load<u32>(texts - 4) - first;
-  if (!hasRoomFor(bytes + (count + 1) * HEAD_BYTES + 32)) return;
   let to = putHead(start + length, STAR, count);
   for (let pair = request; pair < texts; pair += 8) {
     const size = load<u32>(pair, 4);
@@ -55,18 +96,6 @@ export function noteWrite(count: i32, request: u32): void {
     to += size + 2;
   }
   length = to - start;
-}
-
-function hasRoomFor(bytes: u32): bool {
-  const needed = length + bytes;
-  if (needed <= room) return true;
-  const wanted = max(max(room * 2, FIRST_BYTES), needed);
-  const grown = needed > MOST_BYTES ? 0 : realloc(start, wanted);
-  isNoted = grown != 0;
-  if (!isNoted) return false;
-  start = grown;
-  room = wanted;
-  return true;
 }
 
 /** Puts a sign, a number and the end of the line; where that ends. */

@@ -2,6 +2,7 @@
 import { CommandError } from "../store/commands/command.ts";
 import { type LuaRunner, REFUSED, STATUS, WAY } from "./lua-runner.ts";
 import { isFunctionName, readLibraryHead, type ScriptFlags, scriptFlags } from "./script-code.ts";
+import { ScriptAborted } from "./script-timer.ts";
 
 export interface LibraryFunction {
   readonly name: string;
@@ -9,7 +10,9 @@ export interface LibraryFunction {
   /** In Redis's order. */
   readonly flagNames: readonly string[];
   readonly flags: ScriptFlags;
+  /** What an instance of Lua knows the function by. */
   readonly reference: number;
+  readonly instance: number;
 }
 
 export interface Library {
@@ -28,8 +31,6 @@ export class Libraries {
   #functions = new Map<string, LibraryFunction>();
   /** The functions of the library that is being loaded. */
   #loading: Map<string, LibraryFunction> | undefined;
-  /** The instance of Lua that knows them. */
-  #instance = 0;
   /** The codes of libraries that are loaded when they are first asked for. */
   #remembered: readonly Uint8Array[] = [];
   #keep: ((codes: readonly Uint8Array[]) => Promise<void>) | undefined;
@@ -79,8 +80,9 @@ export class Libraries {
   /** Throws CommandError where there is none. */
   find(name: string): LibraryFunction {
     this.#recall();
-    if (this.#functions.size !== 0 && this.#instance !== this.#lua.instance) this.#loadAgain();
-    const found = this.#functions.get(name.toLowerCase());
+    const key = name.toLowerCase();
+    let found = this.#functions.get(key);
+    if (found !== undefined && found.instance !== this.#lua.instance) found = this.#loadAgain(key);
     if (found === undefined) throw new CommandError("ERR Function not found");
     return found;
   }
@@ -129,13 +131,14 @@ export class Libraries {
         ? REFUSED.known
         : 0;
     if (refused !== 0) {
-      this.#lua.forget(reference);
+      this.#lua.forget({ reference, instance: this.#lua.instance });
       return refused;
     }
     const [flags = "", told = "-"] = facts.split("\0");
     const flagNames = flags === "" ? [] : flags.split(",");
     loading.set(name.toLowerCase(), {
-      ...{ name, reference, flagNames, flags: scriptFlags(flagNames) },
+      ...{ name, reference, instance: this.#lua.instance },
+      ...{ flagNames, flags: scriptFlags(flagNames) },
       description: told.startsWith("+") ? told.slice(1) : undefined,
     });
     return 0;
@@ -165,18 +168,18 @@ export class Libraries {
         `ERR the libraries of a node have ${MAX_BYTES} bytes at most together; nothing was changed`,
       );
     }
-    for (const [key, { reference }] of this.#functions) {
-      if (functions.get(key)?.reference !== reference) this.#lua.forget(reference);
+    for (const [key, each] of this.#functions) {
+      if (functions.get(key) !== each) this.#lua.forget(each);
     }
     this.#functions = functions;
     this.#libraries = new Map(libraries.map((library) => [library.name, library]));
-    this.#instance = this.#lua.instance;
   }
 
   /** Runs the code of a library, which names its functions. */
   #read(code: Uint8Array): Library {
     const { name, codeAt } = readLibraryHead(code);
     const lua = this.#lua;
+    const { instance } = lua;
     const compiled = lua.compile(code.subarray(codeAt), true);
     if (typeof compiled === "string") {
       throw new CommandError(`ERR Error compiling function: ${compiled}`);
@@ -184,42 +187,33 @@ export class Libraries {
     const functions = new Map<string, LibraryFunction>();
     this.#loading = functions;
     try {
-      lua.timer.begin(MAX_LOAD_INSTRUCTIONS);
+      lua.timer.beginLoading();
       lua.seed(0);
       const status = lua.start(compiled, WAY.library, undefined, 0);
       if (status !== STATUS.done) {
-        const message = lua.message === `ERR ${ENDED}` ? "FUNCTION LOAD timeout" : lua.message;
+        const { message } = lua;
         lua.drop();
         throw new CommandError(`ERR Error registering functions: ${message}`);
       }
       if (functions.size === 0) throw new CommandError("ERR No functions registered");
     } catch (error) {
-      for (const { reference } of functions.values()) lua.forget(reference);
-      throw error instanceof CommandError ? error : lua.broken(error);
+      const failure = error instanceof CommandError ? error : lua.broken(error);
+      for (const each of functions.values()) lua.forget(each);
+      throw error instanceof ScriptAborted ? new CommandError(LOAD_TIMEOUT) : failure;
     } finally {
       this.#loading = undefined;
-      lua.forget(compiled);
+      lua.forget({ reference: compiled, instance });
       lua.end(false);
     }
     return { name, code, functions };
   }
 
-  /** Another instance of Lua has taken the place of the one that knew them. */
-  #loadAgain(): void {
-    const codes = [...this.#libraries.values()].map(({ code }) => code);
-    this.#functions.clear();
-    this.#libraries.clear();
-    for (const code of codes) {
-      const library = this.#read(code);
-      this.#libraries.set(library.name, library);
-      for (const [key, each] of library.functions) this.#functions.set(key, each);
-    }
-    this.#instance = this.#lua.instance;
+  /** Loads the library of a function into the present instance of Lua, and returns the function. */
+  #loadAgain(key: string): LibraryFunction | undefined {
+    const libraries = [...this.#libraries.values()];
+    this.#setAll(libraries.map((each) => (each.functions.has(key) ? this.#read(each.code) : each)));
+    return this.#functions.get(key);
   }
 }
 
-/** What assembly/scripts/run.ts raises. */
-export const ENDED = "the script was ended";
-
-/** Instructions that the code of a library may run while it is loaded. */
-const MAX_LOAD_INSTRUCTIONS = 50_000_000;
+const LOAD_TIMEOUT = "ERR Error registering functions: FUNCTION LOAD timeout";

@@ -27,6 +27,7 @@ interface LuaExports {
   lua_createtable(state: number, items: number, fields: number): void;
   lua_getfield(state: number, index: number, name: number): void;
   lua_setfield(state: number, index: number, name: number): void;
+  lua_pushboolean(state: number, value: number): void;
   lua_pushcclosure(state: number, at: number, values: number): void;
   lua_pushlightuserdata(state: number, address: number): void;
   lua_pushlstring(state: number, text: number, length: number): void;
@@ -45,16 +46,20 @@ interface LuaExports {
 export interface ScriptExports {
   allocate(data: number, address: number, before: number, wanted: number): number;
   hook(state: number, record: number): void;
+  reportWork(): void;
+  setOriginal(isOriginal: number): void;
+  takeUnrepeatable(): number;
   limitMemory(bytes: number): void;
   usedMemory(): number;
   limitBuffers(bytes: number): void;
-  begin(state: number, hook: number, instructions: number, next: number, format: number): void;
+  begin(state: number, hook: number, next: number, format: number): void;
   setGlobals(forScripts: number, forLibraries: number, setLoading: number): void;
   setTarget(address: number, bytes: number): void;
   setArea(address: number, bytes: number): void;
   changeCalls(rights: number): void;
   wroteItself(): number;
-  beginWrites(isWanted: number): void;
+  beginWrites(mode: number): void;
+  clearWrites(): void;
   noteWrite(count: number, request: number): void;
   spoilWrites(): void;
   writesAt(): number;
@@ -75,7 +80,6 @@ export interface ScriptExports {
     rights: number,
   ): number;
   goOn(args: number): number;
-  countAnew(instructions: number): void;
   putResult(client3: number, script3: number): void;
   putFailure(): void;
   putPlace(): void;
@@ -93,7 +97,10 @@ export interface LuaHost {
   mayRun(count: number, request: number, bytes: number): number;
   factsOf(count: number, request: number, bytes: number): number;
   takeLarge(): number;
-  mayGoOn(canBeSuspended: number): number;
+  commandWork(count: number, request: number, bytes: number): number;
+  addWork(work: number): boolean;
+  checkScript(instructions: number, work: number, canBeSuspended: number): boolean;
+  flushWrites(): void;
   writeNumber(value: number, digits: number, to: number): number;
   readNumber(text: number, length: number): number;
   log(level: number, text: number, length: number): void;
@@ -134,7 +141,7 @@ const FUNCTIONS = [
   ...["jsonPrecision", "msgpackPack", "msgpackUnpack", "msgpackUnpackOne", "msgpackUnpackLimit"],
   ...["structPack", "structSize", "structUnpack", "bitAnd", "bitNot", "bitOr", "bitRotateLeft"],
   ...["bitRotateRight", "bitShiftArithmetic", "bitShiftLeft", "bitShiftRight", "bitSwap"],
-  ...["bitToBit", "bitToHex", "bitXor", "format", "toNumber"],
+  ...["bitToBit", "bitToHex", "bitXor", "format", "toNumber", "protect", "jsonArrayMetatable"],
 ];
 
 /** What Lua throws to leave C functions. */
@@ -148,8 +155,6 @@ const GLOBALS = -10002;
 const PAGE_BYTES = 65536;
 /** What lua_gc() does, by number. */
 const GC = { collect: 2 } as const;
-/** Instructions between two questions whether a script may go on. */
-export const INTERVAL = 100_000;
 /** scripts.wasm has its constants here, in the part of Lua's stack that is the last to be used. */
 const CONSTANTS_AT = 32768;
 
@@ -165,11 +170,14 @@ export interface LuaOptions {
   readonly maxBytes: number;
   /** The version of Redis that scripts are told. */
   readonly redisVersion: string;
+  /** Whether Lua must behave as in log version 1, without the fixes that scripts can observe. */
+  readonly isOriginal: boolean;
 }
 
 export class LuaInstance {
   readonly scripts: ScriptExports;
   readonly memory: KernelMemory;
+  readonly isOriginal: boolean;
   readonly #lua: LuaExports;
   readonly #maxPages: number;
   #state = 0;
@@ -192,6 +200,8 @@ export class LuaInstance {
       imports as unknown as WebAssembly.Imports,
     );
     this.scripts = exports as unknown as ScriptExports;
+    this.isOriginal = options.isOriginal;
+    this.scripts.setOriginal(options.isOriginal ? 1 : 0);
     this.scripts.limitMemory(options.maxBytes);
     this.scripts.limitBuffers(options.maxBytes);
     this.#begin(exports as Readonly<Record<string, unknown>>, options.redisVersion);
@@ -237,7 +247,7 @@ export class LuaInstance {
     };
     const nextAt = refer(next, GLOBALS);
     lua.lua_getfield(state, GLOBALS, strings);
-    this.scripts.begin(state, place(exports.hook), INTERVAL, nextAt, refer(format, -1));
+    this.scripts.begin(state, place(exports.hook), nextAt, refer(format, -1));
     lua.luaL_loadbuffer(state, code, PRELUDE.length, name);
     lua.lua_createtable(state, 0, FUNCTIONS.length + 1);
     for (const each of FUNCTIONS) {
@@ -249,7 +259,8 @@ export class LuaInstance {
     lua.lua_pushlstring(state, this.#writeText(redisVersion), redisVersion.length);
     const [major = 0, minor = 0, patch = 0] = redisVersion.split(".").map(Number);
     lua.lua_pushnumber(state, (major << 16) | (minor << 8) | patch);
-    lua.lua_call(state, 3, 3);
+    lua.lua_pushboolean(state, this.isOriginal ? 1 : 0);
+    lua.lua_call(state, 4, 3);
     const [setLoading, forLibraries, forScripts] = [0, 0, 0].map(() =>
       lua.luaL_ref(state, REGISTRY),
     ) as [number, number, number];
@@ -268,6 +279,10 @@ export class LuaInstance {
   #imports(module: WebAssembly.Module): WebAssembly.Imports {
     const functions: ((state: number, data: number) => void)[] = [];
     const known: Readonly<Record<string, (...args: number[]) => number | undefined>> = {
+      reportWork: () => {
+        this.scripts.reportWork();
+        return undefined;
+      },
       exit: () => {
         throw new LuaEnded("Lua has ended");
       },

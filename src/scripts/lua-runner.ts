@@ -1,6 +1,7 @@
 /** Runs code in an instance of Lua that is made when it is needed, and made anew when it has become too large or cannot go on. */
 import { Copies } from "../base/copies.ts";
 import { latin1 } from "../base/latin1.ts";
+import { LOG_VERSION } from "../base/log-version.ts";
 import type { Logger } from "../base/logger.ts";
 import { Views } from "../base/views.ts";
 import type { Arguments } from "../store/arguments.ts";
@@ -8,11 +9,11 @@ import { CommandError } from "../store/commands/command.ts";
 import { readDouble } from "../store/commands/strtod.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { copyBytes, copyWords } from "./copying.ts";
-import { INTERVAL, LuaEnded, type LuaHost, LuaInstance, type LuaModules } from "./lua-instance.ts";
+import { LuaEnded, type LuaHost, LuaInstance, type LuaModules } from "./lua-instance.ts";
 import { NestedCommands, type ScriptRights } from "./nested-commands.ts";
 import { preciseText, shortestText } from "./number-text.ts";
 import type { ScriptHost } from "./script-host.ts";
-import { ScriptTimer, type ScriptTimerParts } from "./script-timer.ts";
+import { ScriptAborted, ScriptTimer, type ScriptTimerParts } from "./script-timer.ts";
 
 export interface LuaRunnerParts extends ScriptTimerParts {
   readonly store: EmbeddedStore;
@@ -36,6 +37,9 @@ export const WAY = { script: 0, function: 1, library: 2 } as const;
 /** How a run has ended, or that it was suspended. */
 export const STATUS = { done: 0, suspended: 1, noMemory: 4 } as const;
 
+/** How writes are noted (assembly/scripts/writes.ts). */
+const NOTING = { off: 0, whole: 1, streamed: 2 } as const;
+
 /** Beyond what scripts may use, for what comes behind them. */
 const RESERVE_BYTES = 1024 * 1024;
 /** An instance that has grown beyond this is given up when nothing runs in it, and another is made. */
@@ -52,9 +56,13 @@ export class LuaRunner {
     allowsOom: false,
     isFull: false,
     hasWritten: false,
+    monitors: undefined,
   };
   /** Of a log: whether it is noted what scripts write, for members that need not run them. */
   notesWrites = false;
+  /** Of a log: whether all writes of scripts go to its wrote() instead. */
+  streamsWrites = false;
+  #isStreaming = false;
   #hasRun = false;
   /** Of the place where the last result was. */
   #results: { bytes: Uint8Array; at: number; views: Views<Uint8Array> } | undefined;
@@ -72,13 +80,13 @@ export class LuaRunner {
 
   /** Numbers the instance: what another one has compiled is unknown to it. */
   get instance(): number {
-    this.#open();
+    this.prepare();
     return this.#instance;
   }
 
   /** Whether the script that runs has written anything. */
   get hasWritten(): boolean {
-    return this.#commands?.hasWritten === true;
+    return this.#commands?.hasWritten ?? this.rights.hasWritten;
   }
 
   /** Bytes that scripts use now. */
@@ -91,17 +99,22 @@ export class LuaRunner {
     const { store, host, modules, redisVersion, maxBytes } = this.#parts;
     this.#modules ??= modules();
     const kernel = store.types;
-    const options = { maxBytes, redisVersion, kernel };
+    const options = { maxBytes, redisVersion, kernel, isOriginal: this.#needsOriginal };
     const lua = new LuaInstance(this.#modules, this.#luaHost(), options);
-    this.#commands = new NestedCommands(store, host, lua, this.rights);
+    this.#commands = new NestedCommands(store, host, lua, this.rights, maxBytes);
     this.#instance++;
     this.#lua = lua;
     return lua;
   }
 
-  /** Makes an instance where there is none, which takes a while; how many ms. */
+  get #needsOriginal(): boolean {
+    return this.#parts.store.logVersion < LOG_VERSION.deterministicScripts;
+  }
+
+  /** Makes an instance unless there is one for the present log version. Returns the ms it took. */
   prepare(): number {
-    if (this.#lua !== undefined) return 0;
+    if (this.#lua?.isOriginal === this.#needsOriginal) return 0;
+    this.close();
     const { monotonic } = this.#parts;
     const start = monotonic();
     this.#open();
@@ -110,6 +123,9 @@ export class LuaRunner {
 
   /** Gives up the instance. */
   close(): void {
+    this.timer.end();
+    this.flushWrites();
+    if (this.hasWritten) this.rights.hasWritten = true;
     this.#commands?.close();
     this.#commands = undefined;
     this.#lua = undefined;
@@ -118,13 +134,13 @@ export class LuaRunner {
 
   /** The digest of an argument that is code. */
   digestOf(args: Arguments, index: number): string {
-    const lua = this.#open();
-    const at = this.#place(args, index);
-    return latin1(
-      lua.memory.bytes,
-      lua.scripts.sha1(at, args.size(index)) >>> 0,
-      DIGEST_CHARACTERS,
-    );
+    const { memory, scripts } = this.#open();
+    try {
+      const digest = scripts.sha1(this.#place(args, index), args.size(index)) >>> 0;
+      return latin1(memory.bytes, digest, DIGEST_CHARACTERS);
+    } catch (error) {
+      throw this.broken(error);
+    }
   }
 
   #place(args: Arguments, index: number): number {
@@ -138,14 +154,24 @@ export class LuaRunner {
   /** Compiles code; its reference, or the reason why not. */
   compile(code: Uint8Array, isLibrary: boolean): number | string {
     const lua = this.#open();
-    const at = lua.scripts.requestRoom(code.length + 8) >>> 0;
-    lua.memory.bytes.set(code, at);
-    const reference = lua.scripts.compile(at, code.length, isLibrary ? 1 : 0);
-    return reference < 0 ? this.#text() : reference;
+    this.timer.beginLoading();
+    try {
+      const at = lua.scripts.requestRoom(code.length + 8) >>> 0;
+      lua.memory.bytes.set(code, at);
+      const reference = lua.scripts.compile(at, code.length, isLibrary ? 1 : 0);
+      return reference < 0 ? this.#text() : reference;
+    } catch (error) {
+      const failure = this.broken(error);
+      if (error instanceof ScriptAborted) return "the code takes too long to compile";
+      throw failure;
+    } finally {
+      this.timer.end();
+    }
   }
 
-  forget(reference: number): void {
-    this.#lua?.scripts.forget(reference);
+  /** Releases a compiled function, unless its instance of Lua is gone. */
+  forget({ reference, instance }: { readonly reference: number; readonly instance: number }): void {
+    if (instance === this.#instance) this.#lua?.scripts.forget(reference);
   }
 
   /** What the last call has left as text. */
@@ -162,7 +188,7 @@ export class LuaRunner {
     const { scripts, memory } = lua;
     const rights = this.#commands!.begin();
     const count = args === undefined ? 0 : args.length - FIRST_ARGUMENT;
-    if (count === 0) return scripts.start(reference, 0, 0, 0, keys, way, rights);
+    if (count === 0) return this.#stopped(scripts.start(reference, 0, 0, 0, keys, way, rights));
     const from = this.#parts.store.memory;
     // The arguments of a request lie one behind the other.
     const last = args!.length - 1;
@@ -172,11 +198,18 @@ export class LuaRunner {
     const texts = pairs + count * 8;
     copyWords(from, args!.address + FIRST_ARGUMENT * 8, memory, pairs, count * 8);
     copyWords(from, first, memory, texts, bytes);
-    return scripts.start(reference, pairs, count, texts - first, keys, way, rights);
+    return this.#stopped(scripts.start(reference, pairs, count, texts - first, keys, way, rights));
   }
 
   goOn(): number {
-    return this.#open().scripts.goOn(0);
+    return this.#stopped(this.#open().scripts.goOn(0));
+  }
+
+  /** Lua has returned with a status, which this method passes on. */
+  #stopped(status: number): number {
+    const { ofLog } = this.#parts;
+    if (ofLog !== undefined && this.#lua!.scripts.takeUnrepeatable() !== 0) ofLog.unrepeatable?.();
+    return status;
   }
 
   /** What the script has returned, in RESP; it is there until the next call. */
@@ -197,14 +230,16 @@ export class LuaRunner {
     return this.#text();
   }
 
-  /** Where a script has ended, as source:line; "" where that is not known. */
-  get place(): string {
+  /** The end of an error reply that says where a script has stopped; "" if that is not known. */
+  whereIn(script: string): string {
     this.#open().scripts.putPlace();
-    return this.#text();
+    const place = this.#text();
+    return place === "" ? "" : ` script: ${script}, on ${place}.`;
   }
 
   /** Lets go of a script that has failed, or will not go on. */
   drop(): void {
+    this.timer.end();
     const lua = this.#lua;
     if (lua === undefined) return;
     const { scripts } = lua;
@@ -218,6 +253,7 @@ export class LuaRunner {
 
   /** Nothing runs any more; `mayForget`: the instance may be given up. */
   end(mayForget: boolean): void {
+    this.timer.end();
     this.#commands?.end();
     const lua = this.#lua;
     if (lua === undefined) return;
@@ -228,8 +264,22 @@ export class LuaRunner {
   /** A script begins. */
   beginScript(): void {
     this.seed(this.drawSeed());
-    this.#open().scripts.beginWrites(this.notesWrites ? 1 : 0);
+    const { scripts } = this.#open();
+    this.#isStreaming = this.streamsWrites;
+    const whole = this.notesWrites ? NOTING.whole : NOTING.off;
+    scripts.beginWrites(this.#isStreaming ? NOTING.streamed : whole);
     this.#hasRun = true;
+    this.timer.beginScript();
+  }
+
+  /** Passes the writes that were noted since the last call to the log. See `streamsWrites`. */
+  flushWrites(): void {
+    const lua = this.#isStreaming ? this.#lua : undefined;
+    const length = lua?.scripts.writesLength() ?? 0;
+    if (length <= 0) return;
+    const at = lua!.scripts.writesAt() >>> 0;
+    lua!.scripts.clearWrites();
+    this.#parts.ofLog?.wrote?.(lua!.memory.bytes.subarray(at, at + length));
   }
 
   seed(seed: number): void {
@@ -258,18 +308,21 @@ export class LuaRunner {
     return this.#writes.of(lua!.memory.bytes.subarray(at, at + length));
   }
 
-  /** Has Lua ask for the first time after INTERVAL instructions, whatever ran before. */
-  countAnew(): void {
-    this.#open().scripts.countAnew(INTERVAL);
-  }
-
-  /** Something else than an error of a script has ended Lua. Returns the error of the client. */
-  broken(error: unknown): CommandError {
+  /**
+   * Discards the instance after an exception has unwound Lua, and returns the error for the client.
+   * `script` is the name of the script that was running. Throws if the kernel has trapped.
+   */
+  broken(error: unknown, script?: string): CommandError {
+    const { log, maxBytes, ofLog, store } = this.#parts;
+    this.timer.end();
+    store.kernel.assertIntact();
+    const namesPlace = error instanceof ScriptAborted && error.namesPlace && script !== undefined;
+    const where = namesPlace ? this.whereIn(script) : "";
     this.close();
-    const { log, maxBytes } = this.#parts;
-    if (error instanceof LuaEnded || error instanceof RangeError) {
-      return new CommandError(noMemory(maxBytes));
-    }
+    ofLog?.unrepeatable?.();
+    if (error instanceof ScriptAborted) return new CommandError(error.message + where);
+    if (error instanceof LuaEnded) return new CommandError(noMemory(maxBytes));
+    if (isStackOverflow(error)) return new CommandError(TOO_DEEP);
     const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
     log.error(`a script ended because of an internal error: ${detail}`);
     return new CommandError(
@@ -278,7 +331,8 @@ export class LuaRunner {
   }
 
   #luaHost(): LuaHost {
-    const { log, monotonic, register } = this.#parts;
+    const { log, monotonic, register, store } = this.#parts;
+    const { timer } = this;
     const textAt = (at: number, length: number) =>
       latin1(this.#lua!.memory.bytes, at >>> 0, length);
     return {
@@ -288,7 +342,12 @@ export class LuaRunner {
       factsOf: (count, request, bytes) =>
         this.#commands!.factsOf(count, request >>> 0, bytes >>> 0),
       takeLarge: () => this.#commands!.takeLarge(),
-      mayGoOn: (canBeSuspended) => this.timer.mayGoOn(canBeSuspended !== 0),
+      commandWork: (count, request, bytes) =>
+        this.#commands!.workOf(count, request >>> 0, bytes >>> 0, timer.isClockStill),
+      addWork: (work) => timer.addWork(work >>> 0),
+      checkScript: (instructions, work, canBeSuspended) =>
+        timer.check(instructions, work >>> 0, canBeSuspended !== 0),
+      flushWrites: () => this.flushWrites(),
       writeNumber: (value, digits, to) => {
         const text = digits === 0 ? shortestText(value) : preciseText(value, digits);
         const { bytes } = this.#lua!.memory;
@@ -301,7 +360,7 @@ export class LuaRunner {
         this.rights.protocol = version === 3 ? 3 : 2;
         this.#commands!.change();
       },
-      clock: () => monotonic() / 1000,
+      clock: () => (this.#needsOriginal ? store.now : monotonic()) / 1000,
       register: (name, length, reference, facts, factsLength) =>
         register(textAt(name, length), reference, textAt(facts, factsLength)),
     };
@@ -315,6 +374,13 @@ const DIGEST_CHARACTERS = 40;
 
 export const noMemory = (maxBytes: number): string =>
   `ERR the script needed more than the ${maxBytes} bytes that scripts may use together (script-memory); what it had written stays`;
+
+const TOO_DEEP =
+  "ERR stack overflow: a pattern or a value of the script is nested too deeply; what the script had written stays";
+
+/** Firefox has an error class of its own for this. */
+const isStackOverflow = (error: unknown): boolean =>
+  error instanceof RangeError || (error instanceof Error && error.name === "InternalError");
 
 /** As strtod() of C reads it, which knows NaN, too. */
 function readNumber(text: string): number {

@@ -9,10 +9,11 @@ import { CommandError } from "../store/commands/command.ts";
 import { type EmbeddedStore, OutOfMemory } from "../store/embedded-store.ts";
 import { CONNECTION } from "../store/kernel/kernel.ts";
 import { RAN, type TypesKernelExports } from "../store/kernel/kernel-types.ts";
+import { COMMAND_WORK, mayBeSlow, workOf } from "./command-work.ts";
 import { copyWords } from "./copying.ts";
 import type { LuaInstance } from "./lua-instance.ts";
 import { NestedCall } from "./nested-call.ts";
-import type { ScriptCommand, ScriptConnection, ScriptHost } from "./script-host.ts";
+import type { ScriptCommand, ScriptConnection, ScriptHost, ScriptMonitors } from "./script-host.ts";
 
 /** What a script that runs may do, and has done. */
 export interface ScriptRights extends ScriptConnection {
@@ -23,6 +24,7 @@ export interface ScriptRights extends ScriptConnection {
   /** Of a log, whose table has no limit of its own: there was no memory when the script came. */
   isFull: boolean;
   hasWritten: boolean;
+  monitors: ScriptMonitors | undefined;
 }
 
 /** A command, and what is looked at each time that it is called. */
@@ -52,6 +54,7 @@ export class NestedCommands {
   readonly #reply = new RespWriter();
   readonly #known = new Map<number, KnownCommand>();
   readonly #call: NestedCall;
+  readonly #maxReplyBytes: number;
   /** Where requests of a page go, and replies; in the kernel's memory. */
   readonly #target: number;
   readonly #area: number;
@@ -62,7 +65,14 @@ export class NestedCommands {
   #isOverLimit = false;
   rights: ScriptRights;
 
-  constructor(store: EmbeddedStore, host: ScriptHost, lua: LuaInstance, rights: ScriptRights) {
+  constructor(
+    store: EmbeddedStore,
+    host: ScriptHost,
+    lua: LuaInstance,
+    rights: ScriptRights,
+    maxReplyBytes: number,
+  ) {
+    this.#maxReplyBytes = lua.isOriginal ? ORIGINAL_REPLY_BYTES : maxReplyBytes;
     this.#store = store;
     this.#types = store.types;
     this.#host = host;
@@ -80,9 +90,10 @@ export class NestedCommands {
   /** A script begins: what it may have the kernel run without the host, and the connection that it has, for scripts.wasm. */
   begin(): number {
     const store = this.#store;
-    const { client, onlyReads } = this.rights;
+    const { client, onlyReads, monitors } = this.rights;
+    const isObserved = store.watch !== undefined || monitors?.areThere === true;
     let may = 0;
-    if (this.#types !== undefined && store.watch === undefined && this.#host.isFree(client)) {
+    if (this.#types !== undefined && !isObserved && this.#host.isFree(client)) {
       may = FACTS.plain;
       if (!onlyReads && store.refusal === undefined) may |= FACTS.writes;
       if (store.maxMemoryBytes === 0 && !this.rights.isFull) may |= FACTS.grows;
@@ -118,12 +129,22 @@ export class NestedCommands {
     if (!isPlain) return FACTS.ofHost;
     const { command, arity } = known;
     const writes = command.write ? FACTS.writes : 0;
-    return (arity << 8) | FACTS.plain | writes | (command.denyOom ? FACTS.grows : 0);
+    const slow = mayBeSlow(command.facts) ? FACTS.slow : 0;
+    return (arity << 8) | FACTS.plain | writes | slow | (command.denyOom ? FACTS.grows : 0);
+  }
+
+  /** The work of the command in a request. A clock that runs makes a closer estimate needless. */
+  workOf(count: number, request: number, bytes: number, isClockStill: boolean): number {
+    if (!isClockStill) return COMMAND_WORK;
+    const args = this.#takeIn(count, request, bytes);
+    const known = this.#find(args);
+    if (known === undefined) return COMMAND_WORK;
+    return workOf(known.command, args, this.#store.databases[this.rights.database]!);
   }
 
   /** Gives back what it has of the kernel's memory. */
   close(): void {
-    this.#freeLong();
+    this.end();
     this.#store.kernel.freePages(this.#target, 1 + REPLY_PAGES);
   }
 
@@ -169,10 +190,11 @@ export class NestedCommands {
     if (command.denyOom && !this.#hasRoom()) return this.#refuse(OOM);
     const refusal = this.#host.refusal(rights.client, command, args, rights.database);
     if (refusal !== undefined) return this.#refuse(refusal);
-    if (command.write) {
-      rights.hasWritten = true;
+    if (command.write || command.facts.redisServer?.changesValue === true) {
       this.#lua.scripts.noteWrite(count, request);
     }
+    if (command.write) rights.hasWritten = true;
+    if (rights.monitors?.areThere) rights.monitors.tellOfScript(rights.database, command, args);
     const { fullName } = command;
     // Writes are noted without their databases.
     if (known.reachesOthers || DRAWING.has(fullName) || fullName === "select")
@@ -250,7 +272,7 @@ export class NestedCommands {
     const reply = this.#reply;
     const { rights } = this;
     reply.protocol = rights.protocol;
-    reply.limitBytes = MAX_REPLY_BYTES;
+    reply.limitBytes = this.#maxReplyBytes;
     try {
       if (command.fullName === "time") replyTime(reply, store.now);
       else if (command.keyspace === undefined) {
@@ -332,13 +354,13 @@ export const DRAWING: ReadonlySet<string> = new Set([
 ]);
 
 /** See assembly/scripts/kernel-call.ts; `ofHost`: the host runs it. */
-const FACTS = { ofHost: 1, plain: 2, writes: 4, grows: 8 } as const;
+const FACTS = { ofHost: 1, plain: 2, writes: 4, grows: 8, slow: 16 } as const;
 
 const MINUS = 45;
 const LOWER_CASE = 0x20;
 const MAX_HASHED = 24;
-/** Longest reply that a script can take. */
-const MAX_REPLY_BYTES = 1024 * 1024 * 1024;
+/** The limit for a reply in log version 1, although no script has that much memory. */
+const ORIGINAL_REPLY_BYTES = 1024 * 1024 * 1024;
 
 const UNKNOWN = "ERR Unknown Redis command called from script";
 const WRONG_ARITY = "ERR Wrong number of args calling Redis command from script";

@@ -2,28 +2,35 @@
  * The code that makes the globals of scripts and functions, once for each instance of Lua. It gets the functions of scripts.wasm by their names, and
  * returns what scripts see, what functions of libraries see, and a function that says whether a library is being loaded.
  *
- * Nobody may change what others see: tables are sealed (assembly/scripts/globals.ts).
+ * Nobody may change what others see: every table that a script can reach is sealed (assembly/scripts/sealed.ts).
+ * Log version 1 (`isOriginal`) depends on the order of these tables, and on the number of
+ * instructions in the functions that scripts call.
  */
 export const PRELUDE = `
-local host, version, versionNumber = ...
+local host, version, versionNumber, isOriginal = ...
 local base, setmetatable, getmetatable, environment = {}, setmetatable, getmetatable, _G
 for name, value in next, environment do base[name] = value end
 
+local protect = host.protect
 local locked = setmetatable({}, { __newindex = host.readOnly, __real = {} })
 getmetatable(locked).__metatable = locked
 
-local function seal(real, shown)
+-- Returns the table that scripts see. That is a proxy in log version 1.
+local function seal(real, proxy)
+  if not isOriginal then return protect(real, true) end
   local meta = { __index = real, __newindex = host.readOnly, __real = real, __metatable = locked }
-  return setmetatable(shown or {}, meta), meta
+  return setmetatable(proxy or {}, meta), meta
 end
 
+local refuseMissing = protect({ __index = host.missingGlobal }, true)
+
 local function strict(real)
-  return setmetatable(real, { __index = host.missingGlobal })
+  return setmetatable(real, refuseMissing)
 end
 
 base.math.random, base.math.randomseed, base.string.format = host.random, host.randomSeed, host.format
 local strings = seal(base.string)
-getmetatable("").__metatable = seal({ __index = strings })
+if isOriginal then getmetatable("").__metatable = seal({ __index = strings }) else seal(getmetatable("")) end
 
 local bit = {
   arshift = host.bitShiftArithmetic, band = host.bitAnd, bnot = host.bitNot, bor = host.bitOr, bswap = host.bitSwap,
@@ -32,12 +39,14 @@ local bit = {
 }
 
 local function newJson()
-  return {
+  local json = {
     _NAME = "cjson", _VERSION = "2.1.0", null = host.null, encode = host.jsonEncode, decode = host.jsonDecode,
     encode_sparse_array = host.jsonSparse, encode_max_depth = host.jsonDepthOut, decode_max_depth = host.jsonDepthIn,
     encode_number_precision = host.jsonPrecision, encode_keep_buffer = host.jsonKeepBuffer,
     encode_invalid_numbers = host.jsonInvalidOut, decode_invalid_numbers = host.jsonInvalidIn, new = newJson,
   }
+  if not isOriginal then json.decode_array_with_array_mt = host.jsonArrayMetatable end
+  return json
 end
 
 local cmsgpack = {
@@ -116,8 +125,12 @@ local function globals(shown, redis)
     math = seal(base.math), os = seal({ clock = host.clockSeconds }), redis = redis, server = redis, string = strings,
     struct = seal(struct), table = seal(base.table),
   })
-  seal(real, shown)
-  return real
+  if isOriginal then
+    seal(real, shown)
+    return real
+  end
+  for name, value in base.next, real do shown[name] = value end
+  return seal(strict(shown))
 end
 
 local function forLoading()
@@ -209,11 +222,21 @@ local ofScripts = globals(environment, (seal(redis)))
 local loading, running = strict(forLoading()), forRunning()
 loading.register_function = register_function
 local ofFunctions = {}
-local functionRedis, shown = seal(running)
+local functionRedis, proxyMeta = seal(isOriginal and running or {})
 globals(ofFunctions, functionRedis)
 
-return ofScripts, ofFunctions, function(isLoading)
-  shown.__index = isLoading and loading or running
-  shown.__real = shown.__index
+-- A library may keep a reference to the table, so its contents change rather than the global.
+local function setLoading(isLoading)
+  local contents = isLoading and loading or running
+  if isOriginal then
+    proxyMeta.__index, proxyMeta.__real = contents, contents
+    return
+  end
+  protect(functionRedis, false)
+  for name in base.next, functionRedis do functionRedis[name] = nil end
+  for name, value in base.next, contents do functionRedis[name] = value end
+  seal(setmetatable(functionRedis, getmetatable(contents)))
 end
+
+return ofScripts, ofFunctions, setLoading
 `;

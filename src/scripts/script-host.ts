@@ -23,6 +23,12 @@ export interface ScriptConnection {
   protocol: 2 | 3;
 }
 
+/** Shows the commands of scripts to the clients of MONITOR. */
+export interface ScriptMonitors {
+  readonly areThere: boolean;
+  tellOfScript(database: number, command: ScriptCommand, args: Arguments): void;
+}
+
 /** What knows the commands that scripts may call. */
 export interface ScriptHost {
   /** The command that arguments name; undefined: there is none. */

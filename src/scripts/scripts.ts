@@ -10,23 +10,15 @@ import { readInteger } from "../store/commands/parse.ts";
 import { NO_FUNCTIONS } from "../store/commands/scripting/family.ts";
 import type { ScriptRunner } from "../store/commands/scripting/script-runner.ts";
 import type { LongReply, LongWork, Steps } from "../store/slices/steps.ts";
-import { ENDED, Libraries } from "./libraries.ts";
+import { Libraries } from "./libraries.ts";
 import { LuaRunner, type LuaRunnerParts, noMemory, STATUS, WAY } from "./lua-runner.ts";
 import { notBusy } from "./not-busy.ts";
 import { type KnownScript, ScriptCache } from "./script-cache.ts";
 import { NO_FLAGS, readScriptHead, type ScriptFlags } from "./script-code.ts";
-import { MAX_LATE_INSTRUCTIONS } from "./script-timer.ts";
 
 export interface ScriptsParts extends Omit<LuaRunnerParts, "register"> {
   /** Resolves in the next turn of the event loop. */
   readonly nextTurn: () => Promise<void>;
-  /**
-   * For commands of a log that several nodes run, and must come to the same: a script ends after so many instructions, and is never suspended. Left
-   * out: the clock decides. Time and random numbers are those of the store.
-   */
-  readonly ofLog?: { readonly instructions: number } | undefined;
-  /** Of a ring: a script ends after so many instructions, since the other members wait for this one while it runs. */
-  readonly ofRing?: { readonly instructions: number } | undefined;
 }
 
 /** What runs now. */
@@ -60,8 +52,8 @@ export class Scripts implements ScriptRunner {
    * same everywhere.
    */
   readonly #read: ScriptCache | undefined;
-  /** A client has ended what runs. */
-  #isKilled = false;
+  /** The error of a suspended script that must not resume. */
+  #abortText: string | undefined;
 
   constructor(parts: ScriptsParts) {
     this.#parts = parts;
@@ -151,7 +143,12 @@ export class Scripts implements ScriptRunner {
         "UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.",
       );
     }
-    this.#isKilled = true;
+    this.abort(killedText(isFunction));
+  }
+
+  /** Aborts the suspended script at its next step with an error, even if it has written. */
+  abort(text: string): void {
+    if (this.#running !== undefined) this.#abortText = text;
   }
 
   // ---- Running --------------------------------------------------------------------------------------------------------
@@ -202,7 +199,6 @@ export class Scripts implements ScriptRunner {
   #run(call: Call, job: Job): void {
     const { args, database, store } = call;
     const lua = this.lua;
-    const { ofLog, ofRing } = this.#parts;
     const { rights } = lua;
     if (job.flags.noCluster && store.replicated) throw new CommandError(NOT_IN_CLUSTER);
     if (job.flags !== NO_FLAGS) this.#requireRoom(call, job);
@@ -212,17 +208,15 @@ export class Scripts implements ScriptRunner {
     rights.onlyReads = job.onlyReads;
     rights.allowsOom = job.flags.allowsOom;
     rights.hasWritten = false;
-    this.#isKilled = false;
-    lua.timer.begin((ofLog ?? ofRing)?.instructions);
+    this.#abortText = undefined;
     lua.beginScript();
-    if (ofLog !== undefined) lua.countAnew();
     let status: number;
     try {
       status = store.waits.isEmpty
         ? lua.start(job.reference, job.way, args, job.keys)
         : store.waits.asOne(() => lua.start(job.reference, job.way, args, job.keys));
     } catch (error) {
-      throw lua.broken(error);
+      throw lua.broken(error, job.name);
     }
     if (status === STATUS.suspended) call.goOn(this.#suspended(call, job));
     else this.#finish(status, job, call.reply);
@@ -243,7 +237,7 @@ export class Scripts implements ScriptRunner {
       reply.raw(lua.result(reply.protocol));
     } catch (error) {
       if (!(error instanceof CommandError || error instanceof ReplyTooLong))
-        throw lua.broken(error);
+        throw lua.broken(error, job.name);
       lua.drop();
       throw error;
     } finally {
@@ -251,23 +245,11 @@ export class Scripts implements ScriptRunner {
     }
   }
 
-  #failure(status: number, { name, way }: Job): CommandError {
-    const { place } = this.lua;
-    const where = place === "" ? "" : ` script: ${name}, on ${place}.`;
+  #failure(status: number, { name }: Job): CommandError {
+    const { lua } = this;
+    const where = lua.whereIn(name);
     if (status === STATUS.noMemory) return new CommandError(noMemory(this.#parts.maxBytes) + where);
-    const { message } = this.lua;
-    if (this.#isKilled) return new CommandError(killedText(way === WAY.function) + where);
-    if (message === `ERR ${ENDED}`) {
-      return new CommandError(this.#tooLong + where);
-    }
-    return new CommandError(message + where);
-  }
-
-  get #tooLong(): string {
-    const { ofLog, ofRing } = this.#parts;
-    if (ofLog !== undefined) return tooManyInstructions(ofLog.instructions, "a strict database");
-    if (ofRing !== undefined) return tooManyInstructions(ofRing.instructions, "a ring");
-    return TOO_LONG;
+    return new CommandError((this.#abortText ?? lua.message) + where);
   }
 
   /** The rest of a script that takes long. Nothing of another client runs before it is over. */
@@ -290,19 +272,19 @@ export class Scripts implements ScriptRunner {
     const steps = function* (this: Scripts, reply: LongReply): Steps {
       let status: number = STATUS.suspended;
       try {
-        while (status === STATUS.suspended && !this.#isKilled) {
+        while (status === STATUS.suspended && this.#abortText === undefined) {
           // Who needs the answer now has it run to its end.
           const finish = () => {
             lua.timer.maySuspend = false;
           };
           yield { finish, over: nextTurn() };
-          if (this.#isKilled) break;
+          if (this.#abortText !== undefined) break;
           store.setNow(now);
           lua.timer.beginSlice();
           try {
             status = lua.goOn();
           } catch (error) {
-            throw lua.broken(error);
+            throw lua.broken(error, job.name);
           }
         }
       } finally {
@@ -361,13 +343,10 @@ export class Scripts implements ScriptRunner {
   }
 
   #forget(script: KnownScript): void {
-    if (script.instance === this.lua.instance) this.lua.forget(script.reference);
+    this.lua.forget(script);
     script.instance = 0;
   }
 }
-
-const tooManyInstructions = (most: number, who: string): string =>
-  `ERR the script was ended after ${most} instructions, the most that ${who} allows; what it had written stays`;
 
 const ZERO = 48;
 const NOT_AN_INTEGER = "ERR value is not an integer or out of range";
@@ -375,7 +354,6 @@ const MAY_WRITE = "ERR Can not execute a script with write flag using *_ro comma
 const NOT_IN_CLUSTER = "ERR Can not run script on cluster, 'no-cluster' flag is set.";
 const killedText = (isFunction: boolean): string =>
   `ERR Script killed by user with ${isFunction ? "FUNCTION" : "SCRIPT"} KILL...`;
-const TOO_LONG = `ERR the script ran for too long where it cannot be suspended (in a function that table.sort, string.gsub or a metatable calls, or in MULTI), and was ended ${MAX_LATE_INSTRUCTIONS} instructions after busy-reply-threshold; what it had written stays`;
 
 /** The argument that says how many keys follow. */
 function keyCount(args: Arguments, error: () => CommandError): number {

@@ -10,6 +10,8 @@ import type { Session } from "./session.ts";
 /** From which argument on commands have secrets, by their names. */
 const SECRET_FROM: Readonly<Record<string, number>> = { auth: 1, hello: 2 };
 
+type ShownRow = Pick<CatalogueRow, "facts" | "fullName">;
+
 export class Monitors {
   readonly #runtime: Pick<Runtime, "now">;
   readonly #settings: Settings;
@@ -57,16 +59,25 @@ export class Monitors {
     }
   }
 
-  /** Tells of a command that has come. Like Redis, not of those for operators. */
+  /** Shows a command that a client has sent. */
   tell(session: Session, row: CatalogueRow, args: Arguments): void {
-    const { database, facts } = session;
+    this.#show(`${session.database} ${session.facts.remoteAddress}`, row, args, session);
+  }
+
+  /** Shows a command that a script calls. */
+  tellOfScript(database: number, row: ShownRow, args: Arguments): void {
+    this.#show(`${database} lua`, row, args, undefined);
+  }
+
+  /** Like Redis, leaves out administrative commands. */
+  #show(source: string, row: ShownRow, args: Arguments, session: Session | undefined): void {
     if (row.facts.flags.includes("admin")) return;
     const secretFrom = SECRET_FROM[row.fullName] ?? args.length;
     const words = Array.from({ length: args.length }, (_, index) =>
       index < secretFrom ? quoted(latin1(args.view(index))) : '"(redacted)"',
     );
     const time = (this.#runtime.now() / 1000).toFixed(6);
-    const line = `+${time} [${database} ${facts.remoteAddress}] ${words.join(" ")}\r\n`;
+    const line = `+${time} [${source}] ${words.join(" ")}\r\n`;
     const bytes = fromLatin1(line);
     const most = this.#settings.get("subscriberLimitBytes") || Number.POSITIVE_INFINITY;
     for (const client of this.#all.keys()) {

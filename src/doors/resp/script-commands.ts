@@ -14,9 +14,6 @@ import { Session } from "./session.ts";
 import type { CommandHost } from "./session-command.ts";
 import { REDIS_VERSION } from "./versions.ts";
 
-/** Instructions of a script in a ring: about a second. */
-const MAX_INSTRUCTIONS_IN_RING = 50_000_000;
-
 /** What scripts need of the commander. */
 interface ScriptCommander extends CommandHost {
   readonly table: CommandTable;
@@ -39,9 +36,12 @@ export function makeScripts(commander: ScriptCommander, modules: () => LuaModule
       }),
     busyAfterMs: () => settings.get("busyReplyMs"),
     maxBytes: settings.get("scriptMemoryBytes"),
-    ofRing: store.replicated ? { instructions: MAX_INSTRUCTIONS_IN_RING } : undefined,
+    ofRing: store.replicated
+      ? { requestTimeoutMs: () => settings.get("requestTimeoutMs") }
+      : undefined,
   });
   store.scripts = scripts;
+  scripts.lua.rights.monitors = commander.monitors;
   scripts.onBusy((isBusy) => {
     state.busyText = scripts.busyText;
     for (const { session } of clients) session.setHostOnly("busy", isBusy);

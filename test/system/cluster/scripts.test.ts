@@ -16,7 +16,7 @@ beforeAll(async () => {
   const start = ({ rack, tokens, seed, port }: (typeof places)[number]) =>
     createNode({
       ...{ listen: "127.0.0.1:0", clusterName: "scripts", datacenter: "dc1", rack, tokens },
-      ...{ dynListen: `127.0.0.1:${port}`, hashTag: "{}" },
+      ...{ dynListen: `127.0.0.1:${port}`, hashTag: "{}", busyReplyThreshold: 1 },
       dynSeeds: places.filter((other) => other.seed !== seed).map((other) => other.seed),
     });
   nodes = await Promise.all(places.map(start));
@@ -94,7 +94,7 @@ it("above DC_ONE a script must name its keys", async () => {
 
 it("an endless one ends, and functions are refused", async () => {
   const client = connect(2);
-  expect(await run(client, "while true do end", ["k"])).toMatch(/ended after 50000000 instr.*ring/);
+  expect(await run(client, "while true do end", ["k"])).toMatch(/aborted after 2000 ms.*ring/);
   await expect(client.fcall("f", 0)).rejects.toThrow("a ring runs no functions");
   await expect(client.call("FUNCTION", "LIST")).rejects.toThrow("a ring runs no functions");
 });
