@@ -58,6 +58,7 @@ export { collectionTake } from "./kernel/disk/restore-elements";
 export { putWhole as collectionFrame, wholeBytes as collectionFrameBytes } from "./kernel/disk/elements";
 export { settle as collectionSettle } from "./kernel/types/collection";
 export { fieldExpire, fieldExpiry } from "./kernel/types/fields";
+export { contentDigest, contentPlan, contentWorkLeft } from "./kernel/types/content-digest";
 export { createStream as streamMake, putEntry as streamPut, rankOfName as streamRank, removeFrom as streamRemove } from "./kernel/types/streams";
 export { fieldEventsEnable, fieldEventsLength, fieldEventsTake } from "./kernel/table/field-events";
 export { setIntegerOrder } from "./kernel/types/integer-order";

@@ -195,10 +195,10 @@ export interface RingKernelExports {
   /** Not 0: the last copyWalk() wrote nothing and must be called with so much room. */
   copyNeeds(): number;
   /**
-   * Sum of a 64-bit hash of each live entry of a database, of its stamp and node too unless `stamps` is 0. Of an object it has
-   * only key and expiry, and the stamp.
+   * Returns a digest of the live entries of a database: keys, strings and expiries. `covers` adds
+   * stamps (1) and the elements of the kernel's collections (2).
    */
-  digest(database: number, stamps: number): bigint;
+  digest(database: number, covers: number): bigint;
 
   /** The next event for the host: address of an EVENT, 0 when there is none. Valid until the next call. */
   nextEvent(): number;

@@ -137,6 +137,12 @@ export interface TypesKernelExports {
   /** Bytes of the frame that tells the whole collection of a record, and writing it. */
   collectionFrameBytes(record: number): number;
   collectionFrame(to: number, bytes: number, record: number): void;
+  /** Returns the last position of a slice that takes about `work`: see assembly/kernel/types/content-digest.ts. */
+  contentPlan(database: number, first: bigint, since: bigint, work: number, area: number): bigint;
+  /** Returns the work that contentPlan() has not used. */
+  contentWorkLeft(): number;
+  /** Returns the digest of the keys and values in a slice. */
+  contentDigest(database: number, first: bigint, last: bigint, since: bigint, area: number): bigint;
   /** What awaitHash() takes of a key. */
   hashOfKey(key: number, length: number): number;
   /** Somebody waits at one more key of this hash (`by` 1), or at one less (-1): these are noted when they are written (assembly/kernel/table/awaited.ts). */

@@ -1,5 +1,6 @@
 /** A digest of what a database holds, to compare replicas: equal where keys, values, expiries and stamps are. */
 
+import { LOG_VERSION } from "../../base/log-version.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { StateDigest } from "../objects/state-digest.ts";
 import { recordStamp } from "./apply.ts";
@@ -10,11 +11,14 @@ import { recordStamp } from "./apply.ts";
  * apart, it keeps nobody out.
  */
 export function tableDigest(store: EmbeddedStore, database: number): bigint {
-  const ofRecords = BigInt.asUintN(64, store.kernel.digest(database, WITH_STAMPS));
+  // Members of log version 1 leave out the elements, and all members must give the same answer.
+  const covers = store.logVersion === LOG_VERSION.initial ? STAMPS : STAMPS | ELEMENTS;
+  const ofRecords = BigInt.asUintN(64, store.kernel.digest(database, covers));
   return BigInt.asUintN(64, ofRecords + objectsDigest(store, database));
 }
 
-const WITH_STAMPS = 1;
+const STAMPS = 1;
+const ELEMENTS = 2;
 
 /** What the kernel's digest lacks: the values that live on the host. */
 function objectsDigest(store: EmbeddedStore, index: number): bigint {

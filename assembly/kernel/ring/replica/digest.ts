@@ -4,6 +4,7 @@
 import { now } from "../../clock";
 import { RING } from "../../features";
 import { entryExpire, expiryHeld } from "../../table/entries";
+import { hashBytes, mix } from "../../records/hash-bytes";
 import {
   FLAG_OBJECT,
   FLAG_TOMBSTONE,
@@ -18,15 +19,17 @@ import {
 } from "../../records/record";
 import { slotRecord, tableEntries } from "../../table/table";
 import { SWEEP_SLOTS, tableSweep, tableSweepNext, touchRecords } from "../../table/table-walk";
+import { collectionDigest } from "../../types/content-digest";
 
 /** Slots whose records are loaded together. */
 const TOUCHED_SLOTS: u32 = 64;
 
-/**
- * The digest of a database: over keys, values, expiries and, unless `stamps` is 0, stamps and their nodes. Of objects of the host
- * it has only the rest; the host adds their values.
- */
-export function digest(database: u32, stamps: u32): u64 {
+/** What a digest covers besides keys, strings and expiries: stamps with their nodes, and the elements of collections. */
+const STAMPS: u32 = 1;
+const ELEMENTS: u32 = 2;
+
+/** Returns the digest of a database. `covers` has the flags above. The host adds the values of its objects. */
+export function digest(database: u32, covers: u32): u64 {
   let sum: u64 = 0;
   if (tableEntries(database) == 0) return sum;
   let hash: u32 = 0;
@@ -38,38 +41,20 @@ export function digest(database: u32, stamps: u32): u64 {
       // A hash may have nothing but fields that have expired. Removing it moves another entry into the slot.
       while (!RING && !expiryHeld && slotRecord(slot) != 0 && entryExpire(database, slot));
       const record = slotRecord(slot);
-      if (record != 0) sum += entryDigest(record, stamps != 0);
+      if (record != 0) sum += entryDigest(record, covers);
     }
     hash = tableSweepNext(database, hash);
   } while (hash != 0);
   return sum;
 }
 
-function entryDigest(record: u32, stamps: bool): u64 {
+function entryDigest(record: u32, covers: u32): u64 {
   const flags = recordFlags(record);
   const expiry = recordExpiry(record);
   if (flags & FLAG_TOMBSTONE || (expiry != 0 && expiry <= now)) return 0;
   let hash = hashBytes(recordKey(record), recordKeyLength(record), 0);
   if (!(flags & FLAG_OBJECT)) hash = hashBytes(recordValue(record), recordBodyLength(record), hash);
+  else if (!RING && covers & ELEMENTS) hash = collectionDigest(record, hash);
   hash = mix(hash ^ expiry);
-  return stamps ? mix(mix(hash ^ recordStamp(record)) ^ <u64>recordNode(record)) : hash;
-}
-
-/** A 64-bit hash of bytes (words through the finalizer of SplitMix64), continued from `seed`. */
-export function hashBytes(pointer: u32, length: u32, seed: u64): u64 {
-  let hash = mix(seed ^ <u64>length);
-  const whole = pointer + (length & ~7);
-  for (let at = pointer; at < whole; at += 8) hash = mix(hash ^ load<u64>(at));
-  const rest = length & 7;
-  if (rest != 0) hash = mix(hash ^ (load<u64>(whole) & (((<u64>1) << (rest << 3)) - 1)));
-  return hash;
-}
-
-// @ts-ignore: decorator
-@inline
-function mix(word: u64): u64 {
-  let z = word + 0x9e3779b97f4a7c15;
-  z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9;
-  z = (z ^ (z >> 27)) * 0x94d049bb133111eb;
-  return z ^ (z >> 31);
+  return covers & STAMPS ? mix(mix(hash ^ recordStamp(record)) ^ <u64>recordNode(record)) : hash;
 }
