@@ -35,6 +35,9 @@ export function describeStrict(
     ...{ logEntries: log?.entries ?? 0, logBytes: log?.bytes ?? 0 },
     snapshotAt: log?.shortenedMs === undefined ? null : runtime.now() - log.shortenedMs,
     copiedStates: group.takenStates,
+    differences: group.checks?.differences ?? 0,
+    matchedSlices: group.checks?.matches ?? 0,
+    fullScanMs: group.checks?.fullScanMs ?? null,
     staleMs: staleMs ?? null,
   };
 }

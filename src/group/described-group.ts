@@ -26,6 +26,12 @@ export interface DescribedGroup {
   readonly snapshotAt: number | null;
   /** States that this member has copied from others. */
   readonly copiedStates: number;
+  /** How often the data of this member was found to differ from that of the others. */
+  readonly differences: number;
+  /** Slices of its data that were found equal to the majority's. */
+  readonly matchedSlices: number;
+  /** How long the last full comparison took, in ms; null unless this member leads and has made one. */
+  readonly fullScanMs: number | null;
   /** How old reads may be that this member answers by itself; null: nobody knows. */
   readonly staleMs: number | null;
 }

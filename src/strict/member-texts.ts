@@ -6,3 +6,6 @@ export const memberTexts = (name: string) => ({
 });
 
 export const HAS_LEFT = "this node has left the strict databases because of an error: see its log";
+
+export const HAS_WRONG_DATA =
+  "the strict databases of this node differ from those of other members, and it is copying theirs: use another member, or try again";

@@ -11,6 +11,7 @@ import { ReadRequests } from "../group/reads.ts";
 import type { GroupStatus } from "../group/status.ts";
 import type { Entry, Snapshot } from "../raft/entry.ts";
 import type { Raft } from "../raft/raft.ts";
+import { DataChecks } from "./checks/data-checks.ts";
 import type { StrictStore } from "./disk/strict-store.ts";
 import type { Unit } from "./entry.ts";
 import type { StrictError } from "./error.ts";
@@ -21,7 +22,7 @@ import { LogMemory } from "./log-memory.ts";
 import { LogVersions } from "./log-versions.ts";
 import { LogWriter } from "./log-writer.ts";
 import type { MemberParts } from "./member-parts.ts";
-import { HAS_LEFT, memberTexts } from "./member-texts.ts";
+import { HAS_LEFT, HAS_WRONG_DATA, memberTexts } from "./member-texts.ts";
 import type { Asker } from "./replies.ts";
 import { StrictRequests } from "./requests.ts";
 import { ScriptWrites } from "./script-writes.ts";
@@ -47,6 +48,7 @@ export class StrictMember {
   readonly #stream: StateStream;
   /** Undefined: the group has not begun, as far as this node knows. */
   #host: LogHost | undefined;
+  #checks: DataChecks | undefined;
   #isClosed = false;
   /** Whether it holds what the group has agreed on, if not the newest; one that has joined copies that first. */
   hasState = false;
@@ -74,7 +76,12 @@ export class StrictMember {
       () => runtime.randomBytes(8),
     );
     this.#stream = new StateStream({
-      ...{ machine, runtime, peers: () => this.#leader.behindOthers(this.own.present.slice(1)) },
+      machine,
+      runtime,
+      peers: () =>
+        this.#leader
+          .behindOthers(this.own.present.slice(1))
+          .filter((node) => this.#checks?.mayCopyFrom(node) !== false),
       guard: (task) => this.#guard(task),
       send: (to, packet) => this.own.tell(to, packet),
       log: () => this.#host!,
@@ -117,6 +124,7 @@ export class StrictMember {
           this.#writer.tick(raft);
           if (store !== undefined) this.#keepStore(store);
           this.#host!.shorten();
+          this.#checks!.tick();
         },
         touch: () => this.#touch(),
         guard: (task) => this.#guard(task),
@@ -143,6 +151,7 @@ export class StrictMember {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.own.close();
+    this.#checks?.close();
     this.#requests.giveUpAll("the node closes");
     this.#reads.close();
     await this.#host?.close();
@@ -192,6 +201,7 @@ export class StrictMember {
   /** Why nothing can be done now, and will not be in a moment; undefined: it may be. */
   get hopeless(): string | undefined {
     if (this.#isClosed) return HAS_LEFT;
+    if (this.#checks?.isWrong === true) return HAS_WRONG_DATA;
     if (this.#leader.id !== undefined) return undefined;
     const status = () => (this.#stream.isTaking ? undefined : this.status);
     return this.#leader.hopeless(this.#now(), status);
@@ -231,6 +241,7 @@ export class StrictMember {
   /** Whether it can answer clients, and another member may end: there is a leader, and it has the state, and the vote that it had. */
   get isReady(): boolean {
     if (this.#isClosed || this.#leader.id === undefined || !this.hasState) return false;
+    if (this.#checks?.isWrong === true) return false;
     return this.#parts.machine.store !== undefined && this.status?.role !== "returns";
   }
 
@@ -241,6 +252,10 @@ export class StrictMember {
   /** States that were taken over from other members since the start. */
   get takenStates(): number {
     return this.#stream.taken;
+  }
+
+  get checks(): DataChecks | undefined {
+    return this.#checks;
   }
 
   manage(action: Management, node: string): Promise<void> {
@@ -272,6 +287,13 @@ export class StrictMember {
       install: (snapshot) => this.#install(snapshot),
       guard: (task) => this.#guard(task),
       failed: (error) => this.#fail(error),
+    });
+    this.#checks = new DataChecks({
+      ...this.#parts,
+      raft,
+      peers: () => this.own.present.slice(1),
+      copyState: () => this.#stream.repair(),
+      guard: (task) => this.#guard(task),
     });
     this.#touch();
   }
@@ -324,9 +346,10 @@ export class StrictMember {
   }
 
   #apply(entry: Entry): void {
-    const { machine, log } = this.#parts;
+    const { machine } = this.#parts;
     if (entry.kind !== "command") {
       machine.pass(entry.index);
+      this.#checks!.applied(entry.index, false);
       return;
     }
     const applied = this.#scripts.around(entry, this.#raft()?.role === "leader", (scripts) =>
@@ -335,12 +358,7 @@ export class StrictMember {
     this.#clock.applied(applied.time, entry.index <= this.#keptUntil);
     this.#requests.applied(applied, this.#now());
     this.onApplied();
-    if (applied.differs && this.#raft()?.role !== "leader" && this.#stream.repair()) {
-      log.error(
-        "The strict databases of this node differ from those of the leader. This node copies them from another member. Check its memory, and report it with the logs of all members.",
-        { entry: entry.index },
-      );
-    }
+    this.#checks!.applied(entry.index, applied.differs);
   }
 
   #repaired(snapshot: Snapshot): void {
@@ -357,6 +375,7 @@ export class StrictMember {
       machine.beginAt(snapshot.at.index);
       log.warn("The strict databases begin again empty, because no member has kept their log.");
     } else this.#stream.install(snapshot);
+    this.#checks!.replaced();
     this.#requests.restored((session, number) => machine.isDone(session, number));
   }
 

@@ -214,7 +214,8 @@ export class Units implements UnitTaker {
   /** Whether a unit is answered by what this member has, however old. */
   #isLocal({ isRead, reads }: Unit): boolean {
     const { machine, member } = this.#parts;
-    return isRead && reads === "here" && machine.store !== undefined && member.hasState;
+    if (!isRead || reads !== "here") return false;
+    return machine.store !== undefined && member.hasState && member.checks?.isWrong !== true;
   }
 
   /** Whether a unit can be read from the state of a member; if it depends on the time, that of the log must be new enough. */

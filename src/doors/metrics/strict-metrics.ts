@@ -6,9 +6,9 @@ export function addStrictMetrics(
   metrics: MetricRegistry,
   view: () => DescribedGroup | undefined,
 ): void {
-  for (const [name, { help, of }] of Object.entries(GAUGES)) {
+  for (const [name, { help, of, type = "gauge" }] of Object.entries(OF_GROUP)) {
     metrics.add({
-      ...{ name: `ringlet_strict_${name}`, type: "gauge", help, ...unitOf(name) },
+      ...{ name: `ringlet_strict_${name}`, type, help, ...unitOf(name) },
       read: () => samplesOf(view(), (group) => [{ value: Number(of(group)) }]),
     });
   }
@@ -26,12 +26,14 @@ export function addStrictMetrics(
   }
 }
 
-interface Gauge<T, V> {
+interface Metric<T, V> {
+  /** Left out: a gauge. */
+  readonly type?: "counter";
   readonly help: string;
   readonly of: (of: T) => V;
 }
 
-const GAUGES: Readonly<Record<string, Gauge<DescribedGroup, number | boolean>>> = {
+const OF_GROUP: Readonly<Record<string, Metric<DescribedGroup, number | boolean>>> = {
   leads: { help: "Whether this member leads.", of: ({ leader, self }) => leader === self },
   has_leader: { help: "Whether anybody is known to lead.", of: ({ leader }) => leader !== null },
   term: { help: "Number of the last election.", of: ({ term }) => term },
@@ -51,13 +53,27 @@ const GAUGES: Readonly<Record<string, Gauge<DescribedGroup, number | boolean>>> 
     help: "Whole states that this member has copied from others.",
     of: ({ copiedStates }) => copiedStates,
   },
+  differences: {
+    type: "counter",
+    help: "Times that the data of this member was found to differ from that of the others.",
+    of: ({ differences }) => differences,
+  },
+  matched_slices: {
+    type: "counter",
+    help: "Slices of this member's data that were found equal to the majority's.",
+    of: ({ matchedSlices }) => matchedSlices,
+  },
+  full_scan_seconds: {
+    help: "Duration of the last full comparison of the members' data; 0 except at the leader.",
+    of: ({ fullScanMs }) => (fullScanMs ?? 0) / 1000,
+  },
   read_age_seconds: {
     help: "How old reads may be that this member answers by itself (READONLY).",
     of: ({ staleMs }) => (staleMs ?? Number.POSITIVE_INFINITY) / 1000,
   },
 };
 
-const OF_MEMBERS: Readonly<Record<string, Gauge<DescribedGroupMember, number | null>>> = {
+const OF_MEMBERS: Readonly<Record<string, Metric<DescribedGroupMember, number | null>>> = {
   member_lag_entries: {
     help: "Entries that a member lacks, as the leader knows.",
     of: ({ lacks }) => lacks,

@@ -9,6 +9,16 @@ export interface LogFigures {
   readonly shortenedMs: number | undefined;
 }
 
+/** The results of comparing this member's data with that of the others. */
+export interface DataCheckCounters {
+  /** How often the data of this member was found wrong. */
+  readonly differences: number;
+  /** Slices of the data that were found equal to the majority's. */
+  readonly matches: number;
+  /** How long the last full scan took, in ms. Only the leader knows. */
+  readonly fullScanMs: number | undefined;
+}
+
 /** The group of members that agrees on them, for operators. */
 export interface StrictGroup {
   /** Who leads, as groups name members; undefined: nobody is known to. */
@@ -26,6 +36,8 @@ export interface StrictGroup {
   readonly log: LogFigures | undefined;
   /** States that it has copied from others. */
   readonly takenStates: number;
+  /** Undefined: the group has not begun. */
+  readonly checks: DataCheckCounters | undefined;
   manage(action: "add" | "remove" | "lead", member: string): Promise<void>;
   recover(): void;
 }

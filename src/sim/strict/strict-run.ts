@@ -82,6 +82,8 @@ class StrictRun {
   readonly #group: GroupWorld;
   readonly #random: Random;
   readonly #running = new Map<string, Running>();
+  /** The members of all processes, also of those that have crashed. */
+  readonly #members: StrictMember[] = [];
   readonly #requests: Requests;
   readonly #operations = new Map<string, Operation[]>();
   readonly #problems: string[] = [];
@@ -126,6 +128,7 @@ class StrictRun {
           maxLogBytes: LOG_BYTES,
         });
         const units = new Units({ member, machine, settings });
+        this.#members.push(member);
         this.#running.set(links.self, { member, machine, units });
         return member;
       },
@@ -221,6 +224,10 @@ class StrictRun {
           `${begin.toFixed(1)} to ${answered?.at.toFixed(1) ?? "?"}: ${call.text} → ${answered?.answer.trimEnd() ?? "?"}`,
       );
       this.#problems.push(`${key} has no order:\n  ${lines.slice(-40).join("\n  ")}`);
+    }
+    // A repair would hide the difference from the comparisons below.
+    if (this.#members.some(({ checks }) => (checks?.differences ?? 0) > 0)) {
+      this.#problems.push("a member has found that its data differs from that of the others");
     }
     const states = this.#group.members.map(({ name }) => {
       const { machine } = this.#running.get(name)!;

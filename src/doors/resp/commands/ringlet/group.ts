@@ -66,10 +66,11 @@ export const group: SessionCommand = subcommand(
 function logLines(host: CommandHost): readonly string[] {
   const view = host.strict?.describe(host);
   if (view === undefined) return [];
-  const { logEntries, logBytes, staleMs, copiedStates } = view;
+  const { logEntries, logBytes, staleMs, copiedStates, differences } = view;
   return [
     `log: ${logEntries} entries, ${logBytes} bytes`,
     `copied states: ${copiedStates}`,
+    `differences found: ${differences}`,
     `reads here: ${staleMs === null ? "nobody knows how old" : `up to ${Math.ceil(staleMs)} ms old`}`,
   ];
 }

@@ -1,0 +1,68 @@
+/** Divides the data of strict databases into slices, and computes the digest of a slice. */
+import type { FieldReader, FieldWriter } from "../../base/fields.ts";
+import type { Scripts } from "../../scripts/scripts.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { DATABASES } from "../../store/kernel/kernel.ts";
+
+/**
+ * A range of positions, both ends included. A position is the number of a database, followed by the
+ * 64 bits that assembly/kernel/types/content-digest.ts describes.
+ */
+export interface Slice {
+  readonly first: bigint;
+  readonly last: bigint;
+  /** Values with a lower stamp are left out. Their keys' hashes, expiries and stamps still count. */
+  readonly since: bigint;
+}
+
+const LAST_IN_DATABASE = 2n ** 64n - 1n;
+export const LAST_POSITION = (BigInt(DATABASES) << 64n) - 1n;
+
+export const databaseOf = (position: bigint): number => Number(position >> 64n);
+
+/** Returns the slice that starts at `first` and takes about as long as hashing `work` bytes. */
+export function planSlice(store: EmbeddedStore, first: bigint, since: bigint, work: number): Slice {
+  const kernel = store.types!;
+  for (let from = first, left = work; ; left = kernel.contentWorkLeft()) {
+    const reached = kernel.contentPlan(databaseOf(from), from, since, left, store.walkArea);
+    const last = (from & ~LAST_IN_DATABASE) | (reached & LAST_IN_DATABASE);
+    if (last === LAST_POSITION || kernel.contentWorkLeft() === 0) return { first, last, since };
+    from = last + 1n;
+  }
+}
+
+/** Returns 64 bits that are equal on members with equal data in a slice. */
+export function digestOf(store: EmbeddedStore, { first, last, since }: Slice): bigint {
+  // The first slice of a full scan covers the function libraries, too.
+  let digest = first === 0n && since === 0n ? digestOfLibraries(store) : 0n;
+  for (let database = databaseOf(first); database <= databaseOf(last); database++) {
+    const from = database === databaseOf(first) ? first : 0n;
+    const to = database === databaseOf(last) ? last : LAST_IN_DATABASE;
+    const part = store.types!.contentDigest(database, from, to, since, store.walkArea);
+    digest = BigInt.asUintN(64, digest * 31n + part);
+  }
+  return digest;
+}
+
+function digestOfLibraries({ scripts }: EmbeddedStore): bigint {
+  let sum = 0;
+  for (const code of (scripts as Scripts | undefined)?.libraries.codes ?? []) {
+    // FNV-1a
+    let hash = 0x811c9dc5;
+    for (let at = 0; at < code.length; at++) hash = Math.imul(hash ^ code[at]!, 0x01000193);
+    sum += hash >>> 0;
+  }
+  return BigInt(sum);
+}
+
+export function writeSlice(writer: FieldWriter, { first, last, since }: Slice): FieldWriter {
+  for (const position of [first, last]) {
+    writer.u8(databaseOf(position)).u64(position & LAST_IN_DATABASE);
+  }
+  return writer.u64(since);
+}
+
+export function readSlice(reader: FieldReader): Slice {
+  const position = () => (BigInt(reader.u8() % DATABASES) << 64n) | reader.u64();
+  return { first: position(), last: position(), since: reader.u64() };
+}
