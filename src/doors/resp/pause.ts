@@ -2,8 +2,8 @@
 
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import type { Arguments } from "../../store/arguments.ts";
+import type { CatalogueRow } from "./catalogue.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";
-import type { CommandRow } from "./command-table.ts";
 import { type PausedNode, waitsInWritePause } from "./paused-writes.ts";
 import type { Session } from "./session.ts";
 
@@ -35,7 +35,7 @@ export class Pause {
   }
 
   /** Whether a command of a session must wait. */
-  holds(session: Session, row: CommandRow, args?: Arguments, node?: PausedNode): boolean {
+  holds(session: Session, row: CatalogueRow, args?: Arguments, node?: PausedNode): boolean {
     if (this.#mode === undefined) return false;
     if (args === undefined || node === undefined) {
       return (

@@ -4,13 +4,13 @@ import { readScriptHead } from "../../scripts/script-code.ts";
 import type { Scripts } from "../../scripts/scripts.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { CommandError, runsScripts } from "../../store/commands/command.ts";
-import type { CommandRow, CommandTable } from "./command-table.ts";
+import type { Catalogue, CatalogueRow } from "./catalogue.ts";
 import type { Session } from "./session.ts";
 import type { StrictDoor } from "./strict-door.ts";
 
 /** Where commands, scripts and functions are looked up. */
 export interface PausedNode {
-  readonly table: CommandTable;
+  readonly table: Catalogue;
   readonly scripts: Scripts | undefined;
   readonly strict: StrictDoor | undefined;
 }
@@ -22,7 +22,7 @@ const REPLICATED: ReadonlySet<string> = new Set(["publish", "spublish", "pfcount
 export function waitsInWritePause(
   node: PausedNode,
   { database, transaction }: Session,
-  row: CommandRow,
+  row: CatalogueRow,
   args: Arguments,
 ): boolean {
   const scripts =
@@ -38,7 +38,7 @@ export function waitsInWritePause(
 }
 
 function mayWrite(
-  { fullName, write, facts }: CommandRow,
+  { fullName, write, facts }: CatalogueRow,
   firstArgument: () => Uint8Array,
   scripts: Scripts | undefined,
 ): boolean {
