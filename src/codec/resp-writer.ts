@@ -16,6 +16,9 @@ const SHORT_BYTES = 48;
 /** A reply is longer than its writer's limit (REPLY_TOO_LONG); what has been written of it must be taken back. */
 export class ReplyTooLong extends RingletError {}
 
+export const tooLong = (limitBytes: number): ReplyTooLong =>
+  new ReplyTooLong("REPLY_TOO_LONG", `the reply is longer than its limit of ${limitBytes} bytes`);
+
 /**
  * An encoder of replies for one protocol at a time. What it has written is taken with view() and forgotten with clear(); its
  * buffer is used again.
@@ -71,8 +74,13 @@ export class RespWriter {
 
   /** So many bytes are to come, perhaps in several turns: throws ReplyTooLong where they are more than the limit. */
   expect(bytes: number): void {
-    if (this.#length + bytes > this.limitBytes) this.#refuse();
+    this.checkLimit(bytes);
     if (this.keepsAll) this.#reserve(bytes);
+  }
+
+  /** Throws ReplyTooLong if so many more bytes would exceed the limit. Reserves no memory. */
+  checkLimit(bytes: number): void {
+    if (this.#length + bytes > this.limitBytes) throw tooLong(this.limitBytes);
   }
 
   /** Bytes that are RESP already. */
@@ -207,17 +215,10 @@ export class RespWriter {
     this.#bytes[this.#length++] = LF;
   }
 
-  #refuse(): never {
-    throw new ReplyTooLong(
-      "REPLY_TOO_LONG",
-      `the reply is longer than its limit of ${this.limitBytes} bytes`,
-    );
-  }
-
   #reserve(length: number): void {
     const needed = this.#length + length;
     if (needed <= this.#bytes.length) return;
-    if (needed > this.limitBytes) this.#refuse();
+    if (needed > this.limitBytes) throw tooLong(this.limitBytes);
     const doubled = Math.min(this.#bytes.length * 2, this.limitBytes);
     const grown = new Uint8Array(Math.max(needed, doubled));
     grown.set(this.#bytes.subarray(0, this.#length));

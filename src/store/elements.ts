@@ -1,6 +1,7 @@
 // Collections of the kernel, as the host's commands read them. They write by running commands of the kernel: see commands/kernel-words.ts.
 
 import { latin1 } from "../base/latin1.ts";
+import type { Arguments } from "./arguments.ts";
 import { KIND, type TypesKernelExports } from "./kernel/kernel-types.ts";
 import type { Key, Table } from "./table.ts";
 
@@ -76,6 +77,17 @@ export class OpenElements {
       (to, room) => this.#kernel.collectionFind(pointer, length, to, room),
       copied,
     )[0];
+  }
+
+  /** Returns a close lower bound of the bytes in the hash fields named from argument `first` on. */
+  valueBytes(args: Arguments, first: number): number {
+    let bytes = 0;
+    for (let i = first; i < args.length && this.size !== 0; i++) {
+      // Without room for the element, the kernel reports its size instead of copying it.
+      this.#kernel.collectionFind(args.pointer(i), args.size(i), 0, 0);
+      bytes += Math.max(0, (this.#kernel.collectionNeeds() >>> 0) - args.size(i) - AROUND_BYTES);
+    }
+    return bytes;
   }
 
   /** The scores of members of a set or a sorted set, by their names; undefined for each that it does not have. */

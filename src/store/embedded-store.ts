@@ -23,6 +23,7 @@ import { ObjectRegistry } from "./objects/objects.ts";
 import { flagsOf } from "./records.ts";
 import { type Compares, type Effect, effectsOf } from "./replication/effect.ts";
 import { Journal } from "./replication/journal.ts";
+import { MAX_REPLY_BYTES } from "./reply.ts";
 import type { Unfinished } from "./slices/steps.ts";
 import { KeyWaits } from "./waits/key-waits.ts";
 import { Walker } from "./walker.ts";
@@ -83,6 +84,8 @@ export class EmbeddedStore implements Table {
   listListpackSize = -2;
   /** Up to how many bytes a HyperLogLog is sparse. */
   sparseSketchBytes = 3000;
+  /** Most bytes of a reply with several values: client-output-buffer-limit. */
+  replyLimitBytes = MAX_REPLY_BYTES;
   /** Whether Database.find() counts as an access (CLIENT NO-TOUCH). */
   countsAccesses = true;
   /** Whether look-ups count as hits and misses of the keyspace: while a command that reads runs on the host. */

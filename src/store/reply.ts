@@ -40,3 +40,11 @@ export interface Reply {
   /** RESP 2: a bulk string. */
   bigNumber(value: bigint): void;
 }
+
+/** Longest reply of a command where client-output-buffer-limit sets no limit. */
+export const MAX_REPLY_BYTES = 1024 * 1024 * 1024;
+
+/** Returns the error that replaces a reply that is too long. */
+export function replyTooLong({ limitBytes }: { readonly limitBytes: number }): string {
+  return `ERR the command was run, but its reply is longer than ${limitBytes} bytes (client-output-buffer-limit) and was dropped: ask for less at a time`;
+}

@@ -4,6 +4,7 @@
 import { ReplyTooLong, type RespWriter } from "../../codec/resp-writer.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { type EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
+import { replyTooLong } from "../../store/reply.ts";
 import { encodeRequest, Feeder, type LaterReply } from "./feeder.ts";
 import type { Session } from "./session.ts";
 
@@ -52,7 +53,4 @@ export class KeptCommands {
   }
 }
 
-/** The error in the place of a reply that was too long. */
-export function replyTooLong({ limitBytes }: RespWriter): string {
-  return `ERR the command was run, but its reply is longer than ${limitBytes} bytes (client-output-buffer-limit) and was dropped: ask for less at a time`;
-}
+export { replyTooLong };

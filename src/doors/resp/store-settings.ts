@@ -3,6 +3,7 @@
 import type { Settings } from "../../base/settings/settings.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { KIND } from "../../store/kernel/kernel-types.ts";
+import { MAX_REPLY_BYTES } from "../../store/reply.ts";
 
 export function followStoreSettings(settings: Settings, store: EmbeddedStore): void {
   const setMaxMemory = () => {
@@ -19,6 +20,22 @@ export function followStoreSettings(settings: Settings, store: EmbeddedStore): v
   setSketch(settings.get("sparseSketchBytes"));
   settings.onChange("sparseSketchBytes", setSketch);
   followPackedLimits(settings, store);
+  followReplyLimit(settings, () => store);
+}
+
+/** Keeps the reply limit of a store up to date. Returns a function to call if the store is replaced. */
+export function followReplyLimit(
+  settings: Settings,
+  storeNow: () => EmbeddedStore | undefined,
+): () => void {
+  const update = () => {
+    const store = storeNow();
+    if (store !== undefined)
+      store.replyLimitBytes = settings.get("outputLimitBytes") || MAX_REPLY_BYTES;
+  };
+  update();
+  settings.onChange("outputLimitBytes", update);
+  return update;
 }
 
 /** Up to which size collections call themselves "listpack" or "intset". */

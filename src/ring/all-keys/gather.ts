@@ -4,6 +4,7 @@ import { RingletError } from "../../base/errors.ts";
 import { FieldReader } from "../../base/fields.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
 import type { ScanOptions } from "../../store/commands/scan-options.ts";
+import { replyTooLong } from "../../store/reply.ts";
 import { KeptReplies } from "../../store/slices/kept-replies.ts";
 import { runNow } from "../../store/slices/steps.ts";
 import type { RequestOptions } from "../commands/execute-request.ts";
@@ -76,17 +77,20 @@ export class Gather {
     const look = this.#look(database, deadline);
     const wishes = { count: KEYS_AT_ONCE, pattern, type: undefined };
     const found = new KeptReplies();
+    const limitBytes = this.#context.store.replyLimitBytes;
     await Promise.all(
       look.tellers.map(async (teller) => {
         let cursor = 0;
         do {
           const step = await this.#scan(teller, look, { database, cursor, ...wishes });
           for (const key of step.keys) if (share?.(key) !== false) found.bulk(key);
+          if (found.bytes > limitBytes) return;
           cursor = step.next;
         } while (cursor !== 0);
       }),
     );
     return written(protocol, (reply) => {
+      if (found.bytes > limitBytes) return reply.error(replyTooLong({ limitBytes }));
       reply.keepsAll = true;
       runNow(found.writeTo(reply, (count) => reply.array(count)));
     });

@@ -8,6 +8,7 @@ import type { HashMove } from "../../store/replication/hash-copy.ts";
 import type { Change } from "../../store/replication/journal.ts";
 import { knownFields, LONG_FIELDS } from "../../store/replication/parts.ts";
 import { hasChanged, versionOf, versionToWatch } from "../../store/replication/versions.ts";
+import { replyTooLong } from "../../store/reply.ts";
 import type { Slicer } from "../../store/slices/slicer.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
 import type { QuorumOptions, QuorumOutcome, RingPort } from "../ring-api.ts";
@@ -22,6 +23,7 @@ import type {
   Run,
   TransactionReplies,
 } from "./own-copy.ts";
+import { errorReply } from "./reply-parts.ts";
 import { ScriptReach } from "./script-reach.ts";
 
 export interface EmbeddedCopyParts {
@@ -94,10 +96,15 @@ export class EmbeddedCopy implements OwnCopy {
         hasChanged(version, versionOf(store, database, store.place(key))),
       );
       if (isChanged) return undefined;
+      const limitBytes = store.replyLimitBytes;
+      let left = limitBytes;
       return commands.map(({ found, args, keys, database }) => {
-        const options = { ...all, database };
+        const options = { ...all, database, readLimitBytes: left };
         const reach = this.#reachOf({ found, args, keys, set, options });
-        return this.#parts.local.run(found, args, options, reach);
+        const reply = this.#parts.local.run(found, args, options, reach);
+        if (reply.length > left) return errorReply(replyTooLong({ limitBytes }));
+        left -= reply.length;
+        return reply;
       });
     });
   }

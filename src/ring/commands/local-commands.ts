@@ -14,6 +14,7 @@ import { commands } from "../../store/commands/commands.ts";
 import { memcachedCommands } from "../../store/commands/memcached/index.ts";
 import type { Database, Key } from "../../store/database.ts";
 import { type EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
+import { replyTooLong } from "../../store/reply.ts";
 import type { Slicer } from "../../store/slices/slicer.ts";
 import { type LongWork, runNow } from "../../store/slices/steps.ts";
 import { internalError } from "../quorum/error-texts.ts";
@@ -54,6 +55,8 @@ export interface RunOptions {
   readonly protocol: 2 | 3;
   /** Look-ups leave the access clock alone. */
   readonly noTouch: boolean;
+  /** Within a transaction: the bytes that are left for the reply of a command that only reads. */
+  readonly readLimitBytes?: number;
 }
 
 const PAGE_BYTES = 65536;
@@ -163,7 +166,8 @@ export class LocalCommands implements CommandTable {
     const store = this.#store;
     const reply = this.#reply;
     reply.protocol = options.protocol;
-    reply.limitBytes = this.#maxReplyBytes;
+    const left = reads ? options.readLimitBytes : undefined;
+    reply.limitBytes = Math.min(this.#maxReplyBytes, left ?? Number.POSITIVE_INFINITY);
     try {
       const bytes = args.reduce((sum, argument) => sum + argument.length, 0);
       if (needsRoom && !store.makeRoom(bytes + RECORD_BYTES)) throw store.outOfMemory();
@@ -176,7 +180,12 @@ export class LocalCommands implements CommandTable {
         command.run(call);
       });
     } catch (error) {
-      reply.errorInstead(0, this.#textOf(error, name));
+      const isOverOutputLimit = error instanceof ReplyTooLong && reply.limitBytes === left;
+      const limitBytes = store.replyLimitBytes;
+      reply.errorInstead(
+        0,
+        isOverOutputLimit ? replyTooLong({ limitBytes }) : this.#textOf(error, name),
+      );
     }
     store.countsHits = false;
     store.afterCommand();

@@ -37,11 +37,13 @@ const FIRST_PAGES = 8;
 
 /**
  * Has the kernel run the command, and replies what it does, however long that is. `instead`: does something else where the reply, which begins
- * at `area`, is longer than `FIRST_PAGES`; false: it cannot.
+ * at `area`, is longer than `FIRST_PAGES`; false: it cannot. A command that `onlyReads` is given up as soon as its
+ * reply exceeds the limit.
  */
 export function runInKernel(
   { store, database, args, reply }: Pick<Call, "store" | "database" | "args" | "reply">,
   instead?: (area: number) => boolean,
+  onlyReads = false,
 ): void {
   const { memory, types } = store;
   let flags =
@@ -64,6 +66,11 @@ export function runInKernel(
       if (ran === RAN.host) {
         if (needed === FIRST_PAGES && instead?.(area)) return;
         needed = pages * 4;
+        if (onlyReads) {
+          // The kernel leaves a little of the area unused.
+          reply.checkLimit(room - PAGE_BYTES);
+          needed = Math.min(needed, Math.ceil(reply.limitBytes / PAGE_BYTES) + 2);
+        }
         continue;
       }
       if (ran === RAN.unknown) throw new Error(`the kernel does not know ${args.text(0)}`);

@@ -100,7 +100,10 @@ class Scan implements LongWork {
   }
 
   *steps(reply: LongReply): Steps {
-    while (!this.step()) yield;
+    while (!this.step()) {
+      reply.checkLimit(this.found.bytes);
+      yield;
+    }
     yield* this.found.writeTo(reply, () => this.replyHead(reply));
   }
 }

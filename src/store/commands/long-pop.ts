@@ -91,6 +91,7 @@ class LongPop implements LongWork {
         this.#aside.open();
         const rank = isLast ? count - 1 - done : done;
         done += tellSome(this.#store, this.#found, rank, count - done, told);
+        reply.checkLimit(this.#found.bytes);
         yield;
       }
     } finally {

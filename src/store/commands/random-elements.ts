@@ -123,6 +123,7 @@ class RandomElements implements LongWork {
           continue;
         }
         tellRanks(this.#store, this.#found, ranks, what);
+        reply.checkLimit(this.#found.bytes);
         if (isHeld) yield;
       }
     } finally {

@@ -13,7 +13,7 @@ import { withWords } from "./kernel-words.ts";
 export function tellElements(call: Call): void {
   const { database, store } = call;
   const { memory, types } = store;
-  runInKernel(call, (area) => {
+  const inSteps = (area: number): boolean => {
     const held = HeldElements.hold(store);
     if (held === undefined) return false;
     const head = memory.bytes.slice(area, memory.bytes.indexOf(LF, area) + 1);
@@ -24,7 +24,8 @@ export function tellElements(call: Call): void {
     const telling = { rank: rank!, count: count!, what: what! };
     call.goOn(new LongTelling(store, database, held, head, telling, words));
     return true;
-  });
+  };
+  runInKernel(call, inSteps, true);
 }
 
 /** Which elements are told, and what of them (TELL). */
@@ -77,6 +78,7 @@ class LongTelling implements LongWork {
         }
         const from = rank + done * direction;
         done += tellSome(this.#store, this.#found, from, count - done, told);
+        reply.checkLimit(this.#found.bytes);
         yield;
       }
     } finally {
@@ -88,7 +90,9 @@ class LongTelling implements LongWork {
   /** Runs the command once more, and in one go. */
   #runAnew(reply: LongReply): void {
     const [store, database] = [this.#store, this.#database];
-    withWords(store, this.#words, (args) => runInKernel({ store, database, args, reply }));
+    withWords(store, this.#words, (args) =>
+      runInKernel({ store, database, args, reply }, undefined, true),
+    );
   }
 }
 

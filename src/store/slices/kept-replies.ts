@@ -1,4 +1,4 @@
-import { RespWriter } from "../../codec/resp-writer.ts";
+import { RespWriter, tooLong } from "../../codec/resp-writer.ts";
 import type { LongReply, Steps } from "./steps.ts";
 
 /** Bytes of a part, about. */
@@ -86,6 +86,20 @@ export class KeptReplies {
     this.#parts.push(part);
     this.#bytes += part.length;
   }
+}
+
+/**
+ * Returns a check against the limit of a reply, for a computation that outlives the command's call:
+ * the call's writer is used for other clients in the meantime.
+ */
+export function limitOf({
+  limitBytes,
+}: Pick<LongReply, "limitBytes">): Pick<LongReply, "checkLimit"> {
+  return {
+    checkLimit(bytes) {
+      if (bytes > limitBytes) throw tooLong(limitBytes);
+    },
+  };
 }
 
 const NOTHING = new Uint8Array(0);

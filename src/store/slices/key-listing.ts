@@ -34,9 +34,12 @@ export class KeysReply implements LongWork {
     while (store.listing !== undefined) yield store.listing;
     const listing = new KeyListing(store, this.#database, this.#pattern, this.#found);
     try {
-      while (!listing.step()) yield;
+      while (!listing.step()) {
+        reply.checkLimit(this.#found.bytes);
+        yield;
+      }
     } finally {
-      listing.finish();
+      listing.abandon();
     }
     yield* this.#found.writeTo(reply, (count) => reply.array(count));
   }
@@ -52,6 +55,7 @@ export class KeyListing implements Unfinished {
   /** The beginning of a bulk string that goes on in the next part. */
   #rest: Uint8Array = NOTHING;
   #isOver = false;
+  #isAbandoned = false;
   #ended = () => {};
   readonly over = new Promise<void>((resolve) => {
     this.#ended = resolve;
@@ -89,10 +93,17 @@ export class KeyListing implements Unfinished {
     while (!this.step());
   }
 
+  /** Ends the listing without collecting the remaining keys. */
+  abandon(): void {
+    this.#isAbandoned = true;
+    this.finish();
+  }
+
   /** Looks at about `most` entries. */
   #next(most: number): number {
     const { kernel, memory, walkArea } = this.#store;
     const status = kernel.listingNext(walkArea, PAGE_BYTES, most);
+    if (this.#isAbandoned) return status;
     const { words } = memory;
     const header = walkArea >>> 2;
     const bytes = words[header + LISTED.bytes]!;

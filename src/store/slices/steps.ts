@@ -28,6 +28,10 @@ export interface LongReply extends Reply {
   readonly protocol: 2 | 3;
   /** So many bytes are to come: throws ReplyTooLong, with nothing written, where they are more than a reply may have. */
   expect(bytes: number): void;
+  /** The same check for a reply that is still being collected, so that its memory stays bounded. */
+  checkLimit(bytes: number): void;
+  /** Most bytes of the reply. */
+  readonly limitBytes: number;
   /** Replies that are RESP already, in a form that both protocols have. */
   raw(bytes: Uint8Array): void;
 }

@@ -78,6 +78,7 @@ class LongScan implements LongWork {
       for (const entry of step.entries) {
         if (isWanted(database, entry, this.#options)) this.#found.bulk(database.keyView(entry));
       }
+      reply.checkLimit(this.#found.bytes);
       seen += step.entries.length;
       steps -= STEP_KEYS;
       next = step.next;

@@ -2,6 +2,7 @@
 
 import { KIND } from "../../kernel/kernel-types.ts";
 import { type Computation, inParts, mapped, sortedPlaces } from "../../slices/computation.ts";
+import { limitOf } from "../../slices/kept-replies.ts";
 import type { LongReply, Steps } from "../../slices/steps.ts";
 import { type Call, CommandError, syntaxError } from "../command.ts";
 import { type ElementParts, type Made, make, writing } from "../made-anew.ts";
@@ -37,10 +38,11 @@ export function sortElements(call: Call, mayStore: boolean): void {
   const options = readOptions(call, mayStore);
   const { by, gets, target } = options;
   const looksElsewhere = by?.includes("*") || gets.some((get) => get.includes("*"));
+  const limit = target === undefined ? limitOf(call.reply) : undefined;
   const tellAll = function* (source: Source, isStill: () => void): Computation<readonly Told[]> {
     const sorting = new Sorting({ database, store }, options, source);
     const chosen = yield* sorting.chosen();
-    const told = gets.length === 0 ? chosen : yield* sorting.valuesOf(chosen, gets);
+    const told = gets.length === 0 ? chosen : yield* sorting.valuesOf(chosen, gets, limit);
     if (looksElsewhere) isStill();
     return told;
   };
@@ -129,11 +131,21 @@ class Sorting {
     return (yield* this.#names(Math.max(0, size - end), size - Math.min(start, size))).reverse();
   }
 
-  /** What patterns mean for each of some elements. */
-  *valuesOf(elements: readonly string[], patterns: readonly string[]): Computation<Told[]> {
+  /** What patterns mean for each of some elements. `limit` is that of the reply that gets them. */
+  *valuesOf(
+    elements: readonly string[],
+    patterns: readonly string[],
+    limit?: Pick<LongReply, "checkLimit">,
+  ): Computation<Told[]> {
     const values: Told[] = [];
+    let bytes = 0;
     for (const [i, element] of elements.entries()) {
-      for (const pattern of patterns) values.push(valueByPattern(this.#keys, pattern, element));
+      for (const pattern of patterns) {
+        const value = valueByPattern(this.#keys, pattern, element);
+        values.push(value);
+        bytes += value?.length ?? 0;
+        limit?.checkLimit(bytes);
+      }
       if (i % STEP_ELEMENTS === STEP_ELEMENTS - 1) yield;
     }
     return values;

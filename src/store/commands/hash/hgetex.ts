@@ -39,6 +39,7 @@ export const hgetex: Command = {
     const expiresAt = expiry === undefined ? 0 : readFieldExpiry(call, expiry.index, expiry.form);
     const isOver = expiry !== undefined && expiresAt <= store.expiredUpTo;
     const gone = new Set<string>();
+    if (!isOver) reply.checkLimit(elements.valueBytes(args, at + 2));
     reply.array(fields.length);
     for (const index of fields) {
       const place = { pointer: args.pointer(index), length: args.size(index) };

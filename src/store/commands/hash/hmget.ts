@@ -1,6 +1,7 @@
 // HMGET key field [field …]
 
-import { kernelOr } from "../alone.ts";
+import { Elements } from "../../elements.ts";
+import { runInKernel } from "../alone.ts";
 import { ALL_FIELDS, type Command, ONE_KEY } from "../command.ts";
 import { findHash, replyValue } from "../hash-value.ts";
 
@@ -17,10 +18,18 @@ export const hmget: Command = {
   complexity: "O(N), N being the number of fields asked for",
   summary: "Returns the values of several fields of a hash.",
   kernel: { file: "hashes", alone: true },
-  run: kernelOr((call) => {
-    const { args, reply } = call;
+  run(call) {
+    const { args, database, reply, store } = call;
+    if (store.types !== undefined) {
+      runInKernel(call, () => {
+        // The reply is long: refuse it before memory is taken for it, if it exceeds the limit.
+        reply.checkLimit(new Elements(store, database.index, call.key(1)).valueBytes(args, 2));
+        return false;
+      });
+      return;
+    }
     const hash = findHash(call);
     reply.array(args.length - 2);
     for (let i = 2; i < args.length; i++) replyValue(reply, hash?.get(args.text(i)));
-  }),
+  },
 };

@@ -80,6 +80,7 @@ class RandomFields extends CapturedHash {
       if (this.#withValues && reply.protocol === 3) found.raw(PAIR);
       found.latin1(items.at(place * 2) as string);
       if (this.#withValues) replyValue(found, items.at(place * 2 + 1));
+      reply.checkLimit(found.bytes);
       if (++count % STEP_FIELDS === 0) yield;
     }
     yield* found.writeTo(reply, () => {

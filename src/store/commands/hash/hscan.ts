@@ -89,6 +89,7 @@ class LongScan extends CapturedHash {
       if (isMeant(pattern, () => fromLatin1(field))) {
         this.#found.latin1(field);
         if (!withoutValues) replyValue(this.#found, this.items.at(place * 2 + 1));
+        reply.checkLimit(this.#found.bytes);
       }
       if (place % STEP_FIELDS === 0) yield;
     }

@@ -4,7 +4,7 @@ import { LOG_VERSION } from "../../../base/log-version.ts";
 import type { EmbeddedStore } from "../../embedded-store.ts";
 import { KIND } from "../../kernel/kernel-types.ts";
 import type { Computation } from "../../slices/computation.ts";
-import { KeptReplies } from "../../slices/kept-replies.ts";
+import { KeptReplies, limitOf } from "../../slices/kept-replies.ts";
 import { NameMap } from "../../slices/name-map.ts";
 import { onlyAlone } from "../alone.ts";
 import type { Call, Command } from "../command.ts";
@@ -21,11 +21,13 @@ export type SetOperation = (sources: readonly Source[], store: EmbeddedStore) =>
 /** Replies what an operation makes of the sets at all arguments; it must come to each member once. */
 export const replyingOf = (operation: SetOperation): Command["run"] =>
   onlyAlone("sets", (call) => {
+    const limit = limitOf(call.reply);
     combine(call, argumentsFrom(call, 1), [KIND.set], () => ({
       *compute(sources): Computation<KeptReplies> {
         const found = new KeptReplies();
         for (const names of operation(sources, call.store)) {
           for (const name of names) found.latin1(name);
+          limit.checkLimit(found.bytes);
           yield;
         }
         return found;

@@ -71,6 +71,7 @@ export class LongEntries implements LongWork {
             return;
           }
           done += tellSome(this.#store, this.#found, rank + done, count - done, what);
+          reply.checkLimit(this.#found.bytes);
           yield;
         }
       }

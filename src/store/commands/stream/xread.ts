@@ -51,12 +51,14 @@ function read(call: Call, maySlice: boolean): void {
     }
   }
   if (found.length > 0) {
-    replyStreams(
-      call,
-      found.map(
-        ({ argument, id }) => [argument, entriesBehind(call, argument, id, count)] as const,
-      ),
-    );
+    let bytes = 0;
+    const streams = found.map(({ argument, id }) => {
+      const entries = entriesBehind(call, argument, id, count);
+      bytes += entries.length;
+      reply.checkLimit(bytes);
+      return [argument, entries] as const;
+    });
+    replyStreams(call, streams);
   } else if (timeoutMs === undefined) {
     reply.nullArray();
   } else {

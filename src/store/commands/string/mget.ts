@@ -1,6 +1,6 @@
 // MGET key [key ...]
 
-import { ALL_KEYS, type Command } from "../command.ts";
+import { ALL_KEYS, type Call, type Command } from "../command.ts";
 import { counterText } from "../counter-value.ts";
 
 export const mget: Command = {
@@ -19,15 +19,40 @@ export const mget: Command = {
   run(call) {
     const { args, database, reply } = call;
     reply.array(args.length - 1);
+    let bytes = 0;
+    let isMeasured = false;
     for (let i = 1; i < args.length; i++) {
+      if (!isMeasured && bytes > SHORT_REPLY_BYTES) {
+        reply.checkLimit(valueBytesFrom(call, i));
+        isMeasured = true;
+      }
       const counted = counterText(call, i);
       if (counted !== undefined) {
         reply.latin1(counted);
         continue;
       }
       const entry = database.find(call.key(i));
-      if (entry === 0 || database.isObject(entry)) reply.null();
-      else reply.bulk(database.value(entry));
+      if (entry === 0 || database.isObject(entry)) {
+        reply.null();
+        continue;
+      }
+      const value = database.value(entry);
+      reply.bulk(value);
+      bytes += value.length;
     }
   },
 };
+
+/** When a reply grows beyond this, the remaining values are measured once before they are copied. */
+const SHORT_REPLY_BYTES = 256 * 1024;
+
+/** Returns the bytes of the strings at the keys from an argument on. */
+function valueBytesFrom(call: Call, first: number): number {
+  const { args, database } = call;
+  let bytes = 0;
+  for (let i = first; i < args.length; i++) {
+    const entry = database.peek(call.key(i));
+    if (entry !== 0 && !database.isObject(entry)) bytes += database.value(entry).length;
+  }
+  return bytes;
+}

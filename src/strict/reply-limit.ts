@@ -1,0 +1,48 @@
+/**
+ * The limit on replies in strict databases. Members may have different limits, so a limit may decide
+ * what the client receives, but never what a command does to the state.
+ */
+import { fromLatin1 } from "../base/latin1.ts";
+import type { CommandRow } from "../doors/resp/command-table.ts";
+import { runsScripts } from "../store/commands/command.ts";
+import { replyTooLong } from "../store/reply.ts";
+
+/** Commands that draw many random numbers, on which the later writes of an entry depend. */
+const DRAWS_MANY: ReadonlySet<string> = new Set(["hrandfield", "srandmember", "zrandmember"]);
+
+/**
+ * Returns true if a command may stop at the limit. Any other runs to its end at every member. SORT
+ * has a long reply only if it stores nothing.
+ */
+export const mayStopEarly = ({ reads, facts, fullName }: CommandRow): boolean =>
+  fullName === "sort" || (reads && !runsScripts(facts) && !DRAWS_MANY.has(fullName));
+
+/** Collects the replies of a transaction. A reply that takes them over the limit becomes an error. */
+export class ReplyCollector {
+  readonly limitBytes: number;
+  /** Bytes that the reply of the next command may have. */
+  leftBytes: number;
+  #parts: Uint8Array[] = [];
+  #bytes = 0;
+
+  constructor(limitBytes: number) {
+    this.limitBytes = limitBytes;
+    this.leftBytes = limitBytes;
+  }
+
+  /** Takes a part of the current reply. */
+  readonly take = (part: Uint8Array): void => {
+    this.#bytes += part.length;
+    if (this.#bytes <= this.leftBytes) this.#parts.push(part.slice());
+  };
+
+  /** Ends the current reply and returns its parts. */
+  end(): Uint8Array[] {
+    const fits = this.#bytes <= this.leftBytes;
+    const parts = fits ? this.#parts : [fromLatin1(`-${replyTooLong(this)}\r\n`)];
+    if (fits) this.leftBytes -= this.#bytes;
+    this.#parts = [];
+    this.#bytes = 0;
+    return parts;
+  }
+}
