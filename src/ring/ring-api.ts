@@ -75,6 +75,8 @@ export const REQUEST_KIND = {
   topology: 22,
   /** Whether the receiver holds what a client has written (doors/resp/write-holders.ts). */
   holds: 23,
+  /** Has the receiver forget its scripts (doors/resp/commands/script/ring-flush.ts). */
+  flushScripts: 24,
 } as const;
 
 /** Answers a host request: body of the response. Throws RingletError: its code and message reach the asker. */

@@ -283,7 +283,7 @@ export class NestedCommands {
         command.keyspace.run(this.#call.of(store.databases[rights.database]!, rights.client));
       }
     } catch (error) {
-      reply.errorInstead(0, textOf(error));
+      reply.errorInstead(0, this.#aboutCommand(textOf(error)));
     } finally {
       store.countsHits = false;
       store.afterCommand();
@@ -310,8 +310,13 @@ export class NestedCommands {
     return this.rights.hasWritten || this.#lua.scripts.wroteItself() === 1;
   }
 
+  /** The error of a command usually becomes that of the script, whose other writes are not undone. */
+  #aboutCommand(text: string): string {
+    return this.#lua.isOriginal ? text : text.replace(NOTHING_HAPPENED, ONLY_THIS_COMMAND);
+  }
+
   #refuse(text: string): number {
-    this.#reply.error(text);
+    this.#reply.error(this.#aboutCommand(text));
     return this.#giveBackReply();
   }
 
@@ -361,6 +366,9 @@ const LOWER_CASE = 0x20;
 const MAX_HASHED = 24;
 /** The limit for a reply in log version 1, although no script has that much memory. */
 const ORIGINAL_REPLY_BYTES = 1024 * 1024 * 1024;
+
+const NOTHING_HAPPENED = /; nothing was (?:changed|done|run|written)/;
+const ONLY_THIS_COMMAND = "; this command had no effect, but earlier writes of the script stay";
 
 const UNKNOWN = "ERR Unknown Redis command called from script";
 const WRONG_ARITY = "ERR Wrong number of args calling Redis command from script";

@@ -9,6 +9,7 @@ import type { Arguments } from "../../store/arguments.ts";
 import { CommandError } from "../../store/commands/command.ts";
 import type { ServingState } from "../serving-state.ts";
 import type { CommandRow, CommandTable } from "./command-table.ts";
+import { serveFlushRequests } from "./commands/script/ring-flush.ts";
 import { requirePermission } from "./permission.ts";
 import { Session } from "./session.ts";
 import type { CommandHost } from "./session-command.ts";
@@ -42,6 +43,7 @@ export function makeScripts(commander: ScriptCommander, modules: () => LuaModule
   });
   store.scripts = scripts;
   scripts.lua.rights.monitors = commander.monitors;
+  serveFlushRequests(commander);
   scripts.onBusy((isBusy) => {
     state.busyText = scripts.busyText;
     for (const { session } of clients) session.setHostOnly("busy", isBusy);
