@@ -1,6 +1,7 @@
 /** Makes the parts of the ring's driver, and gives each what it needs of the others. */
 
 import { RingletError } from "../base/errors.ts";
+import { requiresAuth } from "../base/settings/requires-auth.ts";
 import type { LinkRequests } from "../link/requests.ts";
 import { PART_READS } from "../link/ringlet-capabilities.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
@@ -216,6 +217,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     copies: () => copies,
     hindrance: () => hindranceIn(parts),
     refusalOf: (wish) => otherStrict(parts, wish),
+    requiresAuth: () => requiresAuth(settings),
     left: () => {
       hub.setPeers([]);
       readiness.publish();

@@ -11,8 +11,7 @@ import { LinkRequests } from "../../link/requests.ts";
 import { REQUEST_KIND } from "../ring-api.ts";
 import { readDocument } from "./document.ts";
 import type { KeptTopology } from "./kept.ts";
-import { decodeAnswer, encodeMessage, type TopologyAnswers } from "./messages.ts";
-import type { JoinWish } from "./plans.ts";
+import { decodeAnswer, encodeMessage, type JoinRequest, type TopologyAnswers } from "./messages.ts";
 import { MAX_ANSWER_BYTES, VisitorFrames } from "./visitors.ts";
 
 export interface JoinerParts
@@ -23,7 +22,7 @@ export interface JoinerParts
   readonly cluster: string;
   /** Members, any of which can take it in. */
   readonly members: readonly HostPort[];
-  readonly wish: JoinWish;
+  readonly wish: JoinRequest;
 }
 
 /** How long members may be silent, one after the other, before this gives up, in ms. */
@@ -76,9 +75,18 @@ async function askOne(parts: JoinerParts, member: HostPort): Promise<KeptTopolog
     const answer = await requests.request(
       ...([await session, REQUEST_KIND.topology, body, ANSWER_MS] as const),
     );
-    const { document, self } = decodeAnswer<TopologyAnswers["join"]>(answer);
+    const { document, self, membersRequireAuth } = decodeAnswer<TopologyAnswers["join"]>(answer);
     const read = readDocument(document);
     if (read === undefined) throw new RingletError("BAD_ANSWER", "its answer cannot be read");
+    if (wish.requiresAuth === false && membersRequireAuth !== false) {
+      const why =
+        membersRequireAuth === true
+          ? "Other members require clients to authenticate"
+          : `${formatHostPort(member)} runs an older release that does not report whether the cluster requires authentication`;
+      parts.log.warn(
+        `${why}. This node has neither --requirepass nor --ticket-keys, and serves all data without AUTH.`,
+      );
+    }
     return { document: read, self };
   } finally {
     await hub.close();

@@ -39,6 +39,8 @@ export interface TopologyKeeperParts {
   hindrance(): string | undefined;
   /** Why a node cannot be a member, by how it was started; undefined: it can. */
   refusalOf(wish: JoinWish): string | undefined;
+  /** Whether clients of this node must authenticate. */
+  requiresAuth(): boolean;
   /** What this node holds, as it is now. */
   held(): HeldData;
   /** This node is no member any more. */

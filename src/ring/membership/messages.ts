@@ -47,6 +47,12 @@ export interface WantedChange {
   readonly accepts?: AcceptedLosses | undefined;
 }
 
+/** The request of a node that was started with --join. */
+export interface JoinRequest extends JoinWish {
+  /** Whether its clients must authenticate. Releases that do not check this leave it out. */
+  readonly requiresAuth?: boolean | undefined;
+}
+
 export interface AskedVote {
   /** The digest of the processes that the asker knows: who knows the same leaves them out of its answer. */
   readonly knows: string;
@@ -68,7 +74,9 @@ export type TopologyMessage =
   | { readonly type: "votes" }
   | ({ readonly type: "promise"; readonly version: number; readonly ballot: Ballot } & AskedVote)
   | ({ readonly type: "accept"; readonly accepted: Accepted } & AskedVote)
-  | ({ readonly type: "join" } & JoinWish)
+  | ({ readonly type: "join" } & JoinRequest)
+  /** Asks whether clients of the member must authenticate. */
+  | { readonly type: "requires-auth" }
   /** Of a member that comes: the present change is to be called off. The answer is what was. */
   | { readonly type: "cancel" }
   /** Asks what would be lost with members. */
@@ -81,7 +89,13 @@ export interface TopologyAnswers {
   readonly accept: ToldVote;
   readonly cancel: string;
   readonly "may-go": { readonly objection?: string | undefined };
-  readonly join: { readonly document: TopologyDocument; readonly self: number };
+  readonly "requires-auth": boolean;
+  readonly join: {
+    readonly document: TopologyDocument;
+    readonly self: number;
+    /** Set if the node has no authentication: whether a member does. Older releases omit it. */
+    readonly membersRequireAuth?: boolean | undefined;
+  };
 }
 
 export const encodeMessage = (content: unknown): Uint8Array =>

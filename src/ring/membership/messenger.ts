@@ -241,6 +241,8 @@ export class TopologyMessenger implements AgreedTopology {
         return decisions.vote(message);
       case "join":
         return wishes.join(message);
+      case "requires-auth":
+        return this.#parts.requiresAuth();
       case "cancel":
         return wishes.cancel();
       case "may-go":

@@ -8,11 +8,20 @@ import { STEPS, type TopologyDocument } from "./document.ts";
 import { changeText, refused, requireQuiet, withoutChange } from "./edits.ts";
 import { forecastText } from "./forecast.ts";
 import type { DecidingKeeper, TopologyKeeperParts } from "./keeper-parts.ts";
-import type { AcceptedLosses, MemberWish, TopologyAnswers, WantedChange } from "./messages.ts";
-import { type JoinWish, type MemberPlan, planned } from "./plans.ts";
+import type {
+  AcceptedLosses,
+  JoinRequest,
+  MemberWish,
+  TopologyAnswers,
+  WantedChange,
+} from "./messages.ts";
+import { type MemberPlan, planned } from "./plans.ts";
 
 /** How long members may take to start that an operator has announced, in ms. */
 const ANNOUNCED_MS = 600_000;
+
+const NO_AUTHENTICATION =
+  "the cluster requires clients to authenticate, and the new node has neither a password nor ticket keys, so it would serve all data without AUTH: start it with --requirepass (or RINGLET_REQUIREPASS) or --ticket-keys; in createNode(), set requirepass or ticketKeys";
 
 export class MemberWishes {
   readonly #keeper: DecidingKeeper;
@@ -28,15 +37,17 @@ export class MemberWishes {
   }
 
   /** Takes in a new member, or one that has lost what it knew; which it is, and the topology. Rejects with RING_BUSY and RING_REFUSED. */
-  async join(wish: JoinWish): Promise<TopologyAnswers["join"]> {
+  async join({ requiresAuth, ...wish }: JoinRequest): Promise<TopologyAnswers["join"]> {
     const name = formatHostPort(wish.address);
     try {
       const refusal = this.#parts.refusalOf(wish);
       if (refusal !== undefined) throw refused(refusal);
+      const membersRequireAuth = requiresAuth === true ? undefined : await this.#anyRequiresAuth();
       const same = this.#memberAt(wish.address);
+      if (membersRequireAuth === true) this.#checkUnprotected(name, same, requiresAuth);
       if (same !== undefined) {
         if (!this.#parts.peers.isUp(same))
-          return { document: this.#keeper.document, self: same.index };
+          return { document: this.#keeper.document, self: same.index, membersRequireAuth };
         throw refused(
           `${name} is the address of a member that is up: give the new one another (--dyn-listen, --dyn-advertise)`,
         );
@@ -46,13 +57,44 @@ export class MemberWishes {
       await this.#checks.tidied();
       this.#checks.requireAll();
       const document = await this.#begin({ comes: [wish], goes: [] });
-      return { document, self: document.change!.comes[0]! };
+      return { document, self: document.change!.comes[0]!, membersRequireAuth };
     } catch (error) {
       if (error instanceof RingletError && error.code === "RING_REFUSED") {
         this.#parts.log.warn(`${name} is refused as a member: ${error.message}.`);
       }
       throw error;
     }
+  }
+
+  /** Returns true if this member, or any other that answers, requires clients to authenticate. */
+  async #anyRequiresAuth(): Promise<boolean> {
+    if (this.#parts.requiresAuth()) return true;
+    const answers = await Promise.all(
+      this.#parts.peers.open.map(({ member }) =>
+        this.#keeper.ask(member.index, { type: "requires-auth" }),
+      ),
+    );
+    return answers.includes(true);
+  }
+
+  /**
+   * Throws RING_REFUSED for the first join of a node without authentication. A member that restarts
+   * is accepted, so that operators can remove the password with a rolling restart.
+   */
+  #checkUnprotected(name: string, same: Member | undefined, requiresAuth: unknown): void {
+    const { log } = this.#parts;
+    if (requiresAuth === undefined) {
+      log.warn(
+        `${name} asks to join, and runs an older release that does not report whether it requires authentication. Check that it has --requirepass or --ticket-keys: otherwise it serves all data without AUTH.`,
+      );
+      return;
+    }
+    // A member that an operator has announced is in the topology before its first start.
+    const isFirst = same === undefined || this.#keeper.document.change?.comes.includes(same.index);
+    if (isFirst) throw refused(NO_AUTHENTICATION);
+    log.warn(
+      `${name} restarts with neither --requirepass nor --ticket-keys, and serves all data without AUTH.`,
+    );
   }
 
   /** Begins to have a member go; what is under way then. Rejects with RING_BUSY and RING_REFUSED. */

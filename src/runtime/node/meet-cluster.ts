@@ -2,6 +2,7 @@
 import { RingletError } from "../../base/errors.ts";
 import { formatHostPort, type HostPort, isAnywhere, parseHostPort } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
+import { requiresAuth } from "../../base/settings/requires-auth.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { ClusterParts } from "../../node/membership.ts";
 import { joinCluster } from "../../ring/membership/joiner.ts";
@@ -61,6 +62,7 @@ function join(
     wish: {
       ...{ address, datacenter: options.datacenter, rack: options.rack },
       strict: strictNameOf(settings.get("strictDatabases")),
+      requiresAuth: requiresAuth(settings),
     },
   });
 }

@@ -112,6 +112,7 @@ export class KeeperMember {
       votes: { version: 0 },
       hindrance: () => undefined,
       refusalOf: () => undefined,
+      requiresAuth: () => false,
       held: () => ({ keys: 0, bytes: 0, share: 1 }),
       left() {},
       // As Installation does it, but for what needs clients, hints or disks.

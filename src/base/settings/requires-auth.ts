@@ -1,0 +1,5 @@
+import type { Settings } from "./settings.ts";
+
+/** Returns true if clients must authenticate, with the password or a ticket. */
+export const requiresAuth = (settings: Settings): boolean =>
+  settings.get("password") !== "" || settings.get("ticketKeysFile") !== "";
