@@ -1,6 +1,7 @@
 /** The server behind a node, which keeps the data in the place of its store. */
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
+import { SettingError } from "../base/settings/setting-error.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import { MemcachedRing } from "../ring/memcached-servers/memcached-ring.ts";
 import type { Topology } from "../ring/placement/topology.ts";
@@ -41,6 +42,12 @@ export class ServerBehind {
   readonly #runtime: Runtime;
 
   constructor(parts: ServerBehindParts, { runtime, log, settings, store, topology }: NodeBefore) {
+    if (settings.get("clusterEnabled")) {
+      throw new SettingError(
+        "clusterEnabled",
+        "in proxy mode the backend answers INFO and PUBSUB, so the node cannot act as a Redis Cluster node: leave out --cluster-enabled",
+      );
+    }
     const backend = new Backend({
       ...{ ...parts, runtime, log },
       timeoutMs: () => settings.get("requestTimeoutMs"),

@@ -277,7 +277,7 @@ export class RingCommands {
 
   async #overAll(
     found: KeyspaceCommand,
-    { args, client, after }: ClientCommand,
+    { args, client, after, share }: ClientCommand,
     deadline: number,
   ): Promise<Uint8Array> {
     const { local, port } = this.#context;
@@ -287,7 +287,14 @@ export class RingCommands {
     if (after !== undefined) await after;
     const options = this.#optionsOf(found, client);
     const here = () => local.run(found, args, options);
-    return runOverAll(this.#overAllOwners, found, args, options, deadline, here);
+    return runOverAll(
+      this.#overAllOwners,
+      found,
+      args,
+      { ...options, share: share?.() },
+      deadline,
+      here,
+    );
   }
 
   /**

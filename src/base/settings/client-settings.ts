@@ -30,6 +30,15 @@ export const CLIENT_SETTINGS = {
     description:
       "Where clients reach this node, as host:port or host, if that is not where it listens (Docker, NAT). CLUSTER and SENTINEL tell clients of all members. Empty: the address of --listen, or the host of --dyn-advertise if --listen is 0.0.0.0.",
   },
+  clusterEnabled: {
+    type: "boolean",
+    default: false,
+    flag: "cluster-enabled",
+    redisNames: ["cluster-enabled"],
+    atRunTime: false,
+    description:
+      "Answer as a Redis Cluster node, for clients that add up the replies of all masters: INFO reports cluster_enabled:1, and DBSIZE, KEYS, SCAN, RANDOMKEY and PUBSUB cover only the share of this member. Set it on all members.",
+  },
   maxClients: {
     type: "integer",
     unit: "",

@@ -147,6 +147,8 @@ export class Commander implements CommandHost {
       ...{ runtime, clients: this.clients, channels: this.channels, strict, runId: this.runId },
       ...{ members: parts.members, clientAddress: parts.clientAddress },
       name: this.ring?.ring.topology.cluster,
+      isEnabled: settings.get("clusterEnabled"),
+      port: () => parts.facts.port(),
     });
   }
 
@@ -163,7 +165,7 @@ export class Commander implements CommandHost {
   tick(): void {
     this.access.tick();
     this.statistics.sample(this.runtime.monotonic());
-    this.clustering.replication?.tick();
+    this.clustering.tick();
   }
 
   /** Whether a command runs now that was queued. */
@@ -291,7 +293,7 @@ export class Commander implements CommandHost {
       } else if (row.keyspace !== undefined) {
         this.store.countsAccesses = !session.noTouch || row.fullName === "touch";
         this.store.countsHits = row.reads;
-        const inRing = this.ring?.run(session, row, args);
+        const inRing = this.ring?.run(session, row, args, this.clustering.shares);
         if (inRing !== undefined) later = this.#whenAnswered(row, inRing);
         else {
           const call = this.#call.of(session, args, reply);

@@ -69,11 +69,6 @@ const FIXED: readonly (readonly [name: string, value: string, why: string])[] = 
   ["slowlog-max-len", "0", "slow commands are not logged"],
   ["latency-monitor-threshold", "0", "latency events are not monitored"],
   ["latency-tracking", "no", "latencies per command are not tracked"],
-  [
-    "cluster-enabled",
-    "no",
-    "can't set immutable config: Redis Cluster is not supported by ringlet",
-  ],
   ["min-replicas-to-write", "0", "there are no replicas of Redis's kind"],
   ["replica-read-only", "yes", "there are no replicas of Redis's kind"],
   ["replicaof", "", "there are no replicas of Redis's kind"],

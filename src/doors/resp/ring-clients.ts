@@ -29,6 +29,7 @@ import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { Slicer } from "../../store/slices/slicer.ts";
 import type { CatalogueRow } from "./catalogue.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";
+import type { Shares } from "./clustering/shares.ts";
 import { defaultLevels } from "./default-levels.ts";
 import type { LaterReply } from "./feeder.ts";
 import { type ManagedMembers, manageMembers } from "./managing-members.ts";
@@ -126,11 +127,22 @@ export class RingClients {
   }
 
   /** Runs a command on keys. Undefined: it has none, and runs as on a single node. */
-  run(session: Session, row: CatalogueRow, args: Arguments): Promise<Uint8Array> | undefined {
+  run(
+    session: Session,
+    row: CatalogueRow,
+    args: Arguments,
+    shares: Pick<Shares, "keysOf">,
+  ): Promise<Uint8Array> | undefined {
     const client = this.#optionsOf(session);
     const [name, words, after] = [row.fullName, copied(args), this.#earlier(session)];
     if (row.write) this.#noteWritten(session, words[row.facts.keys.first || FIRST_KEY_OF_SCRIPT]);
-    return this.commands.run({ name, args: words, client, after });
+    return this.commands.run({
+      name,
+      args: words,
+      client,
+      after,
+      share: () => shares.keysOf(session),
+    });
   }
 
   /** Notes where WAIT is to look. */

@@ -3,18 +3,17 @@
 import { ListedArguments } from "../../store/arguments.ts";
 import { CommandError } from "../../store/commands/command.ts";
 import { readCursor, readScanOptions } from "../../store/commands/scan-options.ts";
-import type { RequestOptions } from "../commands/execute-request.ts";
 import type { KeyspaceCommand } from "../commands/local-commands.ts";
 import { errorReply } from "../commands/reply-parts.ts";
 import type { Flush } from "./flush.ts";
-import type { Gather } from "./gather.ts";
+import type { Gather, GatherOptions } from "./gather.ts";
 
 /** Runs one of them; `here` runs it on this node alone. `deadline`: in ms of Runtime.monotonic(). */
 export async function runOverAll(
   { gather, flush }: { readonly gather: Gather; readonly flush: Flush },
   { name }: KeyspaceCommand,
   args: readonly Uint8Array[],
-  options: RequestOptions,
+  options: GatherOptions,
   deadline: number,
   here: () => Uint8Array,
 ): Promise<Uint8Array> {

@@ -1,4 +1,5 @@
 /** A command of a client as the ring gets it. */
+import type { KeyFilter } from "../all-keys/gather.ts";
 import type { ConsistencyLevel } from "../quorum/levels.ts";
 
 /** What a client has chosen that its commands depend on. */
@@ -20,4 +21,6 @@ export interface ClientCommand {
   readonly client: ClientOptions;
   /** Resolves when the earlier commands of the client have their replies: it sees what they wrote, and comes after it. */
   readonly after?: Promise<void> | undefined;
+  /** Returns the keys that DBSIZE, KEYS, SCAN and RANDOMKEY cover; undefined: all keys. */
+  readonly share?: (() => KeyFilter | undefined) | undefined;
 }

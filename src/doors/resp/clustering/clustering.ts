@@ -6,8 +6,9 @@ import type { Channels } from "../messages/channels.ts";
 import type { ClusterMembers } from "../pushes/members-news.ts";
 import type { StrictDoor } from "../strict-door.ts";
 import type { Redirects } from "./redirects.ts";
-import type { Replication } from "./replication.ts";
+import type { Following, Leading, Replication } from "./replication.ts";
 import { ServingMembers } from "./serving-members.ts";
+import { Shares } from "./shares.ts";
 import { SwitchNews } from "./switch-news.ts";
 
 export interface ClusteringParts {
@@ -22,10 +23,17 @@ export interface ClusteringParts {
   readonly runId: string;
   /** Of the cluster; undefined for a node that is alone. */
   readonly name: string | undefined;
+  /** The setting --cluster-enabled. */
+  readonly isEnabled: boolean;
+  /** The port of Redis clients. */
+  readonly port: () => number;
 }
 
 export class Clustering {
+  /** Whether the node presents itself as a Redis Cluster node (--cluster-enabled). */
+  readonly isEnabled: boolean;
   readonly serving: ServingMembers;
+  readonly shares: Shares;
   /** Undefined: there is nobody to send clients to. */
   readonly redirects: Redirects | undefined;
   readonly news: SwitchNews;
@@ -39,5 +47,19 @@ export class Clustering {
     this.redirects = strict?.redirects({ clients, serving });
     this.replication = strict?.replication({ runtime, serving });
     this.news = new SwitchNews({ strict, serving, channels, name });
+    this.isEnabled = parts.isEnabled;
+    this.shares = new Shares({ ...parts, serving });
+  }
+
+  /** What ROLE, HELLO and INFO report; undefined for a master without replicas. */
+  get role(): Leading | Following | undefined {
+    // Cluster clients use database 0. If that is a ring database, every member is a master to them.
+    return this.isEnabled && !this.serving.isLed ? undefined : this.replication?.view;
+  }
+
+  /** To be called several times a second. */
+  tick(): void {
+    this.replication?.tick();
+    this.news.tick();
   }
 }

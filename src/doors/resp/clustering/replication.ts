@@ -11,8 +11,8 @@ export interface ReplicationParts {
 
 export interface Follower {
   readonly member: ServingMember;
-  /** Up to where it holds the log. */
-  readonly offset: number;
+  /** Up to where it holds the log; undefined until it has confirmed an entry to this leader. */
+  readonly offset: number | undefined;
   /** How long it has not held all that was committed, in s. */
   readonly lagSeconds: number;
 }
@@ -82,7 +82,7 @@ export class Replication {
       .filter(({ isSelf, isUp }) => !isSelf && isUp)
       .map((member) => ({
         member,
-        offset: status?.members.find(({ node }) => node === member.place)?.matches ?? 0,
+        offset: status?.members.find(({ node }) => node === member.place)?.matches,
         lagSeconds: this.lagOf(member.place),
       }));
     return { role: "master", self: all.find(({ isSelf }) => isSelf), offset, followers };

@@ -21,6 +21,8 @@ export interface ServingParts {
   readonly clientAddress: () => HostPort | undefined;
   /** Forty hexadecimal digits that name a node that is alone. */
   readonly runId: string;
+  /** The setting --cluster-enabled. */
+  readonly isEnabled: boolean;
 }
 
 export interface ServingMember {
@@ -31,6 +33,7 @@ export interface ServingMember {
   /** Where other members connect; 0: nowhere. */
   readonly peerPort: number;
   readonly datacenter: string;
+  readonly rack: string;
   /** As groups name it. */
   readonly place: string;
   readonly isSelf: boolean;
@@ -62,7 +65,7 @@ export class ServingMembers {
 
   /** Whether there is anything to choose from: clients of Redis Cluster are told of the members. */
   get isCluster(): boolean {
-    return this.#parts.members !== undefined || this.isLed;
+    return this.#parts.members !== undefined || this.isLed || this.#parts.isEnabled;
   }
 
   /** Whether one member leads: the database that clients begin with is strict. */
@@ -99,7 +102,14 @@ export class ServingMembers {
     if (own === undefined) return [];
     return [
       {
-        ...{ id: runId, address: placed(own, local), peerPort: 0, datacenter: "", place: "" },
+        ...{
+          id: runId,
+          address: placed(own, local),
+          peerPort: 0,
+          datacenter: "",
+          rack: "",
+          place: "",
+        },
         ...{ isSelf: true, isUp: true, since: 0 },
       },
     ];
@@ -123,22 +133,32 @@ export class ServingMembers {
     return (this.isLed ? this.leaderAmong(all) : undefined) ?? all.find(({ isSelf }) => isSelf);
   }
 
-  /** Who serves which slots. */
-  shards(all: readonly ServingMember[]): readonly Shard[] {
-    const master = this.master(all);
+  /**
+   * Returns the members that form one Redis Cluster with this node: all of them in strict databases,
+   * and those of this datacenter in a ring, because each datacenter serves all slots.
+   */
+  cluster(session?: Session): readonly ServingMember[] {
+    const all = this.all(session);
+    if (this.isLed) return all;
+    const self = all.find(({ isSelf }) => isSelf);
+    return all.filter(({ datacenter }) => datacenter === self?.datacenter);
+  }
+
+  /** Returns who serves which slots. `near`: the result of cluster(). */
+  shards(near: readonly ServingMember[]): readonly Shard[] {
+    const master = this.master(near);
     if (master === undefined) return [];
-    const others = (first: ServingMember, among: readonly ServingMember[]) => [
-      first,
-      ...among.filter((member) => member !== first && member.isUp),
-    ];
-    if (this.isLed) return [{ from: 0, to: SLOTS - 1, members: others(master, all) }];
-    // Every member of the datacenter has its part. What one leaves behind that is gone goes to the next, and all others stay where they are.
-    const near = all.filter(({ datacenter }) => datacenter === master.datacenter);
+    if (this.isLed) {
+      const replicas = near.filter((member) => member !== master && member.isUp);
+      return [{ from: 0, to: SLOTS - 1, members: [master, ...replicas] }];
+    }
+    // Every member of a ring is a master without replicas, since clients allow one role per node.
+    // The slots of a member that is down go to the next member, and all other slots stay in place.
     const startOf = (index: number) => Math.ceil((index * SLOTS) / near.length);
     return near.map((_, index) => {
       const inTurn = [...near.slice(index), ...near.slice(0, index)];
       const first = inTurn.find(({ isUp }) => isUp) ?? master;
-      return { from: startOf(index), to: startOf(index + 1) - 1, members: others(first, inTurn) };
+      return { from: startOf(index), to: startOf(index + 1) - 1, members: [first] };
     });
   }
 }
@@ -157,7 +177,14 @@ function memberOf(
     {
       id: member.id.repeat(Math.ceil(ID_DIGITS / member.id.length)).slice(0, ID_DIGITS),
       address: placed(told, isSelf && isAnywhere(host) ? local : host),
-      ...{ peerPort: port, datacenter: member.datacenter, place: placeName(member), isSelf, since },
+      ...{
+        peerPort: port,
+        datacenter: member.datacenter,
+        rack: member.rack,
+        place: placeName(member),
+        isSelf,
+        since,
+      },
       isUp: (isSelf || state !== "down") && life !== "leaving" && life !== "left",
     },
   ];

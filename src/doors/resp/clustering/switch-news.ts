@@ -1,4 +1,8 @@
-/** Tells clients that follow a Sentinel when another member leads: the messages that a Sentinel publishes then. Each member tells its own clients. */
+/**
+ * Decides which member SENTINEL names as the master, and publishes the messages of a Redis Sentinel
+ * when that changes. Some clients, such as Jedis, learn of a failover only from +switch-master.
+ * Each member publishes to its own clients.
+ */
 import type { Channels } from "../messages/channels.ts";
 import type { AgreedDatabases } from "../strict-group.ts";
 import type { ServingMember, ServingMembers } from "./serving-members.ts";
@@ -7,7 +11,7 @@ export interface SwitchNewsParts {
   readonly strict: AgreedDatabases | undefined;
   readonly serving: ServingMembers;
   readonly channels: Pick<Channels, "tell">;
-  /** Of the cluster; undefined for a node that is alone. */
+  /** Of the cluster; undefined for a standalone node. */
   readonly name: string | undefined;
 }
 
@@ -22,12 +26,17 @@ export class SwitchNews {
   readonly #parts: SwitchNewsParts;
   /** What clients call the master: any name means this cluster. */
   readonly #names: Set<string>;
-  #leader: ServingMember | undefined;
+  /** In strict databases: the master that clients know from this member. */
+  #master: ServingMember | undefined;
+  /** In a ring: the members that were up at the last check. */
+  #up: readonly ServingMember[] = [];
+  /** Whether a client has asked for the master. Until then, only elections are followed. */
+  #isWatched = false;
 
   constructor(parts: SwitchNewsParts) {
     this.#parts = parts;
     this.#names = new Set([parts.name ?? DEFAULT_NAME, DEFAULT_NAME]);
-    parts.strict?.group.onLeader(() => this.#look());
+    parts.strict?.group.onLeader(() => this.#followLeader());
   }
 
   /** What the master is called: some clients look for theirs in a list. */
@@ -40,28 +49,73 @@ export class SwitchNews {
     if (this.#names.size < MAX_NAMES) this.#names.add(name);
   }
 
-  #look(): void {
+  /**
+   * Returns the master that SENTINEL names. During an election this is the previous leader, as in
+   * Redis, so the answer never changes without a +switch-master message.
+   */
+  master(all: readonly ServingMember[]): ServingMember | undefined {
     const { serving } = this.#parts;
+    this.#isWatched = true;
+    this.tick();
+    if (!serving.isLed) return serving.master(all);
+    this.#master ??= serving.master(all);
+    const master = this.#master;
+    return (
+      master && (all.find(({ place }) => place === master.place) ?? { ...master, isUp: false })
+    );
+  }
+
+  /** To be called several times a second. */
+  tick(): void {
+    const { serving, strict } = this.#parts;
+    if (serving.isLed) {
+      // The client address of a leader can arrive after its election.
+      const leader = strict!.group.leader;
+      if (this.#isWatched || (leader !== undefined && leader !== this.#master?.place)) {
+        this.#followLeader();
+      }
+    } else if (this.#isWatched) this.#followRing();
+  }
+
+  #followLeader(): void {
+    const { serving } = this.#parts;
+    if (!serving.isLed) return;
     const all = serving.all();
     const leader = serving.leaderAmong(all);
-    const before = this.#leader;
-    if (leader === undefined || !serving.isLed) return;
-    this.#leader = leader;
-    if (before === undefined || before.place === leader.place) return;
-    // Clients of a process that has ended connect again already, and this would disturb them.
-    if (all.find(({ place }) => place === before.place)?.isUp !== true) return;
+    if (leader === undefined) return;
+    const before = this.#master;
+    this.#master = leader;
+    const isSame = before?.isSelf === true ? leader.isSelf : before && at(before) === at(leader);
+    if (isSame === false) this.#announce(before!, leader, all);
+  }
+
+  /** In a ring every member names itself, so it offers itself in place of a member that is gone. */
+  #followRing(): void {
+    const near = this.#parts.serving.cluster();
+    const up = near.filter(({ isUp }) => isUp);
+    const gone = this.#up.find(({ id }) => !up.some((member) => member.id === id));
+    this.#up = up;
+    const self = up.find(({ isSelf }) => isSelf);
+    // A member that is cut off must not attract the clients of the others.
+    if (gone !== undefined && self !== undefined && up.length * 2 >= near.length) {
+      this.#announce(gone, self, up);
+    }
+  }
+
+  #announce(before: ServingMember, master: ServingMember, all: readonly ServingMember[]): void {
     for (const name of this.#names) {
-      const [old, now] = [before, leader].map(({ address }) => `${address.host} ${address.port}`);
-      this.#tell("+switch-master", `${name} ${old} ${now}`);
-      for (const { address, place } of all) {
-        if (place === leader.place) continue;
-        const { host, port } = address;
-        this.#tell("+slave", `slave ${host}:${port} ${host} ${port} @ ${name} ${now}`);
+      this.#publish("+switch-master", `${name} ${at(before)} ${at(master)}`);
+      for (const member of all) {
+        if (member === master) continue;
+        const { host, port } = member.address;
+        this.#publish("+slave", `slave ${host}:${port} ${at(member)} @ ${name} ${at(master)}`);
       }
     }
   }
 
-  #tell(channel: string, text: string): void {
+  #publish(channel: string, text: string): void {
     this.#parts.channels.tell("channel", TEXT.encode(channel), TEXT.encode(text));
   }
 }
+
+const at = ({ address }: ServingMember): string => `${address.host} ${address.port}`;

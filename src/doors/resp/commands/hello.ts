@@ -4,7 +4,6 @@ import type { RespWriter } from "../../../codec/resp-writer.ts";
 import { CommandError, NO_KEYS } from "../../../store/commands/command.ts";
 import { readInteger } from "../../../store/commands/parse.ts";
 import { checkClientName } from "../client-name.ts";
-import type { Session } from "../session.ts";
 import type { SessionCall, SessionCommand } from "../session-command.ts";
 import { REDIS_VERSION } from "../versions.ts";
 
@@ -30,7 +29,7 @@ export const hello: SessionCommand = {
       if (name !== undefined) session.name = name;
       session.protocol = protocol;
       reply.protocol = protocol;
-      describe(session, reply);
+      describe(call, reply);
     };
     if (password !== 0) {
       const shown = { user: args.text(password - 1), secret: args.view(password) };
@@ -74,7 +73,8 @@ function readOptions({ args }: SessionCall): { password: number; name: string | 
   return { password, name };
 }
 
-function describe(session: Session, reply: RespWriter): void {
+function describe({ host, session }: SessionCall, reply: RespWriter): void {
+  const { isEnabled, role } = host.clustering;
   reply.map(7);
   reply.bulk("server");
   // What every client expects here; INFO says which server it is.
@@ -86,9 +86,9 @@ function describe(session: Session, reply: RespWriter): void {
   reply.bulk("id");
   reply.integer(session.facts.id);
   reply.bulk("mode");
-  reply.bulk("standalone");
+  reply.bulk(isEnabled ? "cluster" : "standalone");
   reply.bulk("role");
-  reply.bulk("master");
+  reply.bulk(role?.role === "slave" ? "replica" : "master");
   reply.bulk("modules");
   reply.array(0);
 }

@@ -16,7 +16,7 @@ export const role: SessionCommand = {
   dangerous: true,
   redisServer: { isLocalInRing: true },
   run({ host, reply }) {
-    const view = host.clustering.replication?.view;
+    const view = host.clustering.role;
     if (view?.role === "slave") {
       reply.array(5);
       reply.bulk("slave");
@@ -26,7 +26,7 @@ export const role: SessionCommand = {
       reply.integer(view.offset);
       return;
     }
-    const followers = view?.followers ?? [];
+    const followers = view?.followers.filter(({ offset }) => offset !== undefined) ?? [];
     reply.array(3);
     reply.bulk("master");
     reply.integer(view?.offset ?? 0);

@@ -19,8 +19,9 @@ export const select: SessionCommand = {
   ofConnection: true,
   isForAnyTicket: true,
   redisServer: { way: "select" },
-  run({ session, args, reply }) {
+  run({ host, session, args, reply }) {
     session.database = selectedBy(args);
+    host.clustering.shares.exempt(session);
     reply.ok();
   },
 };

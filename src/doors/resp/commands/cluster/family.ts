@@ -28,7 +28,8 @@ export function ofMembers(
 ): SessionCommand {
   return ofCluster({ isForAnyTicket: true, ...facts }, (call) => {
     const { host, session, inTransaction } = call;
-    const answer = (reply: RespWriter) => write(reply, host.clustering.serving.all(session), call);
+    const answer = (reply: RespWriter) =>
+      write(reply, host.clustering.serving.cluster(session), call);
     const led = inTransaction ? undefined : host.clustering.serving.whenLed();
     if (led !== undefined) return led.then(() => answer);
     answer(call.reply);

@@ -13,8 +13,9 @@ export const nodes: SessionCommand = ofMembers(
     summary: "Returns all members in the form of Redis Cluster, one in each line.",
   },
   (reply, all, call) => {
-    // It asks every server, and would then use no other database than 0.
-    if (call.session.library.startsWith("SE.Redis") && !call.host.clustering.serving.isLed) {
+    // StackExchange.Redis asks every server, and would then use no other database than 0.
+    const { serving, isEnabled } = call.host.clustering;
+    if (call.session.library.startsWith("SE.Redis") && !serving.isLed && !isEnabled) {
       reply.error("ERR This instance has cluster support disabled");
       return;
     }

@@ -2,14 +2,16 @@
 
 import type { Arguments } from "../../../../store/arguments.ts";
 import { NO_KEYS } from "../../../../store/commands/command.ts";
+import type { Session } from "../../session.ts";
 import type { CommandHost, SessionCommand } from "../../session-command.ts";
 import { backend } from "./backend.ts";
 import { clients } from "./clients.ts";
+import { cluster } from "./cluster.ts";
 import { commandstats, errorstats } from "./commandstats.ts";
 import { cpu } from "./cpu.ts";
 import { keyspace } from "./keyspace.ts";
 import { memory } from "./memory.ts";
-import { cluster, modules } from "./none.ts";
+import { modules } from "./modules.ts";
 import { persistence } from "./persistence.ts";
 import { replication } from "./replication.ts";
 import { ring } from "./ring.ts";
@@ -32,8 +34,8 @@ export const info: SessionCommand = {
   redisServer: { way: "info" },
   dynomite: { isPassedOn: true },
   tellsOfAll: (args) => sectionsIn(args).some((name) => OF_ALL_COMMANDS.has(name)),
-  run({ host, args, reply }) {
-    reply.verbatim("txt", infoText(host, sectionsIn(args)));
+  run({ host, session, args, reply }) {
+    reply.verbatim("txt", infoText(host, sectionsIn(args), session));
   },
 };
 
@@ -43,7 +45,11 @@ const sectionsIn = (args: Arguments): string[] =>
   Array.from({ length: args.length - 1 }, (_, index) => args.word(index + 1));
 
 /** The text of the sections named, in the order of the table; none named: the default ones. */
-export function infoText(host: CommandHost, asked: readonly string[] = []): string {
+export function infoText(
+  host: CommandHost,
+  asked: readonly string[] = [],
+  session?: Session,
+): string {
   const names = new Set(asked.length === 0 ? ["default"] : asked);
   const all = names.has("all") || names.has("everything");
   const byDefault = names.has("default");
@@ -51,7 +57,7 @@ export function infoText(host: CommandHost, asked: readonly string[] = []): stri
     (section) => all || (byDefault && section.byDefault) || names.has(section.title.toLowerCase()),
   )
     .map((section) => {
-      const lines = section.lines(host).map(([name, value]) => `${name}:${value}\r\n`);
+      const lines = section.lines(host, session).map(([name, value]) => `${name}:${value}\r\n`);
       return `# ${section.title}\r\n${lines.join("")}`;
     })
     .join("\r\n");

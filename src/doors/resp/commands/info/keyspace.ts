@@ -1,16 +1,20 @@
 // INFO keyspace: the databases that hold keys.
 
-import type { Section } from "./section.ts";
+import type { Line, Section } from "./section.ts";
 
 export const keyspace: Section = {
   title: "Keyspace",
   byDefault: true,
-  lines: ({ store, strict }) =>
-    store.databases
-      .map((database) => strict?.storeOf(database.index)?.databases[database.index] ?? database)
-      .filter((database) => database.size !== 0)
-      .map((database) => [
-        `db${database.index}`,
-        `keys=${database.size},expires=${database.volatileSize},avg_ttl=${database.meanTimeToLive},keys_with_volatile_items=${database.withFieldsSize}`,
-      ]),
+  lines: ({ store, strict, clustering }, session) =>
+    store.databases.flatMap((own): Line[] => {
+      const { index } = own;
+      const database = strict?.storeOf(index)?.databases[index] ?? own;
+      if (database.size === 0) return [];
+      const stored = [database.size, database.volatileSize, database.withFieldsSize];
+      const [keys, expires, withFields] =
+        database === own ? clustering.shares.ofStored(session, stored) : stored;
+      if (keys === 0) return [];
+      const counts = `keys=${keys},expires=${expires},avg_ttl=${database.meanTimeToLive}`;
+      return [[`db${index}`, `${counts},keys_with_volatile_items=${withFields}`]];
+    }),
 };

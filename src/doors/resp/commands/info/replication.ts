@@ -6,7 +6,7 @@ export const replication: Section = {
   title: "Replication",
   byDefault: true,
   lines: ({ runId, clustering }) => {
-    const view = clustering.replication?.view;
+    const view = clustering.role;
     if (view === undefined) return [["role", "master"], ["connected_slaves", 0], ...rest(runId, 0)];
     return view.role === "master" ? leaderLines(view, runId) : followerLines(view, runId);
   },
@@ -18,7 +18,9 @@ function leaderLines({ self, offset, followers }: Leading, runId: string): reado
     ["connected_slaves", followers.length],
     ...followers.map(({ member: { address }, offset: held, lagSeconds }, index): Line => {
       const at = `ip=${address.host},port=${address.port}`;
-      return [`slave${index}`, `${at},state=online,offset=${held},lag=${lagSeconds}`];
+      // Redis reports this state for a replica whose synchronization has not started.
+      const state = held === undefined ? "wait_bgsave" : "online";
+      return [`slave${index}`, `${at},state=${state},offset=${held ?? 0},lag=${lagSeconds}`];
     }),
     ...rest(self?.id ?? runId, offset),
   ];

@@ -1,5 +1,6 @@
 // What a section of INFO is.
 
+import type { Session } from "../../session.ts";
 import type { CommandHost } from "../../session-command.ts";
 
 export interface Section {
@@ -7,7 +8,8 @@ export interface Section {
   readonly title: string;
   /** Whether INFO shows it when no section is named. */
   readonly byDefault: boolean;
-  lines(host: CommandHost): readonly Line[];
+  /** `session`: the client that asks; undefined for the HTTP endpoint. */
+  lines(host: CommandHost, session?: Session): readonly Line[];
 }
 
 /** Name and value. */

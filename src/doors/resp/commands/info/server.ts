@@ -15,7 +15,7 @@ export const server: Section = {
       ["ringlet_version", facts.version],
       ["redis_git_sha1", "00000000"],
       ["redis_git_dirty", 0],
-      ["redis_mode", "standalone"],
+      ["redis_mode", host.clustering.isEnabled ? "cluster" : "standalone"],
       ["os", facts.platform],
       // Of the addresses of the data.
       ["arch_bits", 32],

@@ -5,7 +5,8 @@ import type { Section } from "./section.ts";
 export const stats: Section = {
   title: "Stats",
   byDefault: true,
-  lines({ statistics, channels }) {
+  lines({ statistics, channels, clustering }, session) {
+    const scope = clustering.shares.scopeOf(session);
     return [
       ["total_connections_received", statistics.acceptedClients],
       ["total_commands_processed", statistics.commands("sinceReset")],
@@ -25,9 +26,9 @@ export const stats: Section = {
       ["evicted_keys", statistics.figureSinceReset("evicted")],
       ["keyspace_hits", statistics.figureSinceReset("hits")],
       ["keyspace_misses", statistics.figureSinceReset("misses")],
-      ["pubsub_channels", channels.counts("channel").size],
-      ["pubsub_patterns", channels.counts("pattern").size],
-      ["pubsubshard_channels", channels.counts("shard").size],
+      ["pubsub_channels", channels.counts("channel", scope).size],
+      ["pubsub_patterns", channels.counts("pattern", scope).size],
+      ["pubsubshard_channels", channels.counts("shard", scope).size],
       ["latest_fork_usec", 0],
       ["total_forks", 0],
       ["tracking_total_keys", 0],

@@ -3,7 +3,12 @@
 import { fromLatin1 } from "../../../../base/latin1.ts";
 import type { SubscriptionKind } from "../../../../ring/messages/audience.ts";
 import { matchesGlob } from "../../../../store/commands/glob.ts";
-import { container, type SessionCommand, subcommand } from "../../session-command.ts";
+import {
+  container,
+  type SessionCall,
+  type SessionCommand,
+  subcommand,
+} from "../../session-command.ts";
 
 const FAMILY = { group: "pubsub", flags: ["pubsub", "loading", "stale"] } as const;
 
@@ -29,8 +34,8 @@ export const pubsub: SessionCommand = container(
         since: "2.8.0",
         summary: "Returns how many patterns clients have subscribed to.",
       },
-      ({ host, reply }) => {
-        reply.integer(host.channels.counts("pattern").size);
+      (call) => {
+        call.reply.integer(countsFor(call, "pattern").size);
       },
     ),
     countsOf("channel", {
@@ -55,29 +60,34 @@ export const pubsub: SessionCommand = container(
 
 type Facts = Pick<SessionCommand, "name" | "syntax" | "since" | "summary">;
 
+const countsFor = ({ host, session }: SessionCall, kind: SubscriptionKind) =>
+  host.channels.counts(kind, host.clustering.shares.scopeOf(session));
+
 function namesOf(kind: SubscriptionKind, facts: Omit<Facts, "syntax">): SessionCommand {
   const complexity = "O(N), N being the number of channels";
-  return subcommand(
-    FAMILY,
-    { ...facts, arity: -2, syntax: "[pattern]", complexity },
-    ({ host, args, reply }) => {
-      const names = [...host.channels.counts(kind).keys()].map(fromLatin1);
-      const pattern = args.length > 2 ? args.bytes(2) : undefined;
-      const found =
-        pattern === undefined ? names : names.filter((name) => matchesGlob(pattern, name));
-      reply.array(found.length);
-      for (const name of found) reply.bulk(name);
-    },
-  );
+  return subcommand(FAMILY, { ...facts, arity: -2, syntax: "[pattern]", complexity }, (call) => {
+    const { args, reply } = call;
+    const names = [...countsFor(call, kind).keys()].map(fromLatin1);
+    const pattern = args.length > 2 ? args.bytes(2) : undefined;
+    const found =
+      pattern === undefined ? names : names.filter((name) => matchesGlob(pattern, name));
+    reply.array(found.length);
+    for (const name of found) reply.bulk(name);
+  });
 }
 
 function countsOf(kind: SubscriptionKind, facts: Facts): SessionCommand {
   const complexity = "O(N), N being the number of channels that are asked about";
-  return subcommand(FAMILY, { ...facts, arity: -2, complexity }, ({ host, args, reply }) => {
-    reply.array((args.length - 2) * 2);
-    for (let i = 2; i < args.length; i++) {
-      reply.bulk(args.view(i));
-      reply.integer(host.channels.count(kind, args.text(i)));
-    }
-  });
+  return subcommand(
+    FAMILY,
+    { ...facts, arity: -2, complexity },
+    ({ host, session, args, reply }) => {
+      const scope = host.clustering.shares.scopeOf(session);
+      reply.array((args.length - 2) * 2);
+      for (let i = 2; i < args.length; i++) {
+        reply.bulk(args.view(i));
+        reply.integer(host.channels.count(kind, args.text(i), scope));
+      }
+    },
+  );
 }

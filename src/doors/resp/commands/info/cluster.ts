@@ -1,0 +1,9 @@
+// INFO cluster: whether the node presents itself as a Redis Cluster node (--cluster-enabled).
+
+import type { Section } from "./section.ts";
+
+export const cluster: Section = {
+  title: "Cluster",
+  byDefault: true,
+  lines: ({ clustering }) => [["cluster_enabled", clustering.isEnabled ? 1 : 0]],
+};
