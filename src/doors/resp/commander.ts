@@ -247,7 +247,7 @@ export class Commander implements CommandHost {
       this.#refuse(session, row, error, reply);
       return undefined;
     }
-    if (!this.#inTransaction && this.pause.holds(session, row))
+    if (!this.#inTransaction && this.pause.holds(session, row, args, this))
       return this.#holdBack(session, args);
     if (this.monitors.areThere && !this.#inTransaction) this.monitors.tell(session, row, args);
     if (session.transaction !== undefined && !row.facts.isRunInMulti) {

@@ -2,7 +2,7 @@
 
 import { fromLatin1 } from "../../../../base/latin1.ts";
 import type { SubscriptionKind } from "../../../../ring/messages/audience.ts";
-import { matchesGlob } from "../../../../store/commands/glob.ts";
+import { Glob } from "../../../../store/commands/glob.ts";
 import {
   container,
   type SessionCall,
@@ -68,9 +68,8 @@ function namesOf(kind: SubscriptionKind, facts: Omit<Facts, "syntax">): SessionC
   return subcommand(FAMILY, { ...facts, arity: -2, syntax: "[pattern]", complexity }, (call) => {
     const { args, reply } = call;
     const names = [...countsFor(call, kind).keys()].map(fromLatin1);
-    const pattern = args.length > 2 ? args.bytes(2) : undefined;
-    const found =
-      pattern === undefined ? names : names.filter((name) => matchesGlob(pattern, name));
+    const pattern = args.length > 2 ? new Glob(args.bytes(2)) : undefined;
+    const found = pattern === undefined ? names : names.filter((name) => pattern.matches(name));
     reply.array(found.length);
     for (const name of found) reply.bulk(name);
   });
