@@ -1,6 +1,7 @@
 /** A command of a client as the ring gets it. */
-import type { KeyFilter } from "../all-keys/gather.ts";
 import type { ConsistencyLevel } from "../quorum/levels.ts";
+
+export type KeyFilter = (key: Uint8Array) => boolean;
 
 /** What a client has chosen that its commands depend on. */
 export interface ClientOptions {

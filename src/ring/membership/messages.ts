@@ -93,7 +93,7 @@ export interface TopologyAnswers {
   readonly join: {
     readonly document: TopologyDocument;
     readonly self: number;
-    /** Set if the node has no authentication: whether a member does. Older releases omit it. */
+    /** Whether the cluster requires clients to authenticate. Older releases omit it. */
     readonly membersRequireAuth?: boolean | undefined;
   };
 }

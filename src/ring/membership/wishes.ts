@@ -42,9 +42,11 @@ export class MemberWishes {
     try {
       const refusal = this.#parts.refusalOf(wish);
       if (refusal !== undefined) throw refused(refusal);
-      const membersRequireAuth = requiresAuth === true ? undefined : await this.#anyRequiresAuth();
+      const membersRequireAuth =
+        requiresAuth === false ? await this.#anyRequiresAuth() : this.#parts.requiresAuth();
       const same = this.#memberAt(wish.address);
-      if (membersRequireAuth === true) this.#checkUnprotected(name, same, requiresAuth);
+      if (membersRequireAuth && requiresAuth !== true)
+        this.#checkUnprotected(name, same, requiresAuth);
       if (same !== undefined) {
         if (!this.#parts.peers.isUp(same))
           return { document: this.#keeper.document, self: same.index, membersRequireAuth };

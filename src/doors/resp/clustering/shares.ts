@@ -3,7 +3,7 @@
  * DBSIZE, KEYS and PUBSUB NUMSUB to every master and add up the replies, so each member must answer
  * for a different part of the cluster.
  */
-import type { KeyFilter } from "../../../ring/all-keys/gather.ts";
+import type { KeyFilter } from "../../../ring/commands/client-command.ts";
 import type { Session } from "../session.ts";
 import { keySlot } from "./key-slot.ts";
 import type { ServingMembers } from "./serving-members.ts";
