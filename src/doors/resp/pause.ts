@@ -35,15 +35,8 @@ export class Pause {
   }
 
   /** Whether a command of a session must wait. */
-  holds(session: Session, row: CatalogueRow, args?: Arguments, node?: PausedNode): boolean {
+  holds(session: Session, row: CatalogueRow, args: Arguments, node: PausedNode): boolean {
     if (this.#mode === undefined) return false;
-    if (args === undefined || node === undefined) {
-      return (
-        this.#mode === "all" ||
-        row.write ||
-        (row.fullName === "exec" && session.transaction?.writes === true)
-      );
-    }
     return this.#mode === "all" || waitsInWritePause(node, session, row, args);
   }
 

@@ -7,6 +7,7 @@ import type { ScanOptions } from "../../store/commands/scan-options.ts";
 import { replyTooLong } from "../../store/reply.ts";
 import { KeptReplies } from "../../store/slices/kept-replies.ts";
 import { runNow } from "../../store/slices/steps.ts";
+import type { KeyFilter } from "../commands/client-command.ts";
 import type { RequestOptions } from "../commands/execute-request.ts";
 import type { RingContext } from "../commands/ring-context.ts";
 import { memberName } from "../placement/member.ts";
@@ -26,8 +27,6 @@ import { GatherView } from "./gather-view.ts";
 import { isShort, SCAN_START, ScanCursors } from "./scan-cursor.ts";
 import { ScanWalk } from "./scan-walk.ts";
 import { ScannedKeys } from "./scanned-keys.ts";
-
-export type KeyFilter = (key: Uint8Array) => boolean;
 
 export interface GatherOptions extends RequestOptions {
   /** Limits the command to some keys (--cluster-enabled); undefined: all keys. */

@@ -216,6 +216,3 @@ function setBits(words: number[], low: number, high: number): void {
 }
 
 const lowerCase = (byte: number): number => (byte >= 65 && byte <= 90 ? byte + 32 : byte);
-
-export const matchesGlob = (pattern: Uint8Array, text: Uint8Array): boolean =>
-  new Glob(pattern).matches(text);
