@@ -9,6 +9,7 @@ export const KERNEL_ORDER: FolderOrder = {
   entries: [
     // What a module has, memory, time and chance.
     "features.ts",
+    "intact.ts",
     "memory",
     "clock.ts",
     "random.ts",
