@@ -1,5 +1,14 @@
 /** The directory of `--data`: one node's, and no other process's while that runs. */
-import { accessSync, constants, existsSync, mkdirSync, readdirSync } from "node:fs";
+import {
+  accessSync,
+  chmodSync,
+  constants,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  statSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -13,7 +22,7 @@ import { keptFiles } from "../../store/disk/files.ts";
 import { Manifest, readManifest } from "../../store/disk/manifest.ts";
 import { AREA, type Persistence } from "../../store/persistence.ts";
 import { refuseLeftOut } from "../../strict/left-out.ts";
-import { type DirectoryLock, lockDirectory } from "./directory-lock.ts";
+import { type DirectoryLock, LOCK_NAME, lockDirectory } from "./directory-lock.ts";
 import { DiskFolder } from "./disk-folder.ts";
 import { syncedTransaction } from "./lmdb-check.ts";
 import { LMDB_FILE } from "./lmdb-persistence.ts";
@@ -59,7 +68,7 @@ export async function openDataFolder(
 ): Promise<DataFolder> {
   let names: string[];
   try {
-    makeFolder(folder);
+    makeFolder(folder, 0o700);
     names = readdirSync(folder);
   } catch (cause) {
     throw unusable(folder, cause);
@@ -140,6 +149,7 @@ async function openLocked(
     keepFunctions: (libraries) => keepFunctions(libraries, persistence),
     begun: async () => {
       hasBegun = true;
+      restrictModes(folder, log);
       if (wasMarked === undefined) await persistence.write([{ kind: "put", ...MARK }], false);
     },
     close: async () => {
@@ -148,6 +158,36 @@ async function openLocked(
     },
   };
 }
+
+/** Takes access away from other users, who had it in directories of older releases and in copies. */
+function restrictModes(folder: string, log: Logger): void {
+  if (process.platform === "win32") return;
+  const names = readdirSync(folder).filter((name) => !LOCK_NAME.test(name));
+  for (const name of names.filter((name) => OURS.test(name))) {
+    const path = join(folder, name);
+    try {
+      const stats = lstatSync(path, { throwIfNoEntry: false });
+      if (stats?.isFile() && (stats.mode & OTHER_USERS) !== 0) chmodSync(path, 0o600);
+    } catch (error) {
+      log.warn("Other users can access a data file, and its mode cannot be changed to 0600.", {
+        path,
+        reason: (error as Error).message,
+      });
+    }
+  }
+  // A directory that holds anything else, or that is shared like /tmp, is not the node's to change.
+  const { mode } = statSync(folder);
+  const isOurs = names.every((name) => OURS.test(name)) && (mode & STICKY) === 0;
+  try {
+    if (isOurs && (mode & OTHER_USERS) !== 0) chmodSync(folder, 0o700);
+  } catch {
+    // A mounted volume often belongs to another user. The modes of the files protect the data.
+  }
+}
+
+/** Bits of a file mode. */
+const OTHER_USERS = 0o077;
+const STICKY = 0o1000;
 
 /** A node has had its data here, and all other files are gone. */
 function tellOfMissingTable(folder: string, log: Logger, mayGoOn: boolean): void {
@@ -173,9 +213,14 @@ function noteTransaction(folder: string): Promise<void> {
 const MARK = { key: Uint8Array.of(AREA.identity), value: Uint8Array.of(2) };
 
 /** Makes a directory and those above it. (With `recursive`, mkdirSync() never returns where a file system has no room for any, as /proc.) */
-function makeFolder(folder: string): void {
+function makeFolder(folder: string, mode: number): void {
   if (existsSync(folder)) return;
   const above = dirname(folder);
-  if (above !== folder) makeFolder(above);
-  mkdirSync(folder);
+  if (above !== folder) makeFolder(above, 0o777);
+  try {
+    mkdirSync(folder, { mode });
+  } catch (error) {
+    // Another node may be starting at the same time.
+    if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
+  }
 }

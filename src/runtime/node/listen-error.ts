@@ -1,4 +1,5 @@
 /** Why an address could not be listened on, and what to do. */
+import cluster from "node:cluster";
 import { RingletError } from "../../base/errors.ts";
 
 /** An address could not be listened on. `code`: LISTEN_IN_USE, LISTEN_DENIED, LISTEN_NO_ADDRESS or LISTEN_FAILED. */
@@ -13,7 +14,9 @@ export function listenError(host: string, port: number, error: SystemError): Lis
     case "EADDRINUSE":
       return new ListenError(
         "LISTEN_IN_USE",
-        `${at} is in use by another program; stop it or choose another port`,
+        cluster.isWorker
+          ? `${at} is in use by another program or another worker. Workers of node:cluster or PM2 cannot share a node's port, because each would have its own data. Start one node, and connect the workers to it as clients`
+          : `${at} is in use by another program; stop it or choose another port`,
         { cause: error },
       );
     case "EACCES":

@@ -27,7 +27,7 @@ export const LMDB_FILE = "ringlet.mdb";
  */
 export async function openLmdb(directory: string): Promise<Persistence> {
   try {
-    mkdirSync(directory, { recursive: true });
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
   } catch (cause) {
     throw failed(`${directory} cannot be made`, cause);
   }
@@ -55,6 +55,8 @@ export async function openLmdbFile(
     rmSync(`${path}-lock`, { force: true });
     const database = lmdb.open({
       path,
+      // The package's types leave this option out.
+      ...{ permissionsMode: 0o600 },
       keyEncoding: "binary",
       encoding: "binary",
       // Its own batch of a turn makes a promise that nobody can catch when a transaction fails.

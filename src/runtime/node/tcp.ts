@@ -45,7 +45,8 @@ export function listenOn(
 ): Promise<Listener> {
   return new Promise((resolve, reject) => {
     server.once("error", (error: SystemError) => reject(listenError(host, port, error)));
-    server.listen({ host, port, backlog: LISTEN_BACKLOG }, () => {
+    // Without `exclusive`, workers of node:cluster would share the port, each with its own data.
+    server.listen({ host, port, backlog: LISTEN_BACKLOG, exclusive: true }, () => {
       server.removeAllListeners("error");
       resolve(listener(server, host));
     });

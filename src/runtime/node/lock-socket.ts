@@ -1,0 +1,59 @@
+/** Unix sockets as locks: the operating system accepts connections exactly as long as the listener lives. */
+import { connect, createServer, type Server } from "node:net";
+
+/** The longest path of a Unix socket that works on all systems. */
+export const MAX_SOCKET_PATH_BYTES = 103;
+/** How long a listener may take to answer, in ms. */
+const ANSWER_MS = 3000;
+/** Errors of connect() which prove that no process listens. */
+const NO_LISTENER = new Set(["ECONNREFUSED", "ENOENT", "ENOTSOCK"]);
+
+/** What a connection to a lock socket found. A "silent" listener is alive, but stopped or busy. */
+export type Probe =
+  | { readonly state: "absent" | "silent" }
+  | { readonly state: "answered"; readonly text: string };
+
+/** Listens at `path`, and sends `answer()` to whoever connects. Undefined: the path exists already. */
+export function listenAt(path: string, answer: () => string): Promise<Server | undefined> {
+  return new Promise((resolve, reject) => {
+    const server = createServer((socket) => {
+      socket.on("error", () => {});
+      // A peer that never closes its side must not delay closing the server.
+      socket.end(answer(), () => socket.destroy());
+    });
+    server.on("error", (error: NodeJS.ErrnoException) => {
+      if (error.code === "EADDRINUSE") resolve(undefined);
+      else reject(error);
+    });
+    // Without `exclusive`, workers of node:cluster would share the socket of their primary.
+    server.listen({ path, exclusive: true }, () => resolve(server.unref()));
+  });
+}
+
+export function closeServer(server: Server): Promise<void> {
+  return new Promise((done) => server.close(() => done()));
+}
+
+/** Connects to the socket at `path`. Takes at most ANSWER_MS. */
+export function probe(path: string): Promise<Probe> {
+  return new Promise((resolve) => {
+    let text = "";
+    const socket = connect(path);
+    const finish = (result: Probe) => {
+      clearTimeout(timer);
+      socket.destroy();
+      resolve(result);
+    };
+    const timer = setTimeout(() => finish({ state: "silent" }), ANSWER_MS);
+    socket.setEncoding("latin1");
+    socket.on("data", (part) => {
+      text += part;
+    });
+    socket.on("end", () => finish({ state: "answered", text }));
+    socket.on("error", ({ code = "" }: NodeJS.ErrnoException) => {
+      // A reset comes from a listener that closed while the connection was waiting.
+      if (code === "ECONNRESET" || code === "EPIPE") finish({ state: "answered", text });
+      else finish({ state: NO_LISTENER.has(code) ? "absent" : "silent" });
+    });
+  });
+}
