@@ -42,7 +42,9 @@ export async function serve(options: ServeOptions): Promise<number> {
   const { keeper } = node.served.node.ring ?? {};
   keeper?.onLeave(() => stop.request(LEFT));
 
-  const reason = await stop.requested;
+  const reason = await Promise.race([stop.requested, node.closed]);
+  // The node has logged the trap.
+  if (typeof reason !== "string") return TRAPPED;
   const leaves = node.served.node.settings.get("leaveOnStop") && keeper !== undefined;
   const hasLeft = reason === LEFT || (leaves && (await leaveFirst(keeper, node.served.node, log)));
   // Who has started one that left before wonders why it ends.
@@ -59,10 +61,13 @@ export async function serve(options: ServeOptions): Promise<number> {
     );
   if (hasLeft) await keeper?.letGo();
   await node.close();
+  if ((await node.closed) !== undefined) return TRAPPED;
   log.info("Stopped.");
   return 0;
 }
 
+/** The exit code after a kernel trap. */
+const TRAPPED = 1;
 const STOPPED = "stopped";
 const LEFT = "it has left the cluster";
 

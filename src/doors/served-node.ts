@@ -9,12 +9,14 @@ import type { RequestLimits } from "../codec/request-writer.ts";
 import { hostOf } from "../link/failure.ts";
 import { RepeatedLog } from "../link/repeated-log.ts";
 import type { NodeClientParts } from "../node/command-client.ts";
-import { MemoryClient } from "../node/memory-client.ts";
+import { MemoryClient, type MemoryClientParts } from "../node/memory-client.ts";
 import type { RingletNode } from "../node/node.ts";
 import { limitsOf } from "../node/request-limits.ts";
 import type { ServerBehind } from "../node/server-behind.ts";
 import type { RingView } from "../ring/report/view.ts";
 import { HeldStream } from "../store/disk/held-stream.ts";
+import { ContainedStream } from "../store/kernel/contained-stream.ts";
+import type { TrapGuard } from "../store/kernel/trap-guard.ts";
 import type { ByteStream, Listener, RefusedStream } from "../transport/stream.ts";
 import { readAdvertised } from "./advertised.ts";
 import { DoorLimits } from "./door-limits.ts";
@@ -106,7 +108,7 @@ export class ServedNode {
   readonly #listeners: Listener[] = [];
   readonly #said: RepeatedLog;
   #isDraining = false;
-  #closed = false;
+  #closed: Promise<void> | undefined;
 
   constructor(parts: ServedNodeParts) {
     const { node, facts, tickets, strict, shutdown } = parts;
@@ -169,6 +171,8 @@ export class ServedNode {
     if (report !== undefined) member!.addMetrics(metrics, report);
     if (node.kept !== undefined) addDiskMetrics(metrics, node.kept, store);
     if (node.entropy !== undefined) addEntropyMetrics(metrics, node.entropy);
+    // The trap has been reported, and an error while closing adds nothing to it.
+    node.traps.onTrap(() => void this.close().catch(() => {}));
   }
 
   /** Lets Redis clients in; resolves to where. Throws RingletError MEMCACHED_BEHIND for a node with a memcached server behind it. */
@@ -188,7 +192,12 @@ export class ServedNode {
 
   /** Takes a client of Redis's protocol, over any stream. */
   accept(stream: ByteStream): void {
-    this.#door.accept(this.held(stream));
+    try {
+      this.#door.accept(this.held(stream));
+    } catch (error) {
+      stream.destroy();
+      this.node.traps.absorb(error);
+    }
   }
 
   /** Has a door end with the node. */
@@ -198,15 +207,17 @@ export class ServedNode {
 
   /** Closes a listener with the node, when all clients are gone. */
   addListener(listener: Listener): void {
-    this.#listeners.push(listener);
+    if (this.#closed === undefined) this.#listeners.push(listener);
+    else void listener.close();
   }
 
   /** The stream of a client whose replies leave when the disk has what they speak of. */
   held(stream: ByteStream): ByteStream {
-    const { kept } = this.node;
+    const { kept, traps } = this.node;
+    const contained = new ContainedStream(stream, traps);
     return kept === undefined
-      ? stream
-      : new HeldStream(stream, kept, this.node.ring === undefined ? "with the turn" : "at once");
+      ? contained
+      : new HeldStream(contained, kept, this.node.ring === undefined ? "with the turn" : "at once");
   }
 
   /** A client could not be let in. */
@@ -235,21 +246,24 @@ export class ServedNode {
 
   /** What a client of this process is made of: its commands go the way of all others'. */
   clientParts(codec: ClientCodec): NodeClientParts {
-    const { runtime, settings } = this.node;
+    const { runtime, settings, traps } = this.node;
     const limits = this.requestLimits;
+    const refusal = this.keepsInMemcached
+      ? { code: "MEMCACHED_BEHIND", message: `${MEMCACHED_BEHIND}; nothing was sent` }
+      : undefined;
     return {
       runtime,
       name: "embedded",
       connect: (introduce) => {
-        const client = new MemoryClient({ codec, limits });
+        const client = new EmbeddedClient({ codec, limits }, traps);
         this.#door.accept(this.held(client), true);
         introduce(client);
         return client;
       },
       password: () => settings.get("password"),
-      refusal: this.keepsInMemcached
-        ? { code: "MEMCACHED_BEHIND", message: `${MEMCACHED_BEHIND}; nothing was sent` }
-        : undefined,
+      get refusal() {
+        return traps.failure ?? refusal;
+      },
     };
   }
 
@@ -282,17 +296,32 @@ export class ServedNode {
   }
 
   /** Closes every connection and listener, and the node. Safe to call again. */
-  async close(): Promise<void> {
-    if (this.#closed) return;
-    this.#closed = true;
+  close(): Promise<void> {
     this.#isDraining = true;
-    for (const door of this.#doors) door.close();
-    await this.node.close();
-    await Promise.all(this.#listeners.map((listener) => listener.close()));
+    this.#closed ??= this.node.traps.despiteTraps([
+      ...this.#doors.map((door) => () => door.close()),
+      () => this.node.close(),
+      () => Promise.all(this.#listeners.map((listener) => listener.close())),
+    ]);
+    return this.#closed;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+}
+
+/** A connection of the application that embeds the node. After a trap, its commands fail with that. */
+class EmbeddedClient extends MemoryClient {
+  readonly #traps: TrapGuard;
+
+  constructor(parts: MemoryClientParts, traps: TrapGuard) {
+    super(parts);
+    this.#traps = traps;
+  }
+
+  protected override lost(): RingletError {
+    return this.#traps.failure ?? super.lost();
   }
 }
 

@@ -26,9 +26,12 @@ import { buildTopology, type Topology } from "../ring/placement/topology.ts";
 import { Ring } from "../ring/ring.ts";
 import type { KeyServer, RingParts } from "../ring/ring-parts.ts";
 import type { ChangeStreams } from "../store/changes/streams.ts";
-import { heldTransport } from "../store/disk/held-transport.ts";
+import { HeldStream } from "../store/disk/held-stream.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { ContainedStream } from "../store/kernel/contained-stream.ts";
+import type { TrapGuard } from "../store/kernel/trap-guard.ts";
 import type { Persistence } from "../store/persistence.ts";
+import { wrapStreams } from "../transport/forwarding-stream.ts";
 import type { Transport } from "../transport/transport.ts";
 import { requireMeansToEncrypt } from "./encryption-rule.ts";
 import { holdEvictionRule } from "./eviction-rule.ts";
@@ -61,6 +64,7 @@ export interface JoiningNode {
   readonly store: EmbeddedStore;
   readonly persistence: Persistence | undefined;
   readonly keeper: Keeper | undefined;
+  readonly traps: TrapGuard;
   /** The server that keeps the keys. */
   readonly server: KeyServer | undefined;
   readonly keptBy: RingParts["keptBy"];
@@ -115,13 +119,18 @@ export class Membership {
   }
 
   /** Links get the wall clock as it is, which they compare with those of other nodes. */
-  join({ store, persistence, keeper, server, keptBy }: JoiningNode): Ring {
+  join({ store, persistence, keeper, traps, server, keptBy }: JoiningNode): Ring {
     const { options, crypto, codec, transport, capabilities, dynomite } = this.#parts;
     return new Ring({
       ...this.#node,
       ...{ clock: this.#clock, placement: this.#placement },
       ...{ store, persistence, server, keptBy, crypto, codec },
-      transport: keeper === undefined ? transport : heldTransport(transport, keeper.table),
+      transport: wrapStreams(transport, (stream) => {
+        const contained = new ContainedStream(stream, traps);
+        return keeper === undefined
+          ? contained
+          : new HeldStream(contained, keeper.table, "at once");
+      }),
       listen: options.listen,
       secret: options.secret,
       security: options.security,

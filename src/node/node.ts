@@ -16,6 +16,7 @@ import { ChangeStreams } from "../store/changes/streams.ts";
 import type { KeptTable } from "../store/disk/kept-table.ts";
 import { EmbeddedStore } from "../store/embedded-store.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
+import { TrapGuard } from "../store/kernel/trap-guard.ts";
 import type { Persistence } from "../store/persistence.ts";
 import { requireUseOfCounters } from "./counter-rule.ts";
 import type { Membership, NodeConfig } from "./membership.ts";
@@ -89,6 +90,8 @@ export class RingletNode {
   readonly kept: KeptTable | undefined;
   /** Memory that it has together with other nodes; undefined where it has its own. */
   readonly share: MemoryShare | undefined;
+  /** Stops the node when one of its kernels traps. */
+  readonly traps: TrapGuard;
   readonly #timer: Timer;
   readonly #onTick: (() => void)[] = [];
   /** Until more of what was flushed is freed. */
@@ -108,21 +111,26 @@ export class RingletNode {
       isMember: parts.cluster !== undefined,
       isBehind: parts.backend !== undefined,
     });
-    const member = parts.cluster?.({ settings, log, runtime: parts.runtime });
-    const runtime = member?.runtime ?? parts.runtime;
+    const traps = new TrapGuard(log);
+    this.traps = traps;
+    const kernel = traps.watch(parts.kernel);
+    const contained = traps.contain(parts.runtime);
+    const member = parts.cluster?.({ settings, log, runtime: contained });
+    const runtime = member?.runtime ?? contained;
     this.runtime = runtime;
     const secret = parts.runtime.randomBytes(SECRET_BYTES);
     const makeStore = () =>
-      new EmbeddedStore(parts.kernel, secret, {
+      new EmbeddedStore(kernel, secret, {
         ceilingBytes: settings.get("ceilingBytes"),
         share: parts.share,
         tombstones: member !== undefined,
       });
-    const kept = parts.table?.({ runtime, log, settings, member, makeStore });
+    const kept = parts.table?.({ runtime, log, settings, member, makeStore, share: parts.share });
     const { store, keeper } = kept ?? { store: makeStore(), keeper: undefined };
     this.store = store;
+    traps.arm();
     this.updateClock();
-    const node = { runtime, log, settings, store, topology: member?.topology };
+    const node = { runtime, log, settings, store, traps, topology: member?.topology };
     this.kept = keeper?.table;
     const changes = new ChangeStreams({
       ...{ store, runtime },
@@ -132,7 +140,7 @@ export class RingletNode {
     this.behind = parts.backend?.(node);
     const { backend, redis, memcached } = this.behind ?? {};
     this.ring = member?.join({
-      ...{ store, persistence, keeper },
+      ...{ store, persistence, keeper, traps },
       server: redis ?? memcached,
       keptBy: KEPT_BY[backend?.options.kind ?? "embedded"],
     });
@@ -152,7 +160,7 @@ export class RingletNode {
     if (this.groups !== undefined) ring?.keeper.followers.add(this.groups);
     if (ring !== undefined) this.behind?.join(ring);
     this.entropy = parts.entropy?.(this);
-    this.#timer = parts.runtime.every(TICK_MS, () => this.#tick());
+    this.#timer = contained.every(TICK_MS, () => this.#tick());
   }
 
   /** The server that keeps the data; undefined where the node itself does. */
@@ -184,16 +192,18 @@ export class RingletNode {
   /** Ends the housekeeping and leaves the other nodes; the data is gone with the node unless a disk has it. */
   async close(): Promise<void> {
     this.#timer.cancel();
-    this.behind?.close();
     this.#freeing?.cancel();
-    this.map.close();
-    this.changeRelay?.close();
-    this.changes.close();
-    await this.entropy?.close();
-    await this.groups?.close();
-    await this.ring?.close();
-    await this.kept?.close();
-    this.share?.leave();
+    await this.traps.despiteTraps([
+      () => this.behind?.close(),
+      () => this.map.close(),
+      () => this.changeRelay?.close(),
+      () => this.changes.close(),
+      () => this.entropy?.close(),
+      () => this.groups?.close(),
+      () => this.ring?.close(),
+      () => this.kept?.close(),
+      () => this.share?.leave(),
+    ]);
   }
 
   #tick(): void {

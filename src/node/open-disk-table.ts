@@ -2,10 +2,12 @@
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
+import type { MemoryShare } from "../base/shared-memory.ts";
 import { placeName } from "../ring/placement/member.ts";
 import type { Topology } from "../ring/placement/topology.ts";
 import type { RingMemory } from "../ring/ring-parts.ts";
 import type { Disk } from "../store/disk/disk.ts";
+import type { LoadLimits } from "../store/disk/entry-taker.ts";
 import type { Owner } from "../store/disk/files.ts";
 import { KeptTable } from "../store/disk/kept-table.ts";
 import type { Restored } from "../store/disk/restore.ts";
@@ -22,6 +24,8 @@ export interface Keeping {
   readonly runtime: Runtime;
   readonly log: Logger;
   readonly settings: Settings;
+  /** Memory that the node shares with other nodes. */
+  readonly share?: MemoryShare | undefined;
 }
 
 /** What keeps the table, and what a member of a ring remembers with it. */
@@ -49,6 +53,7 @@ function openTable(disk: Disk, parts: Keeping): KeptStore {
   const startedAt = runtime.monotonic();
   const { store, restored } = restoredTable({
     ...{ disk, owner, runtime, log, makeStore, isBackedUp },
+    limits: loadLimits(parts),
     acceptsLoss: settings.get("acceptDataLoss"),
   });
   const ms = Math.round(runtime.monotonic() - startedAt);
@@ -68,6 +73,20 @@ function openTable(disk: Disk, parts: Keeping): KeptStore {
     member,
   );
   return { store, keeper: { table, memory: memoryIn(table, member, ranges) } };
+}
+
+/**
+ * Data that fitted below the ceiling can take more while it is loaded: the table file and the changes
+ * after it overlap in time, and memory is laid out differently. Only data that cannot have been
+ * written with these limits is refused.
+ */
+function loadLimits({ settings, share }: Keeping): LoadLimits {
+  const ceilingBytes = settings.get("ceilingBytes");
+  const sharedBytes = share?.linearRoom(0) ?? Number.POSITIVE_INFINITY;
+  return {
+    usualBytes: 0.875 * Math.min(ceilingBytes, sharedBytes),
+    maxBytes: Math.min(3 * ceilingBytes, 1.25 * sharedBytes),
+  };
 }
 
 /** What a member goes on with: nothing where some of what it held may be gone, or it has other ranges now. */

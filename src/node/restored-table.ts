@@ -3,6 +3,7 @@ import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { DataDamage } from "../store/disk/damage.ts";
 import type { Disk } from "../store/disk/disk.ts";
+import type { LoadLimits } from "../store/disk/entry-taker.ts";
 import { type Owner, setAside } from "../store/disk/files.ts";
 import { type Restored, restoreTable } from "../store/disk/restore.ts";
 import { salvageTable } from "../store/disk/salvage.ts";
@@ -15,6 +16,7 @@ export interface TableParts {
   readonly log: Logger;
   /** Makes the store anew: what the last one held is gone. */
   makeStore(): EmbeddedStore;
+  readonly limits: LoadLimits;
   /** Whether others hold all that this node holds: then it can copy that. */
   readonly isBackedUp: boolean;
   /** Whether the node shall go on with what can be read. */
@@ -31,7 +33,7 @@ export function restoredTable(parts: TableParts): RestoredTable {
   const { disk, owner, log, isBackedUp, acceptsLoss } = parts;
   const store = emptyStore(parts);
   try {
-    return { store, restored: restoreTable(store, disk, owner, log) };
+    return { store, restored: restoreTable(store, disk, owner, log, parts.limits) };
   } catch (error) {
     if (!(error instanceof DataDamage)) throw error;
     if (acceptsLoss) return salvagedTable(parts, error.what);
@@ -46,8 +48,8 @@ export function restoredTable(parts: TableParts): RestoredTable {
 }
 
 function salvagedTable(parts: TableParts, reason: string): RestoredTable {
-  const store = emptyStore(parts);
-  const { restored, losses } = salvageTable(store, parts.disk, parts.owner);
+  const { disk, owner, limits } = parts;
+  const { store, restored, losses } = salvageTable(() => emptyStore(parts), disk, owner, limits);
   const { records } = restored;
   const givenUp = losses.length === 0 ? "what is missing" : losses.join(", ");
   parts.log.error("The data is damaged. This node continues with the part that can be read.", {

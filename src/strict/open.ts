@@ -24,6 +24,7 @@ import { Freshness } from "./freshness.ts";
 import { FULL_NAME, NAME } from "./left-out.ts";
 import { StrictMachine } from "./machine.ts";
 import { StrictMember } from "./member.ts";
+import { kernelLimit } from "./memory-limits.ts";
 import { takeRecords } from "./records.ts";
 import { ScriptMessages } from "./script-messages.ts";
 import { addLogScripts, functionInLog, scriptInLog } from "./scripts.ts";
@@ -49,8 +50,9 @@ const LUA_AFTER_MS = 2000;
 
 /** Undefined: the node has none. Throws RingletError STRICT_HAS_DATA, STRICT_BEHIND. */
 export function openStrict(parts: OpeningParts): StrictDatabases | undefined {
-  const { node, makeKernel } = parts;
-  const { settings, runtime, log } = node;
+  const { node } = parts;
+  const { settings, runtime, log, traps } = node;
+  const makeKernel = () => traps.watch(parts.makeKernel());
   const databases = strictDatabasesIn(settings.get("strictDatabases"));
   if (databases.size === 0) return undefined;
   if (node.backend !== undefined) {
@@ -68,7 +70,8 @@ export function openStrict(parts: OpeningParts): StrictDatabases | undefined {
     [...commands, ...memcachedCommands, takeRecords, scriptInLog, functionInLog],
     [],
   );
-  const [ceilingBytes, maxBulkBytes] = [settings.get("ceilingBytes"), settings.get("maxBulkBytes")];
+  const ceilingBytes = kernelLimit(settings.get("ceilingBytes"));
+  const maxBulkBytes = settings.get("maxBulkBytes");
   const border = new Border(databases);
   let opened: StrictDatabases | undefined;
   const machine = new StrictMachine({

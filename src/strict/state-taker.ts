@@ -1,5 +1,6 @@
 /** How a state that lies on a disk, or comes from another member, gets into a table. */
 import type { LogIndex } from "../raft/position.ts";
+import { loadWithoutCeiling } from "../store/disk/ceiling.ts";
 import { EntryTaker } from "../store/disk/entry-taker.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { StatePart } from "./moving-state.ts";
@@ -20,6 +21,10 @@ export interface StateTaker {
 
 /** Takes in frames as a disk has them. Throws OutOfMemory. */
 export function takeFrames(store: EmbeddedStore, frames: Uint8Array): void {
+  loadWithoutCeiling(store.kernel, () => loadFrames(store, frames));
+}
+
+function loadFrames(store: EmbeddedStore, frames: Uint8Array): void {
   const { kernel, memory } = store;
   const pages = Math.ceil((frames.length + 8) / PAGE_BYTES);
   const address = kernel.takePages(pages, 1) >>> 0;

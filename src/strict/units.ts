@@ -11,6 +11,7 @@ import { mayEvict, usedAfterFreeing } from "./eviction.ts";
 import type { LongRead, UnitTaker } from "./feeder.ts";
 import type { StrictMachine } from "./machine.ts";
 import type { StrictMember } from "./member.ts";
+import { admissionLimit } from "./memory-limits.ts";
 import { type Asker, Replies } from "./replies.ts";
 
 /** What came of a unit. */
@@ -31,8 +32,6 @@ export interface UnitsParts {
 const LIMITS = ["maxBulkBytes", "maxMemoryBytes", "ceilingBytes", "requestTimeoutMs"] as const;
 /** How old the time of the log may be for reads of databases with keys that expire, in ms. */
 const FRESH_MS = 5;
-/** Memory that stays free for what a command makes of its arguments. */
-const SPARE_BYTES = 64 * 1024 * 1024;
 const TEXT = new TextEncoder();
 
 export class Units implements UnitTaker {
@@ -71,12 +70,11 @@ export class Units implements UnitTaker {
     const { store } = this.#parts.machine;
     if (store === undefined) return true;
     const { maxMemoryBytes: most, ceilingBytes } = this.#limits;
-    const room = Math.min(most || ceilingBytes, ceilingBytes - bytes - SPARE_BYTES) - bytes;
-    const used = usedAfterFreeing(store, room) + bytes;
-    return (
-      (most === 0 || used <= most || this.#isEvicted(store, bytes, used - most)) &&
-      used + bytes + SPARE_BYTES <= ceilingBytes
-    );
+    // The request is copied into the kernel's memory, and its data is stored from there.
+    if (store.kernel.shrinkTo(admissionLimit(ceilingBytes) - 2 * bytes) === 0) return false;
+    if (most === 0) return true;
+    const used = usedAfterFreeing(store, most - bytes) + bytes;
+    return used <= most || this.#isEvicted(store, bytes, used - most);
   }
 
   /** Whether the leader evicts keys for a write: until then, all that waits for the log may come on top. */

@@ -104,6 +104,11 @@ export interface Node
    * drainTimeoutMs.
    */
   drain(): Promise<number>;
+  /**
+   * Resolves when the node has closed: to undefined after close(), or to a RingletError KERNEL_TRAP if
+   * the node closed by itself because its kernel trapped. Never rejects.
+   */
+  readonly closed: Promise<RingletError | undefined>;
   /** Closes everything. The data is gone with the node, unless it has a directory for it (`dataFolder`). */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
@@ -223,7 +228,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
   } catch (error) {
     await node?.close();
     await data?.close();
-    throw error;
+    throw node?.traps.failure ?? error;
   }
   const migrate: Migrate = async (migration) => {
     const { migrate: move } = await import("../../doors/resp/migration.ts");
@@ -243,6 +248,26 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
           const { listenTls } = await import("./tls.ts");
           return listenTls({ host, port }, clientTls, { accept, refused }, keepAlive);
         };
+  const { traps } = node;
+  let client: FollowingClient | undefined;
+  let closing: Promise<void> | undefined;
+  let hasClosed: (failure: RingletError | undefined) => void;
+  const closed = new Promise<RingletError | undefined>((resolve) => {
+    hasClosed = resolve;
+  });
+  const trapped = new Promise<unknown>((resolve) => traps.onTrap(resolve));
+  const close = () => {
+    closing ??= traps
+      .despiteTraps([
+        () => client?.close(),
+        () => strict?.changes.close(),
+        () => strict?.group.close(),
+        () => served.close(),
+        () => data?.close(),
+      ])
+      .finally(() => hasClosed(traps.failure));
+    return closing;
+  };
   try {
     await node.start();
     await strict?.group.start();
@@ -268,14 +293,9 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
         ...{ codec: await loadCodec(), keepAlive, tls: clientTls },
       }));
     const stats = statsListen && (await http!.listenForOperators(served, statsListen, clientTls));
-    const client = new FollowingClient(served.clientParts(codec));
-    const close = async () => {
-      await client.close();
-      strict?.changes.close();
-      await strict?.group.close();
-      await served.close();
-      await data?.close();
-    };
+    if (traps.failure !== undefined) throw traps.failure;
+    client = new FollowingClient(served.clientParts(codec));
+    traps.onTrap(() => void close().catch(() => {}));
     return {
       get: client.get.bind(client),
       set: client.set.bind(client),
@@ -285,8 +305,12 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
       subscribe: client.subscribe.bind(client),
       ready: async (options) => {
         const { signal } = readOptions(options, READY_OPTIONS);
-        await unlessAborted(node.ring?.whenReady() ?? Promise.resolve(), signal);
-        await unlessAborted(strict?.group.whenReady() ?? Promise.resolve(), signal);
+        const ready = async () => {
+          await node.ring?.whenReady();
+          await strict?.group.whenReady();
+        };
+        await unlessAborted(Promise.race([ready(), trapped]), signal);
+        if (traps.failure !== undefined) throw traps.failure;
       },
       members: () => served.ring?.members() ?? [],
       onMember: (listener) => node.ring?.onMembers(listener) ?? (() => {}),
@@ -322,15 +346,13 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
         await memberTickets?.reload();
       },
       drain: () => served.drain(),
+      closed,
       close,
       [Symbol.asyncDispose]: close,
     };
   } catch (error) {
-    strict?.changes.close();
-    await strict?.group.close();
-    await served.close();
-    await data?.close();
-    throw error;
+    await close();
+    throw traps.failure ?? error;
   }
 }
 

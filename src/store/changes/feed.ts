@@ -112,18 +112,26 @@ export class ChangeFeed {
     const { kernel, memory } = this.#store;
     this.gather();
     const room = kernel.changesRoom(frame.length) >>> 0;
-    if (room === 0) return;
+    if (room === 0) {
+      this.#isShort = true;
+      return;
+    }
     memory.bytes.set(frame, room);
     this.#told += frame.length;
   }
 
-  /** The disk has what was gathered. False: it lacks some of what has changed, for want of memory. */
-  taken(): boolean {
-    this.#store.kernel.changesTaken();
-    return this.#begin();
+  /** Whether the gathered frames have every change. False: there was no memory for some. */
+  get isComplete(): boolean {
+    return !this.#isShort;
   }
 
-  /** As taken(), where the disk has made no entry of the frames. */
+  /** Discards the gathered frames, after the disk has written them as an entry. */
+  taken(): void {
+    this.#store.kernel.changesTaken();
+    this.#begin();
+  }
+
+  /** Discards the gathered frames without an entry. Returns whether they were complete. */
   forget(): boolean {
     this.#store.kernel.changesForget();
     return this.#begin();

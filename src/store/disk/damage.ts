@@ -7,7 +7,7 @@ export class DataDamage extends RingletError {
   /** Which file it is, and what is wrong with it. */
   readonly what: string;
 
-  constructor(code: "DATA_CORRUPT" | "DATA_FOREIGN" | "DISK_FAILED", what: string) {
+  constructor(code: "DATA_CORRUPT" | "DATA_FOREIGN" | "DISK_FAILED" | "KERNEL_TRAP", what: string) {
     super(code, `${what}; ${WAY_OUT}`);
     this.what = what;
   }

@@ -8,7 +8,7 @@ import { HEAD } from "./files.ts";
 
 const PAGE_BYTES = 65536;
 /** Bytes that are read at a time; an entry that is longer is read whole. */
-const READ_BYTES = 4 * 1024 * 1024;
+const READ_BYTES = 1024 * 1024;
 
 /** Memory of the kernel for one entry at a time. */
 export class EntryRoom {
@@ -35,10 +35,16 @@ export class EntryRoom {
     return memory.bytes.subarray(address, address + bytes);
   }
 
+  /** The address that take() returned last. */
+  get address(): number {
+    return this.#address;
+  }
+
   /** The address of `bytes` bytes; what was there is lost. Throws OutOfMemory. */
   take(bytes: number): number {
     const pages = Math.ceil(bytes / PAGE_BYTES);
-    if (pages > this.#pages) {
+    // The memory of a long entry is needed for data afterwards.
+    if (pages > this.#pages || this.#pages > Math.max(pages, READ_BYTES / PAGE_BYTES)) {
       this.release();
       this.#address = this.#store.kernel.takePages(pages, 1) >>> 0;
       if (this.#address === 0) throw this.#store.outOfMemory();
@@ -168,7 +174,7 @@ export class EntryReader {
   }
 
   #address(at: number): number {
-    return this.#room.take(1) + at - this.#from;
+    return this.#room.address + at - this.#from;
   }
 
   /** Has `bytes` bytes from `at` on in memory, or all that there are. */

@@ -1,31 +1,84 @@
 /** Takes entries of files into a table, and remembers what they say of their file. */
 import { decodeWrite, FRAME_BYTES, frameHead } from "../../link/frame.ts";
-import type { EmbeddedStore } from "../embedded-store.ts";
+import { type EmbeddedStore, OutOfMemory } from "../embedded-store.ts";
 import { AUX_PART, RESTORE } from "../kernel/kernel-disk.ts";
 import { applyFrame } from "../replication/apply.ts";
 import type { EntryReader, FileEntry } from "./entries.ts";
 import { type Facts, FILE_FRAME, readFacts } from "./files.ts";
 import { takeChangedHash } from "./host-values.ts";
 
+/** Bounds on the memory of a table that is loaded from files, in bytes. */
+export interface LoadLimits {
+  /** Above this, the memory of deleted and overwritten data is reclaimed. */
+  readonly usualBytes: number;
+  /** If the data takes more than this, loading fails. */
+  readonly maxBytes: number;
+}
+
+export const NO_LOAD_LIMITS: LoadLimits = {
+  usualBytes: Number.POSITIVE_INFINITY,
+  maxBytes: Number.POSITIVE_INFINITY,
+};
+
+/** The kernel trapped while it loaded an entry. The store must not be used any more. */
+export class EntryTrap extends Error {
+  /** The offset of the entry in its file. */
+  readonly from: number;
+
+  constructor(from: number, cause: Error) {
+    super(cause.message, { cause });
+    this.from = from;
+  }
+}
+
+/** Bytes of entries between two checks of the limits. */
+const CHECK_BYTES = 1024 * 1024;
+
 export class EntryTaker {
   readonly #store: EmbeddedStore;
+  readonly #limits: LoadLimits;
+  #uncheckedBytes = 0;
   /** What was said last. */
   facts: Facts | undefined;
   /** Whether the last frame was END. */
   isEnded = false;
 
-  constructor(store: EmbeddedStore) {
+  constructor(store: EmbeddedStore, limits = NO_LOAD_LIMITS) {
     this.#store = store;
+    this.#limits = limits;
   }
 
-  /** Takes in what a reader has from here on, up to what is no whole entry, or cannot be taken: undefined, or where that begins. */
-  takeAll(reader: EntryReader): number | undefined {
+  /**
+   * Loads entries until the reader has no further whole one. Stops early at an entry that is
+   * malformed or whose offset is in `skipped`, and returns that offset. Throws OutOfMemory and
+   * EntryTrap.
+   */
+  takeAll(reader: EntryReader, skipped: readonly number[] = []): number | undefined {
     this.isEnded = false;
     this.facts = undefined;
     for (let entry = reader.next(); entry !== undefined; entry = reader.next()) {
-      if (!this.take(entry)) return entry.from;
+      try {
+        if (skipped.includes(entry.from) || !this.take(entry)) return entry.from;
+        this.#checkLimits(entry.length);
+      } catch (error) {
+        throw error instanceof WebAssembly.RuntimeError ? new EntryTrap(entry.from, error) : error;
+      }
     }
     return undefined;
+  }
+
+  #checkLimits(entryBytes: number): void {
+    this.#uncheckedBytes += entryBytes;
+    if (this.#uncheckedBytes < CHECK_BYTES) return;
+    this.#uncheckedBytes = 0;
+    const { kernel } = this.#store;
+    const { usualBytes, maxBytes } = this.#limits;
+    this.#store.releaseObjects();
+    if (kernel.shrinkTo(usualBytes) !== 0 || kernel.heldBytes() <= maxBytes) return;
+    throw new OutOfMemory(
+      "OOM",
+      `the stored data needs more than ${Math.floor(maxBytes)} bytes of memory, far more than this node may use; nothing was changed. Raise --memory-ceiling (ceilingBytes), and in a Durable Object isolateMemoryBytes`,
+    );
   }
 
   /** False: some of its frames are none. Throws OutOfMemory. */

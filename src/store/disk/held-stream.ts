@@ -1,5 +1,5 @@
 /** A stream whose bytes leave only when the disk has what they speak of. */
-import type { ClosingReason } from "../../transport/closing.ts";
+import { ForwardingStream } from "../../transport/forwarding-stream.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
 import type { WaitingTask } from "./waiting.ts";
 
@@ -15,8 +15,7 @@ export interface Settling {
   whenSettled(task: WaitingTask): number;
 }
 
-export class HeldStream implements ByteStream {
-  readonly #stream: ByteStream;
+export class HeldStream extends ForwardingStream {
   readonly #settling: Settling;
   readonly #isAtOnce: boolean;
   #handler: StreamHandler | undefined;
@@ -27,7 +26,7 @@ export class HeldStream implements ByteStream {
   readonly #letGo = (round: number, isKept: boolean) => {
     // Whether what was to be said is true nobody knows.
     if (isKept) this.#release(round);
-    else this.#stream.destroy();
+    else this.inner.destroy();
   };
 
   /**
@@ -35,40 +34,24 @@ export class HeldStream implements ByteStream {
    * of a turn anyway, at once.
    */
   constructor(stream: ByteStream, settling: Settling, writes: "with the turn" | "at once") {
-    this.#stream = stream;
+    super(stream);
     this.#isAtOnce = writes === "at once";
     this.#settling = settling;
   }
 
-  get remoteAddress(): string {
-    return this.#stream.remoteAddress;
+  override get bufferedBytes(): number {
+    return this.inner.bufferedBytes + this.#heldBytes;
   }
 
-  get localAddress(): string {
-    return this.#stream.localAddress;
-  }
-
-  get isEncrypted(): boolean {
-    return this.#stream.isEncrypted === true;
-  }
-
-  get bufferedBytes(): number {
-    return this.#stream.bufferedBytes + this.#heldBytes;
-  }
-
-  get heldBytes(): number {
-    return this.#stream.heldBytes ?? 0;
-  }
-
-  start(handler: StreamHandler): void {
+  override start(handler: StreamHandler): void {
     this.#handler = handler;
-    this.#stream.start(handler);
+    this.inner.start(handler);
   }
 
-  write(bytes: Uint8Array): void {
+  override write(bytes: Uint8Array): void {
     if (this.#isAtOnce) this.#settling.flush();
     if (this.#heldBytes === 0 && this.#settling.isSettled) {
-      this.#stream.write(bytes);
+      this.inner.write(bytes);
       return;
     }
     if (bytes.length === 0) return;
@@ -83,32 +66,16 @@ export class HeldStream implements ByteStream {
     this.#held = later === -1 ? [] : held.splice(later);
     for (const { bytes } of held) {
       this.#heldBytes -= bytes.length;
-      this.#stream.write(bytes);
+      this.inner.write(bytes);
     }
     if (this.#heldBytes !== 0) return;
     this.#ending?.();
     // Who has waited for the bytes to leave hears of it from the stream only where it could not take them at once.
-    if (held.length !== 0 && this.#stream.bufferedBytes === 0) this.#handler?.drained();
+    if (held.length !== 0 && this.inner.bufferedBytes === 0) this.#handler?.drained();
   }
 
-  pause(): void {
-    this.#stream.pause();
-  }
-
-  resume(): void {
-    this.#stream.resume();
-  }
-
-  explain(why: ClosingReason): void {
-    this.#stream.explain?.(why);
-  }
-
-  end(graceMs?: number): void {
-    if (this.#heldBytes === 0) this.#stream.end(graceMs);
-    else this.#ending = () => this.#stream.end(graceMs);
-  }
-
-  destroy(): void {
-    this.#stream.destroy();
+  override end(graceMs?: number): void {
+    if (this.#heldBytes === 0) this.inner.end(graceMs);
+    else this.#ending = () => this.inner.end(graceMs);
   }
 }

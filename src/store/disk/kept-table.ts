@@ -4,11 +4,16 @@
  *
  * The feed of the store (changes/feed.ts) gathers what changes. Before something leaves the node, flush() writes that in one call: once
  * for all that a turn of the event loop has changed.
+ *
+ * If there was no memory to record a change, the changes have a *gap*. Nothing more is appended then,
+ * and replies wait until the whole table has been written in a single step.
  */
+import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
-import type { EmbeddedStore } from "../embedded-store.ts";
+import { type EmbeddedStore, OutOfMemory } from "../embedded-store.ts";
 import { ENTRY_HEADER_BYTES } from "../kernel/kernel-disk.ts";
+import { KernelTrap } from "../kernel/trap-guard.ts";
 import type { Disk } from "./disk.ts";
 import { endFrame, type Owner } from "./files.ts";
 import type { Settling } from "./held-stream.ts";
@@ -39,6 +44,8 @@ export interface KeptTableParts {
 const SYNC_MS = 1000;
 /** How long the node waits before it tries again to write the table, in ms. */
 const RETRY_MS = 10_000;
+/** The pause after each page of a table that is written in the background, in ms. */
+const PAGE_PAUSE_MS = 1;
 
 export class KeptTable implements Settling {
   readonly #parts: KeptTableParts;
@@ -55,6 +62,8 @@ export class KeptTable implements Settling {
   #isStuck = false;
   /** A sync has failed: what the system says of the file then is worth nothing. */
   #isDoubtful = false;
+  /** "open": the files lack a change. "closing": a table file has it, and is being synced. */
+  #gap: "none" | "open" | "closing" = "none";
   #isRecovering = false;
   #writingTable: Promise<void> | undefined;
   #notBefore = 0;
@@ -86,6 +95,7 @@ export class KeptTable implements Settling {
       ...{ store, disk, owner, isSafe: () => this.#isSafe },
       releaseReserve: () => this.#reserve.release(),
     };
+    store.kernel.reserveForDisk();
     this.#files = new TableFiles(own, restored, member);
     if (!store.changes.keep()) throw store.outOfMemory();
     store.changes.onRelease(() => this.#settle());
@@ -104,7 +114,12 @@ export class KeptTable implements Settling {
       );
       this.#files.tellFacts();
     });
-    if (this.#mustRewrite) this.#writeSoon("its files were damaged");
+    if (this.#mustRewrite) {
+      this.#parts.log.error("The node rewrites its data on the disk.", {
+        reason: "its files were damaged",
+      });
+      this.writeTable().catch(() => {});
+    }
     if (!this.#reserve.fill()) this.#refuse("there is too little room on the disk");
   }
 
@@ -119,7 +134,7 @@ export class KeptTable implements Settling {
   get isSettled(): boolean {
     // Who is answered meanwhile hears of nothing that has changed.
     if (this.#isStuck || this.#parts.store.changes.isHeld) return true;
-    if (this.#parts.store.kernel.changesWait() !== 0) return false;
+    if (this.#gap !== "none" || this.#parts.store.kernel.changesWait() !== 0) return false;
     return this.#files.changes.isSynced || !(this.#files.changes.mustSync || this.#isSafe);
   }
 
@@ -154,28 +169,53 @@ export class KeptTable implements Settling {
         const letGo = this.#waiting.endRound();
         letGo(await this.#sync());
       }
+    } catch (error) {
+      // The trap guard closes the node, and with it the connections that wait.
+      if (!(error instanceof KernelTrap)) throw error;
     } finally {
       this.#isSyncing = false;
     }
   }
 
-  /** Writes what has changed to the file; false: it could not. */
+  /** Writes what has changed to the file; false: it could not, or a gap has to be closed first. */
   flush(): boolean {
     const { store } = this.#parts;
-    const { kernel } = store;
-    if (kernel.changesWait() === 0 || store.changes.isHeld) return true;
-    store.changes.gather();
-    if (kernel.changesLeftOut() !== -1) putValuesIn(store);
+    const { kernel, changes } = store;
+    if (kernel.changesWait() === 0 || changes.isHeld) return this.#gap === "none";
+    changes.gather();
+    if (this.#gap === "closing") return false;
+    if (this.#gap === "open" || !this.#completeFrames()) {
+      // Incomplete frames could store a part of a transaction.
+      changes.forget();
+      this.#openGap();
+      return false;
+    }
     const bytes = kernel.changesSeal(this.#files.changes.synced) >>> 0;
     const address = (kernel.changesFrames() >>> 0) - ENTRY_HEADER_BYTES;
     if (!this.#append(store.memory.bytes.subarray(address, address + bytes))) return false;
-    if (!store.changes.taken()) this.#writeSoon("there was too little memory to note each change");
+    changes.taken();
     return true;
   }
 
-  /** Has all that has changed outlive a loss of power; false: it may not. */
-  async save(): Promise<boolean> {
-    return this.flush() && (await this.#sync());
+  /** Adds the values that the kernel has left out. False: there was no memory for some change. */
+  #completeFrames(): boolean {
+    const { store } = this.#parts;
+    try {
+      if (store.changes.isComplete && store.kernel.changesLeftOut() !== -1) putValuesIn(store);
+    } catch (error) {
+      if (error instanceof OutOfMemory) return false;
+      throw error;
+    }
+    return store.changes.isComplete;
+  }
+
+  #openGap(): void {
+    if (this.#gap === "open") return;
+    this.#gap = "open";
+    this.#parts.log.warn(
+      "More data changed at once than the node has memory to record. It writes all its data to the disk instead, and clients wait meanwhile. Raise --memory-ceiling if this happens often.",
+    );
+    this.writeTable().catch(() => {});
   }
 
   #append(entry: Uint8Array): boolean {
@@ -198,9 +238,14 @@ export class KeptTable implements Settling {
     return true;
   }
 
-  /** Has all that has changed until now synced; whether it is. */
-  sync(): Promise<boolean> {
-    return this.flush() ? this.#sync() : Promise.resolve(false);
+  /** Makes all changes until now survive a loss of power. Resolves to false if they may not. */
+  async sync(): Promise<boolean> {
+    if (this.flush()) return (await this.#sync()) && !this.#isDoubtful;
+    if (this.#gap === "none") return false;
+    return this.writeTable().then(
+      () => true,
+      () => false,
+    );
   }
 
   async #sync(): Promise<boolean> {
@@ -222,6 +267,8 @@ export class KeptTable implements Settling {
 
   /** Nobody can be promised that what has changed is kept; what waits for that ends without an answer. */
   #giveUp(): void {
+    // The table file that closes the gap releases those who wait.
+    if (this.#gap !== "none" && this.isWritingTable) return;
     this.#isStuck = true;
     this.#waiting.endRound()(false);
   }
@@ -238,12 +285,13 @@ export class KeptTable implements Settling {
 
   /** Takes writes again when the disk does. */
   async #recover(): Promise<void> {
-    const { store, log } = this.#parts;
+    const { store, log, runtime } = this.#parts;
     if (this.#isRecovering || !this.#reserve.fits) return;
     this.#isRecovering = true;
     try {
       // After a failed sync nothing is known of the changes: the whole table is written instead.
-      if (this.#isDoubtful) await this.writeTable();
+      const isGapDue = this.#gap === "open" && runtime.monotonic() >= this.#notBefore;
+      if (this.#isDoubtful || isGapDue) await this.writeTable();
       if (this.#isDoubtful || !this.flush() || !this.#reserve.fill()) return;
       this.#isStuck = false;
       store.refuseWrites(undefined);
@@ -279,42 +327,54 @@ export class KeptTable implements Settling {
     return this.#tableBytes + this.#changedBytes;
   }
 
+  /** Whether all changes would survive a loss of power. */
+  get isSaved(): boolean {
+    if (this.#gap !== "none" || this.#isDoubtful) return false;
+    return this.unsyncedBytes === 0 && this.#parts.store.kernel.changesWait() === 0;
+  }
+
   /** Changes that are not synced yet, in bytes. */
   get unsyncedBytes(): number {
     return this.#files.changes.written - this.#files.changes.synced;
   }
 
-  #writeSoon(reason: string): void {
-    this.#parts.log.error("The node rewrites its data on the disk.", { reason });
-    this.writeTable().catch(() => {});
+  /** Writes the whole table, and removes the changes before it. Rejects as writeWholeTable() does. */
+  writeTable(): Promise<void> {
+    this.#writingTable ??= this.#writeUntilNoGap();
+    return this.#writingTable;
   }
 
-  /** Writes the whole table, beside all else, and removes the changes before it. Rejects as writeWholeTable() does. */
-  writeTable(): Promise<void> {
-    this.#writingTable ??= this.#writeTable()
-      .then(
-        () => {
-          this.figures.tableIsWell = true;
-        },
-        (error: unknown) => {
-          this.figures.tableIsWell = false;
-          this.#notBefore = this.#parts.runtime.monotonic() + RETRY_MS;
-          const reason = textOf(error);
-          if (!this.#isClosed) {
-            this.#parts.log.warn(
-              "The node could not rewrite its data on the disk. It keeps the files that it has, and nothing is lost.",
-              {
-                reason,
-              },
-            );
-          }
-          throw error;
-        },
-      )
-      .finally(() => {
-        this.#writingTable = undefined;
-      });
-    return this.#writingTable;
+  async #writeUntilNoGap(): Promise<void> {
+    const { runtime, log } = this.#parts;
+    try {
+      // The caller stores this promise first.
+      await Promise.resolve();
+      do {
+        await this.#writeTable().catch((error: unknown) => {
+          if (error !== OVERTAKEN) throw error;
+        });
+        this.flush();
+      } while (this.#gap === "open");
+      this.figures.tableIsWell = true;
+    } catch (error) {
+      this.figures.tableIsWell = false;
+      this.#notBefore = runtime.monotonic() + RETRY_MS;
+      const reason = textOf(error);
+      if (error instanceof KernelTrap) throw error;
+      if (this.#gap !== "none") {
+        this.#isStuck = true;
+        this.#refuse(reason);
+      } else if (!this.#isClosed) {
+        log.warn(
+          "The node could not rewrite its data on the disk. It keeps the files that it has, and nothing is lost.",
+          { reason },
+        );
+      }
+      throw error;
+    } finally {
+      this.#writingTable = undefined;
+      if (!this.#waiting.isEmpty) this.#settle();
+    }
   }
 
   async #writeTable(): Promise<void> {
@@ -322,18 +382,53 @@ export class KeptTable implements Settling {
     const before = this.#changedBytes;
     const wasDoubtful = this.#isDoubtful;
     await this.#files.turnOver({
-      flush: () => this.flush(),
+      flush: () => this.flush() || this.#gap === "open",
       isDoubtful: () => this.#isDoubtful,
     });
+    while (store.changes.isHeld) await this.#pause();
     const { number } = this.#files.changes;
-    const { facts } = this.#files;
-    const isClosed = () => this.#isClosed;
-    const bytes = await writeWholeTable({ store, disk, runtime, facts, isClosed }, number);
-    await this.#files.tableWritten(number, bytes);
-    this.#tableBytes = bytes;
+    const write = async (pause?: () => Promise<void>) => {
+      const { facts } = this.#files;
+      const bytes = await writeWholeTable({ store, disk, facts, pause }, number);
+      await this.#files.tableWritten(number, bytes);
+      this.#tableBytes = bytes;
+    };
+    if (this.#gap === "open") await this.#closeGap(write);
+    else await write(() => this.#betweenPages());
     this.#changedBytes -= before;
     if (wasDoubtful) this.#isDoubtful = false;
     this.figures.tableWrittenAt = runtime.now();
+  }
+
+  /** `write` copies the table as it is now. Later changes stay in memory until that copy is safe. */
+  async #closeGap(write: () => Promise<void>): Promise<void> {
+    // Discards the recorded changes, which the copy contains.
+    this.flush();
+    this.#gap = "closing";
+    this.#files.tellFacts();
+    const release = this.#waiting.endRound();
+    try {
+      await write();
+    } catch (error) {
+      this.#gap = "open";
+      release(false);
+      throw error;
+    }
+    this.#gap = "none";
+    release(true);
+  }
+
+  /** Pages are of different moments, so they are only valid together with all changes between them. */
+  async #betweenPages(): Promise<void> {
+    do await this.#pause();
+    while (this.#parts.store.changes.isHeld);
+    this.flush();
+    if (this.#gap === "open") throw OVERTAKEN;
+  }
+
+  async #pause(): Promise<void> {
+    await new Promise<void>((done) => this.#parts.runtime.after(PAGE_PAUSE_MS, done));
+    if (this.#isClosed) throw new RingletError("NODE_CLOSED", "the node closes; the changes stay");
   }
 
   /** What this member of a ring holds has become something else; that is written before anything else leaves the node. */
@@ -347,15 +442,25 @@ export class KeptTable implements Settling {
     this.#isClosed = true;
     this.#timer?.cancel();
     await this.#writingTable?.catch(() => {});
-    const isKept = this.flush() && (await this.#sync());
-    if (isKept) {
-      this.#parts.store.changes.put(endFrame());
-      if (this.flush()) await this.#sync();
+    try {
+      const isKept = await this.sync();
+      if (isKept) {
+        this.#parts.store.changes.put(endFrame());
+        if (this.flush()) await this.#sync();
+      }
+      this.#waiting.endRound()(isKept);
+    } catch (error) {
+      // After a trap, only what was written before it is synced.
+      await this.#sync();
+      throw error;
+    } finally {
+      await this.#files.close();
     }
-    this.#waiting.endRound()(isKept);
-    await this.#files.close();
   }
 }
+
+/** Cancels a table file that is written in the background, because a gap has opened. */
+const OVERTAKEN = Symbol("overtaken");
 
 const REFUSAL =
   "MISCONF the disk of this node accepts no more data; nothing was written. Reads still work. Free space on the disk, or see the log of the node";

@@ -2,10 +2,11 @@
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
-import { type DataDamage, damaged, damagedHead } from "./damage.ts";
+import { loadWithoutCeiling } from "./ceiling.ts";
+import { DataDamage, damaged, damagedHead } from "./damage.ts";
 import type { Disk } from "./disk.ts";
 import { EntryReader, EntryRoom } from "./entries.ts";
-import { EntryTaker } from "./entry-taker.ts";
+import { EntryTaker, EntryTrap, type LoadLimits } from "./entry-taker.ts";
 import {
   type Facts,
   fileName,
@@ -40,14 +41,20 @@ export interface Restored {
  * Takes everything in that `disk` holds. Throws DataDamage where something of it is not there, or not as it was written, RingletError
  * DATA_FOREIGN (the files are somebody else's), DATA_HASH, DATA_NEWER, DISK_FAILED, and OutOfMemory. The store is of no use then.
  */
-export function restoreTable(store: EmbeddedStore, disk: Disk, own: Owner, log: Logger): Restored {
+export function restoreTable(
+  store: EmbeddedStore,
+  disk: Disk,
+  own: Owner,
+  log: Logger,
+  limits?: LoadLimits,
+): Restored {
   const room = new EntryRoom(store);
-  try {
-    return new Restoring(store, disk, own, room).run(log);
-  } finally {
+  return loadWithoutCeiling(store.kernel, () => {
+    const restored = new Restoring(store, disk, own, room, new EntryTaker(store, limits)).run(log);
     room.release();
     store.releaseObjects();
-  }
+    return restored;
+  });
 }
 
 /** A file of changes, and what it begins with. */
@@ -66,12 +73,12 @@ class Restoring {
   /** Whether something is missing that has left the node, in a file that is not the last one. */
   #lacksEarlier = false;
 
-  constructor(store: EmbeddedStore, disk: Disk, own: Owner, room: EntryRoom) {
+  constructor(store: EmbeddedStore, disk: Disk, own: Owner, room: EntryRoom, taker: EntryTaker) {
     this.#store = store;
     this.#disk = disk;
     this.#own = own;
     this.#room = room;
-    this.#taker = new EntryTaker(store);
+    this.#taker = taker;
   }
 
   run(log: Logger): Restored {
@@ -199,8 +206,16 @@ class Restoring {
   }
 
   #takeAll(reader: EntryReader, file: KeptFile): void {
-    const broken = this.#taker.takeAll(reader);
-    if (broken !== undefined) throw this.#corrupt(file, broken);
+    try {
+      const broken = this.#taker.takeAll(reader);
+      if (broken !== undefined) throw this.#corrupt(file, broken);
+    } catch (error) {
+      if (!(error instanceof EntryTrap)) throw error;
+      throw new DataDamage(
+        "KERNEL_TRAP",
+        `the kernel trapped (${error.message}) on the entry at byte ${error.from} of ${this.#disk.place}/${file.name}`,
+      );
+    }
   }
 
   /** What the folder should hold must be there, and as long as it was. */

@@ -1,41 +1,74 @@
 /** What can still be read of a table whose files are damaged, where its node is to go on without the rest. */
 import type { EmbeddedStore } from "../embedded-store.ts";
+import { loadWithoutCeiling } from "./ceiling.ts";
 import type { Disk } from "./disk.ts";
 import { EntryReader, EntryRoom } from "./entries.ts";
-import { EntryTaker } from "./entry-taker.ts";
+import { EntryTaker, EntryTrap, type LoadLimits } from "./entry-taker.ts";
 import { keptFiles, type Owner, requireOwner } from "./files.ts";
 import type { Restored } from "./restore.ts";
 
 export interface Salvaged {
+  readonly store: EmbeddedStore;
   readonly restored: Restored;
   /** What is given up, for people: one for each place in a file. */
   readonly losses: readonly string[];
 }
 
-/** Takes in every whole entry of every file. Throws RingletError DATA_FOREIGN (the files are somebody else's), DATA_HASH, DISK_FAILED, and OutOfMemory. */
-export function salvageTable(store: EmbeddedStore, disk: Disk, own: Owner): Salvaged {
+/**
+ * Loads every whole entry of every file into a store from `makeStore`, except for entries that make
+ * the kernel trap. Throws RingletError DATA_FOREIGN (the files are another node's), DATA_HASH,
+ * DISK_FAILED, and OutOfMemory.
+ */
+export function salvageTable(
+  makeStore: () => EmbeddedStore,
+  disk: Disk,
+  own: Owner,
+  limits?: LoadLimits,
+): Salvaged {
+  const trapping = new Map<string, readonly number[]>();
+  for (;;) {
+    const store = makeStore();
+    const salvaged = loadWithoutCeiling(store.kernel, () =>
+      loadReadable(store, disk, own, limits, trapping),
+    );
+    if (salvaged !== undefined) return salvaged;
+  }
+}
+
+/** `trapping`: offsets of entries to skip, by file. After a trap, adds the entry there and returns undefined. */
+function loadReadable(
+  store: EmbeddedStore,
+  disk: Disk,
+  own: Owner,
+  limits: LoadLimits | undefined,
+  trapping: Map<string, readonly number[]>,
+): Salvaged | undefined {
   const room = new EntryRoom(store);
-  const taker = new EntryTaker(store);
+  const taker = new EntryTaker(store, limits);
   const losses: string[] = [];
   const files = keptFiles(disk.names());
   let changedBytes = 0;
-  try {
-    for (const { name } of files) {
-      const reader = new EntryReader(store, disk, name, room);
-      changedBytes += reader.size;
+  for (const { name } of files) {
+    const reader = new EntryReader(store, disk, name, room);
+    const skipped = trapping.get(name) ?? [];
+    changedBytes += reader.size;
+    try {
       for (let isThere = true; isThere; ) {
-        const broken = taker.takeAll(reader);
+        const broken = taker.takeAll(reader, skipped);
         if (taker.facts !== undefined) requireOwner(`${disk.place}/${name}`, taker.facts, own);
         const from = broken ?? reader.position;
         isThere = broken !== undefined || reader.skip();
         const to = isThere ? reader.position : reader.size;
         if (from < to) losses.push(`${name}: bytes ${from} to ${to}`);
       }
+    } catch (error) {
+      if (!(error instanceof EntryTrap)) throw error;
+      trapping.set(name, [...skipped, error.from]);
+      return undefined;
     }
-  } finally {
-    room.release();
-    store.releaseObjects();
   }
+  room.release();
+  store.releaseObjects();
   const last = files.at(-1);
   const restored: Restored = {
     ...{ facts: undefined, isWhole: false, unused: [] },
@@ -44,5 +77,5 @@ export function salvageTable(store: EmbeddedStore, disk: Disk, own: Owner): Salv
     ...{ records: store.kernel.restoredRecords(), tableBytes: 0, changedBytes },
     isDamaged: true,
   };
-  return { restored, losses };
+  return { store, restored, losses };
 }

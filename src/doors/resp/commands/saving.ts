@@ -25,11 +25,22 @@ export const save: SessionCommand = {
   flags: [...FAMILY.flags, "no_multi"],
   complexity: "O(N), N being the bytes that were written since the last save",
   summary: "Waits until all that was written is on the disk (--data).",
-  run: ({ host }) => whenSaved(keptBy(host)),
+  run: ({ host }) => whenSaved(host, keptBy(host)),
 };
 
-async function whenSaved(kept: KeptTable): LaterReply {
-  const isSaved = await kept.save();
+/** Syncs the table and the log of the strict databases. Resolves to false if either has failed. */
+async function syncAll({ strict }: CommandHost, kept: KeptTable): Promise<boolean> {
+  try {
+    await strict?.disk?.sync();
+    return await kept.sync();
+  } catch {
+    // The cause is in the node's log.
+    return false;
+  }
+}
+
+async function whenSaved(host: CommandHost, kept: KeptTable): LaterReply {
+  const isSaved = await syncAll(host, kept);
   return (reply) => {
     if (isSaved) reply.ok();
     else
@@ -48,7 +59,7 @@ export const bgsave: SessionCommand = {
   summary: "Has all that was written reach the disk (--data), and does not wait for it.",
   run({ host, args, reply }) {
     if (args.length > 2 || (args.length === 2 && args.word(1) !== "schedule")) throw syntaxError();
-    keptBy(host).save();
+    void syncAll(host, keptBy(host));
     reply.simple("Background saving started");
   },
 };
@@ -80,10 +91,10 @@ export const lastsave: SessionCommand = {
   summary:
     "Returns up to when all writes are on the disk (--data), in seconds since the Unix epoch; without --data, when the node began.",
   run({ host, reply }) {
-    const { kept, runtime, startedAt, store } = host;
+    const { kept, runtime, startedAt } = host;
     const now = runtime.now();
     const begun = now - (runtime.monotonic() - startedAt);
-    const isSaved = kept?.unsyncedBytes === 0 && store.kernel.changesWait() === 0;
+    const isSaved = kept?.isSaved === true;
     const savedAt = isSaved ? now : kept?.figures.syncedAt || begun;
     reply.integer(Math.floor(savedAt / 1000));
   },

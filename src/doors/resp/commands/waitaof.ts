@@ -40,7 +40,7 @@ export const waitaof: SessionCommand = {
         "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.",
       );
     }
-    let synced = !isStrict && kept?.unsyncedBytes === 0 && kept.isSettled ? 1 : 0;
+    let synced = !isStrict && kept?.isSaved === true ? 1 : 0;
     const write = (others: number) => (to: typeof reply) => {
       to.array(2);
       to.integer(synced);

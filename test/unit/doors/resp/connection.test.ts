@@ -173,12 +173,16 @@ describe("a failure of our own", () => {
     expect(other.raw("SET", "a", "1")).toBe("+OK\r\n");
   });
 
-  it("does not hide a trap of the kernel", () => {
+  it("does not hide a trap of the kernel", async () => {
     const node = new TestNode();
     node.served.commander.execute = () => {
       throw new WebAssembly.RuntimeError("unreachable");
     };
-    expect(() => node.connect().send(["DBSIZE"])).toThrow(WebAssembly.RuntimeError);
+    const [one, other] = [node.connect(), node.connect()];
+    one.send(["DBSIZE"]);
+    expect(node.served.node.traps.failure?.code).toBe("KERNEL_TRAP");
+    await node.runtime.advance(100);
+    expect([one.closed, other.closed]).toEqual([true, true]);
   });
 });
 

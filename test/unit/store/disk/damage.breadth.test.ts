@@ -126,7 +126,7 @@ test("what can be read of a damaged folder is had where its node shall go on wit
   disk.damage(name, disk.files()[name]!.length >> 1);
   const { store } = new Harness();
   const before = disk.files();
-  const { restored, losses } = salvageTable(store, disk.lend(new KeptStore().runtime), OWNER);
+  const { restored, losses } = salvageTable(() => store, disk.lend(new KeptStore().runtime), OWNER);
   expect(disk.files()).toEqual(before);
   expect(losses).toEqual([expect.stringMatching(/^changes-00000002: bytes \d+ to \d+$/)]);
   const keys = Array.from({ length: KEYS }, (_, i) => `key${i}`);
