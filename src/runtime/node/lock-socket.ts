@@ -6,7 +6,7 @@ export const MAX_SOCKET_PATH_BYTES = 103;
 /** How long a listener may take to answer, in ms. */
 const ANSWER_MS = 3000;
 /** Errors of connect() which prove that no process listens. */
-const NO_LISTENER = new Set(["ECONNREFUSED", "ENOENT", "ENOTSOCK"]);
+const NO_LISTENER: ReadonlySet<string> = new Set(["ECONNREFUSED", "ENOENT", "ENOTSOCK"]);
 
 /** What a connection to a lock socket found. A "silent" listener is alive, but stopped or busy. */
 export type Probe =

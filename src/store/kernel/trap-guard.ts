@@ -18,9 +18,9 @@ export class KernelTrap extends WebAssembly.RuntimeError {
 }
 
 /** Exports that scripts.wasm imports. They stay unwrapped for speed; see `assertIntact`. */
-const DIRECT = new Set(["nestedPut", "nestedGet", "nestedRun", "ranLength"]);
+const DIRECT: ReadonlySet<string> = new Set(["nestedPut", "nestedGet", "nestedRun", "ranLength"]);
 /** Exports that only release something. They do nothing after a trap, so that the node can close. */
-const RELEASING = new Set([
+const RELEASING: ReadonlySet<string> = new Set([
   ...["connectionClose", "contextClose", "freePages", "linkDown", "version1Close"],
 ]);
 
