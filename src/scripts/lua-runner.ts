@@ -265,6 +265,8 @@ export class LuaRunner {
   beginScript(): void {
     this.seed(this.drawSeed());
     const { scripts } = this.#open();
+    // What the compiler has observed does not count.
+    if (this.#parts.ofLog !== undefined) scripts.takeUnrepeatable();
     this.#isStreaming = this.streamsWrites;
     const whole = this.notesWrites ? NOTING.whole : NOTING.off;
     scripts.beginWrites(this.#isStreaming ? NOTING.streamed : whole);
@@ -345,8 +347,10 @@ export class LuaRunner {
       commandWork: (count, request, bytes) =>
         this.#commands!.workOf(count, request >>> 0, bytes >>> 0, timer.isClockStill),
       addWork: (work) => timer.addWork(work >>> 0),
-      checkScript: (instructions, work, canBeSuspended) =>
-        timer.check(instructions, work >>> 0, canBeSuspended !== 0),
+      checkScript: (instructions, work, canBeSuspended) => {
+        this.#commands!.maintain();
+        return timer.check(instructions, work >>> 0, canBeSuspended !== 0);
+      },
       flushWrites: () => this.flushWrites(),
       writeNumber: (value, digits, to) => {
         const text = digits === 0 ? shortestText(value) : preciseText(value, digits);

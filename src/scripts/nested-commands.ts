@@ -7,7 +7,7 @@ import { ReplyTooLong, RespWriter } from "../codec/resp-writer.ts";
 import { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/commands/command.ts";
 import { type EmbeddedStore, OutOfMemory } from "../store/embedded-store.ts";
-import { CONNECTION } from "../store/kernel/kernel.ts";
+import { CONNECTION, POLICIES } from "../store/kernel/kernel.ts";
 import { RAN, type TypesKernelExports } from "../store/kernel/kernel-types.ts";
 import { COMMAND_WORK, mayBeSlow, workOf } from "./command-work.ts";
 import { copyWords } from "./copying.ts";
@@ -42,6 +42,8 @@ interface KnownCommand {
 const PAGE_BYTES = 65536;
 /** Pages for a reply of the kernel: more than a context has for its output. */
 const REPLY_PAGES = 5;
+/** Parts of deleted values that one call of maintain() frees. */
+const FREED_PARTS = 4;
 /** Names whose commands are remembered. */
 const MAX_KNOWN = 512;
 
@@ -54,14 +56,15 @@ export class NestedCommands {
   readonly #reply = new RespWriter();
   readonly #known = new Map<number, KnownCommand>();
   readonly #call: NestedCall;
-  readonly #maxReplyBytes: number;
+  /** The setting script-memory. */
+  readonly #scriptBytes: number;
   /** Where requests of a page go, and replies; in the kernel's memory. */
   readonly #target: number;
   readonly #area: number;
   /** Where a longer request is. */
   #long = 0;
   #longPages = 0;
-  /** Whether the limit of memory does not hold for the rest of the script: what it has begun it may end. */
+  /** Whether maxmemory has been raised for the rest of the script. */
   #isOverLimit = false;
   rights: ScriptRights;
 
@@ -70,9 +73,9 @@ export class NestedCommands {
     host: ScriptHost,
     lua: LuaInstance,
     rights: ScriptRights,
-    maxReplyBytes: number,
+    scriptBytes: number,
   ) {
-    this.#maxReplyBytes = lua.isOriginal ? ORIGINAL_REPLY_BYTES : maxReplyBytes;
+    this.#scriptBytes = scriptBytes;
     this.#store = store;
     this.#types = store.types;
     this.#host = host;
@@ -146,6 +149,15 @@ export class NestedCommands {
   close(): void {
     this.end();
     this.#store.kernel.freePages(this.#target, 1 + REPLY_PAGES);
+  }
+
+  /** Frees a part of what the script has deleted. Otherwise that is done between commands. */
+  maintain(): void {
+    if (!this.hasWritten) return;
+    const { kernel } = this.#store;
+    for (let part = 0; part < FREED_PARTS && kernel.hostFree() !== 0; part++);
+    kernel.hostMaintain();
+    this.#store.releaseObjects();
   }
 
   /** A script is over. */
@@ -272,7 +284,7 @@ export class NestedCommands {
     const reply = this.#reply;
     const { rights } = this;
     reply.protocol = rights.protocol;
-    reply.limitBytes = this.#maxReplyBytes;
+    reply.limitBytes = this.#lua.isOriginal ? ORIGINAL_REPLY_BYTES : this.#scriptBytes;
     try {
       if (command.fullName === "time") replyTime(reply, store.now);
       else if (command.keyspace === undefined) {
@@ -292,7 +304,10 @@ export class NestedCommands {
     return this.#giveBackReply();
   }
 
-  /** Whether a script may add data. What it has begun it may end, whatever the limit. */
+  /**
+   * Whether a script may add data. Once it has begun to, it may exceed maxmemory, but only so far
+   * that a runaway script cannot take all memory.
+   */
   #hasRoom(): boolean {
     const store = this.#store;
     const { isFull, allowsOom } = this.rights;
@@ -301,7 +316,9 @@ export class NestedCommands {
     if (isFull) return mayGoOn;
     if (!store.makeRoom(0) && !mayGoOn) return false;
     this.#isOverLimit = true;
-    store.kernel.setMaxMemory(0, 0);
+    const excess = Math.max(store.maxMemoryBytes, this.#scriptBytes);
+    const from = Math.max(store.maxMemoryBytes, store.figure("usedBytes"));
+    store.kernel.setMaxMemory(from + excess, POLICIES.noeviction);
     return true;
   }
 

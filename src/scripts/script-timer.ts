@@ -53,7 +53,7 @@ const GRACE_MS = 2000;
 const SHARE_OF_TIMEOUT = 0.8;
 /** The limits for compiling code and loading a library. They do not depend on the clock. */
 const LOAD_INSTRUCTIONS = 50_000_000;
-const LOAD_WORK = 3000 * WORK_PER_MS;
+const LOAD_WORK = 1000 * WORK_PER_MS;
 /** Equal readings in a row after which the clock is considered to stand still. */
 const STILL_READINGS = 4;
 
