@@ -18,6 +18,7 @@ const C = {
   luaL_checknumber: 82,
   luaL_checkinteger: 84,
   luaL_optinteger: 85,
+  luaL_addlstring: 93,
   luaB_collectgarbage: 114,
   luaB_gcinfo: 117,
   luaB_tostring: 134,
@@ -30,7 +31,9 @@ const C = {
   luaS_newlstr: 362,
   str_byte: 364,
   str_find_aux: 369,
+  str_lower: 378,
   str_sub: 382,
+  str_upper: 383,
   newkey: 387,
   luaH_set: 391,
   luaH_setnum: 392,
@@ -69,8 +72,8 @@ function addReadOnlyTables(lua) {
 }
 
 /**
- * Hashes every byte of a string; the original looks at 32 bytes at most. Up to 1 KiB the hash is
- * Redis's, so tables have the same order. Longer strings are hashed 8 bytes at a time.
+ * Hashes every byte of a string; the original looks at 32 bytes at most. Up to 256 bytes the hash
+ * is Redis's, so tables have the same order. Longer strings are hashed 8 bytes at a time.
  */
 function hashWholeStrings(lua) {
   lua.define(`
@@ -93,7 +96,7 @@ function hashWholeStrings(lua) {
   const skipped = `
     (local.tee $5 (if (result i32) ${isOriginal}
       (then (i32.shr_u (local.get $2) (i32.const 5)))
-      (else (if (result i32) (i32.le_u (local.get $2) (i32.const 1024))
+      (else (if (result i32) (i32.le_u (local.get $2) (i32.const 256))
         (then (i32.const 0))
         (else
           (local.set $4 (call $hashLongString (local.get $1) (local.get $2)))
@@ -212,7 +215,8 @@ function countWork(lua) {
   // An aborted script's stack is read for the error message, and that allocates memory. So a script
   // must not be aborted while its stack moves, or inside the allocator.
   const neverAborted = [C.luaD_reallocstack, ...C.allocator];
-  const countedByLength = [C.memcpy, C.memcmp];
+  // The last three fill a buffer that regularly becomes a string, which is counted.
+  const countedByLength = [C.memcpy, C.memcmp, C.luaL_addlstring, C.str_lower, C.str_upper];
   // The interpreter's own two loops are counted by its hook, and the hash loop by its length.
   const uncountedLoops = { [C.luaV_execute]: 2, [C.luaS_newlstr]: 1 };
   for (const name of lua.functionNames.map(Number)) {

@@ -32,8 +32,10 @@ declare function commandWork(count: i32, request: u32, bytes: u32): i32;
 /** The work of a command whose time does not depend on the size of its keys. */
 const COMMAND_WORK: i32 = 300;
 /** Such commands between two reports. Even they may have to move a large value. */
-const FAST_COMMANDS: u32 = 32;
-let fastCommands: u32 = 0;
+const REPORT_COMMANDS: i32 = 32;
+/** Any other command counts as so many of them. */
+const SLOW_WEIGHT: i32 = 8;
+let commandsLeft: i32 = REPORT_COMMANDS;
 
 /** What an error begins with. */
 const MINUS: u8 = 45;
@@ -69,7 +71,11 @@ function call(state: u32, raises: bool): i32 {
   if (reply == 0) reply = runCommand(count, request, bytes);
   spend(mayBeSlow ? commandWork(count, request, bytes) : COMMAND_WORK);
   // The clock knows better than any estimate how long commands take.
-  if (mayBeSlow || ++fastCommands % FAST_COMMANDS == 0) reportWork();
+  commandsLeft -= mayBeSlow ? SLOW_WEIGHT : 1;
+  if (commandsLeft <= 0) {
+    commandsLeft = REPORT_COMMANDS;
+    reportWork();
+  }
   pushReply(state, reply);
   return raises && load<u8>(reply) == MINUS ? error(state) : 1;
 }
