@@ -24,7 +24,7 @@ export interface EdgeNodeParts extends EdgeConnectionsParts {
 }
 
 /**
- * It goes on over another connection when one is lost. Commands wait meanwhile, up to 30 s. A read that was under way is sent again; so is
+ * It goes on over another connection when one is lost. Commands wait meanwhile, for `timeoutMs` or else 30 s. A read that was under way is sent again; so is
  * a write, to the same run of the same member, which does it once; else it is rejected with OUTCOME_UNKNOWN.
  */
 export class EdgeNode extends NodeClient {
@@ -97,7 +97,9 @@ export class EdgeNode extends NodeClient {
    */
   follow(options: FollowOptions): FollowedKeys {
     const isOnline = () => this.#state === "online";
-    return new FollowedKeys({ client: this, runtime: this.#runtime, isOnline }, options);
+    const openChanges = this.openChanges.bind(this);
+    const parts = { client: this, runtime: this.#runtime, isOnline, openChanges };
+    return new FollowedKeys(parts, options);
   }
 
   /** Ends all that waits, with CLOSED; a write that was under way may have been done (OUTCOME_UNKNOWN). */

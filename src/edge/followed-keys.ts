@@ -11,11 +11,12 @@ import {
   readOptions,
   readSignal,
 } from "../node/call-options.ts";
-import type { Change } from "../node/changes.ts";
+import type { ChangeSource } from "../node/change-source.ts";
+import type { ChangesOptions } from "../node/changes.ts";
 import type { NodeClient } from "../node/node-client.ts";
 import { badArgument } from "../node/not-sent.ts";
 import type { Reply } from "../node/plain-reply.ts";
-import { isRefusal } from "../node/stream-client.ts";
+import { isPermanent } from "../node/stream-client.ts";
 
 /** Which keys are followed: all that begin with a prefix or one of several, keys by name, or both. */
 export interface FollowOptions {
@@ -36,7 +37,8 @@ export interface FollowedChange {
 }
 
 export interface FollowedKeysParts {
-  readonly client: Pick<NodeClient, "changes" | "execute">;
+  readonly client: Pick<NodeClient, "execute">;
+  readonly openChanges: (options: ChangesOptions) => ChangeSource;
   readonly runtime: Pick<Runtime, "after">;
   readonly isOnline: () => boolean;
 }
@@ -46,8 +48,6 @@ const MAX_BYTES = 16 * 1024 * 1024;
 const PAGE_KEYS = 1000;
 /** Before keys are read again that could not be read, in ms. */
 const RETRY_MS = 1000;
-/** Errors of members that may be able to answer soon. */
-const PASSING: ReadonlySet<string> = new Set(["LOADING", "NO_QUORUM", "TRYAGAIN"]);
 
 export class FollowedKeys implements Disposable {
   /**
@@ -57,6 +57,7 @@ export class FollowedKeys implements Disposable {
   readonly ready: Promise<void>;
   readonly #parts: FollowedKeysParts;
   readonly #options: FollowOptions;
+  readonly #changes: ChangeSource;
   readonly #values = new Map<string, Uint8Array>();
   readonly #listeners = new Set<(change: FollowedChange) => void>();
   readonly #ending = new AbortController();
@@ -69,14 +70,14 @@ export class FollowedKeys implements Disposable {
     const followed = readOptions(options, READERS);
     this.#options = followed;
     const { prefix, keys, database = 0, signal } = followed;
-    const changes = parts.client.changes({
+    this.#changes = parts.openChanges({
       ...(prefix === undefined ? {} : { prefix }),
       ...(keys === undefined ? {} : { keys }),
       ...{ database, values: true },
       signal: signal === undefined ? this.#signal : AbortSignal.any([this.#signal, signal]),
     });
     this.ready = new Promise((resolve, reject) => {
-      void this.#follow(changes, resolve).catch((error: RingletError) => {
+      void this.#follow(resolve).catch((error: RingletError) => {
         if (!this.#signal.aborted) this.#error = error;
         this.close();
         reject(error);
@@ -103,7 +104,7 @@ export class FollowedKeys implements Disposable {
 
   /** Whether this is what the member holds, but for what is on its way: not before it is ready, nor while the node is offline. */
   get isFresh(): boolean {
-    return this.#isWhole && !this.#signal.aborted && this.#parts.isOnline();
+    return this.#isWhole && this.#changes.isConnected && this.#parts.isOnline();
   }
 
   /** Why it is followed no more; undefined: it is, or it was closed. */
@@ -131,8 +132,8 @@ export class FollowedKeys implements Disposable {
   }
 
   /** Takes one change after the other: those that come while keys are read are newer than what was read, or tell the same again. */
-  async #follow(changes: AsyncIterable<Change>, ready: () => void): Promise<void> {
-    for await (const change of changes) {
+  async #follow(ready: () => void): Promise<void> {
+    for await (const change of this.#changes) {
       if (change.kind === "resync" || change.kind === "flushed") {
         this.#isWhole = false;
         const held = await this.#patiently(() => this.#readAll());
@@ -200,8 +201,7 @@ export class FollowedKeys implements Disposable {
       try {
         return await read();
       } catch (error) {
-        const isLasting =
-          !(error instanceof RingletError) || (isRefusal(error) && !PASSING.has(error.code));
+        const isLasting = !(error instanceof RingletError) || isPermanent(error);
         if (isLasting || this.#signal.aborted) throw error;
         await new Promise<void>((resolve) => this.#parts.runtime.after(RETRY_MS, resolve));
       }

@@ -22,15 +22,15 @@ export class EdgeRequest {
   readonly failed: Waiter["failed"];
   readonly long: Waiter["long"];
   readonly confirmations: Waiter["confirmations"];
-  /** When it was made, in ms of Runtime.monotonic(). */
-  readonly since: number;
+  /** Until when it waits for a connection, in ms of Runtime.monotonic(); may be Infinity. */
+  readonly deadline: number;
   /** Whether it has ever left: a write may have been run then. */
   wasSent = false;
   /** Of a write that the member remembers. */
   number: number | undefined;
 
   /** `name`: that of the command, in any case. */
-  constructor(name: string, bytes: Uint8Array, waiter: Waiter, since: number) {
+  constructor(name: string, bytes: Uint8Array, waiter: Waiter, deadline: number) {
     this.bytes = bytes;
     this.kind = kindOf(name.toLowerCase());
     this.answered = waiter.answered;
@@ -39,7 +39,7 @@ export class EdgeRequest {
     this.confirmations = waiter.confirmations;
     // What the connection has subscribed to is gone with it.
     if (waiter.confirmations !== undefined) this.kind = "connection";
-    this.since = since;
+    this.deadline = deadline;
   }
 }
 

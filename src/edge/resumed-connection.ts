@@ -18,7 +18,7 @@ import type {
 } from "../node/pipelined-client.ts";
 import { confirmationsOf } from "../node/pipelined-client.ts";
 import { ANY_NODE } from "../node/request-limits.ts";
-import { isRefusal, StreamClient } from "../node/stream-client.ts";
+import { isPermanent, StreamClient } from "../node/stream-client.ts";
 import type { ByteStream } from "../transport/stream.ts";
 import { MAX_SERIES_WRITES } from "./protocol.ts";
 import { EdgeRequest } from "./requests.ts";
@@ -42,7 +42,7 @@ const STABLE_AFTER_MS = 5000;
 export const PING_TIMEOUT_MS = 7000;
 /** How long it may take to open one, in ms. */
 const OPEN_TIMEOUT_MS = 15_000;
-/** How long a command waits for a connection, in ms. */
+/** How long a command without `timeoutMs` waits for a connection, in ms. */
 export const OFFLINE_PATIENCE_MS = 30_000;
 /** Commands that may wait at once, and their bytes, unless one of them has more. */
 const MAX_WAITING = { commands: 10_000, bytes: 16 * 1024 * 1024 } as const;
@@ -82,6 +82,7 @@ export class ResumedConnection implements NodeConnection {
     answered: (value: RespValue) => void,
     failed: (error: RingletError) => void,
     long?: LongReplyTaker,
+    hasTimeout = false,
   ): void {
     if (this.#isClosed) {
       failed(closed());
@@ -95,8 +96,9 @@ export class ResumedConnection implements NodeConnection {
       failed(notSent(error));
       return;
     }
-    const now = this.#parts.runtime.monotonic();
-    const request = new EdgeRequest(String(command[0]), written, waiter, now);
+    const patienceMs = hasTimeout ? Number.POSITIVE_INFINITY : OFFLINE_PATIENCE_MS;
+    const deadline = this.#parts.runtime.monotonic() + patienceMs;
+    const request = new EdgeRequest(String(command[0]), written, waiter, deadline);
     const bytes = this.#waitingBytes + written.length;
     const isFull = this.#waiting.size === MAX_WAITING.commands || bytes > MAX_WAITING.bytes;
     if (isFull && this.#waiting.size !== 0) {
@@ -254,8 +256,10 @@ export class ResumedConnection implements NodeConnection {
     this.#endPing();
     this.#numbered.clear();
     for (const request of [...this.#waiting]) {
-      if (isRefusal(error) || cannotWait(request, now)) this.#give(request, error);
+      if (isPermanent(error) || cannotWait(request, now)) this.#give(request, error);
     }
+    // A caller whose request has just failed may have closed the connection.
+    if (this.#isClosed) return;
     this.#unsent = new Set(this.#waiting);
     this.#redial = runtime.after(this.#backoff.next(runtime), () => this.#dial());
     this.#endListeners(error);
@@ -284,8 +288,8 @@ export class ResumedConnection implements NodeConnection {
 }
 
 /** Whether a request ends with its connection, or has waited for one too long. */
-function cannotWait({ kind, wasSent, number, since }: EdgeRequest, now: number): boolean {
-  if (kind === "connection" || now - since > OFFLINE_PATIENCE_MS) return true;
+function cannotWait({ kind, wasSent, number, deadline }: EdgeRequest, now: number): boolean {
+  if (kind === "connection" || now > deadline) return true;
   return kind === "write" && wasSent && number === undefined;
 }
 

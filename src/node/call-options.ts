@@ -14,7 +14,10 @@ export interface ExecuteOptions {
   readonly database?: number;
   /** Stops waiting. A command that was sent may have been run. */
   readonly signal?: AbortSignal;
-  /** Stops waiting after so long; Infinity, as without it: never. */
+  /**
+   * Stops waiting after this many ms; never with Infinity. Without it there is no limit either,
+   * except that an edge node waits only 30 s for a connection.
+   */
   readonly timeoutMs?: number;
 }
 

@@ -9,7 +9,7 @@ import { CHANGES_TOPIC, type Change, type FollowedChanges } from "./changes.ts";
 import type { CommandArgument, NodeConnection } from "./pipelined-client.ts";
 import { plainReply, replyError } from "./plain-reply.ts";
 import { type OpenedConnection, StandingConnection } from "./standing-connection.ts";
-import { isRefusal } from "./stream-client.ts";
+import { isPermanent } from "./stream-client.ts";
 
 export interface ChangeSourceParts {
   readonly runtime: Pick<Runtime, "after" | "randomBytes">;
@@ -22,8 +22,6 @@ export interface ChangeSourceParts {
 /** Changes that wait for the reader, from which on the connection is given up until it has taken them. */
 const MAX_WAITING = 10_000;
 const MAX_WAITING_BYTES = 1024 * 1024;
-/** The code of the error while the node does not reach all of its cluster. */
-const TRY_AGAIN = "TRYAGAIN";
 
 const UTF8 = new TextDecoder();
 
@@ -62,6 +60,11 @@ export class ChangeSource implements AsyncIterableIterator<Change> {
 
   get isClosed(): boolean {
     return this.#isClosed;
+  }
+
+  /** Whether the node is sending changes now. */
+  get isConnected(): boolean {
+    return this.#connection.isEstablished;
   }
 
   [Symbol.asyncIterator](): this {
@@ -154,7 +157,7 @@ export class ChangeSource implements AsyncIterableIterator<Change> {
 
   #lost(error: RingletError): void {
     this.#connection.hangUp();
-    if (isRefusal(error) && error.code !== TRY_AGAIN) this.#end(error);
+    if (isPermanent(error)) this.#end(error);
     else this.#connection.retry();
   }
 }

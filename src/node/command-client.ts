@@ -137,15 +137,15 @@ export class CommandClient {
       const answered = (value: RespValue) => made(plainReply(value));
       signal?.addEventListener("abort", abort);
       if (timeoutMs !== undefined) timer = this.parts.runtime.after(timeoutMs, late);
-      connection.send(command, answered, stop, { maker: PLAIN_REPLIES, made });
+      connection.send(command, answered, stop, { maker: PLAIN_REPLIES, made }, timer !== undefined);
     });
   }
 
   /** Throws where no command can be sent. */
   protected check({ signal }: Pick<ExecuteOptions, "signal">): void {
-    if (this.isClosed) throw new RingletError("CLOSED", "the node is closed; nothing was sent");
     const { refusal } = this.parts;
     if (refusal !== undefined) throw new RingletError(refusal.code, refusal.message);
+    if (this.isClosed) throw new RingletError("CLOSED", "the node is closed; nothing was sent");
     if (signal?.aborted) {
       throw new RingletError("NOT_SENT", "the command was aborted before it was sent", {
         cause: signal.reason,

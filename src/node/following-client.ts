@@ -25,6 +25,10 @@ export class FollowingClient extends CommandClient {
    * }
    */
   changes(options: ChangesOptions): AsyncIterableIterator<Change> {
+    return this.openChanges(options);
+  }
+
+  protected openChanges(options: ChangesOptions): ChangeSource {
     const followed = readChangesOptions(options);
     this.check({});
     const { database = 0 } = followed;

@@ -299,7 +299,9 @@ export type FreshConnection = Pick<PipelinedClient, "send" | "sendAhead" | "fail
 
 /** A connection to the node. */
 export interface NodeConnection
-  extends Pick<PipelinedClient, "isClosed" | "send" | "hold" | "listen" | "hangUp" | "fail"> {
+  extends Pick<PipelinedClient, "isClosed" | "hold" | "listen" | "hangUp" | "fail"> {
+  /** `hasTimeout`: the caller limits the wait, so a connection that reconnects sets no limit. */
+  send(...args: [...Parameters<PipelinedClient["send"]>, hasTimeout?: boolean]): void;
   /** Nobody waits any more for what `answered` was to be called with: a command that has not left need not. */
   abandon?(answered: (value: RespValue) => void): void;
 }

@@ -16,7 +16,7 @@ import { isUnsendable } from "./not-sent.ts";
 import type { CommandArgument, PipelinedClient } from "./pipelined-client.ts";
 import { replyError } from "./plain-reply.ts";
 import { type RemoteIdentity, RemoteMachine } from "./remote-machine.ts";
-import { isRefusal } from "./stream-client.ts";
+import { isPermanent } from "./stream-client.ts";
 
 export interface RemoteGroupParts {
   readonly runtime: Pick<Runtime, "after" | "monotonic" | "randomBytes">;
@@ -160,7 +160,7 @@ export class RemoteGroup implements MachineHost {
     this.#retryLater();
     for (const machine of followed) {
       machine.disconnected();
-      if (isRefusal(error)) this.#end(machine, error);
+      if (isPermanent(error)) this.#end(machine, error);
     }
   }
 

@@ -6,6 +6,7 @@ import type { RingletError } from "../base/errors.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import { Backoff } from "../link/backoff.ts";
+import { isUnsendable } from "./not-sent.ts";
 import type { CommandArgument, NodeConnection } from "./pipelined-client.ts";
 
 export interface StandingParts {
@@ -36,6 +37,7 @@ export class StandingConnection {
   readonly #backoff = new Backoff(RETRY_MS);
   #connection: NodeConnection | undefined;
   #timer: Timer | undefined;
+  #isEstablished = false;
 
   constructor(parts: StandingParts) {
     this.#parts = parts;
@@ -44,6 +46,11 @@ export class StandingConnection {
   /** Whether there is no connection, and none will be tried. */
   get isIdle(): boolean {
     return this.#connection === undefined && this.#timer === undefined;
+  }
+
+  /** Whether the node has accepted the request on the current connection. */
+  get isEstablished(): boolean {
+    return this.#isEstablished;
   }
 
   open(): void {
@@ -74,8 +81,8 @@ export class StandingConnection {
             if (isOurs()) answered(value);
           },
           (error) => {
-            // Where the connection is closed, the listeners hear of it.
-            if (isOurs() && !connection.isClosed) failed(error);
+            // Any other error means that the connection was lost, which the listeners report.
+            if (isOurs() && isUnsendable(error)) failed(error);
           },
         ),
     });
@@ -84,6 +91,7 @@ export class StandingConnection {
 
   /** The node has answered as it should: the waits begin anew. */
   proven(): void {
+    this.#isEstablished = true;
     this.#backoff.reset();
   }
 
@@ -99,6 +107,7 @@ export class StandingConnection {
   hangUp(): void {
     const connection = this.#connection;
     this.#connection = undefined;
+    this.#isEstablished = false;
     this.#timer?.cancel();
     this.#timer = undefined;
     connection?.hangUp();

@@ -13,6 +13,14 @@ const PASSING: ReadonlySet<string> = new Set(["CLOSED", "DIAL_FAILED", "DIAL_TIM
 /** Whether a connection has ended, or was not made, for a reason that the next one meets too, such as a wrong password. */
 export const isRefusal = ({ code }: RingletError): boolean => !PASSING.has(code);
 
+/** Errors of a node that is starting, stopping, full, busy or without a quorum. */
+const TEMPORARY_CODE = /^(?:LOADING|TRYAGAIN|BUSY|OOM|NO_QUORUM)$/;
+const TEMPORARY_TEXT = /^ERR (?:max number of clients|the node is shutting down)/;
+
+/** Whether an error will recur however long the client waits, as a wrong password does. */
+export const isPermanent = (error: RingletError): boolean =>
+  isRefusal(error) && !TEMPORARY_CODE.test(error.code) && !TEMPORARY_TEXT.test(error.message);
+
 export class StreamClient extends PipelinedClient implements StreamHandler {
   readonly #closed: ((error: RingletError) => void) | undefined;
   protected readonly limits = ANY_NODE;

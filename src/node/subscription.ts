@@ -8,7 +8,7 @@ import type { NodeConnection } from "./pipelined-client.ts";
 import { replyError } from "./plain-reply.ts";
 import { ReadQueue } from "./read-queue.ts";
 import { type OpenedConnection, StandingConnection } from "./standing-connection.ts";
-import { isRefusal } from "./stream-client.ts";
+import { isPermanent } from "./stream-client.ts";
 
 export interface SubscriptionParts {
   readonly runtime: Pick<Runtime, "after" | "randomBytes">;
@@ -154,7 +154,7 @@ export class Subscription implements AsyncIterableIterator<Message> {
 
   #lost(error: RingletError): void {
     this.#connection.hangUp();
-    if (isRefusal(error)) this.#end(error);
+    if (isPermanent(error)) this.#end(error);
     else this.#connection.retry();
   }
 }
