@@ -3,22 +3,23 @@ import { createReadStream } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join, normalize } from "node:path";
-import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
 import { startNode } from "../system/harness.ts";
 import { requireProgram } from "../system/programs.ts";
 import { CuttableProxy } from "../system/proxy.ts";
 import { until } from "../system/until.ts";
+import { installPackage } from "./package/installed.ts";
 import { launchChromium, type Page } from "./package/page.ts";
 import { RUNTIMES, requireRuntime } from "./package/runtimes.ts";
 
-const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-
-/** Serves the files of this clone, as any server of files would; resolves to its origin. */
+/** Serves the files of the installed package, as any file server would; resolves to its origin. */
 async function serveFiles(): Promise<string> {
+  const installed = installPackage();
+  onTestFinished(() => installed.remove());
+  const root = join(installed.folder, "node_modules/ringlet");
   const server = createServer(({ url = "/" }, response) => {
     const path = normalize(new URL(url, "http://any").pathname);
-    const file = join(ROOT, path.endsWith("/") ? `${path}index.html` : path);
+    const file = join(root, path.endsWith("/") ? `${path}index.html` : path);
     response.setHeader("content-type", file.endsWith(".js") ? "text/javascript" : "text/html");
     createReadStream(file)
       .on("error", () => response.writeHead(404).end())
