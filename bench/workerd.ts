@@ -13,6 +13,8 @@ export interface WorkerOptions {
   readonly port: number;
   /** Names of variables and secrets, which it gets from the environment of workerd. */
   readonly variables?: readonly string[];
+  /** Compatibility flags in addition to those of wrangler.jsonc. */
+  readonly flags?: readonly string[];
 }
 
 /** Bundles a Worker. Resolves to the file for `workerd serve`, which goes on with what the objects have stored. */
@@ -41,7 +43,7 @@ interface WranglerFacts {
 }
 
 function configuration(
-  { folder, port, variables = [] }: WorkerOptions,
+  { folder, port, variables = [], flags = [] }: WorkerOptions,
   modules: readonly string[],
   { compatibility_date, compatibility_flags, durable_objects: { bindings } }: WranglerFacts,
 ): string {
@@ -60,7 +62,7 @@ const worker :Workerd.Worker = (
     ${modules.map((name) => `(name = "./${name}", wasm = embed "${name}"),`).join("\n    ")}
   ],
   compatibilityDate = ${text(compatibility_date)},
-  compatibilityFlags = [${compatibility_flags.map(text).join()}],
+  compatibilityFlags = [${[...compatibility_flags, ...flags].map(text).join()}],
   durableObjectNamespaces = [
     ${bindings.map(({ class_name: name }) => `(className = "${name}", uniqueKey = "${name}", enableSql = true),`).join("\n    ")}
   ],

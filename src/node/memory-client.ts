@@ -14,6 +14,8 @@ export interface MemoryClientParts {
   readonly remoteAddress?: string;
   /** Whether all that is sent is one request, of which nothing may be run where a part of it cannot be sent. */
   readonly isWhole?: boolean;
+  /** Checks whether the remote client for which the commands are sent is still connected. */
+  readonly probePeer?: ByteStream["probePeer"];
 }
 
 /** Where the commands come from, as the door and its rules for other machines see it. */
@@ -22,6 +24,7 @@ const EMBEDDED = "unix:embedded";
 export class MemoryClient extends PipelinedClient implements ByteStream {
   readonly remoteAddress: string;
   readonly localAddress = EMBEDDED;
+  readonly probePeer: ByteStream["probePeer"];
   /** Bytes of what has come that the program has still to take from it. */
   unreadBytes = 0;
   #handler: StreamHandler | undefined;
@@ -29,8 +32,11 @@ export class MemoryClient extends PipelinedClient implements ByteStream {
   readonly #isWhole: boolean;
   #isPaused = false;
 
-  constructor({ codec, limits, remoteAddress = EMBEDDED, isWhole = false }: MemoryClientParts) {
+  constructor(parts: MemoryClientParts) {
+    const { codec, limits, remoteAddress = EMBEDDED, isWhole = false } = parts;
     super(codec);
+    const { probePeer } = parts;
+    this.probePeer = probePeer && (() => this.#hangUpUnless(probePeer()));
     this.#isWhole = isWhole;
     this.limits = limits;
     this.remoteAddress = remoteAddress;
@@ -62,6 +68,12 @@ export class MemoryClient extends PipelinedClient implements ByteStream {
 
   protected gone(): void {
     this.#handler?.closed();
+  }
+
+  async #hangUpUnless(probed: Promise<boolean>): Promise<boolean> {
+    const isConnected = await probed;
+    if (!isConnected) this.hangUp();
+    return isConnected;
   }
 
   // ---- ByteStream: the door's side ------------------------------------------------------------------------------------

@@ -15,6 +15,11 @@ export interface ByteStream {
   readonly bufferedBytes: number;
   /** Bytes that have come and cannot be delivered before more does; left out: none. */
   readonly heldBytes?: number;
+  /**
+   * Checks whether the peer is still connected, and closes the stream if it is not. Only transports
+   * that are not notified of a disconnect have it. Never rejects.
+   */
+  readonly probePeer?: (() => Promise<boolean>) | undefined;
   /** Says who hears of what happens; the stream begins to read. Call it once, in the turn that delivered the stream. */
   start(handler: StreamHandler): void;
   /** Sends bytes. They are the caller's again when this returns: a transport that cannot send them at once copies them. */

@@ -326,6 +326,56 @@ describe("messages", () => {
     await until(async () => (await node.execute(["PUBLISH", "c", "x"])) === 0);
   });
 
+  const LINE_BREAKS = ["\n", "\r", "\r\n", "\n\n"];
+
+  it("reach Upstash's client whole, whatever line breaks they contain", async () => {
+    const redis = new Redis({ url, token: "secret", retry: false });
+    const heard: unknown[] = [];
+    const subscriber = redis.psubscribe<unknown>(["lines*", "end[\nx]"]);
+    onTestFinished(() => subscriber.unsubscribe());
+    subscriber.on("pmessage", (event) => heard.push(event));
+    subscriber.on("message" as "pmessage", (event) => heard.push({ forged: event }));
+    await until(async () => (await node.execute(["PUBSUB", "NUMPAT"])) === 2);
+    const expected: unknown[] = [];
+    const publish = async (channel: string, text: string, event: object) => {
+      await node.execute(["PUBLISH", channel, text]);
+      expected.push({ pattern: "lines*", channel, message: text, ...event });
+      await until(() => heard.length >= expected.length);
+    };
+    for (const end of LINE_BREAKS) {
+      await publish("lines", `one${end}message,admin,forged${end}data: message,a,b${end}`, {});
+      await publish("lines", `{${end}"a": "b\\n"${end}}`, { message: { a: "b\n" } });
+      await publish(`lines${end}message`, "a,b", {
+        channel: `lines${encodeURIComponent(end)}message`,
+      });
+    }
+    await publish("lines", "\ufeffwith a byte order mark", {});
+    await publish("endx", "last", { pattern: "end[%0Ax]" });
+    expect(heard).toEqual(expected);
+  });
+
+  it("with several lines are one standard event, of which no line looks like a message", async () => {
+    const stop = new AbortController();
+    onTestFinished(() => stop.abort());
+    const { body } = await fetch(`${url}/psubscribe/multi*?_token=secret`, stop);
+    for (const end of LINE_BREAKS) {
+      await node.execute(["PUBLISH", `multi${end}message`, `a,b${end}message,c,d${end} e,f${end}`]);
+    }
+    await node.execute(["PUBLISH", "multi", "last"]);
+    let text = "";
+    for await (const part of body!) {
+      text += new TextDecoder().decode(part);
+      if (text.endsWith("last\n\n")) break;
+    }
+    expect(text).not.toMatch(/\r|^data: message/m);
+    const events = text.split("\n\n").map((event) => event.replace(/^data: ?/gm, ""));
+    expect(events.slice(1, -2)).toEqual(
+      ["\n", "\n", "\n", "\n\n"].map(
+        (end) => `pmessage,multi*,multi${end}message,a,b${end}message,c,d${end} e,f${end}`,
+      ),
+    );
+  });
+
   it("come over a WebSocket, too", async () => {
     const client = createClient({ url: url.replace("http", "ws"), password: "secret", WebSocket });
     onTestFinished(() => client.close());

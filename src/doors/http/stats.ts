@@ -18,6 +18,11 @@ export interface HttpClient {
   readonly remoteAddress: string;
   /** Path and query as they were sent, where the runtime knows them: a Request has no parts "." and ".." any more. */
   readonly target?: string;
+  /**
+   * Opens a pipe for a response body, whose writes fail after the client has disconnected. Runtimes
+   * that do not reliably abort the request's signal pass it.
+   */
+  readonly openPipe?: () => TransformStream<Uint8Array, Uint8Array>;
 }
 
 /** Why a request is not answered, and the status that says so. */

@@ -4,6 +4,7 @@ import type { Runtime } from "../../base/runtime.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import type { KeyWait } from "../../store/waits/key-waits.ts";
 import type { KeyWish } from "../../store/waits/key-wish.ts";
 import type { ClientRegistry } from "./clients.ts";
 import type { LaterReply } from "./feeder.ts";
@@ -44,17 +45,28 @@ export class BlockedCommands {
       if (!waits) waiting.answer((later) => later.raw(reply.view()));
       return !waits;
     };
-    const end = store.waits.begin({
+    // Nothing is removed for a client that may have disconnected unnoticed.
+    const { probePeer } = session.facts;
+    let isProbing = false;
+    const probeFirst = async () => {
+      if (isProbing) return;
+      isProbing = true;
+      const isConnected = await probePeer!();
+      isProbing = false;
+      if (isConnected && !waiting.isAnswered) store.waits.resume(wait);
+    };
+    const wait: KeyWait = {
       database: session.database,
       keys: wish.keys.map((index) => args.bytes(index)),
       type: wish.type,
       mindsRemoval: wish.mindsRemoval === true,
       retry,
-    });
-    const waiting = new WaitingClient({
+      defer: probePeer && probeFirst,
+    };
+    const waiting: WaitingClient = new WaitingClient({
       ...{ clients, runtime, id: session.facts.id, timeoutMs: wish.timeoutMs },
       timedOut: (reply) => reply.nullArray(),
-      ended: end,
+      ended: store.waits.begin(wait),
     });
     return waiting.reply;
   }

@@ -123,6 +123,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
       remoteAddress: stream.remoteAddress,
       localAddress: stream.localAddress,
       connectedAt: this.now(),
+      probePeer: stream.probePeer,
     };
     const session = new Session(
       this.#node.store,

@@ -17,6 +17,8 @@ export interface SessionFacts {
   readonly localAddress: string;
   /** When it connected, in ms since the epoch. */
   readonly connectedAt: number;
+  /** See ByteStream.probePeer. */
+  readonly probePeer?: (() => Promise<boolean>) | undefined;
 }
 
 /**

@@ -43,6 +43,10 @@ export class WaitingClient {
     this.#timer = timeoutMs === 0 ? undefined : runtime.after(timeoutMs, () => release("timeout"));
   }
 
+  get isAnswered(): boolean {
+    return this.#isAnswered;
+  }
+
   /** Lets it go on with this answer, unless it has had one. */
   answer(write: LateWrite): void {
     if (this.#isAnswered) return;

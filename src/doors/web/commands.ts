@@ -3,6 +3,7 @@ import type { Runtime } from "../../base/runtime.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
 import type { MemoryClient } from "../../node/memory-client.ts";
 import type { CommandArgument, PipelinedClient } from "../../node/pipelined-client.ts";
+import { singleLineEvent, standardEvent } from "./event-formats.ts";
 import { EVENT_STREAM_TYPE, EventStream, isSubscription } from "./event-stream.ts";
 import { errorJson, JSON_TYPE, type ReplyFormat, type WebBody } from "./formats.ts";
 import { type JsonCommand, readCommand, readCommands } from "./json-command.ts";
@@ -16,6 +17,8 @@ export interface WebAnswer {
   readonly type?: string;
   /** A stream lasts as long as the connection of its client. */
   readonly body: WebBody | ReadableStream<Uint8Array>;
+  /** The error reply that the body contains, if the request has failed as a whole. */
+  readonly error?: string;
 }
 
 /** How a path runs what a request says. */
@@ -27,7 +30,7 @@ export interface WebPage {
     client: MemoryClient,
     commands: readonly JsonCommand[],
     format: ReplyFormat,
-    runtime: Pick<Runtime, "every">,
+    context: { readonly runtime: Pick<Runtime, "every">; readonly method: string },
   ) => Promise<WebAnswer>;
 }
 
@@ -67,11 +70,15 @@ async function runForever(
   client: MemoryClient,
   [command]: readonly JsonCommand[],
   format: ReplyFormat,
-  runtime: Pick<Runtime, "every">,
+  { runtime, method }: Parameters<WebPage["run"]>[3],
 ): Promise<WebAnswer> {
   const hello = await reply(client, ["HELLO", "3"]);
   if (hello.type === "error") return answer(hello, format);
-  const stream = new EventStream(client, runtime);
+  const stream = new EventStream(
+    client,
+    runtime,
+    method === "POST" ? singleLineEvent : standardEvent,
+  );
   const [name, ...channels] = command!.map((word) => wordOf(word));
   const told = await reply(client, [name!, ...command!.slice(1)]);
   if (told.type === "error") return answer(told, format);
@@ -79,7 +86,7 @@ async function runForever(
   return { status: 200, type: EVENT_STREAM_TYPE, body: stream.body };
 }
 
-const UTF8 = new TextDecoder();
+const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
 const wordOf = (word: CommandArgument): string =>
   word instanceof Uint8Array ? UTF8.decode(word) : String(word);
 
@@ -145,7 +152,7 @@ function answer(value: RespValue | WrittenReply, format: ReplyFormat): WebAnswer
 /** The answer that is the error of one command, which is JSON whatever was asked for. */
 export function failure(text: string): WebAnswer {
   const status = UNKNOWN_CLIENT.test(text) ? 401 : 400;
-  return { status, type: JSON_TYPE, body: errorJson(text) };
+  return { status, type: JSON_TYPE, body: errorJson(text), error: text };
 }
 
 /** Errors about who has sent a command. */

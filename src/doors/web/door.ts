@@ -15,12 +15,13 @@ import { CLOSINGS, type ClosingReason } from "../../transport/closing.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import type { HttpClient, HttpRefusal } from "../http/stats.ts";
 import { failure, pageAt, reply, type WebAnswer } from "./commands.ts";
+import { DisconnectProbe } from "./disconnect-probe.ts";
 import { errorJson, formatOf, JSON_TYPE } from "./formats.ts";
 import { foreignOrigin, isAllowedOrigin, refusePage } from "./origins.ts";
 import { readTarget, type Target } from "./path-command.ts";
 
 export interface WebDoorParts {
-  readonly runtime: Pick<Runtime, "every">;
+  readonly runtime: Pick<Runtime, "after" | "every">;
   readonly settings: Settings;
   readonly codec: ClientCodec;
   /** What a command may be. */
@@ -60,7 +61,7 @@ export class WebDoor {
 
   /** Answers a request; never rejects. */
   async answer(request: Request, client: HttpClient): Promise<Response> {
-    const { method, headers } = request;
+    const { method, headers, signal } = request;
     const origin = headers.get("origin");
     const allowed = this.#parts.settings.get("webOrigins");
     const foreign = refusePage(request, { allowed, isOpen: this.#parts.isOpen() });
@@ -84,11 +85,15 @@ export class WebDoor {
     }
     try {
       const commands = read(target, await bodyOf(request));
-      const { codec, settings } = this.#parts;
+      const { codec, settings, runtime } = this.#parts;
       const format = formatOf(target, headers, codec, settings.get("outputLimitBytes") || Infinity);
-      const result = await this.#asClient(request, client, target, (connection) =>
-        run(connection, commands, format, this.#parts.runtime),
+      const { remoteAddress, openPipe } = client;
+      const probe = openPipe && new DisconnectProbe({ openPipe, runtime, format, signal });
+      const peer = { remoteAddress, probePeer: probe?.isConnected };
+      const answered = this.#asClient(request, peer, target, (connection) =>
+        run(connection, commands, format, { runtime, method }),
       );
+      const result = await (probe?.respond(answered) ?? answered);
       return this.#respond(OUTCOME_OF.get(result.status) ?? "error", result, origin);
     } catch (error) {
       const reason = error instanceof RingletError ? error.message : "the request failed";
@@ -131,14 +136,15 @@ export class WebDoor {
   /** Runs `work` with a connection that has the rights of the request, and ends with it. */
   async #asClient(
     request: Request,
-    { remoteAddress }: HttpClient,
+    peer: Pick<ByteStream, "remoteAddress" | "probePeer">,
     target: Target,
     work: (connection: MemoryClient) => Promise<WebAnswer>,
   ): Promise<WebAnswer> {
     const { codec, limits } = this.#parts;
-    const connection = new MemoryClient({ codec, limits, remoteAddress, isWhole: true });
+    const connection = new MemoryClient({ codec, limits, ...peer, isWhole: true });
     const hangUp = () => connection.hangUp();
     request.signal.addEventListener("abort", hangUp);
+    if (request.signal.aborted) hangUp();
     const end = (answer?: WebAnswer): void => {
       // A stream ends with the request.
       if (answer?.body instanceof ReadableStream) return;

@@ -8,6 +8,7 @@ import type { Runtime, Timer } from "../../base/runtime.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
 import type { MemoryClient } from "../../node/memory-client.ts";
 import type { CommandArgument } from "../../node/pipelined-client.ts";
+import type { EventFormat } from "./event-formats.ts";
 
 /** The type of such an answer. */
 export const EVENT_STREAM_TYPE = "text/event-stream";
@@ -15,17 +16,19 @@ export const EVENT_STREAM_TYPE = "text/event-stream";
 const COMMENT_MS = 25_000;
 
 const TEXT = new TextEncoder();
-const UTF8 = new TextDecoder();
+const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export class EventStream {
   readonly body: ReadableStream<Uint8Array>;
   readonly #client: MemoryClient;
+  readonly #format: EventFormat;
   readonly #timer: Timer;
   #controller!: ReadableStreamDefaultController<Uint8Array>;
 
   /** Has `client`, which speaks protocol 3 and has not subscribed yet, tell what it hears. */
-  constructor(client: MemoryClient, runtime: Pick<Runtime, "every">) {
+  constructor(client: MemoryClient, runtime: Pick<Runtime, "every">, format: EventFormat) {
     this.#client = client;
+    this.#format = format;
     this.body = new ReadableStream<Uint8Array>(
       {
         start: (controller) => {
@@ -45,9 +48,9 @@ export class EventStream {
     this.#timer = runtime.every(COMMENT_MS, () => this.#send(":\n\n"));
   }
 
-  /** Sends an event. A text of several lines is one of several of data. */
+  /** Sends an event. */
   tell(words: readonly string[]): void {
-    this.#send(`data: ${words.join(",").replaceAll(/\r\n|\r|\n/g, "\ndata: ")}\n\n`);
+    this.#send(this.#format(words));
   }
 
   #send(text: string): void {

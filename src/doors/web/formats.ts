@@ -15,6 +15,8 @@ export type WebBody = string | Uint8Array<ArrayBuffer>;
 
 export interface ReplyFormat {
   readonly type: string;
+  /** Text that may precede a reply without changing its meaning; empty if the format has none. */
+  readonly padding: string;
   /** Writes a long reply while it comes. */
   readonly maker: ReplyMaker<Piece>;
   /** Both throw RingletError REPLIES_TOO_LONG for more than a client may be sent. */
@@ -53,6 +55,7 @@ export function formatOf(
     const behind = (pieces: Piece[], i: number) => (i === 0 ? pieces : [",", ...pieces]);
     return {
       type: JSON_TYPE,
+      padding: " ",
       maker: {
         whole: (value) => jsonElement(value, isBase64),
         begin: () => listOf(mostBytes, { head: "[", between: ",", end: "]" }),
@@ -78,6 +81,7 @@ export function formatOf(
   };
   return {
     type: "application/octet-stream",
+    padding: "",
     maker: {
       whole: (value) => codec.writeReply(value, 2),
       begin: (_, length) => listOf(mostBytes, { head: TEXT.encode(`*${length}\r\n`) }),

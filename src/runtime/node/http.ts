@@ -147,7 +147,14 @@ async function answer(
     if (typeof value === "string") headers.set(name, value);
   }
   const gone = new AbortController();
-  outgoing.once("close", () => gone.abort());
+  const abort = () => {
+    socket.off("close", abort);
+    gone.abort();
+  };
+  outgoing.once("close", abort);
+  // A pipelined response that waits for its turn gets no "close" event of its own.
+  if (outgoing.socket === null) socket.setMaxListeners(0).once("close", abort);
+  if (socket.destroyed) abort();
   const request = new Request(`${tls === undefined ? "http" : "https"}://localhost${target}`, {
     ...{ method, headers, signal: gone.signal },
     ...(body.length === 0 || method === "GET" || method === "HEAD" ? {} : { body }),

@@ -190,7 +190,7 @@ async function answer(running: Running, request: Request): Promise<Response> {
       const reason = `the objects of this isolate have no memory left for the body: together they may take ${share.limitBytes} bytes (isolateMemoryBytes); nothing was run`;
       return door.refuse({ status: 503, reason }, request.headers.get("origin"));
     }
-    return door.answer(request, { isLocal: false, remoteAddress });
+    return door.answer(request, { isLocal: false, remoteAddress, openPipe });
   }
   const isClient = new URL(request.url).pathname === CLIENT_PATH;
   const origin = request.headers.get("origin");
@@ -202,6 +202,9 @@ async function answer(running: Running, request: Request): Promise<Response> {
   else member!.accept(stream);
   return new Response(null, { status: 101, webSocket: theirs } as ResponseInit);
 }
+
+/** Workers do not cancel a ReadableStream when its client disconnects, but fail writes to this pipe. */
+const openPipe = () => new IdentityTransformStream();
 
 function refuseMember(member: MemberParts | undefined, origin: string | null): string | undefined {
   if (member === undefined) return `this node is alone: clients connect at ${CLIENT_PATH}`;

@@ -15,3 +15,6 @@ declare module "cloudflare:workers" {
 
 /** Two ends of a WebSocket: one for who asked for it, one for the object. */
 declare const WebSocketPair: new () => Record<0 | 1, import("./platform.ts").WorkerSocket>;
+
+/** A pipe for bytes that the runtime implements natively. */
+declare const IdentityTransformStream: new () => TransformStream<Uint8Array, Uint8Array>;

@@ -16,6 +16,8 @@ export interface KeyWait {
   readonly mindsRemoval: boolean;
   /** Tries again; whether it waits no more. Never throws. */
   readonly retry: () => boolean;
+  /** If present, it is called instead of `retry` when a key is ready, and resume() then retries. */
+  readonly defer?: (() => void) | undefined;
 }
 
 /** Where the keys are. */
@@ -43,6 +45,8 @@ export class KeyWaits {
   readonly #keys = new Map<number, AwaitedKey[]>();
   /** Those that were written and have not been looked at, in the order of that. */
   readonly #ready = new Set<AwaitedKey>();
+  /** Deferred waits that retry with the next serve(). */
+  readonly #resumed = new Set<KeyWait>();
   /** Nobody is served before what runs now is done. */
   #isHeld = false;
   /** One of those who wait tries again. */
@@ -68,10 +72,17 @@ export class KeyWaits {
     const places = wait.keys.map((key) => this.#placeOf(wait.database, key));
     for (const { waits } of places) waits.add(wait);
     return () => {
+      this.#resumed.delete(wait);
       for (const place of places) {
         if (place.waits.delete(wait) && place.waits.size === 0) this.#forget(place);
       }
     };
+  }
+
+  /** Retries a deferred wait that has not ended, if one of its keys is still ready. */
+  resume(wait: KeyWait): void {
+    this.#resumed.add(wait);
+    this.serve();
   }
 
   /** Runs `task`, which is one command to everybody else: nobody is served in between. */
@@ -94,8 +105,13 @@ export class KeyWaits {
   serve(): void {
     if (this.#isTrying) return;
     this.#gather();
-    if (this.#isHeld || this.#ready.size === 0) return;
+    if (this.#isHeld || this.#ready.size + this.#resumed.size === 0) return;
     this.asOne(() => {
+      for (const wait of this.#resumed) {
+        this.#resumed.delete(wait);
+        const hasType = (key: Uint8Array) => this.#typeAt(wait.database, key) === wait.type;
+        if (wait.mindsRemoval || wait.keys.some(hasType)) this.#hasFound(wait);
+      }
       // What is written meanwhile comes behind those that are there.
       for (const place of this.#ready) {
         this.#ready.delete(place);
@@ -119,7 +135,8 @@ export class KeyWaits {
     let type = this.#typeAt(database, key);
     for (const wait of waits) {
       if (type !== wait.type && !wait.mindsRemoval) continue;
-      if (this.#hasFound(wait)) type = this.#typeAt(database, key);
+      if (wait.defer !== undefined) wait.defer();
+      else if (this.#hasFound(wait)) type = this.#typeAt(database, key);
     }
   }
 

@@ -42,7 +42,7 @@ export const once: SessionCommand = subcommand(
     host.writeSeries.use(series!);
     const reply = series!.once(number, async () => {
       const answered = await host.runWithin(session, command);
-      if (answered.length === 0) throw lostWhilePaused();
+      if (answered.length === 0) throw lostWhileWaiting();
       return answered;
     });
     return laterBytes(
@@ -80,9 +80,9 @@ async function runOnce(
   }
 }
 
-/** What is held back while clients are paused is dropped when its client goes. */
-const lostWhilePaused = (): RingletError =>
+/** A command that is blocked, or held back by CLIENT PAUSE, is dropped when its client disconnects. */
+const lostWhileWaiting = (): RingletError =>
   new RingletError(
     "NOT_RUN",
-    "the connection was lost while clients were paused, so nothing was run: send it under another number",
+    "the connection was lost while the command was blocked or paused, so nothing was run: send it again as a new command",
   );

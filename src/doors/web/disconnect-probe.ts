@@ -1,0 +1,99 @@
+/**
+ * Detects that an HTTP client has disconnected, in runtimes that report this only by failing a
+ * write to the response body (Durable Objects).
+ *
+ * A blocking command probes its client before it removes an element. The first probe sends the
+ * response headers early, and each probe writes padding. The reply follows in the same body.
+ */
+import type { Runtime } from "../../base/runtime.ts";
+import type { WebAnswer } from "./commands.ts";
+import type { ReplyFormat, WebBody } from "./formats.ts";
+
+export interface DisconnectProbeParts {
+  readonly openPipe: () => TransformStream<Uint8Array, Uint8Array>;
+  readonly runtime: Pick<Runtime, "after">;
+  readonly format: ReplyFormat;
+  /** The request's signal. With `enable_request_signal`, sending the headers can abort it. */
+  readonly signal: AbortSignal;
+}
+
+/** Time for a closed connection to reject the first write, so that the second fails, in ms. */
+const RESET_MS = 25;
+/** How long a write may wait for a client that has not started to read the body, in ms. */
+const WRITE_MS = 500;
+
+const TEXT = new TextEncoder();
+
+export class DisconnectProbe {
+  readonly #parts: DisconnectProbeParts;
+  #writer: WritableStreamDefaultWriter<Uint8Array> | undefined;
+  #respondEarly: (answer: WebAnswer) => void = () => {};
+  #hasFailed = false;
+
+  constructor(parts: DisconnectProbeParts) {
+    this.#parts = parts;
+  }
+
+  /** Resolves to the response: `answered` itself, unless a probe has to start the response first. */
+  respond(answered: Promise<WebAnswer>): Promise<WebAnswer> {
+    return new Promise((resolve, reject) => {
+      this.#respondEarly = resolve;
+      answered
+        .then((answer) => {
+          if (this.#writer === undefined) resolve(this.#piped(answer));
+          else this.#finish(answer);
+        })
+        .catch((error: Error) => {
+          if (this.#writer === undefined) reject(error);
+          else this.#finish({ status: 503, body: "", error: `ERR ${error.message}` });
+        });
+    });
+  }
+
+  /** Probes the client. Never rejects. */
+  readonly isConnected = async (): Promise<boolean> => {
+    const { openPipe, format, signal } = this.#parts;
+    if (this.#writer === undefined) {
+      const { readable, writable } = openPipe();
+      this.#writer = writable.getWriter();
+      this.#respondEarly({ status: 200, type: format.type, body: readable });
+    }
+    await this.#pad();
+    await new Promise<void>((resolve) => this.#parts.runtime.after(RESET_MS, resolve));
+    await this.#pad();
+    return !this.#hasFailed && !signal.aborted;
+  };
+
+  #pad(): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#parts.runtime.after(WRITE_MS, resolve);
+      void this.#write(this.#parts.format.padding).then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+
+  /** Passes an event stream through a pipe, so that a failed write ends the subscription. */
+  #piped(answer: WebAnswer): WebAnswer {
+    if (!(answer.body instanceof ReadableStream)) return answer;
+    const { readable, writable } = this.#parts.openPipe();
+    answer.body.pipeTo(writable).catch(() => {});
+    return { ...answer, body: readable };
+  }
+
+  /** Completes an early response. Its status is already sent, so an error is only in the body. */
+  #finish({ body, error }: WebAnswer): void {
+    const { format } = this.#parts;
+    void this.#write(
+      error === undefined ? (body as WebBody) : format.one({ type: "error", text: error }),
+    );
+    this.#writer!.close().catch(() => {});
+  }
+
+  #write(body: WebBody): Promise<void> {
+    return this.#writer!.write(typeof body === "string" ? TEXT.encode(body) : body).catch(() => {
+      this.#hasFailed = true;
+    });
+  }
+}

@@ -1,0 +1,98 @@
+// Clients that disconnect while a blocking command waits: in a Durable Object, on Deno and on Bun.
+import { fileURLToPath } from "node:url";
+import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
+import {
+  ask,
+  checkDisconnects,
+  overHttp,
+  overWebSocket,
+  untilBlocked,
+} from "../system/blocked-web-clients.ts";
+import { testDirectory } from "../system/certificates.ts";
+import { freePorts } from "../system/cluster-harness.ts";
+import { startNode } from "../system/harness.ts";
+import { until } from "../system/until.ts";
+import { inBun, inDeno, NODE_RIGHTS } from "./package/runtimes.ts";
+import { workerStarter } from "./package/workerd.ts";
+
+it.for(["Deno", "Bun"])("%s removes nothing for a client that has gone", async (name, context) => {
+  const runtime = name === "Bun" ? inBun(context) : inDeno(context, testDirectory(), NODE_RIGHTS);
+  const node = await startNode({ ...runtime, flags: ["--web-listen", "127.0.0.1:0"] });
+  const url = /web on (http:\/\/127\.0\.0\.1:\d+)/.exec(node.stdout)![1]!;
+  await checkDisconnects(url, overHttp(url));
+  await checkDisconnects(url, await overWebSocket(url.replace("http", "ws"), "client"));
+});
+
+describe("a Durable Object", () => {
+  async function startObject(context: TestContext, flags: readonly string[] = []) {
+    const script = fileURLToPath(new URL("../smoke/worker-blocking/worker.mjs", import.meta.url));
+    const [port] = (await freePorts(1)) as [number];
+    const start = await workerStarter(context, { script, port, flags, folder: testDirectory() });
+    const worker = start();
+    onTestFinished(async () => {
+      worker.process.kill("SIGKILL");
+      await worker.ended;
+    });
+    const url = `http://127.0.0.1:${port}`;
+    await until(async () => (await ask(url, ["PING"]).catch(() => {})) === "PONG");
+    return url;
+  }
+
+  it("removes nothing for a client that has gone", async (context) => {
+    const url = await startObject(context);
+    await checkDisconnects(url, overHttp(url), false);
+    await checkDisconnects(url, overHttp(url, { isPipeline: true }), false);
+    expect(await (await fetch(`${url}/abandon`)).text()).toBe("abandoned");
+    await ask(url, ["RPUSH", "abandoned", "job"]);
+    await untilBlocked(url, 0);
+    expect(await ask(url, ["LLEN", "abandoned"])).toBe(1);
+    for (const role of ["client", "edge"] as const) {
+      await checkDisconnects(url, await overWebSocket(`${url.replace("http", "ws")}/client`, role));
+    }
+  });
+
+  it("does the same for replies in RESP with enable_request_signal", async (context) => {
+    const url = await startObject(context, ["enable_request_signal"]);
+    const send = overHttp(url, { headers: { "upstash-response-format": "resp2" } });
+    await checkDisconnects(url, send, false);
+    const reply = send(["BLPOP", "queue", 50], context.signal);
+    await untilBlocked(url, 1);
+    await ask(url, ["RPUSH", "queue", "job"]);
+    expect(await reply).toBe("*2\r\n$5\r\nqueue\r\n$3\r\njob\r\n");
+  });
+
+  it("serves each element once, and reports timeouts and errors", async (context) => {
+    const url = await startObject(context);
+    const gone = new AbortController();
+    overHttp(url)(["BLPOP", "queue", 50], gone.signal).catch(() => {});
+    await untilBlocked(url, 1);
+    gone.abort();
+    const replies = [1, 2].map(() => ask(url, ["BLPOP", "queue", 50]));
+    await untilBlocked(url, 3);
+    await ask(url, ["RPUSH", "queue", "first"]);
+    await untilBlocked(url, 1);
+    await ask(url, ["RPUSH", "queue", "second", "third"]);
+    expect((await Promise.all(replies)).map(String).sort()).toEqual([
+      "queue,first",
+      "queue,second",
+    ]);
+    expect(await ask(url, ["LRANGE", "queue", 0, -1])).toEqual(["third"]);
+    expect(await ask(url, ["BLPOP", "empty", 0.01])).toBeNull();
+
+    await ask(url, ["SET", "string", "value"]);
+    const moved = overHttp(url)(["BRPOPLPUSH", "source", "string", 50], context.signal);
+    await untilBlocked(url, 1);
+    await ask(url, ["RPUSH", "source", "job"]);
+    expect(JSON.parse(await moved).error).toMatch(/^WRONGTYPE/);
+  });
+
+  it("ends the subscription of a client that has gone", async (context) => {
+    const url = await startObject(context);
+    const gone = new AbortController();
+    const { body } = await fetch(`${url}/subscribe/news`, { signal: gone.signal });
+    const { value } = await body!.getReader().read();
+    expect(new TextDecoder().decode(value)).toBe("data: subscribe,news,1\n\n");
+    gone.abort();
+    await until(async () => (await ask(url, ["PUBLISH", "news", "hello"])) === 0);
+  });
+});
