@@ -103,8 +103,11 @@ export function objectClass<Env>(configure: (env: Env) => ObjectParts): NodeObje
     }
 
     #node(): Promise<Running> {
-      this.#running ??= start(this.ctx, configure(this.env)).catch((error) => {
+      const stopped = () => {
         this.#running = undefined;
+      };
+      this.#running ??= start(this.ctx, configure(this.env), stopped).catch((error) => {
+        stopped();
         throw error;
       });
       return this.#running;
@@ -120,9 +123,11 @@ interface Running {
   readonly share: MemoryShare;
 }
 
+/** `stopped` is called when the node has closed after a kernel trap, so that it can start again. */
 async function start(
   { storage }: ObjectState,
   { options, member, groups, kernel }: ObjectParts,
+  stopped: () => void,
 ): Promise<Running> {
   const { ticketKeys, log, isolateMemoryBytes, settings } = readObjectOptions(options);
   const codec = member?.codec ?? loadClientCodec();
@@ -160,10 +165,11 @@ async function start(
     });
     const maxBodyBytes = () => node.settings.get("webMessageBytes");
     const client = new CommandClient(served.clientParts(codec));
+    node.traps.onTrap(() => void served.close().then(stopped, stopped));
     return { member, door, client, maxBodyBytes, share };
   } catch (error) {
     await served.close();
-    throw error;
+    throw node.traps.failure ?? error;
   }
 }
 
