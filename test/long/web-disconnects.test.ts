@@ -42,16 +42,21 @@ describe("a Durable Object", () => {
     const url = await startObject(context);
     await checkDisconnects(url, overHttp(url), false);
     await checkDisconnects(url, overHttp(url, { isPipeline: true }), false);
-    expect(await (await fetch(`${url}/abandon`)).text()).toBe("abandoned");
-    await ask(url, ["RPUSH", "abandoned", "job"]);
-    await untilBlocked(url, 0);
-    expect(await ask(url, ["LLEN", "abandoned"])).toBe(1);
     for (const role of ["client", "edge"] as const) {
       await checkDisconnects(url, await overWebSocket(`${url.replace("http", "ws")}/client`, role));
     }
   });
 
-  it("does the same for replies in RESP with enable_request_signal", async (context) => {
+  it("removes nothing for a Worker that has ended", async (context) => {
+    const url = await startObject(context);
+    expect(await (await fetch(`${url}/abandon`)).text()).toBe("abandoned");
+    const next = ask(url, ["BLPOP", "abandoned", 20]);
+    await untilBlocked(url, 2);
+    await ask(url, ["RPUSH", "abandoned", "job"]);
+    expect(await next).toEqual(["abandoned", "job"]);
+  });
+
+  it("checks clients that want replies in RESP with enable_request_signal", async (context) => {
     const url = await startObject(context, ["enable_request_signal"]);
     const send = overHttp(url, { headers: { "upstash-response-format": "resp2" } });
     await checkDisconnects(url, send, false);

@@ -19,8 +19,6 @@ export interface DisconnectProbeParts {
 
 /** Time for a closed connection to reject the first write, so that the second fails, in ms. */
 const RESET_MS = 25;
-/** How long a write may wait for a client that has not started to read the body, in ms. */
-const WRITE_MS = 500;
 
 const TEXT = new TextEncoder();
 
@@ -50,29 +48,19 @@ export class DisconnectProbe {
     });
   }
 
-  /** Probes the client. Never rejects. */
+  /** Probes the client. Never rejects, and stays pending while nobody reads the response body. */
   readonly isConnected = async (): Promise<boolean> => {
-    const { openPipe, format, signal } = this.#parts;
+    const { openPipe, runtime, format, signal } = this.#parts;
     if (this.#writer === undefined) {
       const { readable, writable } = openPipe();
       this.#writer = writable.getWriter();
       this.#respondEarly({ status: 200, type: format.type, body: readable });
     }
-    await this.#pad();
-    await new Promise<void>((resolve) => this.#parts.runtime.after(RESET_MS, resolve));
-    await this.#pad();
+    await this.#write(format.padding);
+    await new Promise<void>((resolve) => runtime.after(RESET_MS, resolve));
+    await this.#write(format.padding);
     return !this.#hasFailed && !signal.aborted;
   };
-
-  #pad(): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#parts.runtime.after(WRITE_MS, resolve);
-      void this.#write(this.#parts.format.padding).then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
-  }
 
   /** Passes an event stream through a pipe, so that a failed write ends the subscription. */
   #piped(answer: WebAnswer): WebAnswer {
