@@ -19,7 +19,7 @@ export function strictText(
     member.lacks === null ? "-" : String(member.lacks),
     member.lagSeconds === null ? "-" : age(member.lagSeconds * 1000),
   ]);
-  const table = textTable(["STRICT DATABASES", "ROLE", "LACKS", "FOR"], rows, {
+  const table = textTable(["STRICT DATABASES", "ROLE", "LAG", "FOR"], rows, {
     paint,
     paintCell: (head, cell) => (head === "ROLE" && cell === "leads" ? paint("green", cell) : cell),
   });
@@ -37,8 +37,10 @@ function trouble(group: DescribedGroup, paint: Paint): string {
   if (leader !== null && votersPresent > votersNeeded) return "";
   const there = `${votersPresent} of ${voters} voters are connected, and ${votersNeeded} are needed.`;
   if (leader === null) {
-    const what = "Nobody leads: strict databases take no commands.";
-    const text = wrap(`${what} ${waits === "" ? there : `${capital(waits)}.`}`);
+    const what = "Strict databases take no commands at this member.";
+    const text = wrap(
+      `${what} ${waits === "" ? `It knows of no leader. ${there}` : `${capital(waits)}.`}`,
+    );
     return `\n${text.replace(what, paint("red", what))}\n`;
   }
   return voters === 1

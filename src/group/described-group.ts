@@ -41,7 +41,7 @@ export interface DescribedGroupMember {
   /** Where other members reach it; null: it is not known. */
   readonly address: string | null;
   readonly role: GroupRole;
-  /** Entries that it lacks, and for how long it has lacked any, in s; null: only the leader knows. */
+  /** Entries that it lacks, and for how long it has lacked any, in s; null: unknown. Only the leader knows, and the entries only after the member has answered it. */
   readonly lacks: number | null;
   readonly lagSeconds: number | null;
 }

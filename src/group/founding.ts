@@ -75,6 +75,7 @@ export class Founding {
   heard(from: string, hello: Hello): boolean {
     const { founders } = this;
     if (hello.id === NOBODY) {
+      this.#heard.delete(from);
       if (founders !== undefined) this.greet(from, false);
       return true;
     }
@@ -84,6 +85,13 @@ export class Founding {
     this.#heard.set(from, hello);
     if (hello.asks) this.greet(from, false);
     return true;
+  }
+
+  /** Notifies the other nodes that this one takes no part any more, although its links stay up. */
+  leave(): void {
+    const hello = { type: "hello", id: NOBODY, founders: this.founders, asks: false } as const;
+    for (const name of this.#heard.keys()) this.#parts.send(name, hello);
+    this.#heard.clear();
   }
 
   /** A link is lost. Who was at its other end. */

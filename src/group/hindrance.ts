@@ -1,4 +1,7 @@
-/** Why a group decides nothing, and what its operator can do, in a sentence or two. */
+/**
+ * Explains why a group has no leader, and what its operator can do. `ringlet group recover` can lose
+ * acknowledged writes, so it is suggested only when every connected member confirms the outage.
+ */
 import { DEFAULT_GROUP } from "./default-group.ts";
 import type { GroupStatus } from "./status.ts";
 
@@ -6,11 +9,14 @@ export interface GroupView {
   readonly name: string;
   /** Undefined: the group has not begun, as far as this node knows. */
   readonly status: GroupStatus | undefined;
-  /** Who has the newest of the log among those that are there; undefined: nobody is known to have any of it. */
-  readonly newest: string | undefined;
+  /** Connected members that are known to have a log, the newest log first. */
+  readonly holders: readonly string[];
+  /** Whether every connected member has reported that it has no leader either. */
+  readonly isConfirmed: boolean;
   /** Nodes that have to be there for the group to begin. */
   readonly awaited: readonly string[];
-  /** Nodes that may be members and are not there. */
+  /** Members that are connected, with this one, and members that are not. */
+  readonly present: readonly string[];
   readonly absent: readonly string[];
   /** Whether the leader gives votes by itself, since members have joined or left. */
   readonly followsMembers?: boolean;
@@ -18,51 +24,71 @@ export interface GroupView {
 
 /** Undefined: nothing is missing. */
 export function hindranceOf(view: GroupView): string | undefined {
-  const { name, status, awaited } = view;
+  const { name, status, awaited, holders, absent } = view;
   if (status === undefined) {
-    return awaited.length === 0
-      ? undefined
+    if (awaited.length === 0) return undefined;
+    // A node that reaches nobody cannot know whether the group is running elsewhere.
+    return view.present.length === 1
+      ? waitsForLeader(view)
       : `the group ${name} has not started: it waits for ${listOf(awaited)}`;
   }
   if (status.leader !== undefined) return undefined;
-  const { all, present, needed } = status.votes;
-  if (present >= needed) return `the group ${name} elects a leader`;
+  if (!status.knowsVoters && !view.isConfirmed) return waitsForLeader(view);
+  const { all, needed } = status.votes;
+  // A member without a log knows only the first voters, and takes all that have restarted since
+  // then for members that have lost their votes.
+  const restarted = status.members
+    .filter(({ node, role }) => role === "returns" && !absent.includes(node))
+    .map(({ node }) => node);
+  const returned = restarted.filter((node) => status.knowsVoters || !holders.includes(node));
+  const present = status.votes.present + restarted.length - returned.length;
+  const mayHaveLeader = !view.isConfirmed && absent.length !== 0;
+  if (present >= needed && !mayHaveLeader) return `the group ${name} elects a leader`;
+  const canJudge =
+    status.knowsVoters || (holders.length < needed && view.present.length > absent.length);
+  if (!view.isConfirmed || !canJudge) return waitsForLeader(view);
   const votes = `the group ${name} has no majority: ${present} of ${all} voters are connected, ${needed} are needed`;
-  return `${votes}. ${wayOut(view, status)}`;
-}
-
-function wayOut(
-  { name, newest, absent, followsMembers }: GroupView,
-  { members, votes }: GroupStatus,
-): string {
-  const recover = `\`ringlet group recover${name === DEFAULT_GROUP ? "" : ` --group ${commandNameOf(name)}`}\``;
-  const namesOf = (isMeant: (role: string, isAbsent: boolean) => boolean) =>
-    members.filter(({ node, role }) => isMeant(role, absent.includes(node))).map((m) => m.node);
-  const returned = namesOf((role, isAbsent) => role === "returns" && !isAbsent);
-  const down = namesOf((role, isAbsent) => role === "votes" && isAbsent);
   const lost =
     returned.length === 0
       ? ""
       : `${listOf(returned)} restarted without the log, and so without ${returned.length === 1 ? "its vote" : "their votes"}. `;
+  return `${votes}. ${lost}${wayOut(view)}`;
+}
+
+function waitsForLeader({ name, absent }: GroupView): string {
+  const waits = `this member waits to hear from a leader of the group ${name}`;
+  return absent.length === 0 ? waits : `${waits}, and is not connected to ${listOf(absent)}`;
+}
+
+function wayOut({ name, holders: [newest], absent, followsMembers }: GroupView): string {
+  const recover = `\`ringlet group recover${name === DEFAULT_GROUP ? "" : ` --group ${commandNameOf(name)}`}\``;
   if (newest === undefined) {
     return absent.length === 0
-      ? `${lost}No member has the log. The group will start again empty in a moment`
-      : `${lost}Start ${listOf(absent)}, which may have the log. If the log is lost for good, run ${recover} at any other member: the group then starts again empty`;
+      ? "No member has the log. The group will start again empty in a moment"
+      : `Start ${listOf(absent)}, which may have the log. Only if the log is lost for good, run ${recover} at any other member: the group then starts again empty`;
   }
-  const start =
-    down.length > 0 && votes.present + down.length >= votes.needed
-      ? `Start ${listOf(down)} again, if the data is still there; else run`
-      : "Run";
   const others =
     followsMembers === true
       ? "it then decides alone for a moment, and gives others a vote by itself"
       : "it then decides alone until `ringlet group add` gives others a vote";
-  return `${lost}${start} ${recover} at ${newest}, which has the newest log: ${others}`;
+  return absent.length === 0
+    ? `Run ${recover} at ${newest}, which has the newest log: ${others}`
+    : `Start or reconnect ${listOf(absent)}. Only if the data there is lost for good, run ${recover} at ${newest}, which has the newest log of the connected members: writes that are not in this log are lost, and ${others}`;
 }
 
+/** Explains why a member has left its group after an error, and what to do. */
+export function failureOf(name: string, error: unknown): string {
+  const group = name === STRICT_NAME ? `the ${name}` : `the group ${name}`;
+  const isFull = (error as { readonly code?: unknown } | undefined)?.code === "DISK_FULL";
+  return isFull
+    ? `this node has left ${group} because its disk is full: free disk space, then restart the node`
+    : `this node has left ${group} because of an error: fix the cause that is in its log, then restart the node`;
+}
+
+const STRICT_NAME = "strict databases";
+
 /** What names a group on the command line. */
-export const commandNameOf = (name: string): string =>
-  name === "strict databases" ? "strict" : name;
+export const commandNameOf = (name: string): string => (name === STRICT_NAME ? "strict" : name);
 
 const listOf = (names: readonly string[]): string =>
   names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;

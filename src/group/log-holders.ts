@@ -1,54 +1,79 @@
 /**
- * Who has the newest log of a group that nobody can lead: with that one, an operator loses the least. Each member that has something of the
- * log shows where it ends, as who asks for votes does; so members of any release hear of it.
+ * Finds out which members have no leader, and which of them has the newest log: recovery there loses
+ * the least. A member without a leader reports where its log ends in a pre-vote request, which
+ * changes no state and which every release understands. A member that has a leader stays silent.
  */
 import type { Message } from "../raft/message.ts";
 import { isAtLeast, type NodeId, type Position, START } from "../raft/position.ts";
 import type { Raft } from "../raft/raft.ts";
 import { nodeOf } from "./member-id.ts";
 
-/** How often the others are shown where the log ends, in ms. */
-const SHOW_MS = 1000;
+/** How often a member reports where its log ends, in ms. */
+const REPORT_MS = 1000;
+/** How long a report is valid, in ms. */
+const VALID_MS = 3 * REPORT_MS;
+
+interface Report {
+  /** Undefined: the member has no log, or none that is newer than the log of this member. */
+  readonly end: Position | undefined;
+  readonly at: number;
+}
 
 export class LogHolders {
   readonly #send: (message: Message) => void;
-  /** Others that have something of the log, by where it ends; START where they have only refused a vote for it. */
-  readonly #ends = new Map<NodeId, Position>();
-  #shownAt = Number.NEGATIVE_INFINITY;
+  readonly #reports = new Map<NodeId, Report>();
+  #reportedAt = Number.NEGATIVE_INFINITY;
 
   constructor(send: (message: Message) => void) {
     this.#send = send;
   }
 
   /** To be called every tick while nobody leads. `present`: the nodes that are there, as members. */
-  tick({ id, term, log, holdsLog }: Raft, present: readonly NodeId[], now: number): void {
-    for (const holder of this.#ends.keys())
-      if (!present.includes(holder)) this.#ends.delete(holder);
-    if (!holdsLog || now - this.#shownAt < SHOW_MS) return;
-    this.#shownAt = now;
+  tick({ id, term, log }: Raft, present: readonly NodeId[], now: number): void {
+    for (const [member, { at }] of this.#reports) {
+      if (now - at > VALID_MS) this.#reports.delete(member);
+    }
+    if (now - this.#reportedAt < REPORT_MS) return;
+    this.#reportedAt = now;
     const body = { type: "ask-vote", isPre: true, isForced: false, last: log.last } as const;
     for (const to of present) if (to !== id) this.#send({ ...body, from: id, to, term: term + 1 });
   }
 
-  /** A member says something to this one, or to the member that this node was. */
-  heard(message: Message, raft: Raft): void {
-    const { from, type, term } = message;
-    if (type === "ask-vote" && message.last.term !== START.term) this.#ends.set(from, message.last);
-    if (type !== "vote" || raft.holdsLog) return;
-    // One of a newer term refuses for that reason.
-    if (message.isGranted) this.#ends.delete(from);
-    else if (term <= raft.term && !this.#ends.has(from)) this.#ends.set(from, START);
+  /** Discards all reports, because there is a leader. */
+  clear(): void {
+    this.#reports.clear();
   }
 
-  /** By name; undefined: nobody that is there is known to have anything of the log. */
-  newestAmong({ id, log, holdsLog }: Raft, present: readonly NodeId[]): string | undefined {
-    const holders = [...this.#ends].filter(([holder]) => present.includes(holder));
-    if (holdsLog) holders.push([id, log.last]);
-    const [newest] = holders.sort(([one, ends], [other, otherEnds]) => {
-      // Of equal ones, all members name the same.
-      if (!isAtLeast(ends, otherEnds)) return 1;
-      return isAtLeast(otherEnds, ends) && nodeOf(other) < nodeOf(one) ? 1 : -1;
-    });
-    return newest && nodeOf(newest[0]);
+  /** A member says something to this one, or to the member that this node was. */
+  heard(message: Message, at: number): void {
+    const { from } = message;
+    if (message.type === "ask-vote") {
+      const { last } = message;
+      this.#reports.set(from, { end: last.term === START.term ? undefined : last, at });
+    } else if (message.type === "vote" && message.isGranted) {
+      // In older releases, a member without a log sends no requests but answers them.
+      this.#reports.set(from, { end: this.#reports.get(from)?.end, at });
+    }
+  }
+
+  /** Returns true if all other members that are there have reported that they have no leader. */
+  isConfirmed({ id }: Raft, present: readonly NodeId[]): boolean {
+    return present.every((member) => member === id || this.#reports.has(member));
+  }
+
+  /** Returns the names of the members that are there and have a log, the newest log first. */
+  among({ id, log, holdsLog }: Raft, present: readonly NodeId[]): readonly string[] {
+    const own = holdsLog ? log.last : undefined;
+    return present
+      .flatMap((member) => {
+        const end = member === id ? own : this.#reports.get(member)?.end;
+        return end === undefined ? [] : [{ name: nodeOf(member), end }];
+      })
+      .sort((one, other) => {
+        // Of equal ones, all members name the same.
+        if (!isAtLeast(one.end, other.end)) return 1;
+        return isAtLeast(other.end, one.end) && other.name < one.name ? 1 : -1;
+      })
+      .map(({ name }) => name);
   }
 }

@@ -3,12 +3,13 @@ import { capitalised } from "../base/capitalised.ts";
 import type { Logger } from "../base/logger.ts";
 import type { NewLog } from "../raft/elections.ts";
 import type { Message } from "../raft/message.ts";
+import type { LogIndex } from "../raft/position.ts";
 import type { Raft } from "../raft/raft.ts";
 import type { Founding } from "./founding.ts";
-import { hindranceOf } from "./hindrance.ts";
+import { failureOf, hindranceOf } from "./hindrance.ts";
 import { LogHolders } from "./log-holders.ts";
 import { LostLog, type LostLogParts } from "./lost-log.ts";
-import { statusOf } from "./status.ts";
+import { type GroupStatus, statusOf } from "./status.ts";
 
 export interface StandstillParts extends LostLogParts {
   readonly name: string;
@@ -31,6 +32,9 @@ export class Standstill {
   /** Since when nobody leads, in ms of Runtime.monotonic(). */
   #since: number | undefined;
   #said: string | undefined;
+  #hasRaft = false;
+  /** Why this node has left the group; undefined: it has not. */
+  #failure: string | undefined;
 
   constructor(parts: StandstillParts) {
     this.#parts = parts;
@@ -40,21 +44,37 @@ export class Standstill {
 
   /** What is missing, and what can be done; undefined: the group has a leader. */
   get hindrance(): string | undefined {
+    if (this.#failure !== undefined) return this.#failure;
     const { name, who, founding } = this.#parts;
     const raft = this.#parts.raft();
     const { present, presentNames } = founding;
     return hindranceOf({
-      ...{ name, awaited: founding.missing },
+      ...{ name, awaited: founding.missing, present: presentNames },
       absent: who().members.filter((member) => !presentNames.includes(member)),
       status: raft && statusOf(raft, raft.log.applied, present),
-      newest: raft && this.#holders.newestAmong(raft, present),
+      holders: raft === undefined ? [] : this.#holders.among(raft, present),
+      isConfirmed: raft !== undefined && this.#holders.isConfirmed(raft, present),
       followsMembers: who().followsMembers,
     });
   }
 
-  heard(message: Message): void {
+  /** `applied`: the last entry that is applied here. Undefined: the group has not begun here. */
+  statusAt(applied: LogIndex): GroupStatus | undefined {
     const raft = this.#parts.raft();
-    if (raft !== undefined) this.#holders.heard(message, raft);
+    const status = raft && statusOf(raft, applied, this.#parts.founding.present);
+    if (status === undefined || this.#failure === undefined) return status;
+    const members = status.members.map((member) => ({ ...member, matches: undefined }));
+    return { ...status, members, leader: undefined, knowsVoters: false };
+  }
+
+  /** Records that this node has left the group after an error. Returns the text for operators. */
+  fail(error: unknown): string {
+    this.#failure ??= failureOf(this.#parts.name, error);
+    return this.#failure;
+  }
+
+  heard(message: Message): void {
+    this.#holders.heard(message, this.#parts.monotonic());
   }
 
   /** To be called every tick. What this node shall stand for now. */
@@ -63,12 +83,16 @@ export class Standstill {
     const raft = this.#parts.raft();
     if (raft?.leader !== undefined) {
       this.#lostLog.isFound();
+      this.#holders.clear();
       this.#since = undefined;
       if (this.#said !== undefined) log.info(`The group ${name} has a leader.`);
       this.#said = undefined;
       return undefined;
     }
     const now = monotonic();
+    // The leader needs time to reach a member that has just found the group.
+    if (raft !== undefined && !this.#hasRaft) this.#since = now;
+    this.#hasRaft = raft !== undefined;
     this.#since ??= now;
     const lasts = now - this.#since;
     if (lasts >= SAY_AFTER_MS) this.#say();

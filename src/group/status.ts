@@ -14,6 +14,8 @@ export interface GroupStatus {
   readonly applied: LogIndex;
   readonly members: readonly GroupMember[];
   readonly votes: Votes;
+  /** False if the roles and votes may be outdated: without a log, a node knows only the first voters. */
+  readonly knowsVoters: boolean;
 }
 
 /** "returns": it has come back without its log, which had a vote, and votes again when it has caught up. */
@@ -22,7 +24,7 @@ export type GroupRole = "votes" | "learns" | "returns";
 export interface GroupMember {
   readonly node: string;
   readonly role: GroupRole;
-  /** Up to where it holds the log, as the leader knows; undefined on others. */
+  /** Up to where it holds the log, as the leader knows. Undefined on other members, and until the member has confirmed an entry to this leader. */
   readonly matches: LogIndex | undefined;
 }
 
@@ -49,9 +51,11 @@ export function statusOf(raft: Raft, applied: LogIndex, present: readonly NodeId
     members: members.map((id) => ({
       node: nodeOf(id),
       role: roleOf(id),
-      matches: raft.matchOf(id),
+      // Raft starts at 0, but a log does not: see beginning.ts.
+      matches: raft.matchOf(id) || undefined,
     })),
     votes: votesAmong(voters),
+    knowsVoters: raft.holdsLog,
   };
 
   /** While voters change, those before have to agree as well: those count that can lose fewer. */

@@ -46,9 +46,12 @@ export class KnownLeader {
   /** Why nobody will lead in a moment; undefined: somebody may, or does. `statusOf`: what the group says of itself. */
   hopeless(now: number, statusOf: () => GroupStatus | undefined): string | undefined {
     if (this.#id !== undefined || now - this.#since < HOPELESS_MS) return undefined;
-    const votes = statusOf()?.votes;
-    if (votes === undefined || votes.present >= votes.needed) return undefined;
-    const { all, present, needed } = votes;
+    const status = statusOf();
+    if (status === undefined || status.votes.present >= status.votes.needed) return undefined;
+    if (!status.knowsVoters) {
+      return "this member has no log of the strict databases, and has not heard from a leader";
+    }
+    const { all, present, needed } = status.votes;
     return `the strict databases have no majority: ${present} of ${all} voters are connected, ${needed} are needed`;
   }
 

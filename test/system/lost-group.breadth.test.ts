@@ -106,6 +106,8 @@ it("begins anew when none is left, and tells who follows from before", async () 
   const { version } = await (await stock.writer(members.own)).set("pear", 1);
   await members.killAndStart(1, 2);
   await members.says(1, ADVICE);
+  // After the restart, another member may begin the group before this one has warned again.
+  await until(() => warnings.length !== 0);
   await members.restartOwn();
   const map = await stock.writer(members.own);
   expect([...map]).toEqual([]);

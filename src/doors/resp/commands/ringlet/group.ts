@@ -77,7 +77,7 @@ function logLines(host: CommandHost): readonly string[] {
 
 function linesOf({ status, hindrance }: Agreeing): readonly string[] {
   if (status === undefined) return [hindrance ?? "the group has not started"];
-  const { leader, term, committed, applied, members, votes } = status;
+  const { leader, term, committed, applied, members, votes, knowsVoters } = status;
   return [
     `leader: ${leader ?? "none"}`,
     ...(hindrance === undefined ? [] : [`waits: ${hindrance}`]),
@@ -88,7 +88,7 @@ function linesOf({ status, hindrance }: Agreeing): readonly string[] {
       const lag = matches === undefined ? "" : `, lacks ${Math.max(0, committed - matches)}`;
       return `${node}: ${ROLES[role]}${lag}`;
     }),
-    `restart: ${restartOf(votes, members)}`,
+    `restart: ${knowsVoters ? restartOf(votes, members) : "ask another member: this one does not have the current log"}`,
   ];
 }
 

@@ -1,0 +1,68 @@
+/** What members log and report when they have no leader: nothing false, and nothing destructive. */
+import { expect, it } from "vitest";
+import { SILENT } from "../../../src/base/logger.ts";
+import type { GroupNode, GroupWorldOptions } from "../../../src/sim/group/group-world.ts";
+import { add, begin, done } from "./counting-group.ts";
+
+const HARMFUL = /group recover|No member has the log|restarted without the log|has not started/;
+
+/** Starts a group without disks whose members have all been restarted once, one at a time. */
+async function afterRollingRestart(options: Partial<GroupWorldOptions> = {}) {
+  const warnings: string[] = [];
+  const warn = (message: string) => void warnings.push(message);
+  const group = await begin({ durable: false, logOf: () => ({ ...SILENT, warn }), ...options });
+  for (const node of group.members) {
+    node.crash();
+    await group.world.advance(2000);
+    node.start();
+    await group.world.advance(2000);
+  }
+  await done(group, add(group.node(0), 5));
+  const leader = group.leader!;
+  const followers = group.members.filter((node) => node !== leader) as [GroupNode, GroupNode];
+  return { group, warnings, leader, followers };
+}
+
+it.each(["the leader", "all members"])(
+  "a new member that does not reach %s only says that it waits",
+  async (unreached) => {
+    const { group, warnings, leader, followers } = await afterRollingRestart({ spares: 1 });
+    const joining = group.node(3);
+    group.setMembers([...group.members, joining], { coming: [joining] });
+    joining.start();
+    group.partition([joining], unreached === "the leader" ? [leader] : [leader, ...followers]);
+    await group.world.advance(20_000);
+    expect(joining.group!.hindrance).toMatch(/^this member waits .* is not connected to /);
+    expect(warnings.join("\n")).not.toMatch(HARMFUL);
+  },
+);
+
+it.each([false, true])(
+  "a restarted member that does not reach the leader only says that it waits (disk: %s)",
+  async (durable) => {
+    const { group, warnings, leader, followers } = await afterRollingRestart({ durable });
+    const [restarted] = followers;
+    restarted.crash();
+    restarted.start();
+    group.partition([restarted], [leader]);
+    await group.world.advance(20_000);
+    expect(restarted.group!.hindrance).toBe(
+      `this member waits to hear from a leader of the group default, and is not connected to ${leader.name}`,
+    );
+    expect(warnings.join("\n")).not.toMatch(HARMFUL);
+  },
+);
+
+it("suggests recovery only as the last resort while a member with the log is away", async () => {
+  const { group, leader, followers } = await afterRollingRestart();
+  const [restarted, holder] = followers;
+  group.partition([leader], followers);
+  restarted.crash();
+  restarted.start();
+  await group.world.advance(20_000);
+  for (const node of followers) {
+    expect(node.group!.hindrance).toContain(
+      `1 of 3 voters are connected, 2 are needed. ${restarted.name} restarted without the log, and so without its vote. Start or reconnect ${leader.name}. Only if the data there is lost for good, run \`ringlet group recover\` at ${holder.name}`,
+    );
+  }
+});
