@@ -1,6 +1,7 @@
 // Runs the commands that the kernel hands over, if their clients may, and turns what goes wrong into error replies.
 
 import { toHex } from "../../base/hex.ts";
+import { fromLatin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
@@ -14,6 +15,7 @@ import { wrongArity } from "../../store/commands/command.ts";
 import { replyNothing } from "../../store/commands/waiting.ts";
 import type { KeptTable } from "../../store/disk/kept-table.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { replyTooLong } from "../../store/reply.ts";
 import { Slicer } from "../../store/slices/slicer.ts";
 import { type LongWork, runNow } from "../../store/slices/steps.ts";
 import type { KeyWish } from "../../store/waits/key-wish.ts";
@@ -30,7 +32,7 @@ import type { CommanderParts } from "./commander-parts.ts";
 import { errorText } from "./error-text.ts";
 import { ComesAgain, type LaterReply, laterBytes, type Outcome, writeWhole } from "./feeder.ts";
 import { followRefusals } from "./host-only.ts";
-import { KeptCommands, replyTooLong } from "./kept-commands.ts";
+import { KeptCommands } from "./kept-commands.ts";
 import { KeyspaceCall } from "./keyspace-call.ts";
 import { Channels } from "./messages/channels.ts";
 import type { Migrate } from "./migration.ts";
@@ -48,9 +50,6 @@ import { Statistics } from "./statistics.ts";
 import { followStoreSettings } from "./store-settings.ts";
 import type { StrictDoor } from "./strict-door.ts";
 import { WriteSeriesTable } from "./write-series.ts";
-
-/** Longest reply of a command where client-output-buffer-limit sets no limit. */
-const MAX_REPLY_BYTES = 1024 * 1024 * 1024;
 
 export class Commander implements CommandHost {
   readonly store: EmbeddedStore;
@@ -285,7 +284,7 @@ export class Commander implements CommandHost {
     row.counters.calls.total++;
     session.lastCommand = row.fullName;
     session.lastCommandAt = this.store.now;
-    reply.limitBytes = this.settings.get("outputLimitBytes") || MAX_REPLY_BYTES;
+    reply.limitBytes = this.store.replyLimitBytes;
     let later: LaterReply | undefined;
     try {
       if (row.keyspace !== undefined && this.strict?.covers(session.database) === true) {
@@ -361,7 +360,11 @@ export class Commander implements CommandHost {
   /** Counts a command that other nodes have part in when its reply is there. */
   #whenAnswered(row: CommandRow, reply: Promise<Uint8Array>): LaterReply {
     const start = this.runtime.monotonic();
-    const counted = reply.then((bytes) => {
+    const counted = reply.then((whole) => {
+      // Each owner limits only its own part. A single value is sent whatever its length.
+      const limitBytes = this.store.replyLimitBytes;
+      const isTooLong = whole.length > limitBytes && whole[0] !== DOLLAR;
+      const bytes = isTooLong ? fromLatin1(`-${replyTooLong({ limitBytes })}\r\n`) : whole;
       row.counters.microseconds.total += (this.runtime.monotonic() - start) * 1000;
       if (bytes[0] === MINUS) {
         row.counters.failed.total++;
@@ -398,3 +401,4 @@ export class Commander implements CommandHost {
 }
 
 const MINUS = 45;
+const DOLLAR = 36;
