@@ -15,10 +15,14 @@ const MAX_SORTED: u32 = 4096;
 /** By stored rank: the i64 value of each member, and the u32 address of its element. */
 const values: u32 = <u32>memory.data(MAX_SORTED * 8, 8);
 const elements: u32 = <u32>memory.data(MAX_SORTED * 4, 4);
-/** Two arrays of u16 stored ranks, between which the merge sort alternates. */
+/** Two arrays of u16 stored ranks, between which the sort alternates. */
 const ranks: u32 = <u32>memory.data(MAX_SORTED * 4, 4);
 /** The one of these arrays that holds the result. */
 let order: u32 = 0;
+
+const MAX_DIGIT_BITS: u32 = 8;
+/** A u16 for each value of a digit. */
+const buckets: u32 = <u32>memory.data(2 << MAX_DIGIT_BITS, 2);
 
 let isEnabled: bool = true;
 
@@ -57,47 +61,60 @@ export function keepIntegerOrder(): void {
 function sortFirst(count: u32): bool {
   if (!isEnabled || count > MAX_SORTED) return false;
   let isAscending = true;
-  let previous = i64.MIN_VALUE;
+  let lowest = i64.MAX_VALUE;
+  let highest = i64.MIN_VALUE;
   walkFrom(0);
   for (let rank: u32 = 0; rank < count; rank++) {
     const element = walkOn();
     openEach(element, false);
     parseInteger(nameAt, nameLength);
-    if (parsedInteger < previous) isAscending = false;
-    previous = parsedInteger;
+    if (parsedInteger < highest) isAscending = false;
+    lowest = min(lowest, parsedInteger);
+    highest = max(highest, parsedInteger);
     store<i64>(values + (rank << 3), parsedInteger);
     store<u32>(elements + (rank << 2), element);
     store<u16>(ranks + (rank << 1), <u16>rank);
   }
   if (isAscending) return false;
+  // A radix sort of the distances from the lowest value, with about one bucket for each member.
+  const digitBits = min<u32>(32 - clz(count), MAX_DIGIT_BITS);
+  const bits: u32 = 64 - <u32>clz(highest - lowest);
   order = ranks;
-  for (let length: u32 = 1; length < count; length <<= 1) {
+  for (let shift: u32 = 0; shift < bits; shift += digitBits) {
     const to = order == ranks ? ranks + MAX_SORTED * 2 : ranks;
-    for (let first: u32 = 0; first < count; first += length << 1) {
-      merge(order, to, first, min(first + length, count), min(first + (length << 1), count));
-    }
+    sortByDigit(order, to, count, lowest, shift, (1 << digitBits) - 1);
     order = to;
   }
   return true;
 }
 
-/** Merges two adjacent sorted runs into the same range of another array. */
-function merge(from: u32, to: u32, first: u32, middle: u32, end: u32): void {
-  let left = first;
-  let right = middle;
-  let next = first;
-  while (left < middle && right < end) {
-    const one = storedRank(from, left);
-    const other = storedRank(from, right);
-    // Arithmetic instead of a branch, because the processor cannot predict this comparison.
-    const isRight = <u32>(load<i64>(values + (other << 3)) < load<i64>(values + (one << 3)));
-    store<u16>(to + (next++ << 1), <u16>(one ^ ((one ^ other) & (0 - isRight))));
-    right += isRight;
-    left += 1 - isRight;
+/** Copies ranks to another array, ordered by one digit. Ranks with equal digits keep their order. */
+function sortByDigit(from: u32, to: u32, count: u32, lowest: i64, shift: u32, mask: u32): void {
+  memory.fill(buckets, 0, (mask + 1) << 1);
+  for (let rank: u32 = 0; rank < count; rank++) {
+    const bucket = bucketOf(rank, lowest, shift, mask);
+    store<u16>(bucket, load<u16>(bucket) + 1);
   }
-  for (let rest = left < middle ? left : right; next < end; next++) {
-    store<u16>(to + (next << 1), <u16>storedRank(from, rest++));
+  // The size of each bucket becomes the index of its next free place.
+  let start: u16 = 0;
+  for (let bucket = buckets; bucket <= buckets + (mask << 1); bucket += 2) {
+    const members = load<u16>(bucket);
+    store<u16>(bucket, start);
+    start += members;
   }
+  for (let index: u32 = 0; index < count; index++) {
+    const rank = storedRank(from, index);
+    const bucket = bucketOf(rank, lowest, shift, mask);
+    const place = load<u16>(bucket);
+    store<u16>(to + (<u32>place << 1), <u16>rank);
+    store<u16>(bucket, place + 1);
+  }
+}
+
+// @ts-ignore: decorator
+@inline
+function bucketOf(rank: u32, lowest: i64, shift: u32, mask: u32): u32 {
+  return buckets + ((<u32>(<u64>(load<i64>(values + (rank << 3)) - lowest) >> shift) & mask) << 1);
 }
 
 // @ts-ignore: decorator
