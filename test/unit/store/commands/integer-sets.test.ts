@@ -9,15 +9,13 @@ const ascending = (members: Iterable<bigint>): string[] =>
 
 it("is ascending, whatever was added and removed", () => {
   const db = new Harness();
-  const integers = fc
-    .constantFrom(3n, 9n, 20n, 33n, 63n)
-    .chain((bits) =>
-      fc.array(fc.bigInt(-(2n ** bits), 2n ** bits - 1n), {
-        minLength: 1,
-        maxLength: 512,
-        size: "max",
-      }),
-    );
+  const integers = fc.constantFrom(3n, 9n, 20n, 33n, 63n).chain((bits) =>
+    fc.array(fc.bigInt(-(2n ** bits), 2n ** bits - 1n), {
+      minLength: 1,
+      maxLength: 512,
+      size: "max",
+    }),
+  );
   fc.assert(
     fc.property(integers, fc.nat(20), (added, removed) => {
       db.run("DEL", "s");
