@@ -38,7 +38,9 @@ export interface NodeParts {
   /** Makes it a member of a cluster, as membership() says; without it the node is alone. */
   readonly cluster?: ((node: NodeConfig) => Membership) | undefined;
   /** Puts the server behind it that keeps the data, as serverBehind() says; without it the node keeps them. */
-  readonly backend?: ((node: NodeBefore) => ServerBehind) | undefined;
+  readonly backend?:
+    | ((node: NodeBefore & { readonly traps: TrapGuard }) => ServerBehind)
+    | undefined;
   /** Has it agree with others on collections, as collections() says; without it there are none. */
   readonly groups?: ((parts: Omit<GroupsParts, "kinds">) => GroupsOfNode) | undefined;
   /** Has it take and send snapshots, as entropyChannel() says; without it it does neither. */

@@ -22,6 +22,10 @@ export class ForwardingStream implements ByteStream {
     return this.inner.isEncrypted === true;
   }
 
+  get probePeer(): ByteStream["probePeer"] {
+    return this.inner.probePeer;
+  }
+
   get bufferedBytes(): number {
     return this.inner.bufferedBytes;
   }

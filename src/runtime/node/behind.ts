@@ -5,6 +5,7 @@ import type { ServedNodeParts } from "../../doors/served-node.ts";
 import type { NodeParts } from "../../node/node.ts";
 import { serverBehind } from "../../node/server-behind.ts";
 import type { BackendOptions } from "../../store/backend-options.ts";
+import { ContainedStream } from "../../store/kernel/contained-stream.ts";
 import { loadRelays } from "./relays.ts";
 import { dialBackend } from "./tcp-transport.ts";
 
@@ -14,8 +15,15 @@ export interface BehindParts {
 }
 
 export function partsBehind(options: BackendOptions, codec: Codec): BehindParts {
+  const dial = dialBackend();
   return {
-    backend: serverBehind({ options, dial: dialBackend(), codec: { ...codec, ...loadRelays() } }),
+    backend: (node) =>
+      serverBehind({
+        options,
+        dial: async (address, timeoutMs) =>
+          new ContainedStream(await dial(address, timeoutMs), node.traps),
+        codec: { ...codec, ...loadRelays() },
+      })(node),
     serve: serveFromBehind,
   };
 }
