@@ -124,6 +124,13 @@ function sealHead(): void {
   head = 0;
 }
 
+/** Gives back a head without a live record, which may divide the free pages; false if there is none. */
+export function freeEmptyHead(): bool {
+  if (head == 0 || load<u32>(segmentLive + (head >> 20 << 2)) != 0) return false;
+  sealHead();
+  return true;
+}
+
 function closeSegment(segment: u32): void {
   if (!RING) forgetPlaces(segment, SEGMENT_BYTES);
   const index = segment >> 20 << 2;

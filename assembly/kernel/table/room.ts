@@ -1,7 +1,7 @@
 // Room for a write: the memory limit and what to do at it. `maxmemory` bounds what the data takes (live records, index, host
 // objects); the ceiling bounds the pages of linear memory. At the limit entries are evicted by sampling, or the write is refused.
 
-import { arenaHasRoom, largePages, liveBytes, SEGMENT_BYTES, segments } from "../records/arena";
+import { arenaHasRoom, freeEmptyHead, largePages, liveBytes, SEGMENT_BYTES, segments } from "../records/arena";
 import { blockBytes, blockPages } from "../collections/blocks";
 import { freeKept } from "../collections/readers";
 import { RING } from "../features";
@@ -147,7 +147,7 @@ function clear(bytes: u32): bool {
 
 /** Frees some memory that holds no live data; false if there is none. */
 function reclaim(): bool {
-  return freeDetached() || compactNow() || (!RING && freeKept());
+  return freeDetached() || compactNow() || (!RING && freeKept()) || freeEmptyHead();
 }
 
 /** Frees and compacts until the pages in use take at most `bytes`, and returns whether they do. Evicts nothing. May move records. */
