@@ -347,8 +347,6 @@ export class KeptTable implements Settling {
   async #writeUntilNoGap(): Promise<void> {
     const { runtime, log } = this.#parts;
     try {
-      // The caller stores this promise first.
-      await Promise.resolve();
       do {
         await this.#writeTable().catch((error: unknown) => {
           if (error !== OVERTAKEN) throw error;
