@@ -3,16 +3,13 @@
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeSync } from "node:fs";
 import { fromLatin1 } from "../../base/latin1.ts";
 import { behindZeros, Crc64 } from "../../store/rdb/crc64.ts";
-import { type OpenPayload, VERSION } from "../../store/rdb/payload.ts";
+import type { OpenPayload } from "../../store/rdb/payload.ts";
 import { RdbOutput } from "../../store/rdb/rdb-output.ts";
-import { FIRST_OF_VALKEY } from "../../store/rdb/value-types.ts";
+import { FIRST_OF_VALKEY, OLDEST_VERSION } from "../../store/rdb/value-types.ts";
 
 const PART = { fact: 250, expiryMs: 252, database: 254, end: 255 } as const;
 /** Bytes that are written at a time, about. */
 const WRITE_BYTES = 1024 * 1024;
-
-/** What Redis 5 and later load. */
-const LEAST_VERSION = VERSION.common;
 
 /** How a file begins: 9 bytes, whatever its version. */
 function headOf(version: number): Uint8Array {
@@ -29,7 +26,7 @@ export class RdbWriter {
   #output = new RdbOutput();
   #database = -1;
   #isOpen = true;
-  #version: number = LEAST_VERSION;
+  #version: number = OLDEST_VERSION;
   /** Bytes that were written. */
   size = 0;
 
@@ -39,6 +36,11 @@ export class RdbWriter {
     this.#part = `${path}.part`;
     this.#file = openSync(this.#part, "w", 0o600);
     this.#begin();
+  }
+
+  /** The RDB version that the values added so far need. */
+  get version(): number {
+    return this.#version;
   }
 
   #begin(): void {
@@ -74,7 +76,7 @@ export class RdbWriter {
     this.#output.u8(PART.end);
     this.#write(0);
     // The head was written before all versions were known.
-    const [first, last] = [LEAST_VERSION, this.#version].map(headOf) as [Uint8Array, Uint8Array];
+    const [first, last] = [OLDEST_VERSION, this.#version].map(headOf) as [Uint8Array, Uint8Array];
     const difference = new Crc64().add(first).value ^ new Crc64().add(last).value;
     const sum = this.#sum.value ^ behindZeros(difference, this.size - first.length);
     this.#output.u64(sum);

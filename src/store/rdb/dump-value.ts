@@ -11,9 +11,9 @@ import { KIND } from "../kernel/kernel-types.ts";
 import { HashObject } from "../objects/hash.ts";
 import { HeldElements } from "../slices/held-elements.ts";
 import type { LongReply, LongWork, Steps } from "../slices/steps.ts";
-import { sealPayload, VERSION } from "./payload.ts";
+import { sealPayload } from "./payload.ts";
 import { RdbOutput } from "./rdb-output.ts";
-import { TYPE } from "./value-types.ts";
+import { OLDEST_VERSION, TYPE, versionOf } from "./value-types.ts";
 import { writeStream } from "./write-stream.ts";
 
 /** Elements up to which a collection is written at once, and that one step writes. */
@@ -27,7 +27,8 @@ const TYPES: Readonly<Record<number, number>> = {
   [KIND.list]: TYPE.list,
 };
 
-export function dumpValue(call: Call): void {
+/** `streamType`: the encoding of streams. Redis 7.0 and all later servers read the default. */
+export function dumpValue(call: Call, streamType: number = TYPE.stream2): void {
   const { database, reply, store } = call;
   const entry = database.find(call.key(1));
   if (entry === 0) {
@@ -40,8 +41,8 @@ export function dumpValue(call: Call): void {
   } else if (store.types === undefined) {
     writeHash(output, database, entry);
   } else if (database.type(entry) === "stream") {
-    writeStream(output.u8(TYPE.stream2), StreamValue.at(call, 1)!);
-    reply.bulk(sealPayload(output, VERSION.streams));
+    writeStream(output.u8(streamType), streamType, StreamValue.at(call, 1)!);
+    reply.bulk(sealPayload(output, versionOf(streamType)));
     return;
   } else {
     const elements = new Elements(store, database.index, call.key(1));
@@ -56,14 +57,11 @@ export function dumpValue(call: Call): void {
     reply.bulk(sealPayload(output, versionOf(type)));
     return;
   }
-  reply.bulk(sealPayload(output, VERSION.common));
+  reply.bulk(sealPayload(output, OLDEST_VERSION));
 }
 
 const typeOf = (database: Database, entry: Entry, kind: number): number =>
   database.hasExpiringFields(entry) ? TYPE.hashExpiring : TYPES[kind]!;
-
-const versionOf = (type: number): number =>
-  type === TYPE.hashExpiring ? VERSION.expiring : VERSION.common;
 
 /** Writes elements of the collection that is open in the kernel. */
 function writeElements(

@@ -4,8 +4,6 @@ import { Crc64 } from "./crc64.ts";
 import { RdbInput } from "./rdb-input.ts";
 import type { RdbOutput } from "./rdb-output.ts";
 
-/** Versions that are written: what Redis 5 and later read, and, for streams and functions, Redis 7. Hashes with fields that expire are for Valkey 9. */
-export const VERSION = { common: 9, streams: 10, expiring: 80 } as const;
 /** The newest that is known: that of Valkey 9. */
 export const NEWEST_VERSION = 80;
 

@@ -9,7 +9,10 @@ import type { RdbInput } from "./rdb-input.ts";
 import { FIRST_OF_VALKEY, kindOf, TYPE, type ValueKind } from "./value-types.ts";
 
 const PART = {
+  /** Of Valkey. */
   slotsOfImport: 243,
+  /** Of Redis: what modules have attached to the next key. */
+  keyMetadata: 243,
   slot: 244,
   functions: 245,
   functionsBefore: 246,
@@ -26,6 +29,9 @@ const PART = {
 
 /** Releases from version 5 on write a checksum. */
 const FIRST_WITH_SUM = 5;
+
+/** The auxiliary fields that mark the RDB part of an append-only file, before and since Redis 7. */
+const AOF_MARKS: ReadonlySet<string> = new Set(["aof-preamble", "aof-base"]);
 
 export type FilePart =
   /** A key, whose value must be read before the next part is asked for, from behind its type. */
@@ -47,7 +53,7 @@ export type FilePart =
 
 export interface FileEnd {
   readonly version: number;
-  /** Whether an append-only file begins with it, and goes on with commands. */
+  /** Whether the server wrote it as the preamble or the base of an append-only file. */
   readonly isOfAof: boolean;
 }
 
@@ -90,7 +96,7 @@ export function* readFile(input: RdbInput): Generator<FilePart, FileEnd, void> {
         input.u8();
         break;
       case PART.fact:
-        if (latin1(input.string()) === "aof-preamble") isOfAof = latin1(input.string()) === "1";
+        if (AOF_MARKS.has(latin1(input.string()))) isOfAof = latin1(input.string()) === "1";
         else input.string();
         break;
       case PART.functions:
@@ -117,6 +123,14 @@ export function* readFile(input: RdbInput): Generator<FilePart, FileEnd, void> {
           pass(input, input.count() * 2);
           break;
         }
+        if (part === PART.keyMetadata) {
+          for (let classes = input.count(); classes > 0; classes--) {
+            input.take(4);
+            passModule(input);
+            yield { is: "facts of a module", module: "key metadata" };
+          }
+          break;
+        }
         const key = input.string();
         if (part === TYPE.module) {
           const module = moduleName(input.integer());
@@ -139,6 +153,12 @@ export function* readFile(input: RdbInput): Generator<FilePart, FileEnd, void> {
 }
 
 function kindOfKey(type: number, version: number, key: Uint8Array): ValueKind {
+  if (type === TYPE.array && version < FIRST_OF_VALKEY) {
+    throw new RdbError(
+      "RDB_DOES_NOT_FIT",
+      `the key ${shownKey(key)} is an array, a type that Ringlet does not have. Delete all arrays on the server, and save again`,
+    );
+  }
   try {
     return kindOf(type, version);
   } catch (error) {

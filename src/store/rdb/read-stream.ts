@@ -22,6 +22,8 @@ export interface StreamGroup {
   /** -1: not known. */
   readonly entriesRead: number;
   readonly consumers: readonly StreamConsumer[];
+  /** Pending entries that a consumer has given back with XNACK, and that have no owner. */
+  readonly released: readonly PendingOfConsumer[];
 }
 
 export interface StreamConsumer {
@@ -40,6 +42,8 @@ export interface PendingOfConsumer {
 
 /** What a stream has beside its entries. */
 export interface StreamRest {
+  readonly length: number;
+  readonly firstId: EntryId;
   readonly lastId: EntryId;
   readonly maxDeletedId: EntryId;
   /** Entries that were ever added; undefined: the release did not count them. */
@@ -61,19 +65,24 @@ export function* readStream(
     if (first.length !== ID_BYTES) throw broken("the ID of a stream's entries is none");
     yield entriesOf(first, listpackItems(input.string()));
   }
-  input.length();
+  return readRest(input, type);
+}
+
+/** Reads what follows the listpacks of a stream. Throws RdbError RDB_BROKEN. */
+export function readRest(input: RdbInput, type: number): StreamRest {
+  const length = input.length();
   const lastId = readId(input);
-  let maxDeletedId: EntryId = new Uint8Array(ID_BYTES);
+  let firstId: EntryId = new Uint8Array(ID_BYTES);
+  let maxDeletedId = firstId;
   let added: number | undefined;
   if (type !== TYPE.stream1) {
-    // Where it begins is known from its entries.
-    readId(input);
+    firstId = readId(input);
     maxDeletedId = readId(input);
     added = input.length();
   }
   const groups = Array.from({ length: input.count() }, () => readGroup(input, type));
-  if (type === TYPE.stream4) passProducers(input);
-  return { lastId, maxDeletedId, added, groups };
+  if (type >= TYPE.stream4) passProducers(input);
+  return { length, firstId, lastId, maxDeletedId, added, groups };
 }
 
 function entriesOf(first: EntryId, items: readonly PackedItem[]): StreamEntry[] {
@@ -142,19 +151,20 @@ function readGroup(input: RdbInput, type: number): StreamGroup {
     const deliveredMs = readTime(input);
     pending.set(latin1(id), { id, deliveredMs, deliveries: input.length() });
   }
+  const readOwned = () =>
+    Array.from({ length: input.count() }, () => {
+      const entry = pending.get(latin1(input.take(ID_BYTES)));
+      if (entry === undefined) throw broken("a stream refers to an entry that is not pending");
+      return entry;
+    });
   const consumers = Array.from({ length: input.count() }, () => {
     const consumer = input.string();
     const seenMs = readTime(input);
-    const activeMs = type === TYPE.stream3 || type === TYPE.stream4 ? readTime(input) : seenMs;
-    const own = Array.from({ length: input.count() }, () => {
-      const entry = pending.get(latin1(input.take(ID_BYTES)));
-      if (entry === undefined)
-        throw broken("a consumer of a stream waits for what its group does not have");
-      return entry;
-    });
-    return { name: consumer, seenMs, activeMs, pending: own };
+    const activeMs = type >= TYPE.stream3 ? readTime(input) : seenMs;
+    return { name: consumer, seenMs, activeMs, pending: readOwned() };
   });
-  return { name, lastId, entriesRead: read === UNKNOWN ? -1 : Number(read), consumers };
+  const released = type >= TYPE.stream5 ? readOwned() : [];
+  return { name, lastId, entriesRead: read === UNKNOWN ? -1 : Number(read), consumers, released };
 }
 
 /** What Redis 8.6 remembers of who has added entries, so that none is added twice: there is nothing like it here. */

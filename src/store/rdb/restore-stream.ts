@@ -2,8 +2,9 @@
 // (assembly/kernel/types/streams.ts, src/store/commands/stream/groups.ts).
 
 import { latin1 } from "../../base/latin1.ts";
+import { LOG_VERSION } from "../../base/log-version.ts";
 import type { Call } from "../commands/command.ts";
-import { entriesUpTo, extentOf, Group } from "../commands/stream/groups.ts";
+import { entriesUpTo, extentOf, Group, NO_CONSUMER } from "../commands/stream/groups.ts";
 import { StreamValue } from "../commands/stream/stream-value.ts";
 import { KIND } from "../kernel/kernel-types.ts";
 import { NewCollection } from "./new-collection.ts";
@@ -29,7 +30,8 @@ export function restoreStream(call: Call, value: RestoredStream): () => void {
   return () => write(call, value, rest);
 }
 
-function write(call: Call, { key, expiry, bytes, type }: RestoredStream, rest: StreamRest): void {
+/** Replaces the key with a stream that has the entries. */
+function writeEntries(call: Call, { key, expiry, bytes, type }: RestoredStream): StreamValue {
   const { database, store } = call;
   const place = { database: database.index, key, kind: KIND.stream, expiry };
   const collection = new NewCollection(store, place, bytes.length);
@@ -37,11 +39,22 @@ function write(call: Call, { key, expiry, bytes, type }: RestoredStream, rest: S
     for (const entries of readStream(RdbInput.of(bytes), type)) {
       for (const { id, items } of entries) collection.add(id, writeItems(items));
     }
-    collection.finish(0);
+    // The kernel takes no collection without elements. In log version 1 that fails the command.
+    if (collection.size > 0 || store.logVersion < LOG_VERSION.deterministicScripts) {
+      collection.finish(0);
+    } else {
+      database.remove(call.key(1));
+      StreamValue.make(call, 1).changed();
+      if (expiry !== 0) database.setExpiry(call.key(1), expiry);
+    }
   } finally {
     collection.release();
   }
-  const stream = StreamValue.at(call, 1)!;
+  return StreamValue.at(call, 1)!;
+}
+
+function write(call: Call, value: RestoredStream, rest: StreamRest): void {
+  const stream = writeEntries(call, value);
   const { lastId, maxDeletedId, added, groups } = rest;
   stream.setFacts({
     lastId: latin1(lastId),
@@ -50,7 +63,8 @@ function write(call: Call, { key, expiry, bytes, type }: RestoredStream, rest: S
     nextGroup: groups.length + 1,
   });
   const extent = extentOf(stream);
-  for (const [number, { name, lastId: read, entriesRead, consumers }] of groups.entries()) {
+  for (const [number, saved] of groups.entries()) {
+    const { name, lastId: read, entriesRead, consumers, released } = saved;
     // Releases that did not count tell nothing of it.
     const known = added === undefined ? entriesUpTo(extent, latin1(read)) : entriesRead;
     const group = new Group(stream, latin1(name), number, latin1(read), known);
@@ -61,6 +75,9 @@ function write(call: Call, { key, expiry, bytes, type }: RestoredStream, rest: S
       for (const { id, deliveredMs, deliveries } of pending) {
         group.savePending({ id: latin1(id), deliveredMs, deliveries, consumer: text });
       }
+    }
+    for (const { id, deliveredMs, deliveries } of released) {
+      group.savePending({ id: latin1(id), deliveredMs, deliveries, consumer: NO_CONSUMER });
     }
   }
   stream.changed();

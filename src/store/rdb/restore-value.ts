@@ -1,6 +1,7 @@
 // RESTORE key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]
 
 import { latin1 } from "../../base/latin1.ts";
+import { LOG_VERSION } from "../../base/log-version.ts";
 import type { Arguments } from "../arguments.ts";
 import { refusal } from "../commands/alone.ts";
 import { type Call, CommandError, syntaxError } from "../commands/command.ts";
@@ -16,7 +17,7 @@ import { RdbError } from "./rdb-error.ts";
 import { RdbInput } from "./rdb-input.ts";
 import { readElements, type SomeElements } from "./read-value.ts";
 import { restoreStream } from "./restore-stream.ts";
-import { kindOf, type ValueKind } from "./value-types.ts";
+import { kindOf, newerType, TYPE, type ValueKind } from "./value-types.ts";
 
 /** Bytes up to which all elements are taken out before the first one is written; those of a longer value are looked at first, and read again. */
 const SHORT_BYTES = 1024 * 1024;
@@ -48,7 +49,7 @@ export function restoreValue(call: Call): void {
   const time = ttl === 0n || isAbsolute ? ttl : ttl + BigInt(store.now);
   const expiry = storedExpiry(time);
   const write = prepare(call, payload, expiry);
-  if (ttl !== 0n && expiry <= store.now) database.remove(call.key(1));
+  if (ttl !== 0n && expiry <= store.expiredUpTo) database.remove(call.key(1));
   else {
     write();
     if (idleSeconds >= 0n) database.setIdle(call.key(1), Number(idleSeconds));
@@ -82,6 +83,9 @@ function prepare(call: Call, { version, body }: OpenPayload, expiry: number): ()
   try {
     const type = body[0] ?? Number.NaN;
     const kind = kindOf(type, version);
+    if (type === TYPE.stream5 && call.store.logVersion < LOG_VERSION.deterministicScripts) {
+      throw newerType(type);
+    }
     const value = { key: call.args.bytes(1), expiry, bytes: body.subarray(1), type };
     if (kind === "string") return prepareString(call, value);
     if (call.store.types !== undefined) {

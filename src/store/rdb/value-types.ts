@@ -31,7 +31,12 @@ export const TYPE = {
   /** Of Redis, the same: one by one, and in a listpack. */
   hashExpiringOfRedis: 24,
   hashListpackExpiring: 25,
+  /** Redis 8.6: streams that remember their idempotent producers. */
   stream4: 26,
+  /** Redis 8.8: streams with pending entries that no consumer owns (XNACK). */
+  stream5: 27,
+  /** Redis 8.8: sparse arrays, which Ringlet does not have. */
+  array: 28,
 } as const;
 
 const KINDS: Readonly<Record<number, ValueKind>> = {
@@ -57,10 +62,31 @@ const KINDS: Readonly<Record<number, ValueKind>> = {
   [TYPE.hashListpackExpiring]: "hash",
   [TYPE.stream3]: "stream",
   [TYPE.stream4]: "stream",
+  [TYPE.stream5]: "stream",
 };
 
 /** Versions from this one on are Valkey's: types from 22 on mean something else there. */
 export const FIRST_OF_VALKEY = 80;
+
+/** The RDB version that introduced each type that Redis 5 cannot load. */
+const FIRST_VERSIONS: Readonly<Record<number, number>> = {
+  [TYPE.hashListpack]: 10,
+  [TYPE.zsetListpack]: 10,
+  [TYPE.listOfListpacks]: 10,
+  [TYPE.stream2]: 10,
+  [TYPE.setListpack]: 11,
+  [TYPE.stream3]: 11,
+  [TYPE.hashExpiring]: FIRST_OF_VALKEY,
+  [TYPE.hashExpiringOfRedis]: 12,
+  [TYPE.hashListpackExpiring]: 12,
+  [TYPE.stream4]: 13,
+  [TYPE.stream5]: 14,
+};
+/** The version of Redis 5, which is the oldest that Ringlet writes. */
+export const OLDEST_VERSION = 9;
+
+/** Returns the lowest RDB version in which a value of a known type can be written. */
+export const versionOf = (type: number): number => FIRST_VERSIONS[type] ?? OLDEST_VERSION;
 
 /** What a value of a type is. `version`: of the format that it is written in. Throws RdbError RDB_MODULE, RDB_UNKNOWN. */
 export function kindOf(type: number, version: number): ValueKind {
@@ -71,5 +97,8 @@ export function kindOf(type: number, version: number): ValueKind {
   if (type === TYPE.module || type === TYPE.moduleBefore) {
     throw new RdbError("RDB_MODULE", "the value belongs to a module of Redis");
   }
-  throw new RdbError("RDB_UNKNOWN", `a newer release has written it (type ${type})`);
+  throw newerType(type);
 }
+
+export const newerType = (type: number): RdbError =>
+  new RdbError("RDB_UNKNOWN", `a newer release has written it (type ${type})`);

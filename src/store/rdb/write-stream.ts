@@ -1,12 +1,14 @@
 // Streams of the kernel in Redis's own format: see read-stream.ts.
 
-import { fromLatin1 } from "../../base/latin1.ts";
-import { Group } from "../commands/stream/groups.ts";
+import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { Group, NO_CONSUMER } from "../commands/stream/groups.ts";
 import { FIRST_ID, type StreamId, ZERO_ID } from "../commands/stream/ids.ts";
 import type { StreamValue } from "../commands/stream/stream-value.ts";
 import { ListpackWriter } from "./listpack-writer.ts";
 import type { RdbOutput } from "./rdb-output.ts";
+import type { EntryId, PendingOfConsumer, StreamGroup, StreamRest } from "./read-stream.ts";
 import { readItems } from "./stream-items.ts";
+import { TYPE } from "./value-types.ts";
 
 /** Entries of a listpack, as many as Redis has by default, and bytes from which on the next one begins. */
 const PACK_ENTRIES = 100;
@@ -14,26 +16,43 @@ const PACK_BYTES = 4096;
 /** Entries that are read at a time. */
 const AT_ONCE = 1000;
 const SAME_FIELDS = 2;
+/** The defaults of Redis for the seconds and the number of IDs that it remembers of a producer. */
+const PRODUCER_SECONDS = 100;
+const PRODUCER_IDS = 100;
 
 interface Entry {
   readonly id: StreamId;
   readonly items: readonly Uint8Array[];
 }
 
-/** Writes what is behind the type of a stream (TYPE.stream2), which is open. */
-export function writeStream(output: RdbOutput, stream: StreamValue): void {
+/** Writes an open stream, without its type byte. `type`: TYPE.stream2 or a later encoding. */
+export function writeStream(output: RdbOutput, type: number, stream: StreamValue): void {
   const { facts, length, edges } = stream;
   const packs = [...packsOf(stream)];
   output.length(packs.length);
   for (const { id, pack } of packs) output.length(id.length).raw(fromLatin1(id)).string(pack);
-  output.length(length);
-  writeId(output, facts.lastId);
-  writeId(output, edges?.[0] ?? ZERO_ID);
-  writeId(output, facts.maxDeletedId);
-  output.length(facts.added);
-  const groups = Group.all(stream);
-  output.length(groups.length);
-  for (const group of groups) writeGroup(output, group);
+  writeRest(output, type, {
+    length,
+    firstId: fromLatin1(edges?.[0] ?? ZERO_ID),
+    lastId: fromLatin1(facts.lastId),
+    maxDeletedId: fromLatin1(facts.maxDeletedId),
+    added: facts.added,
+    groups: Group.all(stream).map(savedGroup),
+  });
+}
+
+/** Writes what follows the listpacks of a stream. `type`: TYPE.stream2 or a later encoding. */
+export function writeRest(output: RdbOutput, type: number, rest: StreamRest): void {
+  output.length(rest.length);
+  for (const id of [rest.lastId, rest.firstId, rest.maxDeletedId]) writeId(output, id);
+  output.length(rest.added ?? rest.length);
+  output.length(rest.groups.length);
+  for (const group of rest.groups) {
+    writeGroup(output, type, type >= TYPE.stream5 ? group : withoutReleased(group));
+  }
+  if (type < TYPE.stream4) return;
+  // No producers, and no IDs that were added or found to be duplicates.
+  output.length(PRODUCER_SECONDS).length(PRODUCER_IDS).length(0).length(0).length(0);
 }
 
 function* packsOf(stream: StreamValue): Generator<{ id: StreamId; pack: Uint8Array }> {
@@ -58,9 +77,9 @@ function packOf(entries: readonly Entry[]): { id: StreamId; pack: Uint8Array } {
   const writer = new ListpackWriter().number(entries.length).number(0).number(fields.length);
   for (const field of fields) writer.string(field);
   writer.number(0);
-  const [ms, sequence] = numbersOf(id);
+  const [ms, sequence] = numbersOf(fromLatin1(id));
   for (const entry of entries) {
-    const [entryMs, entrySequence] = numbersOf(entry.id);
+    const [entryMs, entrySequence] = numbersOf(fromLatin1(entry.id));
     const isSame =
       entry.items.length === items.length &&
       fields.every((field, at) => isEqual(field, entry.items[at * 2]!));
@@ -77,35 +96,71 @@ function packOf(entries: readonly Entry[]): { id: StreamId; pack: Uint8Array } {
   return { id, pack: writer.done() };
 }
 
-function writeGroup(output: RdbOutput, group: Group): void {
-  output.string(fromLatin1(group.name));
-  writeId(output, group.lastId);
-  output.integer(BigInt.asUintN(64, BigInt(group.entriesRead)));
-  const pending = [...group.pendingFrom(ZERO_ID)];
-  output.length(pending.length);
-  const ofConsumers = new Map<string, StreamId[]>();
-  for (const { id, deliveredMs, deliveries, consumer } of pending) {
-    output.raw(fromLatin1(id)).u64(BigInt(deliveredMs)).length(deliveries);
-    const own = ofConsumers.get(consumer);
-    if (own === undefined) ofConsumers.set(consumer, [id]);
-    else own.push(id);
-  }
+function savedGroup(group: Group): StreamGroup {
   const { consumers } = group;
-  output.length(consumers.length);
-  for (const { name, seenMs } of consumers) {
-    const own = ofConsumers.get(name) ?? [];
-    output.string(fromLatin1(name)).u64(BigInt(seenMs)).length(own.length);
-    for (const id of own) output.raw(fromLatin1(id));
+  const owned = new Map(consumers.map(({ name }) => [name, [] as PendingOfConsumer[]]));
+  const released: PendingOfConsumer[] = [];
+  for (const { id, deliveredMs, deliveries, consumer } of group.pendingFrom(ZERO_ID)) {
+    (owned.get(consumer) ?? released).push({ id: fromLatin1(id), deliveredMs, deliveries });
   }
+  return {
+    name: fromLatin1(group.name),
+    lastId: fromLatin1(group.lastId),
+    entriesRead: group.entriesRead,
+    consumers: consumers.map(({ name, seenMs, activeMs }) => ({
+      name: fromLatin1(name),
+      seenMs,
+      activeMs,
+      pending: owned.get(name)!,
+    })),
+    released,
+  };
 }
 
-function writeId(output: RdbOutput, id: StreamId): void {
+/** Before Redis 8.8 every pending entry needs an owner: a consumer with an empty name. */
+function withoutReleased(group: StreamGroup): StreamGroup {
+  const { consumers, released } = group;
+  if (released.length === 0) return group;
+  const name = fromLatin1(NO_CONSUMER);
+  const existing = consumers.find((consumer) => isEqual(consumer.name, name));
+  const pending = [...(existing?.pending ?? []), ...released];
+  const owner = { name, seenMs: 0, activeMs: -1, ...existing, pending };
+  const others = consumers.filter((consumer) => consumer !== existing);
+  return { ...group, consumers: [owner, ...others], released: [] };
+}
+
+function writeGroup(output: RdbOutput, type: number, group: StreamGroup): void {
+  const { consumers, released } = group;
+  const writeIds = (entries: readonly PendingOfConsumer[]) => {
+    output.length(entries.length);
+    for (const { id } of entries) output.raw(id);
+  };
+  output.string(group.name);
+  writeId(output, group.lastId);
+  output.integer(BigInt.asUintN(64, BigInt(group.entriesRead)));
+  const pending = [...consumers.flatMap((consumer) => consumer.pending), ...released]
+    .map((entry) => ({ order: latin1(entry.id), entry }))
+    .sort((one, other) => (one.order < other.order ? -1 : 1));
+  output.length(pending.length);
+  for (const { entry } of pending) {
+    output.raw(entry.id).u64(BigInt(entry.deliveredMs)).length(entry.deliveries);
+  }
+  output.length(consumers.length);
+  for (const consumer of consumers) {
+    output.string(consumer.name).u64(BigInt(consumer.seenMs));
+    if (type >= TYPE.stream3) output.u64(BigInt(consumer.activeMs));
+    writeIds(consumer.pending);
+  }
+  if (type >= TYPE.stream5) writeIds(released);
+}
+
+function writeId(output: RdbOutput, id: EntryId): void {
   const [ms, sequence] = numbersOf(id);
   output.integer(ms).integer(sequence);
 }
 
-function numbersOf(id: StreamId): readonly [ms: bigint, sequence: bigint] {
-  const view = new DataView(fromLatin1(id).buffer);
+function numbersOf(id: EntryId): readonly [ms: bigint, sequence: bigint] {
+  const view = new DataView(id.buffer, id.byteOffset);
   return [view.getBigUint64(0), view.getBigUint64(8)];
 }
 

@@ -117,6 +117,35 @@ describe("RESTORE reads", () => {
   });
 });
 
+describe("RESTORE of a stream", () => {
+  /** An empty stream with the last ID 5-1, and no groups. */
+  const EMPTY = "\0\0\x05\x01\0\0\0\0\x01\0";
+  const restore = (logVersion: number, type: number, body: string) => {
+    const harness = new Harness();
+    harness.store.valueFormat = redisValues;
+    harness.store.logVersion = logVersion;
+    const payload = sealPayload(new RdbOutput().u8(type).raw(fromLatin1(body)), 14);
+    harness.run("SET", "k", "old");
+    return { harness, reply: harness.raw("RESTORE", "k", LATER, payload, "REPLACE", "ABSTTL") };
+  };
+
+  it("without entries keeps its last ID and its expiry", () => {
+    const { harness, reply } = restore(2, 19, EMPTY);
+    expect([reply, harness.run("PEXPIRETIME", "k")]).toEqual(["+OK\r\n", LATER]);
+    expect(harness.run("XADD", "k", "5-*", "f", "v")).toBe("5-2");
+  });
+
+  it("of Redis 8.8 is refused in log version 1", () => {
+    const body = `${EMPTY}\x01\x01\0\0\0`;
+    expect(restore(2, 27, body).reply).toBe("+OK\r\n");
+    const { harness, reply } = restore(1, 27, body);
+    expect(reply).toBe(
+      "-ERR Bad data format: a newer release has written it (type 27); nothing was changed\r\n",
+    );
+    expect(harness.run("GET", "k")).toBe("old");
+  });
+});
+
 it("the checksum of a file whose beginning has changed follows from the old one", () => {
   const rest = fromLatin1("what comes behind the version of a file");
   const sumOf = (head: string) => new Crc64().add(fromLatin1(head)).add(rest).value;

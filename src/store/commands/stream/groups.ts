@@ -7,6 +7,7 @@
 // Numbers in names have the highest byte first, those in values the lowest. Times are in ms since the epoch.
 
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
+import { LOG_VERSION } from "../../../base/log-version.ts";
 import { after, LAST_ID, type StreamId, ZERO_ID } from "./ids.ts";
 import type { StreamFacts, StreamValue } from "./stream-value.ts";
 
@@ -37,6 +38,14 @@ const numbered = (number: number): string =>
 
 /** Bytes that a pending entry takes at most beside the name of its consumer. */
 export const PENDING_BYTES = 96;
+
+/**
+ * The owner of a pending entry that was released with XNACK in Redis 8.8 and then imported. The
+ * group needs no consumer of this name.
+ */
+export const NO_CONSUMER = "";
+/** The highest delivery count that is stored. XNACK FATAL of Redis sets a higher one. */
+export const MAX_DELIVERIES = 2 ** 32 - 1;
 
 export class Group {
   readonly name: string;
@@ -204,7 +213,8 @@ export class Group {
     const value = new Uint8Array(12 + consumer.length);
     const data = new DataView(value.buffer);
     data.setFloat64(0, deliveredMs, true);
-    data.setUint32(8, deliveries, true);
+    const wraps = this.#stream.logVersion < LOG_VERSION.deterministicScripts;
+    data.setUint32(8, wraps ? deliveries : Math.min(deliveries, MAX_DELIVERIES), true);
     value.set(fromLatin1(consumer), 12);
     this.#stream.put(this.#pendingName(id), value);
   }
@@ -224,7 +234,8 @@ export class Group {
     for (const [name, count] of counts) {
       const consumer = name === known?.name ? known : this.findConsumer(name);
       if (consumer === undefined) continue;
-      consumer.pending -= count;
+      // A consumer with the name NO_CONSUMER has not counted the entries without an owner.
+      consumer.pending = Math.max(0, consumer.pending - count);
       if (consumer !== known) this.saveConsumer(consumer);
     }
   }

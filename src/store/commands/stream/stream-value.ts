@@ -66,6 +66,10 @@ export class StreamValue {
     return stream;
   }
 
+  get logVersion(): number {
+    return this.#store.logVersion;
+  }
+
   /** Whether it is there still. */
   open(): boolean {
     const { pointer, length } = this.#key;
