@@ -100,13 +100,15 @@ export const COMMANDS = {
     examples: ["ringlet repair --node 127.0.0.1:8102"],
   },
   snapshot: {
-    summary: "Export data to a file, or import one, also an RDB file.",
+    summary: "Export data to a file, or import one, also RDB and AOF.",
     flags: ALL_SNAPSHOT_FLAGS,
     actions: ["export", "import"],
     takes: "file",
     alsoCalled: ["backup", "restore", "export", "import"],
     examples: [
       "ringlet snapshot import dump.rdb --node 127.0.0.1:8102",
+      "ringlet snapshot import appendonlydir --node 127.0.0.1:8102",
+      "ringlet snapshot export dump.rdb --target redis",
       "ringlet snapshot export --file a.snapshot --entropy-allow-plain yes",
       "ringlet snapshot import --file a.snapshot --entropy-allow-plain yes",
     ],

@@ -235,7 +235,7 @@ export const SNAPSHOT_FLAGS = [
     name: "file",
     value: "path",
     description:
-      "File to write or read. A name that ends with .rdb makes an RDB file, which Redis and Valkey load.",
+      "File to write or read. A name that ends with .rdb makes an RDB file, which Redis and Valkey load. Import also takes an append-only file or its folder.",
     default: "ringlet.snapshot",
     flagOnly: true,
   },
@@ -243,7 +243,7 @@ export const SNAPSHOT_FLAGS = [
     name: "node",
     value: "host:port",
     description:
-      "For export, and for RDB files: address for clients of the node. RINGLET_PASSWORD may hold its password.",
+      "For export, and for files of Redis and Valkey: address for clients of the node. RINGLET_PASSWORD may hold its password.",
     default: "127.0.0.1:8102",
     flagOnly: true,
   },
@@ -259,6 +259,24 @@ export const SNAPSHOT_FLAGS = [
     value: "host:port",
     description: "For import: the entropy channel of the node (--entropy-listen).",
     default: "127.0.0.1:8105",
+    flagOnly: true,
+  },
+  {
+    name: "target",
+    value: "redis|valkey",
+    description:
+      "For export: write an RDB file for this server. Redis and Valkey store hash fields that expire in different formats.",
+    default: "both, or Valkey if hash fields expire",
+    flagOnly: true,
+    alsoCalled: ["for", "format", "server"],
+  },
+  {
+    name: "skip-functions",
+    value: "",
+    isSwitch: true,
+    description:
+      "For import with --node: leave out the function libraries of the file, which a ring cannot store.",
+    default: "off",
     flagOnly: true,
   },
 ] as const satisfies readonly Flag[];

@@ -5,11 +5,10 @@
  *   for each stream: u64 its length, its bytes (negotiation, header, chunks)
  *   u64 0   u32 number of streams
  *
- * All integers are big-endian, as on the channel. An append-only file of Redis can be read, too: it is one plain stream.
+ * All integers are big-endian, as on the channel.
  */
 import {
   closeSync,
-  fstatSync,
   fsyncSync,
   openSync,
   readFileSync,
@@ -35,8 +34,6 @@ const LENGTH_BYTES = 8;
 const COUNT_BYTES = 4;
 /** Bytes that are read at a time. */
 const READ_BYTES = 1024 * 1024;
-/** How append-only files begin: with a command, a remark or, which is told then, as an RDB file. */
-const OF_REDIS = /^(\*\d+\r\n|#TS:|REDIS|VALKEY)/;
 /** Longest header of a stream. */
 const MAX_HEADER_BYTES = DEFAULT_HEADER_BYTES;
 
@@ -153,10 +150,6 @@ export class SnapshotReader implements StreamSource {
 
   *#streams(): Generator<StreamBytes> {
     const head = this.#read(0, HEAD_BYTES);
-    if (OF_REDIS.test(head.toString("latin1"))) {
-      yield this.#plain();
-      return;
-    }
     if (head.toString("latin1", 0, MAGIC.length) !== MAGIC) throw this.#broken("it is no snapshot");
     const version = head.readUInt32BE(MAGIC.length);
     if (version !== VERSION) throw this.#broken(`its version is ${version}, not ${VERSION}`);
@@ -171,20 +164,6 @@ export class SnapshotReader implements StreamSource {
       yield this.#open(at, length);
       at += length;
     }
-  }
-
-  /** All of the file as it is. */
-  #plain(): StreamBytes {
-    const reader = this;
-    const { size } = fstatSync(this.#file);
-    return {
-      size,
-      async *pieces() {
-        for (let at = 0; at < size; at += READ_BYTES) {
-          yield reader.#read(at, Math.min(READ_BYTES, size - at));
-        }
-      },
-    };
   }
 
   /** Its length is in the header, and it is opened again each time that it is read. */

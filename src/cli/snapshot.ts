@@ -1,5 +1,7 @@
-// `ringlet snapshot export` and `import`: what a node holds to a file, and from a file into a node, over the entropy channel.
+// `ringlet snapshot export` and `import`: snapshots of nodes go over the entropy channel, and files
+// of Redis and Valkey over a client connection.
 
+import { readFileSync, statSync } from "node:fs";
 import { RingletError } from "../base/errors.ts";
 import { formatHostPort } from "../base/host-port.ts";
 import { Settings } from "../base/settings/settings.ts";
@@ -9,58 +11,90 @@ import { EntropyError } from "../entropy/entropy-error.ts";
 import { InTurn } from "../entropy/in-turn.ts";
 import { EntropyReceiver } from "../entropy/receiver.ts";
 import { sendSnapshot } from "../entropy/send-snapshot.ts";
+import type { StreamSource } from "../entropy/snapshot.ts";
 import { loadCodec } from "../runtime/node/codec.ts";
 import { loadEntropyCipher } from "../runtime/node/entropy-cipher.ts";
 import { whyNot } from "../runtime/node/named-file.ts";
 import { nodeRuntime } from "../runtime/node/node-runtime.ts";
 import { scratchFiles } from "../runtime/node/scratch-file.ts";
 import { tcpTransport } from "../runtime/node/tcp-transport.ts";
+import { RdbError } from "../store/rdb/rdb-error.ts";
 import { askClient } from "./ask-client.ts";
 import { UsageError } from "./given.ts";
-import { openRdb, refuseOther } from "./rdb/rdb-file.ts";
+import { type ImportSource, openSource } from "./rdb/import-source.ts";
+import { PIECE_BYTES, type RdbFile } from "./rdb/rdb-file.ts";
 import { CannotSnapshotError } from "./refusals.ts";
 import { SnapshotReader, SnapshotWriter } from "./snapshot-file.ts";
 import type { SnapshotOptions } from "./snapshot-options.ts";
 
 /** Runs the command; resolves to what it has done, in a line. Rejects with CannotSnapshotError, CannotAskError, or UsageError for a file. */
 export function snapshot(options: SnapshotOptions): Promise<string> {
-  return told(options, async () => (await ofRedis(options)) ?? (await ofNodes(options)));
+  return told(options, () =>
+    options.action === "export" ? runExport(options) : runImport(options),
+  );
 }
 
-/** An RDB file; undefined: the file is another one. */
-async function ofRedis({ action, file, node, password }: SnapshotOptions) {
-  const target = { node, password, codec: loadCodec() };
-  if (action === "export") {
-    if (!/\.rdb$/i.test(file)) return undefined;
-    return (await import("./rdb/export-rdb.ts")).exportRdb(file, target);
-  }
-  const rdb = await openRdb(file);
-  if (rdb === undefined) return undefined;
-  try {
-    return await (await import("./rdb/import-rdb.ts")).importRdb(file, rdb, target);
-  } finally {
-    rdb.close();
-  }
+async function runExport(options: SnapshotOptions): Promise<string> {
+  const { file, target } = options;
+  if (target === undefined && !/\.rdb$/i.test(file))
+    return exportTo(file, options, channelOf(options));
+  const { exportRdb } = await import("./rdb/export-rdb.ts");
+  return exportRdb(file, { ...options, codec: loadCodec() });
 }
 
-/** Over the entropy channel. */
-async function ofNodes(options: SnapshotOptions): Promise<string> {
-  const { reconKeyFile = "", reconIvFile = "" } = options.settings;
-  const cipher = named(() => loadEntropyCipher(reconKeyFile, reconIvFile));
-  const settings = new Settings(options.settings);
-  if (cipher === undefined && !settings.get("entropyAllowPlain")) {
-    const { action, file } = options;
-    if (action === "import") refuseOther(file);
-    const other = action === "import" ? `${file} is no RDB file. For a snapshot of a node, ` : "";
-    throw new EntropyError(
-      "ENTROPY_NO_KEY",
-      `${other}give the files of the node's key, --recon-key-file and --recon-iv-file, or --entropy-allow-plain yes if it has none`,
+async function runImport(options: SnapshotOptions): Promise<string> {
+  const codec = loadCodec();
+  // A wrong key file is reported first, whatever the file to import is.
+  if (options.prefersChannel) cipherOf(options);
+  const source = await openSource(options.file, codec);
+  if (source === undefined) {
+    const stats = statSync(options.file);
+    if (stats.isFile() && stats.size === 0 && !options.prefersChannel) {
+      throw new RdbError("RDB_BROKEN", `${options.file} is empty; copy it again`);
+    }
+    // This throws the error of the file system, which says that a file is needed.
+    if (stats.isDirectory()) readFileSync(options.file);
+    return importSnapshot(
+      options,
+      channelOf(options, `${options.file} is no RDB file. For a snapshot of a node, `),
     );
   }
-  const parts = { codec: loadCodec(), cipher, settings };
-  return options.action === "export"
-    ? exportTo(options.file, options, parts)
-    : importFrom(options.file, options, parts);
+  try {
+    const { checkRdb, importRdb } = await import("./rdb/import-rdb.ts");
+    const checked = checkRdb(source);
+    const isRdb = checked !== undefined && !source.hasManifest;
+    if (options.prefersChannel && !isRdb)
+      return await importAof(source, options, channelOf(options));
+    return await importRdb(source, checked, { ...options, codec });
+  } catch (error) {
+    if (!(error instanceof RdbError) || error.code === "RDB_BROKE_OFF") throw error;
+    const advice =
+      error.code === "RDB_BROKEN"
+        ? ". Copy it again as a binary file, or have the server write a new one"
+        : "";
+    const message = `${source.path} was not imported: ${error.message}${advice}`;
+    throw new RdbError(error.code, message, { cause: error });
+  } finally {
+    for (const { file } of source.parts) file.close();
+  }
+}
+
+function cipherOf({ settings }: SnapshotOptions): EntropyCipher | undefined {
+  const { reconKeyFile = "", reconIvFile = "" } = settings;
+  return named(() => loadEntropyCipher(reconKeyFile, reconIvFile));
+}
+
+/** Returns what the entropy channel needs. `context` starts the message if there is no key. */
+function channelOf(options: SnapshotOptions, context = ""): Parts {
+  const cipher = cipherOf(options);
+  const settings = new Settings(options.settings);
+  if (cipher === undefined && !settings.get("entropyAllowPlain")) {
+    throw new EntropyError(
+      "ENTROPY_NO_KEY",
+      `${context}give the files of the node's key, --recon-key-file and --recon-iv-file, or --entropy-allow-plain yes if it has none`,
+    );
+  }
+  return { codec: loadCodec(), cipher, settings };
 }
 
 /** What goes wrong, in the words of the command line. */
@@ -152,37 +186,77 @@ async function exportTo(
   }
 }
 
-async function importFrom(
-  file: string,
-  { to }: SnapshotOptions,
-  { codec, cipher, settings }: Parts,
-): Promise<string> {
-  const source = new SnapshotReader(file, codec, {
+async function importSnapshot(options: SnapshotOptions, parts: Parts): Promise<string> {
+  const { codec, cipher, settings } = parts;
+  const source = new SnapshotReader(options.file, codec, {
     ...(cipher === undefined ? {} : { cipher }),
     allowPlain: settings.get("entropyAllowPlain"),
   });
   try {
     // Nothing is sent of a file that is not whole.
     await source.check();
-    const sent = await sendSnapshot(to, {
-      ...{ runtime: nodeRuntime, transport: tcpTransport(), settings, codec, cipher, source },
-    });
-    const { streams, taken } = sent;
-    if (taken === undefined) {
-      throw new EntropyError(
-        "ENTROPY_CUT",
-        `${formatHostPort(to)} closed the connection without an answer, so it is unknown whether it applied the snapshot. Read its log, and import again: that does no harm`,
-      );
-    }
-    const { records, applied, refused, elsewhere } = taken;
-    const ahead =
-      refused === 0 ? "" : `; ${refused} were refused, stamped too far ahead of its clock`;
-    const others =
-      elsewhere === 0 ? "" : `; ${elsewhere} belong to other members: import into those too`;
-    return `imported ${records} records in ${streamsText(streams)} into ${formatHostPort(to)}: ${applied} were new there${ahead}${others}`;
+    return await send(source, options, parts);
   } finally {
     source.close();
   }
+}
+
+/** Imports an append-only file over the entropy channel. */
+async function importAof(
+  source: ImportSource,
+  options: SnapshotOptions,
+  parts: Parts,
+): Promise<string> {
+  const { replayAsCommands } = await import("./aof/as-commands.ts");
+  const { truncationNote } = await import("./rdb/import-rdb.ts");
+  const sendFile = (file: RdbFile) => send(oneStream(file), options, parts);
+  const replayed = await replayAsCommands(source, parts.codec).catch((error: unknown) => {
+    const isPlain = source.parts.length === 1 && !source.parts[0]!.file.isRdb;
+    if (isPlain && error instanceof RdbError && error.code === "AOF_UNKNOWN_COMMAND")
+      return undefined;
+    throw error;
+  });
+  // A backend may have commands that Ringlet does not. The node checks that before it runs any.
+  if (replayed === undefined) return sendFile(source.parts[0]!.file);
+  try {
+    return (await sendFile(replayed.file)) + truncationNote(replayed.truncatedBytes);
+  } finally {
+    replayed.file.close();
+  }
+}
+
+const oneStream = (file: RdbFile): StreamSource => ({
+  async *streams() {
+    yield {
+      size: file.size,
+      async *pieces() {
+        const input = file.input();
+        while (input.left > 0) yield input.take(Math.min(input.left, PIECE_BYTES));
+      },
+    };
+  },
+});
+
+async function send(
+  source: StreamSource,
+  { to }: SnapshotOptions,
+  { codec, cipher, settings }: Parts,
+): Promise<string> {
+  const { streams, taken } = await sendSnapshot(to, {
+    ...{ runtime: nodeRuntime, transport: tcpTransport(), settings, codec, cipher, source },
+  });
+  if (taken === undefined) {
+    throw new EntropyError(
+      "ENTROPY_CUT",
+      `${formatHostPort(to)} closed the connection without an answer, so it is unknown whether it applied the snapshot. Read its log, and import again: that does no harm`,
+    );
+  }
+  const { records, applied, refused, elsewhere } = taken;
+  const ahead =
+    refused === 0 ? "" : `; ${refused} were refused, stamped too far ahead of its clock`;
+  const others =
+    elsewhere === 0 ? "" : `; ${elsewhere} belong to other members: import into those too`;
+  return `imported ${records} records in ${streamsText(streams)} into ${formatHostPort(to)}: ${applied} were new there${ahead}${others}`;
 }
 
 const streamsText = (count: number): string => `${count} ${count === 1 ? "stream" : "streams"}`;

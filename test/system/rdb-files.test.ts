@@ -203,7 +203,6 @@ describe.skipIf(redisServerPath === undefined)("ringlet snapshot import dump.rdb
     const whole = readFileSync(common);
     const changed = Buffer.from(whole);
     changed[whole.length >> 1]! ^= 1;
-    const aof = "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n";
     try {
       for (const path of [
         file("packed dump.rdb.gz", gzipSync(whole)),
@@ -222,24 +221,12 @@ describe.skipIf(redisServerPath === undefined)("ringlet snapshot import dump.rdb
         [file("changed.rdb", changed), "RDB_BROKEN"],
         [file("as text.rdb", whole.toString("latin1")), "as a binary file"],
         [file("empty.rdb", ""), "is empty"],
-        [file("appendonly.aof", aof), "redis-cli SAVE"],
-        [file("named wrongly.rdb", aof), "is of an append-only file"],
-        [file("manifest.rdb", "file appendonly.aof.1.base.rdb seq 1 type b\n"), "redis-cli SAVE"],
+        [file("manifest.rdb", "file appendonly.aof.1.base.rdb seq 1 type b\n"), "is missing"],
         [file("dump.json", '{"greeting":"hello"}\n'), "is no RDB file"],
         [file("dump.zst", Buffer.from("\x28\xb5\x2f\xfdand so on", "latin1")), "zstd -d"],
         [file("newer.rdb", "REDIS0099\x50\x01a\x01b"), "a newer release"],
         [all, "needs at least"],
         [folder, "EISDIR"],
-        [
-          file(
-            "preamble.aof",
-            Buffer.concat([
-              Buffer.from("REDIS0010\xfa\x0caof-preamble\xc0\x01\xff\0\0\0\0\0\0\0\0", "latin1"),
-              Buffer.from(aof),
-            ]),
-          ),
-          "redis-cli SAVE",
-        ],
       ] as const) {
         const { code, stdout, stderr } = await importInto(node, path);
         expect([code !== 0, stdout, stderr], path).toEqual([

@@ -1,4 +1,5 @@
-// The commands that give a node what an RDB file holds. All but streams go as commands that nodes run in their kernels, a long value in several.
+// The commands that create a key of an RDB file in a node. A stream is sent with RESTORE. All other
+// types are sent as commands that run in the kernel, a large value in several of them.
 
 import { fromLatin1 } from "../../base/latin1.ts";
 import { expiring, word, words } from "../../entropy/commands/command-words.ts";
@@ -10,9 +11,10 @@ import { RdbOutput } from "../../store/rdb/rdb-output.ts";
 import type { FilePart } from "../../store/rdb/read-file.ts";
 import { readStream } from "../../store/rdb/read-stream.ts";
 import { readElements } from "../../store/rdb/read-value.ts";
-import { TYPE } from "../../store/rdb/value-types.ts";
+import { versionOf } from "../../store/rdb/value-types.ts";
+import type { RdbFile } from "./rdb-file.ts";
 
-type KeyPart = Extract<FilePart, { readonly is: "key" }>;
+export type KeyPart = Extract<FilePart, { readonly is: "key" }>;
 
 const ADDING = {
   list: word("RPUSH"),
@@ -22,23 +24,42 @@ const ADDING = {
 } as const;
 const SET = word("SET");
 const DEL = word("DEL");
-/** Items of one command, about. */
+/** The arguments and the bytes at which a command is full. */
 const MOST_ITEMS = 1000;
-/** Of each type of streams, the first version of the format that has it. */
-const VERSIONS: Readonly<Record<number, number>> = {
-  [TYPE.stream1]: 9,
-  [TYPE.stream2]: 10,
-  [TYPE.stream3]: 11,
-  [TYPE.stream4]: 13,
-};
+const MOST_BYTES = 256 * 1024;
+/** Approximately what an argument takes in a request besides its own bytes. */
+const ARGUMENT_BYTES = 16;
 
-/** Reads the value of a key. `bytesOf`: those of the file from one place to another. */
+/** Returns approximately how many bytes a command takes as a request. */
+export function weightOf(command: Command): number {
+  let bytes = 0;
+  for (const { length } of command) bytes += length + ARGUMENT_BYTES;
+  return bytes;
+}
+
+/** Returns whether an expiry, which is 0 for never, has passed at the time `now`. */
+export const hasPassed = (expiry: number, now: number): boolean => expiry !== 0 && expiry <= now;
+
+/**
+ * Reads the value of a key from `input`, which reads `file`. Keys and hash fields that have expired
+ * at the time `now` are left out.
+ */
 export function* commandsOf(
+  file: RdbFile,
   input: RdbInput,
   part: KeyPart,
-  bytesOf: (from: number, to: number) => Uint8Array,
+  now: number,
 ): Generator<Command, void, void> {
-  const { key, expiry, kind, type } = part;
+  const isExpired = hasPassed(part.expiry, now);
+  for (const command of commandsOfValue(file, input, part, now)) if (!isExpired) yield command;
+}
+
+function* commandsOfValue(
+  file: RdbFile,
+  input: RdbInput,
+  { key, expiry, kind, type }: KeyPart,
+  now: number,
+): Generator<Command, void, void> {
   if (kind === "string") {
     const value = input.string();
     yield expiry === 0 ? [SET, key, value] : words(["SET", key, value, "PXAT", String(expiry)]);
@@ -48,36 +69,38 @@ export function* commandsOf(
     const begin = input.position;
     const parts = readStream(input, type);
     while (parts.next().done !== true);
-    const output = new RdbOutput().u8(type).raw(bytesOf(begin, input.position));
-    yield words([
-      "RESTORE",
-      key,
-      String(expiry),
-      sealPayload(output, VERSIONS[type]!),
-      "REPLACE",
-      "ABSTTL",
-    ]);
+    const output = new RdbOutput().u8(type).raw(file.read(begin, input.position - begin));
+    const payload = sealPayload(output, versionOf(type));
+    yield words(["RESTORE", key, String(expiry), payload, "REPLACE", "ABSTTL"]);
     return;
   }
   yield [DEL, key];
-  let command: Uint8Array[] = [];
-  const fields: Command[] = [];
+  const step = kind === "hash" ? 2 : 1;
+  let command = [ADDING[kind], key];
+  let bytes = 0;
+  let fieldExpiries: Command[] = [];
   for (const { items, scores, expiries } of readElements(input, type)) {
-    for (const [at, expiry] of (expiries ?? []).entries()) {
-      if (expiry === 0) continue;
-      fields.push(words(["HPEXPIREAT", key, String(expiry), "FIELDS", "1", items[at * 2]!]));
-    }
-    for (const [at, item] of items.entries()) {
-      if (command.length === 0) command.push(ADDING[kind], key);
+    for (let at = 0; at < items.length; at += step) {
+      const name = items[at]!;
+      const fieldExpiry = expiries?.[at / 2] ?? 0;
+      if (hasPassed(fieldExpiry, now)) continue;
+      const added = name.length + (kind === "hash" ? items[at + 1]!.length : 0);
+      if (command.length >= MOST_ITEMS || (bytes > 0 && bytes + added > MOST_BYTES)) {
+        yield command;
+        yield* fieldExpiries;
+        command = [ADDING[kind], key];
+        bytes = 0;
+        fieldExpiries = [];
+      }
       if (scores !== undefined) command.push(fromLatin1(scoreText(scores[at]!)));
-      command.push(item);
-      const isWhole = kind !== "hash" || at % 2 === 1;
-      if (command.length < MOST_ITEMS || !isWhole) continue;
-      yield command;
-      command = [];
+      command.push(name);
+      if (kind === "hash") command.push(items[at + 1]!);
+      bytes += added;
+      if (fieldExpiry === 0) continue;
+      fieldExpiries.push(words(["HPEXPIREAT", key, String(fieldExpiry), "FIELDS", "1", name]));
     }
   }
-  if (command.length > 0) yield command;
-  yield* fields;
+  if (command.length > 2) yield command;
+  yield* fieldExpiries;
   yield* expiring(key, expiry);
 }

@@ -10,8 +10,12 @@ import {
   numberOf,
   textOf,
 } from "../../entropy/commands/reply-values.ts";
+import { FUNCTIONS_VERSION } from "../../store/rdb/functions.ts";
 import { type OpenPayload, openPayload } from "../../store/rdb/payload.ts";
 import { RdbError } from "../../store/rdb/rdb-error.ts";
+import { FIRST_OF_VALKEY } from "../../store/rdb/value-types.ts";
+import type { ExportTarget } from "../snapshot-options.ts";
+import { forServer } from "./for-server.ts";
 import { NodeConnection } from "./node-connection.ts";
 import { RdbWriter } from "./rdb-writer.ts";
 
@@ -22,38 +26,60 @@ const SCAN_COUNT = 500;
 const AT_ONCE_BYTES = 4 * 1024 * 1024;
 const MOST_AT_ONCE = 512;
 const GONE = -2;
+/** The last RDB version that both Redis and Valkey load. */
+const LAST_SHARED_VERSION = 11;
 
-/** Resolves to what it has done, in a line. Rejects with RdbError and CannotAskError, and then there is no file. */
+export interface ExportOptions {
+  readonly node: HostPort;
+  readonly password: string | undefined;
+  readonly codec: Codec;
+  /** The server that is to load the file. Undefined: values stay as the node encodes them. */
+  readonly target: ExportTarget | undefined;
+}
+
+/** Resolves to a summary line. Rejects with RdbError or CannotAskError, and then there is no file. */
 export async function exportRdb(
   path: string,
-  {
-    node,
-    password,
-    codec,
-  }: { readonly node: HostPort; readonly password: string | undefined; readonly codec: Codec },
+  { node, password, codec, target }: ExportOptions,
 ): Promise<string> {
   const connection = await NodeConnection.open(node, codec, password);
   try {
-    const writer = new RdbWriter(path);
-    try {
-      const keys = await new Export(connection, writer).run();
-      writer.finish();
-      return `exported ${keys} ${keys === 1 ? "key" : "keys"} of ${connection.at} to ${path} (${writer.size} bytes)`;
-    } finally {
-      writer.abandon();
-    }
+    const { keys, size, version } = await saveKeys(connection, path, target);
+    const line = `exported ${keys} ${keys === 1 ? "key" : "keys"} of ${connection.at} to ${path} (${size} bytes)`;
+    if (target !== undefined || version <= LAST_SHARED_VERSION) return line;
+    return version >= FIRST_OF_VALKEY
+      ? `${line}; only Valkey 9 and later load it: for Redis, export with --target redis`
+      : `${line}; only Redis loads it: for Valkey, export with --target valkey`;
   } finally {
     connection.close();
+  }
+}
+
+/** Writes all keys and functions of a node to an RDB file. */
+export async function saveKeys(
+  node: NodeConnection,
+  path: string,
+  target: ExportTarget | undefined,
+): Promise<{ readonly keys: number; readonly size: number; readonly version: number }> {
+  const writer = new RdbWriter(path);
+  try {
+    const keys = await new Export(node, writer, target).run();
+    writer.finish();
+    return { keys, size: writer.size, version: writer.version };
+  } finally {
+    writer.abandon();
   }
 }
 
 class Export {
   readonly #node: NodeConnection;
   readonly #writer: RdbWriter;
+  readonly #target: ExportTarget | undefined;
   #keys = 0;
   #atOnce = 16;
 
-  constructor(node: NodeConnection, writer: RdbWriter) {
+  constructor(node: NodeConnection, writer: RdbWriter, target: ExportTarget | undefined) {
+    this.#target = target;
     this.#node = node;
     this.#writer = writer;
   }
@@ -61,8 +87,8 @@ class Export {
   async run(): Promise<number> {
     const functions = await this.#node.ask("FUNCTION", "DUMP");
     if (functions.type === "bulk") {
-      const { body, version } = this.#open(functions.bytes);
-      if (body.length > 0) this.#writer.parts(body, version);
+      const { body } = this.#open(functions.bytes);
+      if (body.length > 0) this.#writer.parts(body, FUNCTIONS_VERSION);
     }
     for (const database of await this.#databases()) {
       await this.#asked("SELECT", database);
@@ -107,7 +133,9 @@ class Export {
       const expiry = numberOf(replies[2 * at + 1]);
       if (value.type !== "bulk" || expiry === GONE) continue;
       bytes += value.bytes.length;
-      this.#writer.key(database, key, Math.max(0, expiry), this.#open(value.bytes));
+      const dumped = this.#open(value.bytes);
+      const saved = this.#target === undefined ? dumped : forServer(this.#target, key, dumped);
+      this.#writer.key(database, key, Math.max(0, expiry), saved);
       this.#keys++;
     }
     const fitting = Math.floor((keys.length * AT_ONCE_BYTES) / Math.max(1, bytes));

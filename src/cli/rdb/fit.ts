@@ -1,79 +1,97 @@
-// Whether a node can take what an RDB file holds: the node itself is asked, so that this is right for rings, strict databases and servers behind it.
+// Checks whether a node can store the contents of an RDB file. The node itself is asked, so that
+// the answer is right for rings, strict databases and backends.
 
-import { humanBytes } from "../../doors/resp/commands/info/section.ts";
-import { errorOf, itemsOf, numberOf, textOf } from "../../entropy/commands/reply-values.ts";
-import { DEFAULT_CEILING_BYTES } from "../../store/embedded-store.ts";
+import { errorOf, itemsOf, textOf } from "../../entropy/commands/reply-values.ts";
+import { sealPayload } from "../../store/rdb/payload.ts";
 import { RdbError } from "../../store/rdb/rdb-error.ts";
+import { RdbOutput } from "../../store/rdb/rdb-output.ts";
 import { shownKey } from "../../store/rdb/read-file.ts";
-import type { ValueKind } from "../../store/rdb/value-types.ts";
-import type { RdbContents } from "./look-through.ts";
+import { TYPE, versionOf } from "../../store/rdb/value-types.ts";
+import { writeRest } from "../../store/rdb/write-stream.ts";
+import { type Feature, moduleKeysRefusal, type RdbContents } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 
-/** Harmless commands that only work where there is such a type. */
-const PROBES: Readonly<Partial<Record<ValueKind, string>>> = {
-  list: "LLEN",
-  set: "SCARD",
-  zset: "ZCARD",
-  stream: "XLEN",
+const PROBE_KEY = "ringlet:import:probe";
+/** Read commands that fail in a database that does not have a feature. */
+const PROBES: Readonly<Partial<Record<Feature, readonly string[]>>> = {
+  list: ["LLEN", PROBE_KEY],
+  set: ["SCARD", PROBE_KEY],
+  zset: ["ZCARD", PROBE_KEY],
+  stream: ["XLEN", PROBE_KEY],
+  "expiring field": ["HTTL", PROBE_KEY, "FIELDS", "1", "field"],
 };
-/** No key of anybody's. */
-const NOBODY = "ringlet:import:probe";
+/** What a command takes besides its key and its longest argument: see commands-of.ts. */
+const COMMAND_MARGIN_BYTES = 1024;
 
-/** Throws RdbError RDB_DOES_NOT_FIT; only questions were asked then. */
+export const misfit = (reason: string): RdbError => new RdbError("RDB_DOES_NOT_FIT", reason);
+
+/** Checks everything but memory. Rejects with RdbError RDB_DOES_NOT_FIT, with nothing changed. */
 export async function requireFit(node: NodeConnection, contents: RdbContents): Promise<void> {
   const modules = [...contents.modules].filter(([, keys]) => keys > 0);
   if (modules.length > 0) {
-    const told = modules.map(([name, keys]) => `${keys} of ${name}`).join(", ");
-    throw misfit(
-      `it has keys of modules (${told}), which nodes do not have: remove them on the server, and save again`,
-    );
+    throw moduleKeysRefusal(modules.map(([name, keys]) => `${keys} of ${name}`).join(", "));
   }
-  for (const kind of contents.kinds) {
-    const probe = PROBES[kind];
-    const refusal = probe && errorOf(await node.ask(probe, NOBODY));
-    if (refusal) throw misfit(refusal);
-  }
-  for (const database of contents.databases) {
+  for (const [database, features] of contents.databases) {
     const refusal = errorOf(await node.ask("SELECT", database));
-    if (refusal === undefined) continue;
-    throw misfit(`it has keys in database ${database}, and the node says: ${refusal}`);
+    if (refusal !== undefined) {
+      throw misfit(`it has keys in database ${database}, and the node says: ${refusal}`);
+    }
+    for (const [feature, key] of features) {
+      const probe = PROBES[feature];
+      const reason = probe && errorOf(await node.ask(...probe));
+      if (!reason) continue;
+      throw misfit(`database ${database} cannot store the key ${shownKey(key)}: ${reason}`);
+    }
+    if (!features.has("stream")) continue;
+    for (const type of contents.streamTypes) {
+      const reason = await streamRefusal(node, type);
+      if (reason === undefined) continue;
+      throw misfit(
+        `its streams are in the format of RDB version ${versionOf(type)}, and the node says: ${reason}. Upgrade all members, or the server behind the node`,
+      );
+    }
   }
   await requireLength(node, contents);
-  await requireRoom(node, contents);
+}
+
+/** Returns the newest encoding of streams that the node reads in all databases with streams. */
+export async function newestStreamType(node: NodeConnection): Promise<number> {
+  // If only some databases are strict, the first one that has streams stands for all of them.
+  for (let database = 0; errorOf(await node.ask("SELECT", database)) === undefined; database++) {
+    if ((await streamRefusal(node, TYPE.stream2)) !== undefined) continue;
+    for (const type of [TYPE.stream5, TYPE.stream3]) {
+      if ((await streamRefusal(node, type)) === undefined) return type;
+    }
+    break;
+  }
+  return TYPE.stream2;
+}
+
+/** Restores an empty stream that has expired, which checks the encoding and creates no key. */
+async function streamRefusal(node: NodeConnection, type: number): Promise<string | undefined> {
+  // Every server that has streams reads their first encoding.
+  if (type === TYPE.stream1) return undefined;
+  const zero = new Uint8Array(16);
+  const output = new RdbOutput().u8(type).length(0);
+  const empty = { length: 0, added: 0, firstId: zero, lastId: zero, maxDeletedId: zero };
+  writeRest(output, type, { ...empty, groups: [] });
+  const payload = sealPayload(output, versionOf(type));
+  return errorOf(await node.ask("RESTORE", PROBE_KEY, 1, payload, "ABSTTL"));
 }
 
 async function requireLength(node: NodeConnection, { longest }: RdbContents): Promise<void> {
-  const [, most] = itemsOf(await node.ask("CONFIG", "GET", "proto-max-bulk-len"));
-  const limit = Number(textOf(most));
-  if (!(limit > 0) || longest.bytes <= limit) return;
-  throw misfit(
-    `the value of ${shownKey(longest.key)} has ${longest.bytes} bytes, and the node takes ${limit}: give it a higher --proto-max-bulk-len`,
-  );
-}
-
-async function requireRoom(node: NodeConnection, contents: RdbContents): Promise<void> {
-  const info = textOf(await node.ask("INFO", "memory"));
-  const figure = (name: string) => Number(new RegExp(`^${name}:(\\d+)`, "m").exec(info)?.[1] ?? 0);
-  const isNode = info.includes("mem_allocator:ringlet");
-  const most = figure("maxmemory") || (isNode ? DEFAULT_CEILING_BYTES : 0);
-  const room = most - figure("used_memory");
-  if (most === 0 || contents.bytes <= room) return;
-  // What is there already is replaced.
-  const needed = contents.bytes * (1 - (await shareThere(node, contents)));
-  if (needed <= room) return;
-  throw misfit(
-    `it needs at least ${humanBytes(Math.ceil(needed))}, and the node has room for ${humanBytes(Math.max(0, room))}: give it a higher --maxmemory, or import into a cluster with several members in each rack`,
-  );
-}
-
-/** How much of the keys the node has, as some of them tell. */
-async function shareThere(node: NodeConnection, { samples }: RdbContents): Promise<number> {
-  let there = 0;
-  for (const { database, key } of samples) {
-    await node.ask("SELECT", database);
-    there += numberOf(await node.ask("EXISTS", key));
+  const { key, bytes } = longest;
+  for (const [setting, margin] of [
+    ["proto-max-bulk-len", 0],
+    ["client-query-buffer-limit", key.length + COMMAND_MARGIN_BYTES],
+    ["max-frame", key.length + COMMAND_MARGIN_BYTES],
+  ] as const) {
+    if (setting === "max-frame" && (await node.info("ring")).get("ring_enabled") !== "1") continue;
+    const [, value] = itemsOf(await node.ask("CONFIG", "GET", setting));
+    const limit = Number(textOf(value));
+    if (!(limit > 0) || bytes + margin <= limit) continue;
+    throw misfit(
+      `the value of ${shownKey(key)} has ${bytes} bytes, and the node takes ${limit - margin}: give it a higher --${setting}`,
+    );
   }
-  return there / Math.max(1, samples.length);
 }
-
-const misfit = (reason: string): RdbError => new RdbError("RDB_DOES_NOT_FIT", reason);

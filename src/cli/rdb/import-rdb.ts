@@ -1,13 +1,21 @@
-// `ringlet snapshot import dump.rdb`: what an RDB file holds, as commands of a client. So it goes into every kind of node.
+// `ringlet snapshot import dump.rdb`: imports an RDB file or an append-only file with the commands
+// of a client, which works for every kind of node.
 
 import type { HostPort } from "../../base/host-port.ts";
+import { latin1 } from "../../base/latin1.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { CommandRunner } from "../../entropy/commands/command-runner.ts";
 import { errorOf } from "../../entropy/commands/reply-values.ts";
-import { RdbError } from "../../store/rdb/rdb-error.ts";
+import { dumpFunctions } from "../../store/rdb/functions.ts";
+import { broken, RdbError } from "../../store/rdb/rdb-error.ts";
+import type { RdbInput } from "../../store/rdb/rdb-input.ts";
 import { readFile } from "../../store/rdb/read-file.ts";
-import { commandsOf } from "./commands-of.ts";
-import { requireFit } from "./fit.ts";
+import { replay } from "../aof/replay.ts";
+import { StagingNode } from "../aof/staging-node.ts";
+import { commandsOf, weightOf } from "./commands-of.ts";
+import { misfit, newestStreamType, requireFit } from "./fit.ts";
+import { requireMemory } from "./fit-memory.ts";
+import type { ImportSource } from "./import-source.ts";
 import { lookThrough, type RdbContents } from "./look-through.ts";
 import { NodeConnection } from "./node-connection.ts";
 import type { RdbFile } from "./rdb-file.ts";
@@ -16,123 +24,162 @@ export interface ImportTarget {
   readonly node: HostPort;
   readonly password: string | undefined;
   readonly codec: Codec;
+  /** Whether to import the keys without the function libraries. */
+  readonly skipsFunctions: boolean;
+}
+
+/** An RDB file that has been checked from start to end. */
+export interface CheckedFile {
+  readonly file: RdbFile;
+  readonly contents: RdbContents;
+  /** The time at which keys count as expired, in ms since the epoch. */
+  readonly now: number;
 }
 
 /** Bytes of commands that wait for their replies. */
 const AHEAD_BYTES = 1024 * 1024;
+/** What may follow an RDB file: padding, or the marker that ends a transfer to a replica. */
+const PADDING = /^([\0\s]*|[0-9a-f]{40})$/;
+const MAX_PADDING_BYTES = 1024 * 1024;
 
-/** Resolves to what it has done, in a line. Rejects with RdbError, and nothing was imported but for RDB_BROKE_OFF; and with CannotAskError. */
+/** Checks a source that consists of one RDB file. Returns undefined if it has commands. */
+export function checkRdb({ parts }: ImportSource): CheckedFile | undefined {
+  const [first, ...others] = parts;
+  const { file } = first!;
+  if (!file.isRdb || others.some((part) => part.file.size > 0)) return undefined;
+  const input = file.input();
+  const now = Date.now();
+  const contents = lookThrough(input, now);
+  return hasCommands(input) ? undefined : { file, contents, now };
+}
+
+function hasCommands(input: RdbInput): boolean {
+  const end = input.position;
+  const rest = latin1(input.take(Math.min(input.left, MAX_PADDING_BYTES)));
+  if (/^[*#]/.test(rest)) return true;
+  if (input.left === 0 && PADDING.test(rest)) return false;
+  throw broken(`something that is not a command follows the RDB data, at byte ${end}`);
+}
+
+/**
+ * Imports `checked`, or else the result of replaying `source`. Resolves to a summary line. Rejects
+ * with CannotAskError or RdbError. Only after RDB_BROKE_OFF has a key been written.
+ */
 export async function importRdb(
-  path: string,
-  file: RdbFile,
+  source: ImportSource,
+  checked: CheckedFile | undefined,
   target: ImportTarget,
 ): Promise<string> {
-  const contents = named(path, () => lookThrough(file.input(), Date.now()));
   const node = await NodeConnection.open(target.node, target.codec, target.password);
   try {
-    await requireFit(node, contents).catch((error: unknown) =>
-      named(path, () => {
-        throw error;
-      }),
-    );
-    const leftOut = await new Import(file, contents, node).run();
-    return summaryOf(contents, path, node.at, leftOut);
+    if (checked !== undefined) {
+      const line = await importChecked(source.path, checked, node, target);
+      if (!checked.contents.isOfAof || source.hasManifest) return line;
+      return `${line}; the file is the start of an append-only file, and has none of its later commands`;
+    }
+    const staging = new StagingNode(target.codec, await newestStreamType(node));
+    const replayed = await replay(source.parts, staging).finally(() => staging.close());
+    try {
+      const { file } = replayed;
+      const now = Date.now();
+      const contents = lookThrough(file.input(), now);
+      for (const module of replayed.modules) contents.modules.set(module, 0);
+      const line = await importChecked(source.path, { file, contents, now }, node, target);
+      return line + truncationNote(replayed.truncatedBytes);
+    } finally {
+      replayed.file.close();
+    }
   } finally {
     node.close();
   }
 }
 
-class Import {
-  readonly #file: RdbFile;
-  readonly #contents: RdbContents;
-  readonly #node: NodeConnection;
-  readonly #runner: CommandRunner;
-  #database = 0;
-  #waitingBytes = 0;
-  #done = 0;
+export const truncationNote = (bytes: number): string =>
+  bytes === 0
+    ? ""
+    : `; the file is truncated: its last ${bytes} bytes are an incomplete command or transaction, and were ignored as a server ignores them`;
 
-  constructor(file: RdbFile, contents: RdbContents, node: NodeConnection) {
-    this.#file = file;
-    this.#contents = contents;
-    this.#node = node;
-    this.#runner = new CommandRunner(node.client);
+async function importChecked(
+  path: string,
+  checked: CheckedFile,
+  node: NodeConnection,
+  { skipsFunctions }: ImportTarget,
+): Promise<string> {
+  const { file, contents, now } = checked;
+  await requireFit(node, contents);
+  await requireMemory(node, file, contents, now);
+  await node.ask("SELECT", 0);
+  if (!skipsFunctions) await loadFunctions(node, contents.functions);
+  const evictedBefore = await evictedKeys(node);
+  await writeKeys(checked, node);
+  const evicted = (await evictedKeys(node)) - evictedBefore;
+  if (evicted > 0) {
+    throw new RdbError(
+      "RDB_BROKE_OFF",
+      `the node reached its memory limit during the import and evicted ${evicted} keys, so some keys of the file may be missing. Give it a higher --maxmemory, and import the file again`,
+    );
   }
+  return summaryOf(contents, path, node.at, skipsFunctions);
+}
 
-  /** Resolves to why libraries of functions were left out; undefined: they were not. */
-  async run(): Promise<string | undefined> {
-    const input = this.#file.input();
-    const now = Date.now();
-    let leftOut: string | undefined;
-    await this.#node.ask("SELECT", 0);
-    for (const part of readFile(input)) {
-      if (part.is === "functions") {
-        leftOut ??= errorOf(await this.#node.ask("FUNCTION", "LOAD", "REPLACE", part.code));
-      }
-      if (part.is !== "key") continue;
-      const isOver = part.expiry !== 0 && part.expiry <= now;
-      for (const command of commandsOf(input, part, (from, to) =>
-        this.#file.read(from, to - from),
-      )) {
-        if (isOver) continue;
-        if (part.database !== this.#database) {
-          this.#database = part.database;
-          this.#runner.run(["SELECT", part.database]);
-        }
-        this.#runner.run(command);
-        for (const { length } of command) this.#waitingBytes += length + ARGUMENT_BYTES;
-        if (this.#waitingBytes >= AHEAD_BYTES) await this.#settle();
-      }
-      if (!isOver) this.#done++;
-    }
-    await this.#settle();
-    return leftOut;
-  }
+const evictedKeys = async (node: NodeConnection): Promise<number> =>
+  Number((await node.info("stats")).get("evicted_keys") ?? 0);
 
-  async #settle(): Promise<void> {
-    await this.#runner.settled();
-    this.#waitingBytes = 0;
-    const { failure } = this.#runner;
+/** Loads all libraries or none. */
+async function loadFunctions(node: NodeConnection, codes: readonly Uint8Array[]): Promise<void> {
+  if (codes.length === 0) return;
+  const refusal = errorOf(await node.ask("FUNCTION", "RESTORE", dumpFunctions(codes), "REPLACE"));
+  if (refusal === undefined) return;
+  throw misfit(
+    `it has functions, and the node says: ${refusal.replace(/\.$/, "")}. To import only the keys, add --skip-functions`,
+  );
+}
+
+async function writeKeys({ file, contents, now }: CheckedFile, node: NodeConnection) {
+  const runner = new CommandRunner(node.client);
+  let database = 0;
+  let waitingBytes = 0;
+  let keys = 0;
+  const settle = async () => {
+    await runner.settled();
+    waitingBytes = 0;
+    const failure = runner.failure ?? runner.refusal;
     if (failure === undefined) return;
     throw new RdbError(
       "RDB_BROKE_OFF",
-      `the import broke off: ${failure.name}: ${failure.reason.replace(/\.$/, "")}. About ${this.#done} of ${this.#contents.keys} keys are there. Import the file again when the cause is mended: that does no harm`,
+      `the import broke off: ${failure.name}: ${failure.reason.replace(/\.$/, "")}. At most ${Math.min(keys + 1, contents.keys)} of ${contents.keys} keys are there. It is safe to import the file again when the cause is fixed`,
     );
+  };
+  const input = file.input();
+  for (const part of readFile(input)) {
+    if (part.is !== "key") continue;
+    // A database that is not listed has only expired keys, and the node may not have it.
+    const isListed = contents.databases.has(part.database);
+    for (const command of commandsOf(file, input, part, now)) {
+      if (!isListed) continue;
+      if (part.database !== database) runner.run(["SELECT", part.database]);
+      database = part.database;
+      runner.run(command);
+      waitingBytes += weightOf(command);
+      if (waitingBytes >= AHEAD_BYTES) await settle();
+    }
+    keys++;
   }
-}
-
-/** Bytes that an argument takes besides its own, about. */
-const ARGUMENT_BYTES = 8;
-
-function named<T>(path: string, work: () => T): T {
-  try {
-    return work();
-  } catch (error) {
-    if (!(error instanceof RdbError)) throw error;
-    const { code, message } = error;
-    const advice =
-      code === "RDB_BROKEN"
-        ? ". Copy it again as a binary file, or have the server write a new one"
-        : "";
-    throw new RdbError(code, `${path} was not imported: ${message}${advice}`, { cause: error });
-  }
+  await settle();
 }
 
 function summaryOf(
   { keys, expired, functions, modules }: RdbContents,
   path: string,
   at: string,
-  leftOut: string | undefined,
+  skipsFunctions: boolean,
 ): string {
-  const more = [
-    ...(functions > 0 && leftOut === undefined
-      ? [` and ${functions} ${functions === 1 ? "library" : "libraries"} of functions`]
-      : []),
-    ` of ${path} into ${at}`,
-    ...(expired === 0 ? [] : [`; ${expired} had expired`]),
-    ...(leftOut === undefined ? [] : [`; functions were left out: ${leftOut}`]),
-    ...(modules.size === 0
-      ? []
-      : [`; what these modules keep beside keys was left out: ${[...modules.keys()].join(", ")}`]),
-  ];
-  return `imported ${keys} ${keys === 1 ? "key" : "keys"}${more.join("")}`;
+  const libraries = `${functions.length} ${functions.length === 1 ? "library" : "libraries"} of functions`;
+  let line = `imported ${keys} ${keys === 1 ? "key" : "keys"}`;
+  if (functions.length > 0 && !skipsFunctions) line += ` and ${libraries}`;
+  line += ` of ${path} into ${at}`;
+  if (expired > 0) line += `; ${expired} had expired`;
+  if (functions.length > 0 && skipsFunctions) line += `; skipped ${libraries}`;
+  if (modules.size === 0) return line;
+  return `${line}; what these modules keep beside keys was left out: ${[...modules.keys()].join(", ")}`;
 }

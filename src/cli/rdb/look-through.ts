@@ -1,113 +1,134 @@
-// Reads an RDB file to its end before anything of it is imported: whether it is whole, and what it needs of a node.
+// Reads and checks a whole RDB file before anything is imported, and notes what the target needs.
 
 import { RdbError } from "../../store/rdb/rdb-error.ts";
 import type { RdbInput } from "../../store/rdb/rdb-input.ts";
-import { type FileEnd, type FilePart, readFile } from "../../store/rdb/read-file.ts";
+import { readFile } from "../../store/rdb/read-file.ts";
 import { readStream } from "../../store/rdb/read-stream.ts";
 import { readElements } from "../../store/rdb/read-value.ts";
 import type { ValueKind } from "../../store/rdb/value-types.ts";
+import { hasPassed, type KeyPart } from "./commands-of.ts";
 
-export interface SeenKey {
-  readonly database: number;
-  readonly key: Uint8Array;
-}
+/** What a database of the target must be able to store. */
+export type Feature = ValueKind | "expiring field";
 
 export interface RdbContents {
   keys: number;
   /** Keys whose time has passed: they are not imported. */
   expired: number;
-  readonly databases: Set<number>;
-  readonly kinds: Set<ValueKind>;
-  /** Names of types of modules, with how many keys each has, and of those that have facts only. */
+  /** For each database with keys, the features that it needs, each with a key that needs it. */
+  readonly databases: Map<number, Map<Feature, Uint8Array>>;
+  /** The encodings (TYPE) of the streams. */
+  readonly streamTypes: Set<number>;
+  /** The number of keys of each module. A module with only auxiliary data has 0. */
   readonly modules: Map<string, number>;
-  functions: number;
-  /** Bytes that the data takes in a node at least. */
-  bytes: number;
-  /** The longest string, or stream, which goes as one argument. */
-  longest: SeenKey & { readonly bytes: number };
-  /** Some keys, from all over the file. */
-  readonly samples: SeenKey[];
+  /** The code of each function library. */
+  readonly functions: Uint8Array[];
+  /** An upper bound of the memory that the data takes in a node, in bytes. */
+  mostBytes: number;
+  /** The longest argument of any command that imports a key. */
+  longest: { readonly key: Uint8Array; readonly bytes: number };
+  /** Whether the server wrote the file as the preamble or the base of an append-only file. */
+  isOfAof: boolean;
 }
 
-/** What a key, and an element, take in a node beside their bytes, at least. */
-const KEY_BYTES = 48;
-const ELEMENT_BYTES = 2;
-const MOST_SAMPLES = 1000;
+// Upper bounds of the memory that a node needs. Tree nodes may be half empty, and a sorted set
+// stores each name twice.
+const MOST_COLLECTION_BYTES = 4096;
+const MOST_ELEMENT_BYTES = 256;
+const MOST_BYTES_PER_BYTE = 6;
+/** The type byte, the version and the checksum around a value in a RESTORE payload. */
+const PAYLOAD_FRAME_BYTES = 11;
 
-/** `now`: in ms since the epoch. Throws RdbError. */
+/** Reads up to the end of the RDB data. `now`: in ms since the epoch. Throws RdbError. */
 export function lookThrough(input: RdbInput, now: number): RdbContents {
   const contents: RdbContents = {
-    ...{ keys: 0, expired: 0, functions: 0, bytes: 0 },
-    ...{ databases: new Set(), kinds: new Set(), modules: new Map(), samples: [] },
-    longest: { database: 0, key: new Uint8Array(0), bytes: 0 },
+    keys: 0,
+    expired: 0,
+    databases: new Map(),
+    streamTypes: new Set(),
+    modules: new Map(),
+    functions: [],
+    mostBytes: 0,
+    longest: { key: new Uint8Array(0), bytes: 0 },
+    isOfAof: false,
   };
-  let every = 1;
   const parts = readFile(input);
   let next = parts.next();
   for (; next.done !== true; next = parts.next()) {
     const part = next.value;
-    if (part.is === "functions") contents.functions++;
-    else if (part.is !== "key") {
+    if (part.is === "key") addKey(contents, part, sizeOfValue(input, part, now), now);
+    else if (part.is === "functions") contents.functions.push(part.code.slice());
+    else {
       const count = contents.modules.get(part.module) ?? 0;
       contents.modules.set(part.module, count + (part.is === "key of a module" ? 1 : 0));
-    } else {
-      const size = sizeOfValue(input, part);
-      if (part.expiry !== 0 && part.expiry <= now) {
-        contents.expired++;
-        continue;
-      }
-      contents.keys++;
-      contents.databases.add(part.database);
-      contents.kinds.add(part.kind);
-      contents.bytes += KEY_BYTES + part.key.length + size.all;
-      const { database, key } = part;
-      if (size.longest > contents.longest.bytes)
-        contents.longest = { database, key: key.slice(), bytes: size.longest };
-      if (contents.keys % every !== 0) continue;
-      contents.samples.push({ database, key: key.slice() });
-      if (contents.samples.length < MOST_SAMPLES) continue;
-      every *= 2;
-      contents.samples.splice(
-        0,
-        contents.samples.length,
-        ...contents.samples.filter((_, at) => at % 2 === 1),
-      );
     }
   }
-  checkEnd(input, next.value);
+  contents.isOfAof = next.value.isOfAof;
   return contents;
 }
 
-/** Bytes of all of a value, and of its longest part that goes as one argument. */
-function sizeOfValue(
-  input: RdbInput,
-  { kind, type }: Extract<FilePart, { readonly is: "key" }>,
-): { all: number; longest: number } {
-  if (kind === "string") {
-    const { length } = input.string();
-    return { all: length, longest: length };
-  }
-  let [all, longest] = [0, 0];
-  if (kind === "stream") {
-    const begin = input.position;
-    for (const entries of readStream(input, type)) {
-      for (const { items } of entries) for (const item of items) all += item.length + ELEMENT_BYTES;
-    }
-    return { all, longest: input.position - begin };
-  }
-  for (const { items } of readElements(input, type)) {
-    for (const item of items) {
-      all += item.length + ELEMENT_BYTES;
-      if (item.length > longest) longest = item.length;
-    }
-  }
-  return { all, longest };
+/** `which`: the modules, such as "of ReJSON-RL". */
+export const moduleKeysRefusal = (which: string): RdbError =>
+  new RdbError(
+    "RDB_DOES_NOT_FIT",
+    `it has keys of modules (${which}), which nodes do not have: remove them on the server, and save again`,
+  );
+
+interface ValueSize {
+  elements: number;
+  bytes: number;
+  /** The longest part that is sent as one argument. */
+  longest: number;
+  hasExpiringFields: boolean;
 }
 
-function checkEnd(input: RdbInput, { isOfAof }: FileEnd): void {
-  if (input.left === 0 || !isOfAof) return;
-  throw new RdbError(
-    "RDB_IS_AOF",
-    `it is an append-only file: ${input.left} bytes of commands follow what was saved, and would be lost. Have the server write an RDB file with "redis-cli SAVE", and import that`,
-  );
+function addKey(contents: RdbContents, part: KeyPart, size: ValueSize, now: number): void {
+  const { database, key, kind } = part;
+  if (hasPassed(part.expiry, now) || size.elements === 0) {
+    contents.expired++;
+    return;
+  }
+  contents.keys++;
+  const features = contents.databases.get(database) ?? new Map<Feature, Uint8Array>();
+  contents.databases.set(database, features);
+  if (!features.has(kind)) features.set(kind, key.slice());
+  if (size.hasExpiringFields) features.set("expiring field", key.slice());
+  if (kind === "stream") contents.streamTypes.add(part.type);
+  contents.mostBytes +=
+    (kind === "string" ? 0 : MOST_COLLECTION_BYTES) +
+    size.elements * MOST_ELEMENT_BYTES +
+    (key.length + size.bytes) * MOST_BYTES_PER_BYTE;
+  const longest = Math.max(size.longest, key.length);
+  if (longest > contents.longest.bytes) contents.longest = { key: key.slice(), bytes: longest };
+}
+
+/** Reads a value. Hash fields that have expired are not counted. */
+function sizeOfValue(input: RdbInput, { kind, type }: KeyPart, now: number): ValueSize {
+  const size: ValueSize = { elements: 0, bytes: 0, longest: 0, hasExpiringFields: false };
+  const add = ({ length }: Uint8Array) => {
+    size.elements++;
+    size.bytes += length;
+    if (length > size.longest) size.longest = length;
+  };
+  if (kind === "string") add(input.string());
+  else if (kind === "stream") {
+    const begin = input.position;
+    for (const entries of readStream(input, type)) {
+      for (const { items } of entries) items.forEach(add);
+    }
+    // The encoded size also covers the consumer groups, and a stream without entries.
+    size.longest = input.position - begin + PAYLOAD_FRAME_BYTES;
+    size.bytes += size.longest;
+    size.elements++;
+  } else {
+    for (const { items, expiries } of readElements(input, type)) {
+      for (let at = 0; at < items.length; at++) {
+        const expiry = expiries?.[at >> 1] ?? 0;
+        if (hasPassed(expiry, now)) continue;
+        add(items[at]!);
+        if (expiry !== 0) size.hasExpiringFields = true;
+      }
+    }
+  }
+  return size;
 }

@@ -5,7 +5,8 @@ import { formatHostPort, type HostPort } from "../../base/host-port.ts";
 import type { Codec } from "../../codec/codec.ts";
 import type { RequestArgument } from "../../codec/request-writer.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
-import { errorOf } from "../../entropy/commands/reply-values.ts";
+import type { CommandConnection } from "../../entropy/commands/command-runner.ts";
+import { errorOf, textOf } from "../../entropy/commands/reply-values.ts";
 import { StreamClient } from "../../node/stream-client.ts";
 import { tcpTransport } from "../../runtime/node/tcp-transport.ts";
 import { CannotAskError } from "../refusals.ts";
@@ -13,10 +14,10 @@ import { CannotAskError } from "../refusals.ts";
 const DIAL_TIMEOUT_MS = 10_000;
 
 export class NodeConnection {
-  readonly client: StreamClient;
+  readonly client: CommandConnection;
   readonly at: string;
 
-  private constructor(client: StreamClient, at: string) {
+  constructor(client: CommandConnection, at: string) {
     this.client = client;
     this.at = at;
   }
@@ -44,6 +45,12 @@ export class NodeConnection {
         reject(new CannotAskError(`the node at ${this.at} does not answer: ${message}`));
       this.client.send(command, resolve, failed);
     });
+  }
+
+  /** Returns the fields of a section of INFO. */
+  async info(section: string): Promise<Map<string, string>> {
+    const lines = textOf(await this.ask("INFO", section)).matchAll(/^(\w+):(.*)$/gm);
+    return new Map(Array.from(lines, ([, name, value]) => [name!, value!]));
   }
 
   close(): void {

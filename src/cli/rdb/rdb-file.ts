@@ -1,29 +1,27 @@
-// The file that a person names for an import: an RDB file, also one that gzip has packed, or something that is told to be another thing.
+// A file of Redis or Valkey that is open for reading, and temporary files of that kind.
 
 import {
   closeSync,
   createReadStream,
   createWriteStream,
-  existsSync,
   fstatSync,
   mkdtempSync,
   openSync,
-  readdirSync,
   readSync,
   rmSync,
-  statSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
 import { latin1 } from "../../base/latin1.ts";
+import { whyNot } from "../../runtime/node/named-file.ts";
 import { RdbError } from "../../store/rdb/rdb-error.ts";
 import { RdbInput } from "../../store/rdb/rdb-input.ts";
 import { versionIn } from "../../store/rdb/read-file.ts";
 
 /** Bytes that are read at a time. */
-const PIECE_BYTES = 1024 * 1024;
+export const PIECE_BYTES = 1024 * 1024;
 const HEAD_BYTES = 16;
 /** How files begin that other programs have packed, and what unpacks them. */
 const PACKED: readonly (readonly [head: string, advice: string])[] = [
@@ -35,11 +33,21 @@ const PACKED: readonly (readonly [head: string, advice: string])[] = [
 
 export class RdbFile {
   readonly #file: number;
+  /** The size when the file was opened. What a server appends later is not read. */
   readonly size: number;
+  /** The first bytes, one character for each. */
+  readonly head: string;
+  /** Whether the file starts with RDB data. */
+  readonly isRdb: boolean;
+  /** Whether this is the unpacked copy of a gzip file. */
+  wasPacked = false;
 
-  constructor(file: number) {
-    this.#file = file;
-    this.size = fstatSync(file).size;
+  constructor(path: string) {
+    this.#file = openSync(path, "r");
+    this.size = fstatSync(this.#file).size;
+    const head = this.read(0, HEAD_BYTES);
+    this.head = latin1(head);
+    this.isRdb = versionIn(head) !== undefined;
   }
 
   /** Reads it from its beginning. */
@@ -50,7 +58,7 @@ export class RdbFile {
       at += piece.length;
       return piece;
     };
-    return new RdbInput(this.size, more, true);
+    return new RdbInput(this.size, more, this.isRdb);
   }
 
   /** As many of these bytes as there are. */
@@ -71,76 +79,48 @@ export class RdbFile {
   }
 }
 
-/** Opens an RDB file; undefined: it is a file of another kind. Throws RdbError for what only looks like one, and the error of the file system. */
-export async function openRdb(path: string): Promise<RdbFile | undefined> {
-  if (statSync(path).isDirectory()) refuseFolder(path);
-  const file = new RdbFile(openSync(path, "r"));
-  const head = latin1(file.read(0, HEAD_BYTES));
-  if (versionIn(file.read(0, HEAD_BYTES)) !== undefined) return file;
+/** Opens a file, and unpacks it if it is a gzip file. Throws RdbError and errors of the file system. */
+export async function openUnpacked(path: string): Promise<RdbFile> {
+  const file = new RdbFile(path);
+  const packed = PACKED.find(([begin]) => file.head.startsWith(begin));
+  if (packed === undefined && !file.head.startsWith("\x1f\x8b")) return file;
   file.close();
-  const packed = PACKED.find(([begin]) => head.startsWith(begin));
   if (packed !== undefined) {
     throw new RdbError("RDB_PACKED", `${path} is packed; unpack it first, with ${packed[1]}`);
   }
-  if (!head.startsWith("\x1f\x8b")) return undefined;
-  const unpacked = await unpack(path);
-  if (versionIn(unpacked.read(0, HEAD_BYTES)) !== undefined) return unpacked;
-  unpacked.close();
-  throw new RdbError(
-    "RDB_PACKED",
-    `${path} is packed, and what is in it is no RDB file; unpack it first, with gunzip`,
-  );
-}
-
-/** Throws RdbError for a file that an import over the entropy channel cannot take without a key, if it is seen what it is. */
-export function refuseOther(path: string): void {
-  const file = new RdbFile(openSync(path, "r"));
-  const head = latin1(file.read(0, HEAD_BYTES));
-  file.close();
-  if (head === "") throw new RdbError("RDB_BROKEN", `${path} is empty; copy it again`);
-  if (/^\*\d+\r?\n|^#TS:\d|^file \S+/.test(head)) {
-    throw new RdbError(
-      "RDB_IS_AOF",
-      `${path} is of an append-only file. Have the server write an RDB file with "redis-cli SAVE", and import that`,
-    );
-  }
-}
-
-/** What gzip has packed, in a file without a name: it goes when nobody has it open. */
-async function unpack(path: string): Promise<RdbFile> {
-  const folder = mkdtempSync(join(tmpdir(), "ringlet-rdb-"));
   try {
-    const target = join(folder, "unpacked");
-    try {
-      await pipeline(
-        createReadStream(path),
-        createGunzip(),
-        createWriteStream(target, { mode: 0o600 }),
-      );
-    } catch (cause) {
-      if (!/^Z_/.test((cause as NodeJS.ErrnoException).code ?? "")) throw cause;
-      const { message } = cause as Error;
-      throw new RdbError("RDB_BROKEN", `${path} cannot be unpacked: ${message}; copy it again`, {
-        cause,
-      });
-    }
-    return new RdbFile(openSync(target, "r"));
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
+    const unpacked = await temporaryFile((target) =>
+      pipeline(createReadStream(path), createGunzip(), createWriteStream(target, { mode: 0o600 })),
+    );
+    unpacked.wasPacked = true;
+    return unpacked;
+  } catch (cause) {
+    if (!/^Z_/.test((cause as NodeJS.ErrnoException).code ?? "")) throw cause;
+    const { message } = cause as Error;
+    throw new RdbError("RDB_BROKEN", `${path} cannot be unpacked: ${message}; copy it again`, {
+      cause,
+    });
   }
 }
 
-/** The folder of an append-only file has its first part as an RDB file. */
-function refuseFolder(path: string): void {
-  const names = readdirSync(path);
-  const base = names.find((name) => /\.base\.(rdb|aof)$/.test(name));
-  if (base !== undefined || names.some((name) => name.endsWith(".aof.manifest"))) {
+/**
+ * Calls `write` to create a temporary file, and opens that file. It has no name afterwards, and
+ * disappears when it is closed. Throws RdbError RDB_TEMPORARY_FILE if the file system fails.
+ */
+export async function temporaryFile(write: (path: string) => unknown): Promise<RdbFile> {
+  let folder: string | undefined;
+  try {
+    folder = mkdtempSync(join(tmpdir(), "ringlet-rdb-"));
+    await write(join(folder, "data"));
+    return new RdbFile(join(folder, "data"));
+  } catch (cause) {
+    if (!(cause instanceof Error && "syscall" in cause)) throw cause;
     throw new RdbError(
-      "RDB_IS_AOF",
-      `${path} is the folder of an append-only file, whose newest changes are apart from the rest. Have the server write an RDB file with "redis-cli SAVE", and import that`,
+      "RDB_TEMPORARY_FILE",
+      `a temporary file cannot be written in ${tmpdir()}: ${whyNot(tmpdir(), cause)}. Set TMPDIR to a folder with enough free space`,
+      { cause },
     );
-  }
-  if (existsSync(join(path, "dump.rdb"))) {
-    throw new RdbError("RDB_IS_FOLDER", `${path} is a folder; import ${join(path, "dump.rdb")}`);
+  } finally {
+    if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
   }
 }

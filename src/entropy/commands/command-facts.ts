@@ -50,7 +50,7 @@ export class KnownCommands {
 /** Arguments of a command that are keys. */
 export function keysOf(
   command: Command,
-  { first, last, step }: CommandFacts,
+  { first, last, step }: Pick<CommandFacts, "first" | "last" | "step">,
 ): readonly Uint8Array[] {
   if (first <= 0) return [];
   const end = last < 0 ? command.length + last : Math.min(last, command.length - 1);

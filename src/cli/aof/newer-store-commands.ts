@@ -1,0 +1,135 @@
+// Forms of BITOP, ZUNIONSTORE, ZINTERSTORE and GEOSEARCHSTORE that Redis 8 or Valkey 9 have added,
+// for the staging node only. Servers log these commands as they are, not their results.
+
+import { bitop } from "../../store/commands/bitmap/bitop.ts";
+import { type Call, type Command, CommandError } from "../../store/commands/command.ts";
+import { readPlace } from "../../store/commands/geo/coordinates.ts";
+import { geosearchstore } from "../../store/commands/geo/geosearchstore.ts";
+import { type Place, placeOf } from "../../store/commands/geo/grid.ts";
+import { writing } from "../../store/commands/made-anew.ts";
+import { readInteger } from "../../store/commands/parse.ts";
+import {
+  intersection,
+  makeSorted,
+  type SortedSetOperation,
+  storingOf,
+  union,
+} from "../../store/commands/sorted-set/operations.ts";
+import { zunionstore } from "../../store/commands/sorted-set/zunionstore.ts";
+import { combine, type Source } from "../../store/commands/sources.ts";
+import { bytesOf, findString } from "../../store/commands/string-value.ts";
+import type { Member } from "../../store/elements.ts";
+import { KIND } from "../../store/kernel/kernel-types.ts";
+
+/**
+ * Computes a byte of the result. `others`: the bits that are set in any source after the first.
+ * `repeated`: the bits that are set in more than one of those sources.
+ */
+type BitOperation = (first: number, others: number, repeated: number) => number;
+
+const BIT_OPERATIONS: ReadonlyMap<string, BitOperation> = new Map<string, BitOperation>([
+  ["diff", (first, others) => first & ~others],
+  ["diff1", (first, others) => ~first & others],
+  ["andor", (first, others) => first & others],
+  ["one", (first, others, repeated) => (first ^ others) & ~repeated],
+]);
+
+function runBitop(call: Call): void {
+  const { args, database, reply } = call;
+  const operation = BIT_OPERATIONS.get(args.word(1));
+  if (operation === undefined) {
+    bitop.run(call);
+    return;
+  }
+  const sources = Array.from({ length: args.length - 3 }, (_, index) => {
+    const entry = findString(call, 3 + index);
+    return entry === 0 ? new Uint8Array(0) : bytesOf(database, entry).slice();
+  });
+  const result = new Uint8Array(sources.reduce((most, { length }) => Math.max(most, length), 0));
+  const [first, ...rest] = sources;
+  for (let at = 0; at < result.length; at++) {
+    let others = 0;
+    let repeated = 0;
+    for (const source of rest) {
+      repeated |= others & (source[at] ?? 0);
+      others |= source[at] ?? 0;
+    }
+    result[at] = operation(first![at] ?? 0, others, repeated);
+  }
+  if (result.length === 0) database.remove(call.key(2));
+  else database.set(call.key(2), result);
+  reply.integer(result.length);
+}
+
+/** AGGREGATE COUNT is SUM with every score taken as 1. See rewrite.ts for the names. */
+function counting(name: string, operation: SortedSetOperation): Command {
+  const run = storingOf((sources, sum) =>
+    operation(
+      sources.map(({ source, weight }) => ({ source: withScoresOfOne(source), weight })),
+      sum,
+    ),
+  );
+  return { ...zunionstore, name, run };
+}
+
+function withScoresOfOne(source: Source): Source {
+  const open = () => {
+    const elements = source.open();
+    return {
+      members: (rank: number, count: number) =>
+        elements.names(rank, Math.min(count, source.size - rank)).map((name) => [name, 1]),
+      scores: (names: readonly string[]) =>
+        elements.scores(names).map((score) => (score === undefined ? undefined : 1)),
+    };
+  };
+  // Unions and intersections use only these two methods.
+  return { ...source, open: open as unknown as Source["open"] };
+}
+
+/** Members that are tested against a polygon in one step. */
+const STEP_MEMBERS = 500;
+
+/** GEOSEARCHSTORE destination source BYPOLYGON num-vertices longitude latitude [...] [ASC | DESC] */
+function runGeosearchstore(call: Call): void {
+  const { args, store } = call;
+  if (args.word(3) !== "bypolygon") {
+    geosearchstore.run(call);
+    return;
+  }
+  const count = Number(readInteger(args, 4));
+  const end = 5 + 2 * count;
+  const isSorted = args.length === end + 1 && /^(asc|desc)$/.test(args.word(end));
+  if (args.length !== end && !isSorted) {
+    throw new CommandError("ERR BYPOLYGON with COUNT or STOREDIST is not supported");
+  }
+  const vertices = Array.from({ length: count }, (_, index) => readPlace(call, 5 + 2 * index));
+  function* inside(source: Source): Generator<Member[]> {
+    for (let rank = 0; rank < source.size; rank += STEP_MEMBERS) {
+      const members = source.open().members(rank, STEP_MEMBERS);
+      yield members.filter(([, score]) => isInside(placeOf(score), vertices));
+    }
+  }
+  combine(call, [2], [KIND.zset], () => ({
+    compute: ([source]) => makeSorted(store, inside(source!)),
+    ...writing(call, 1),
+  }));
+}
+
+/** A place is inside a polygon if a ray from it to the east crosses an odd number of edges. */
+function isInside({ longitude, latitude }: Place, vertices: readonly Place[]): boolean {
+  const crossed = vertices.filter((from, index) => {
+    const to = vertices.at(index - 1)!;
+    if (from.latitude > latitude === to.latitude > latitude) return false;
+    const east = (to.longitude - from.longitude) * (latitude - from.latitude);
+    return longitude < from.longitude + east / (to.latitude - from.latitude);
+  });
+  return crossed.length % 2 === 1;
+}
+
+/** A command here replaces the node's command of the same name. */
+export const newerStoreCommands: readonly Command[] = [
+  { ...bitop, run: runBitop },
+  { ...geosearchstore, run: runGeosearchstore },
+  counting("zunionstore-count", union),
+  counting("zinterstore-count", intersection),
+];

@@ -1,0 +1,141 @@
+// The stream commands of Redis 8.2 to 8.8, for the staging node only. They have the same effect on
+// the data as in Redis. Nobody reads their replies, so they all reply OK.
+
+import { type Call, type Command, syntaxError } from "../../store/commands/command.ts";
+import { readInteger } from "../../store/commands/parse.ts";
+import { Group, MAX_DELIVERIES, NO_CONSUMER } from "../../store/commands/stream/groups.ts";
+import { FIRST_ID, readId, type StreamId } from "../../store/commands/stream/ids.ts";
+import { noGroup } from "../../store/commands/stream/no-group.ts";
+import { StreamValue } from "../../store/commands/stream/stream-value.ts";
+import { xack } from "../../store/commands/stream/xack.ts";
+
+/** What a deletion does about consumer groups that refer to the entry. */
+const REFERENCES = ["keepref", "delref", "acked"];
+
+interface Options {
+  readonly ids: StreamId[];
+  /** The keyword that selects how the command works. */
+  mode: string | undefined;
+  retryCount: number | undefined;
+  force: boolean;
+}
+
+/** Reads `IDS numids id [id ...]` and the options around it, from the argument `from` on. */
+function readOptions({ args }: Call, from: number, modes: readonly string[]): Options {
+  const options: Options = { ids: [], mode: undefined, retryCount: undefined, force: false };
+  for (let at = from; at < args.length; at++) {
+    const word = args.word(at);
+    const hasValue = at + 1 < args.length;
+    if (modes.includes(word)) options.mode = word;
+    else if (word === "force") options.force = true;
+    else if (word === "retrycount" && hasValue) {
+      options.retryCount = Number(readInteger(args, ++at));
+    } else if (word === "ids" && hasValue) {
+      const count = Number(readInteger(args, ++at));
+      if (at + count >= args.length) throw syntaxError();
+      for (let left = count; left > 0; left--) options.ids.push(readId(args, ++at));
+    } else throw syntaxError();
+  }
+  return options;
+}
+
+/** Applies a deletion policy to the groups. Returns whether the entry may be deleted. */
+function release(groups: readonly Group[], id: StreamId, mode: string | undefined): boolean {
+  if (mode === "acked") {
+    return groups.every((group) => group.lastId >= id && group.findPending(id) === undefined);
+  }
+  if (mode === "delref") for (const group of groups) acknowledge(group, id);
+  return true;
+}
+
+/** Returns whether the entry was pending. */
+function acknowledge(group: Group, id: StreamId): boolean {
+  const pending = group.findPending(id);
+  if (pending !== undefined) group.settle([pending]);
+  return pending !== undefined;
+}
+
+function deleteEntries(stream: StreamValue, { ids, mode }: Pick<Options, "ids" | "mode">): void {
+  const groups = Group.all(stream);
+  const { facts } = stream;
+  let { maxDeletedId } = facts;
+  for (const id of ids) {
+    if (!release(groups, id, mode) || !stream.has(id)) continue;
+    stream.remove(id);
+    if (id > maxDeletedId) maxDeletedId = id;
+  }
+  stream.setFacts({ ...facts, maxDeletedId });
+}
+
+/** XDELEX key [KEEPREF | DELREF | ACKED] IDS numids id [id ...] */
+function xdelex(call: Call, stream: StreamValue): void {
+  deleteEntries(stream, readOptions(call, 2, REFERENCES));
+}
+
+/** XACKDEL key group [KEEPREF | DELREF | ACKED] IDS numids id [id ...] */
+function xackdel(call: Call, stream: StreamValue): void {
+  const { ids, mode } = readOptions(call, 3, REFERENCES);
+  const group = Group.find(stream, call.args.text(2));
+  if (group === undefined) return;
+  deleteEntries(stream, { ids: ids.filter((id) => acknowledge(group, id)), mode });
+}
+
+/** XNACK key group SILENT | FAIL | FATAL IDS numids id [id ...] [RETRYCOUNT count] [FORCE] */
+function xnack(call: Call, stream: StreamValue): void {
+  const { ids, mode, retryCount, force } = readOptions(call, 3, ["silent", "fail", "fatal"]);
+  const group = Group.find(stream, call.args.text(2));
+  if (group === undefined) throw noGroup(call.args);
+  for (const id of ids) {
+    const pending = group.findPending(id);
+    if (pending === undefined && !(force && stream.has(id))) continue;
+    let deliveries = pending?.deliveries ?? 0;
+    if (retryCount !== undefined) deliveries = retryCount;
+    else if (mode === "fatal") deliveries = MAX_DELIVERIES;
+    else if (mode === "silent" && deliveries < MAX_DELIVERIES) {
+      deliveries = Math.max(0, deliveries - 1);
+    }
+    acknowledge(group, id);
+    group.savePending({ id, deliveredMs: 0, deliveries, consumer: NO_CONSUMER });
+  }
+}
+
+/** XTRIM-REFERENCES key DELREF | ACKED MAXLEN | MINID threshold: see rewrite.ts. */
+function trimWithReferences({ args }: Call, stream: StreamValue): void {
+  const mode = args.word(2);
+  const maxLength = args.word(3) === "maxlen" ? Number(readInteger(args, 4)) : 0;
+  const minId = args.word(3) === "minid" ? readId(args, 4) : undefined;
+  const groups = Group.all(stream);
+  const { facts } = stream;
+  // Entries that have to stay are skipped, and the trim continues after them.
+  for (let skipped = 0; stream.length > Math.max(maxLength, skipped); ) {
+    const id = stream.names(stream.rank(FIRST_ID) + skipped, 1)[0]!;
+    if (minId !== undefined && id >= minId) break;
+    if (release(groups, id, mode)) stream.remove(id);
+    else if (groups.some((group) => group.lastId < id)) break;
+    else skipped++;
+  }
+  stream.setFacts(facts);
+}
+
+function command(
+  name: string,
+  arity: number,
+  change: (call: Call, stream: StreamValue) => void,
+): Command {
+  const run = (call: Call) => {
+    const stream = StreamValue.at(call, 1);
+    if (stream !== undefined) {
+      change(call, stream);
+      stream.changed();
+    }
+    call.reply.ok();
+  };
+  return { ...xack, name, arity, run };
+}
+
+export const newerStreamCommands: readonly Command[] = [
+  command("xdelex", -5, xdelex),
+  command("xackdel", -6, xackdel),
+  command("xnack", -7, xnack),
+  command("xtrim-references", 5, trimWithReferences),
+];

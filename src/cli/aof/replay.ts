@@ -1,0 +1,195 @@
+// Replays an append-only file in a staging node, and saves the result as an RDB file.
+//
+// The commands cannot go to the target directly. A server loads them while nothing expires, they
+// may flush or swap whole databases, and only their result tells whether the target can hold it.
+
+import { latin1 } from "../../base/latin1.ts";
+import { word } from "../../entropy/commands/command-words.ts";
+import { type Command, nameOf } from "../../entropy/commands/read-commands.ts";
+import { errorOf } from "../../entropy/commands/reply-values.ts";
+import { RdbError } from "../../store/rdb/rdb-error.ts";
+import type { RdbInput } from "../../store/rdb/rdb-input.ts";
+import { readFile, shownKey } from "../../store/rdb/read-file.ts";
+import { commandsOf, weightOf } from "../rdb/commands-of.ts";
+import { saveKeys } from "../rdb/export-rdb.ts";
+import type { SourcePart } from "../rdb/import-source.ts";
+import { moduleKeysRefusal } from "../rdb/look-through.ts";
+import { type RdbFile, temporaryFile } from "../rdb/rdb-file.ts";
+import { type LoggedCommand, readLoggedCommands } from "./read-commands.ts";
+import { rewrite } from "./rewrite.ts";
+import type { StagingNode } from "./staging-node.ts";
+
+export interface Replayed {
+  /** The data after the last command, including keys that have expired. The caller closes it. */
+  readonly file: RdbFile;
+  /** Bytes at the end that are an incomplete command or transaction, which a server ignores too. */
+  readonly truncatedBytes: number;
+  /** The modules whose auxiliary data was left out. */
+  readonly modules: ReadonlySet<string>;
+}
+
+/** Called for each command that is replayed, SELECT included. `name`: in lower case. */
+export type CommandListener = (name: string, command: Command) => void;
+
+/** Bytes of commands that are sent before their replies are checked. */
+const BATCH_BYTES = 1024 * 1024;
+const SAVE_INSTEAD = "Load the file in the server, run SAVE, and import dump.rdb instead";
+
+/** Rejects with RdbError. */
+export async function replay(
+  parts: readonly SourcePart[],
+  staging: StagingNode,
+  listener?: CommandListener,
+): Promise<Replayed> {
+  const replayer = new Replayer(staging, listener);
+  let truncatedBytes = 0;
+  for (const part of parts) {
+    try {
+      truncatedBytes = part.file.size - (await replayer.load(part.file));
+      if (truncatedBytes > 0 && part !== parts.at(-1)) {
+        throw new RdbError(
+          "AOF_BROKEN",
+          "it is truncated, and it is not the last file. Copy the folder again",
+        );
+      }
+    } catch (error) {
+      if (!(error instanceof RdbError) || parts.length === 1) throw error;
+      throw new RdbError(error.code, `in ${part.name}, ${error.message}`, { cause: error });
+    }
+  }
+  // The newest encoding of streams exists only in the format of Redis.
+  const file = await temporaryFile((path) => saveKeys(staging.connection, path, "redis"));
+  return { file, truncatedBytes, modules: replayer.modules };
+}
+
+class Replayer {
+  readonly modules = new Set<string>();
+  readonly #staging: StagingNode;
+  readonly #listener: CommandListener | undefined;
+  #unansweredBytes = 0;
+  #failure: RdbError | undefined;
+
+  constructor(staging: StagingNode, listener: CommandListener | undefined) {
+    this.#staging = staging;
+    this.#listener = listener;
+  }
+
+  /** Replays one file. Returns how many of its bytes count. */
+  async load(file: RdbFile): Promise<number> {
+    const input = file.input();
+    if (file.isRdb) await this.#loadPreamble(file, input);
+    this.#select(0, input.position);
+    const end = await this.#loadCommands(input);
+    await this.#settle();
+    return end;
+  }
+
+  async #loadPreamble(file: RdbFile, input: RdbInput): Promise<void> {
+    let database: number | undefined;
+    for (const part of readFile(input)) {
+      const offset = input.position;
+      if (part.is === "key of a module") throw moduleKeysRefusal(`of ${part.module}`);
+      if (part.is === "facts of a module") this.modules.add(part.module);
+      if (part.is === "functions") {
+        this.#send([word("FUNCTION"), word("LOAD"), word("REPLACE"), part.code], offset);
+      }
+      if (part.is !== "key") continue;
+      if (part.database !== database) this.#select(part.database, offset);
+      database = part.database;
+      for (const command of commandsOf(file, input, part, 0)) {
+        this.#send(command, offset);
+        if (this.#unansweredBytes >= BATCH_BYTES) await this.#settle();
+      }
+    }
+  }
+
+  async #loadCommands(input: RdbInput): Promise<number> {
+    // A transaction counts only if its EXEC is there.
+    let transaction: { readonly offset: number; readonly queued: LoggedCommand[] } | undefined;
+    const commands = readLoggedCommands(input);
+    for (let next = commands.next(); ; next = commands.next()) {
+      if (next.done === true) return transaction?.offset ?? next.value;
+      const logged = next.value;
+      const name = nameOf(logged.command);
+      if (name === "multi" && transaction === undefined) {
+        transaction = { offset: logged.offset, queued: [] };
+      } else if (name === "exec" && transaction !== undefined) {
+        for (const queued of transaction.queued) this.#run(nameOf(queued.command), queued);
+        transaction = undefined;
+      } else if (transaction !== undefined && name !== "multi") transaction.queued.push(logged);
+      else this.#run(name, logged);
+      if (this.#unansweredBytes >= BATCH_BYTES) await this.#settle();
+    }
+  }
+
+  #run(name: string, { command: logged, offset }: LoggedCommand): void {
+    if (name === "multi" || name === "exec") {
+      throw new RdbError(
+        "AOF_BROKEN",
+        `${name.toUpperCase()} at byte ${offset} is out of place. Check the file with redis-check-aof`,
+      );
+    }
+    for (const command of rewrite(name, logged)) {
+      if (!this.#staging.canReplay(command === logged ? name : nameOf(command))) {
+        throw new RdbError(
+          "AOF_UNKNOWN_COMMAND",
+          `${shown(logged)} at byte ${offset} is a command that Ringlet cannot replay. If the key has a type that Ringlet does not have, delete it on the server. ${SAVE_INSTEAD}`,
+        );
+      }
+      this.#send(command, offset);
+    }
+  }
+
+  #select(database: number, offset: number): void {
+    this.#send([word("SELECT"), word(String(database))], offset);
+  }
+
+  #send(command: Command, offset: number): void {
+    this.#listener?.(nameOf(command), command);
+    this.#unansweredBytes += weightOf(command);
+    const failed = (reason: string | undefined) => {
+      if (reason !== undefined) this.#failure ??= failure(command, offset, reason);
+    };
+    this.#staging.connection.client.send(
+      command,
+      (reply) => failed(errorOf(reply)),
+      (error) => failed(error.message),
+    );
+  }
+
+  /** Waits for all replies. Rejects if a command has failed. */
+  async #settle(): Promise<void> {
+    // A command that was too long has failed at once, and one that was sent is answered in order.
+    await new Promise((resolve) =>
+      this.#staging.connection.client.send(["PING"], resolve, resolve),
+    );
+    this.#unansweredBytes = 0;
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+}
+
+/** A server logs only commands that have succeeded, so after an error the result would differ. */
+function failure(command: Command, offset: number, reason: string): RdbError {
+  if (reason.startsWith("OOM")) {
+    return new RdbError(
+      "AOF_TOO_LARGE",
+      `its data takes more than the 4 GiB in which an append-only file is replayed. ${SAVE_INSTEAD}`,
+    );
+  }
+  const advice =
+    nameOf(command) === "select"
+      ? "Ringlet has the databases 0 to 15: move the keys on the server, run SAVE, and import dump.rdb"
+      : SAVE_INSTEAD;
+  return new RdbError(
+    "AOF_UNSUPPORTED",
+    `${shown(command)} at byte ${offset} cannot be replayed: ${reason.replace(/\.$/, "")}. ${advice}`,
+  );
+}
+
+/** Returns the name and the first argument of a command, for a message. */
+function shown([name, first]: Command): string {
+  const text = latin1(name!.subarray(0, 64))
+    .toUpperCase()
+    .replace(/[^!-~]/g, "?");
+  return first === undefined ? text : `${text} ${shownKey(first)}`;
+}

@@ -1,0 +1,125 @@
+// Rewrites commands of Redis 8 and Valkey 9 into commands that the staging node runs.
+//
+// A server logs a conditional command only if its condition held, so conditions are dropped.
+
+import { latin1 } from "../../base/latin1.ts";
+import { word } from "../../entropy/commands/command-words.ts";
+import type { Command } from "../../entropy/commands/read-commands.ts";
+
+/** Returns the commands that replace a command, or undefined to run it unchanged. */
+type Rewrite = (command: Command) => readonly Command[] | undefined;
+
+/** No keyword is longer. */
+const MAX_KEYWORD_BYTES = 16;
+const SET_CONDITIONS: ReadonlySet<string> = new Set(["ifeq", "ifne", "ifdeq", "ifdne"]);
+
+function keyword(command: Command, index: number): string {
+  const argument = command[index];
+  if (argument === undefined || argument.length > MAX_KEYWORD_BYTES) return "";
+  return latin1(argument).toLowerCase();
+}
+
+const rewriteSet: Rewrite = (command) => {
+  for (let at = 3; at < command.length - 1; at++) {
+    if (SET_CONDITIONS.has(keyword(command, at))) return [command.toSpliced(at, 2)];
+  }
+  return undefined;
+};
+
+const rewriteConditionalDelete: Rewrite = (command) => [[word("DEL"), ...command.slice(1, 2)]];
+
+/** MSETEX numkeys key value [key value ...] [NX | XX] [expiry] */
+const rewriteMsetex: Rewrite = (command) => {
+  const count = Number(keyword(command, 1));
+  const end = 2 + 2 * count;
+  if (!Number.isInteger(count) || count < 1 || end > command.length) return undefined;
+  const expiry = command.slice(end).filter((_, at) => !/^[nx]x$/.test(keyword(command, end + at)));
+  return Array.from({ length: count }, (_, index) => [
+    word("SET"),
+    ...command.slice(2 + 2 * index, 4 + 2 * index),
+    ...expiry,
+  ]);
+};
+
+/** Redis accepts options after the fields of a hash, too. `step`: arguments for each field. */
+const withFieldsLast =
+  (step: number): Rewrite =>
+  (command) => {
+    const start = command.findIndex((_, at) => at > 1 && keyword(command, at) === "fields");
+    const end = start + 2 + step * Number(keyword(command, start + 1));
+    if (start === -1 || !(end < command.length)) return undefined;
+    return [[...command.slice(0, start), ...command.slice(end), ...command.slice(start, end)]];
+  };
+
+/** ZUNIONSTORE or ZINTERSTORE with AGGREGATE COUNT becomes the staging command `name`. */
+const withCounting =
+  (name: string): Rewrite =>
+  (command) => {
+    for (let at = 3 + Number(keyword(command, 2)); at < command.length; at++) {
+      if (keyword(command, at) === "aggregate" && keyword(command, at + 1) === "count") {
+        return [[word(name), ...command.toSpliced(at, 2).slice(1)]];
+      }
+    }
+    return undefined;
+  };
+
+/**
+ * XADD and XTRIM. A server logs an approximate trim as an exact one, and ignores its LIMIT when it
+ * loads the file. With IDMP or IDMPAUTO, it logs a new entry with its ID, and a duplicate that it
+ * did not add with the ID "*".
+ */
+const rewriteTrimming: Rewrite = (command) => {
+  const kept = command.slice(0, 2);
+  let threshold: Command = [];
+  let references = "keepref";
+  let isIdempotent = false;
+  let at = 2;
+  while (at < command.length) {
+    const option = keyword(command, at);
+    if (option === "maxlen" || option === "minid") {
+      const value = at + (/^[=~]$/.test(keyword(command, at + 1)) ? 2 : 1);
+      threshold = [command[at]!, ...command.slice(value, value + 1)];
+      at = value + 1;
+    } else if (option === "keepref" || option === "delref" || option === "acked") {
+      references = option;
+      at++;
+    } else if (option === "nomkstream") kept.push(command[at++]!);
+    else if (option === "limit") at += 2;
+    else if (option === "idmp" || option === "idmpauto") {
+      isIdempotent = true;
+      at += option === "idmp" ? 3 : 2;
+    } else break;
+  }
+  if (isIdempotent && keyword(command, at) === "*") return [];
+  const entry = command.slice(at);
+  if (references === "keepref" || threshold.length === 0) {
+    return [[...kept, ...threshold, ...entry]];
+  }
+  const trim = [word("XTRIM-REFERENCES"), command[1]!, word(references), ...threshold];
+  return keyword(command, 0) === "xtrim" ? [[...trim, ...entry]] : [[...kept, ...entry], trim];
+};
+
+/** These commands change only the state of idempotent producers, which is not imported. */
+const omit: Rewrite = () => [];
+
+const REWRITES: ReadonlyMap<string, Rewrite> = new Map([
+  ["set", rewriteSet],
+  ["delex", rewriteConditionalDelete],
+  ["delifeq", rewriteConditionalDelete],
+  ["msetex", rewriteMsetex],
+  ["restore-asking", (command) => [command.with(0, word("RESTORE"))]],
+  ["hpexpireat", withFieldsLast(1)],
+  ["hgetex", withFieldsLast(1)],
+  ["hsetex", withFieldsLast(2)],
+  ["zunionstore", withCounting("ZUNIONSTORE-COUNT")],
+  ["zinterstore", withCounting("ZINTERSTORE-COUNT")],
+  ["xadd", rewriteTrimming],
+  ["xtrim", rewriteTrimming],
+  ["xcfgset", omit],
+  ["xidmprecord", omit],
+]);
+
+/** Returns the commands that have the effect of a logged command. `name`: in lower case. */
+export function rewrite(name: string, command: Command): readonly Command[] {
+  return REWRITES.get(name)?.(command) ?? [command];
+}
