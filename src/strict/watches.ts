@@ -27,6 +27,8 @@ const MANY = 1024;
 export class Watches {
   readonly #store: EmbeddedStore;
   readonly #watched = new Map<string, Watch>();
+  /** No watch is older than this time, so most calls of begin() need not look for expired watches. */
+  #oldest = Number.POSITIVE_INFINITY;
 
   constructor(store: EmbeddedStore) {
     this.#store = store;
@@ -36,6 +38,7 @@ export class Watches {
     const name = nameOf(placed);
     const { now } = this.#store;
     if (this.#watched.size >= MANY) this.#forgetBefore(now - MAX_MS);
+    this.#oldest = Math.min(this.#oldest, now);
     const watch = this.#watched.get(name);
     if (watch !== undefined) {
       watch.clients++;
@@ -74,13 +77,19 @@ export class Watches {
     for (let left = reader.u32(); left > 0; left--) {
       const name = reader.text();
       const watch = { clients: reader.u32(), since: reader.integer(), madeBefore: reader.u32() };
+      this.#oldest = Math.min(this.#oldest, watch.since);
       this.#made(name, 1);
       this.#watched.set(name, watch);
     }
   }
 
   #forgetBefore(time: number): void {
-    for (const [name, { since }] of this.#watched) if (since < time) this.#forget(name);
+    if (this.#oldest >= time) return;
+    this.#oldest = Number.POSITIVE_INFINITY;
+    for (const [name, { since }] of this.#watched) {
+      if (since < time) this.#forget(name);
+      else this.#oldest = Math.min(this.#oldest, since);
+    }
   }
 
   #forget(name: string): void {
