@@ -2,19 +2,23 @@ import { readdirSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { defineConfig } from "vitest/config";
 
-const FILES = readdirSync("test", { recursive: true, encoding: "utf8" })
-  .map((path) => `test/${path.replaceAll("\\", "/")}`)
-  .filter((path) => path.endsWith(".test.ts"));
+const BREADTH = "test/**/*.breadth.test.ts";
 
+/**
+ * Matches a test that kills or pauses a process, by itself or through one of two helpers, or that
+ * has a comment "Runs alone".
+ */
+const RUNS_ALONE =
+  /(?<!socket)\.(kill|pause)\(\)|SIGSTOP|\/(killed-under-load|paused-replica)\.ts"|Runs alone/;
+
+/** Returns the test files in a folder that must run alone. */
+const serialIn = (folder: string) =>
+  readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .map((path) => `${folder}/${path.replaceAll("\\", "/")}`)
+    .filter((path) => path.endsWith(".test.ts") && RUNS_ALONE.test(readFileSync(path, "utf8")));
 const isBreadth = (path: string) => path.endsWith(".breadth.test.ts");
-const filesIn = (folder: string) =>
-  FILES.filter((path) => path.startsWith(`test/${folder}/`) && !isBreadth(path));
-
-/** Matches a test that kills or pauses a process, by itself or through one of two helpers. */
-const KILLS_OR_PAUSES =
-  /(?<!socket)\.(kill|pause)\(\)|SIGSTOP|\/(killed-under-load|paused-replica)\.ts"/;
-const isSerial = (path: string) =>
-  !path.startsWith("test/unit/") && KILLS_OR_PAUSES.test(readFileSync(path, "utf8"));
+const SYSTEM_SERIAL = serialIn("test/system");
+const LONG_SERIAL = serialIn("test/long");
 
 const COMMON = {
   setupFiles: ["test/setup.ts"],
@@ -22,6 +26,8 @@ const COMMON = {
   hookTimeout: 120_000,
   // As long as until() waits.
   expect: { poll: { timeout: 30_000 } },
+  // Mutants are finished bundles, which Node.js loads faster than vitest transforms them.
+  server: { deps: { external: [/\/build\/mutants\//] } },
 };
 
 /**
@@ -29,16 +35,23 @@ const COMMON = {
  * time, so the files that kill or pause processes run one at a time, after all others. The others
  * share the cores, and their clusters get a longer election timeout (see startCluster()).
  */
-function projectsOf(name: string, files: string[], { isolate = true, env = {} } = {}) {
+function projectsOf(
+  name: string,
+  include: string,
+  serialFiles: string[],
+  { isolate = true, env = {}, exclude = [BREADTH] } = {},
+) {
   const common = { ...COMMON, isolate, globalSetup: ["test/system/global-setup.ts"] };
   const shared = {
     name,
-    include: files.filter((path) => !isSerial(path)),
+    include: [include],
+    exclude: [...exclude, ...serialFiles],
     env: { ...env, RINGLET_TEST_ELECTION_MS: "750" },
   };
   const serial = {
     name: `${name}-serial`,
-    include: files.filter(isSerial),
+    include: serialFiles,
+    exclude,
     env,
     fileParallelism: false,
     sequence: { groupOrder: 1 },
@@ -54,12 +67,23 @@ export default defineConfig({
     // Caches transformed modules between runs.
     experimental: { fsModuleCache: true, fsModuleCachePath: "build/vitest-cache" },
     projects: [
-      // No module has state (a layer rule), so the files of one worker can share their modules.
-      { test: { ...COMMON, name: "unit", include: filesIn("unit"), isolate: false } },
-      ...projectsOf("system", filesIn("system"), { isolate: false }),
-      ...projectsOf("long", filesIn("long")),
-      ...projectsOf("breadth", FILES.filter(isBreadth), { env: { RINGLET_BREADTH: "true" } }),
-      { test: { name: "soak", include: filesIn("soak"), testTimeout: 21_600_000 } },
+      {
+        test: {
+          ...COMMON,
+          name: "unit",
+          include: ["test/unit/**/*.test.ts"],
+          exclude: [BREADTH],
+          // No module has state (a layer rule), so the files of one worker can share their modules.
+          isolate: false,
+        },
+      },
+      ...projectsOf("system", "test/system/**/*.test.ts", SYSTEM_SERIAL, { isolate: false }),
+      ...projectsOf("long", "test/long/**/*.test.ts", LONG_SERIAL),
+      ...projectsOf("breadth", BREADTH, [...SYSTEM_SERIAL, ...LONG_SERIAL].filter(isBreadth), {
+        env: { RINGLET_BREADTH: "true" },
+        exclude: [],
+      }),
+      { test: { name: "soak", include: ["test/soak/**/*.test.ts"], testTimeout: 21_600_000 } },
     ],
   },
 });

@@ -1,14 +1,15 @@
-/** The sources with one rule broken: a copy of a module and what it imports, with one change. What is there to find that must find it. */
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+/** Builds a module of src/ with one rule broken on purpose, as a negative control for a checker. */
+import { readFileSync, rmSync } from "node:fs";
+import { isAbsolute, join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { rolldown } from "rolldown";
 
 const ROOT = join(import.meta.dirname, "../..");
 
 export interface Change {
-  /** In src/. */
+  /** The path in src/. */
   readonly file: string;
-  /** Stands there once. */
+  /** Must occur exactly once in the file. */
   readonly from: string;
   readonly to: string;
 }
@@ -17,43 +18,32 @@ export class Mutants {
   readonly #folder: string;
   #count = 0;
 
-  /** `name`: of the folder where copies go, another one for each test file. */
+  /** `name` is the folder for the mutants, and must be different for each test file. */
   constructor(name: string) {
     this.#folder = join(ROOT, "build/mutants", name);
   }
 
-  /** A module of the changed sources, by its path in src/. */
+  /** Returns the exports of `module`, a path in src/, bundled with its imports and the change. */
   async load({ file, from, to }: Change, module: string): Promise<Record<string, unknown>> {
-    const folder = join(this.#folder, String(this.#count++));
-    const sources = sourcesOf(module);
-    const parts = sources.get(file)?.split(from) ?? [];
+    const changed = join(ROOT, "src", file);
+    const parts = readFileSync(changed, "utf8").split(from);
     if (parts.length !== 2) throw new Error(`«${from}» is ${parts.length - 1} times in ${file}`);
-    sources.set(file, parts.join(to));
-    for (const [path, text] of sources) {
-      mkdirSync(dirname(join(folder, path)), { recursive: true });
-      writeFileSync(join(folder, path), text);
+    const bundle = join(this.#folder, `${this.#count++}.mjs`);
+    const build = await rolldown({
+      input: join(ROOT, "src", module),
+      external: (specifier) => !specifier.startsWith(".") && !isAbsolute(specifier),
+      plugins: [{ name: "mutate", load: (id) => (id === changed ? parts.join(to) : undefined) }],
+    });
+    try {
+      const { output } = await build.write({ file: bundle, codeSplitting: false, keepNames: true });
+      if (!output[0].moduleIds.includes(changed)) throw new Error(`${module} does not use ${file}`);
+    } finally {
+      await build.close();
     }
-    return import(/* @vite-ignore */ pathToFileURL(join(folder, module)).href);
+    return import(/* @vite-ignore */ pathToFileURL(bundle).href);
   }
 
   remove(): void {
     rmSync(this.#folder, { recursive: true, force: true });
   }
-}
-
-const IMPORTED = /\b(?:from|import)\s*\(?\s*"(\.[^"]+)"/g;
-
-/** The text of a module and of all that it imports, by their paths in src/. */
-function sourcesOf(module: string): Map<string, string> {
-  const sources = new Map<string, string>();
-  const found = [module];
-  for (let path = found.pop(); path !== undefined; path = found.pop()) {
-    if (sources.has(path)) continue;
-    const text = readFileSync(join(ROOT, "src", path), "utf8");
-    sources.set(path, text);
-    for (const [, specifier] of text.matchAll(IMPORTED)) {
-      found.push(join(dirname(path), specifier!));
-    }
-  }
-  return sources;
 }
