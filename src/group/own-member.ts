@@ -24,7 +24,7 @@ import type { GroupSettings } from "./own-settings.ts";
 import { encodePacket, type Packet, writePacket } from "./packets.ts";
 import { Received, type States } from "./received.ts";
 import { Standstill } from "./standstill.ts";
-import { type GroupStatus, statusOf } from "./status.ts";
+import type { GroupStatus } from "./status.ts";
 import { heirOf, type Present } from "./voters.ts";
 import type { WhoNow } from "./who.ts";
 import type { WrittenEntry } from "./written-entry.ts";
@@ -157,6 +157,13 @@ export class OwnMember {
     return kept !== undefined;
   }
 
+  /** Leaves the group after an error and notifies the others. Returns the text for operators. */
+  fail(error: unknown): string {
+    this.#founding.leave();
+    this.#parts.links.flush();
+    return this.#standstill.fail(error);
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -186,7 +193,7 @@ export class OwnMember {
 
   /** `applied`: the last entry that is applied here. Undefined: the group has not begun, as far as this node knows. */
   statusAt(applied: LogIndex): GroupStatus | undefined {
-    return this.#raft && statusOf(this.#raft, applied, this.present);
+    return this.#standstill.statusAt(applied);
   }
 
   /** Has a node vote, or not, or lead; resolves when it is so. Rejects with GroupError GROUP_OFFLINE, GROUP_OUTCOME_UNKNOWN. */

@@ -12,6 +12,7 @@ import { Replication } from "../doors/resp/clustering/replication.ts";
 import { recoverStrict } from "../doors/resp/commands/ringlet/recovery.ts";
 import { encodeRequest, type Feeder, type LaterReply, laterBytes } from "../doors/resp/feeder.ts";
 import type { NumberedWrite, Session } from "../doors/resp/session.ts";
+import { followReplyLimit } from "../doors/resp/store-settings.ts";
 import type {
   DescribingHost,
   DoorFeeder,
@@ -35,6 +36,8 @@ import { ClientTransactions, databaseOf } from "./client-transactions.ts";
 import type { Unit } from "./entry.ts";
 import { StrictFeeder, type UnitClient, unitOf } from "./feeder.ts";
 import type { Freshness } from "./freshness.ts";
+import { requireLogVersion } from "./log-versions.ts";
+import { LUA_COMMANDS } from "./lua-commands.ts";
 import type { StrictMachine } from "./machine.ts";
 import type { StrictMember } from "./member.ts";
 import { TAKE_RECORDS } from "./records.ts";
@@ -126,21 +129,27 @@ export class StrictDatabases implements StrictDoor {
     });
     machine.waiting = this.#lines;
     machine.onError = this.figures.countError;
+    const setReplyLimit = followReplyLimit(settings, () => machine.store);
     machine.onStore((store) => {
+      setReplyLimit();
       this.#lines.moveTo(store);
       this.changes.moveTo(store);
       this.figures.moveTo(store);
       store.watch = this.#watch;
     });
     const plain = commands.filter(
-      ({ name, subcommands, flags }) =>
-        subcommands === undefined && !flags.includes("blocking") && !this.#border.concerns(name),
+      ({ name, subcommands, flags, logVersion }) =>
+        subcommands === undefined &&
+        logVersion === undefined &&
+        !flags.includes("blocking") &&
+        !this.#border.concerns(name),
     );
     this.#scanner = new RequestScanner(
       plain.map((command) => ({
         name: command.name,
         writes: command.flags.includes("write") || keepsResults(command),
         readsClock: command.readsClock === true,
+        runsLua: LUA_COMMANDS.has(command.name),
         calls: this.figures.counterFor(command.name),
       })),
     );
@@ -202,6 +211,7 @@ export class StrictDatabases implements StrictDoor {
     const { fullName, facts, session: ofSession } = row;
     if (this.#border.concerns(fullName)) this.#border.check(databaseOf(session), fullName, args);
     if (!this.covers(session.database)) return;
+    requireLogVersion(row, this.#parts.machine.logVersion);
     if (facts.group === "scripting" && session.ticket !== undefined) {
       if (!isOfAllKeys(session.ticket.grant)) throw new CommandError(NEEDS_ALL_KEYS);
     }
@@ -226,11 +236,12 @@ export class StrictDatabases implements StrictDoor {
     session: Session,
     row: StrictRow,
     args: Arguments,
-    clients: Pick<ClientRegistry, "setWaiting">,
+    clients: Pick<ClientRegistry, "setWaiting" | "get">,
   ): LaterReply {
     if (row.facts.flags.includes("blocking")) {
       const parts = {
         ...{ lines: this.#lines, runtime: this.#parts.runtime, clients, units: this.#units },
+        member: this.group,
         failed: (line: Uint8Array) => this.figures.countError(line, row.fullName),
       };
       const attempt = this.#attempt.bind(this, session);
@@ -280,6 +291,13 @@ export class StrictDatabases implements StrictDoor {
   manageScripts(session: Session, args: Arguments): LaterReply {
     const isRead = SCRIPT_READS.has(args.word(1));
     return this.#runWords(session, wordsOf(args), isRead);
+  }
+
+  killScript(isFunction: boolean): LaterReply {
+    return this.group.killScript(isFunction).then(
+      () => (reply) => reply.ok(),
+      (error: unknown) => (reply) => reply.raw(this.#units.errorReplies(error, 1)),
+    );
   }
 
   #runWords(

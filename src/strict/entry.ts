@@ -8,12 +8,13 @@
  *   batch   u64 session   f64 since, number, floor (see Sessions)
  *           what clients want, one behind the other: requests as they send them, or a transaction (transaction.ts)
  *           for each of these units: u8 flags   u8 database   u32 length     u32 how many units there are
+ *   outcomes   no head: see outcome.ts
  *
  * The leader writes kind, time and digest into the head of what members send it. Units that lie beside each other and have the same flags can be
  * run as one.
  */
 import { RingletError } from "../base/errors.ts";
-import { setU32 } from "../base/little-endian.ts";
+import { setU32, u32At } from "../base/little-endian.ts";
 import { LATEST_LOG_VERSION, LOG_VERSION } from "../base/log-version.ts";
 import type { ReadsFrom } from "../doors/resp/session.ts";
 import { MOST_ENDS } from "./reply-marks.ts";
@@ -32,6 +33,8 @@ export interface Unit {
   readonly isEviction?: boolean;
   /** The member that was asked had no memory for it: its scripts may add no data. */
   readonly isFull?: boolean;
+  /** It has a command that runs Lua. Left out: the member finds that out. */
+  readonly runsLua?: boolean | undefined;
   /** What it reads depends on the time, also where no key expires; the log does not have it. */
   readonly readsClock?: boolean;
   /** Where the client wants it read; the log does not have it. */
@@ -77,6 +80,7 @@ export type StrictEntry = { readonly time: number; readonly of: StateDigest } & 
  * it has copied a state and has never seen the version entry.
  */
 const KINDS = ["begin", "time", "spread", "batch", "version", "batch2"] as const;
+export const OUTCOMES_KIND = 6;
 const HEAD_BYTES = 21;
 const PLACE_BYTES = 32;
 const UNIT_HEAD_BYTES = 6;
@@ -89,7 +93,16 @@ const FIRST_BYTES = 16 * 1024;
 const MAX_SPARE = 8;
 const MAX_SPARE_BYTES = 1024 * 1024;
 
-const FLAG = { resp3: 1, noTouch: 2, read: 4, transaction: 8, eviction: 16, full: 32 } as const;
+const FLAG = {
+  resp3: 1,
+  noTouch: 2,
+  read: 4,
+  transaction: 8,
+  eviction: 16,
+  full: 32,
+  /** Means nothing in log version 1. */
+  lua: 64,
+} as const;
 
 /** Puts units one behind the other, in memory that is used again. */
 export class BatchWriter {
@@ -223,6 +236,18 @@ export function decodeEntry(entry: Uint8Array): StrictEntry {
   }
 }
 
+/** Whether an entry is a batch in which a unit that writes has a command that runs Lua. */
+export function hasScripts(entry: Uint8Array): boolean {
+  const kind = KINDS[entry[0]!];
+  if ((kind !== "batch" && kind !== "batch2") || entry.length < START + COUNT_BYTES) return false;
+  const end = entry.length - COUNT_BYTES;
+  const heads = Math.max(START, end - u32At(entry, end) * UNIT_HEAD_BYTES);
+  for (let at = heads; at < end; at += UNIT_HEAD_BYTES) {
+    if ((entry[at]! & (FLAG.lua | FLAG.read)) === FLAG.lua) return true;
+  }
+  return false;
+}
+
 function decodeBatch(entry: Uint8Array, view: DataView, isSpread: boolean): Batch {
   if (entry.length < START) throw badEntry();
   return {
@@ -245,7 +270,9 @@ function unitsOf(entry: Uint8Array, view: DataView, as: UnitsAs): readonly Unit[
     const database = entry[at + 1]!;
     let to = from + view.getUint32(at + 2, true);
     at += UNIT_HEAD_BYTES;
-    const mayJoin = as !== "each" && (flags & (FLAG.transaction | FLAG.read)) === 0;
+    // A script may interrupt the feed of its unit, and the ends of replies would be lost then.
+    const alone = FLAG.transaction | FLAG.read | (as === "joined" ? FLAG.lua : 0);
+    const mayJoin = as !== "each" && (flags & alone) === 0;
     let ends: number[] | undefined;
     while (mayJoin && at < end && entry[at] === flags && entry[at + 1] === database) {
       if (as === "joined") {
@@ -287,6 +314,7 @@ const unitAt = (flags: number, database: number, bytes: Uint8Array, ends?: numbe
   isTransaction: (flags & FLAG.transaction) !== 0,
   isEviction: (flags & FLAG.eviction) !== 0,
   isFull: (flags & FLAG.full) !== 0,
+  runsLua: (flags & FLAG.lua) !== 0,
   bytes,
   ends,
 });
@@ -304,13 +332,14 @@ function writeHead(
   view.setUint32(17, digest, true);
 }
 
-const flagsOf = ({ protocol, noTouch, isRead, isTransaction, isEviction, isFull }: Unit): number =>
-  (protocol === 3 ? FLAG.resp3 : 0) |
-  (noTouch ? FLAG.noTouch : 0) |
-  (isRead ? FLAG.read : 0) |
-  (isTransaction ? FLAG.transaction : 0) |
-  (isEviction === true ? FLAG.eviction : 0) |
-  (isFull === true ? FLAG.full : 0);
+const flagsOf = (unit: Unit): number =>
+  (unit.protocol === 3 ? FLAG.resp3 : 0) |
+  (unit.noTouch ? FLAG.noTouch : 0) |
+  (unit.isRead ? FLAG.read : 0) |
+  (unit.isTransaction ? FLAG.transaction : 0) |
+  (unit.isEviction === true ? FLAG.eviction : 0) |
+  (unit.isFull === true ? FLAG.full : 0) |
+  (unit.runsLua === true ? FLAG.lua : 0);
 
 const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

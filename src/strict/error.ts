@@ -17,6 +17,16 @@ export const notAnswered = (why: string, writes: boolean): StrictError =>
     ? new StrictError("STRICT_OUTCOME_UNKNOWN", `UNKNOWN CLUSTERDOWN ${why}${UNKNOWN}`)
     : new StrictError("STRICT_OFFLINE", `CLUSTERDOWN ${why}; nothing was changed`);
 
+/** A script holds the strict databases up, or SCRIPT KILL cannot abort it. `text`: the reply. */
+export const busy = (text: string): StrictError => new StrictError("STRICT_BUSY", text);
+
+/** A write is in the log after a script that is taking too long. */
+export const queuedAfterScript = (): StrictError =>
+  new StrictError(
+    "STRICT_OUTCOME_UNKNOWN",
+    `UNKNOWN BUSY a script is running, and the command may run after it${UNKNOWN}`,
+  );
+
 /** It was run, and this member has come to the state behind it without the reply. */
 export const replyLost = (): StrictError =>
   new StrictError(

@@ -34,6 +34,7 @@ export const unitOf = (
   bytes: Uint8Array,
   isRead: boolean,
   readsClock = false,
+  runsLua?: boolean,
 ): Unit => ({
   database,
   protocol,
@@ -41,6 +42,7 @@ export const unitOf = (
   isRead,
   isTransaction: false,
   readsClock,
+  runsLua,
   reads,
   bytes,
 });
@@ -89,6 +91,7 @@ export class StrictFeeder implements DoorFeeder {
         at === 0 && end === total ? bytes : bytes.subarray(at, end),
         !writes,
         scanner.readsClock,
+        scanner.runsLua,
       );
       const served = databases.serve(client, unit, count);
       // What is behind a long read comes again.

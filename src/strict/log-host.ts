@@ -32,7 +32,10 @@ export interface LogHostParts {
   settled(): void;
   /** Called before the member is asked what is to be done: the last moment to tell it something in this turn. */
   begin(): void;
-  apply(entry: Entry): void;
+  /** Called for each committed entry, in order, before it is applied. */
+  committed(entry: Entry): void;
+  /** Returns false if the entry cannot be finished now. It is offered again after each touch(). */
+  apply(entry: Entry): boolean;
   /** All that can be applied now is. */
   applied(): void;
   answerReads(reads: readonly ReadyRead[]): void;
@@ -73,8 +76,9 @@ const isFree = ({ type }: Message): boolean =>
 export class LogHost {
   readonly #parts: LogHostParts;
   readonly #maxLogBytes: number;
-  /** Entries that are committed and not applied. */
+  /** Committed entries, of which those from #next on are not applied. */
   #queue: Entry[] = [];
+  #next = 0;
   #isWriting = false;
   /** What was written and is not synced. */
   #waiting: Waiting[] = [];
@@ -105,6 +109,11 @@ export class LogHost {
     const term = raft.log.termAt(index);
     if (term === undefined) return undefined;
     return { at: { index, term }, configuration: raft.log.configurationAt(index) };
+  }
+
+  /** Whether a committed entry is waiting to be applied. */
+  get isBehind(): boolean {
+    return this.#next < this.#queue.length;
   }
 
   get term(): Term {
@@ -142,6 +151,7 @@ export class LogHost {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#telling?.cancel();
+    this.#parts.machine.wake();
     await this.#compacting;
   }
 
@@ -268,10 +278,10 @@ export class LogHost {
   repair({ at }: Snapshot, install: () => void): void {
     const { log } = this.#parts.raft;
     install();
-    this.#queue = [...log.slice(at.index + 1, Number.POSITIVE_INFINITY, log.applied)];
+    this.#clearQueue();
     // The state on the disk comes from the wrong one.
     if (this.#parts.store !== undefined) this.#logBytes = this.#maxLogBytes;
-    this.#applyAll();
+    this.#applyLater(log.slice(at.index + 1, Number.POSITIVE_INFINITY, log.applied));
   }
 
   #takeOver(ready: Ready, snapshot: Snapshot): void {
@@ -288,26 +298,37 @@ export class LogHost {
   }
 
   #install(snapshot: Snapshot): void {
-    this.#queue = [];
+    this.#clearQueue();
     this.#parts.install(snapshot);
   }
 
+  #clearQueue(): void {
+    this.#queue = [];
+    this.#next = 0;
+  }
+
   #applyLater(entries: readonly Entry[]): void {
-    for (const entry of entries) this.#queue.push(entry);
+    for (const entry of entries) {
+      this.#queue.push(entry);
+      this.#parts.committed(entry);
+    }
     this.#applyAll();
   }
 
   #applyAll(): void {
     const { machine } = this.#parts;
-    if (this.#queue.length > 0) {
-      const entries = this.#queue;
-      this.#queue = [];
-      for (const entry of entries) {
-        // A state that was taken over may stand for more than was handed out.
-        if (entry.index <= machine.index) continue;
+    while (this.isBehind) {
+      const entry = this.#queue[this.#next]!;
+      // A state that was taken over may stand for more than was handed out.
+      if (entry.index > machine.index) {
+        if (!this.#parts.apply(entry)) break;
         this.#logBytes += sizeOf(entry);
-        this.#parts.apply(entry);
       }
+      this.#next++;
+    }
+    if (this.#next * 2 > this.#queue.length) {
+      this.#queue = this.#queue.slice(this.#next);
+      this.#next = 0;
     }
     this.#parts.applied();
   }
@@ -342,7 +363,8 @@ export class LogHost {
 
   /** Writes the state to the disk while entries are applied; resolves to what was written, if it is whole. */
   async #writeState(store: StrictStore, from: LogIndex): Promise<Snapshot | undefined> {
-    const state = this.#parts.machine.moving();
+    const { machine } = this.#parts;
+    const state = machine.moving();
     if (state === undefined) return undefined;
     // A state of another member that waits to be written takes the place of this one.
     const isInVain = () => this.#isClosed || this.#isWriting;
@@ -355,6 +377,7 @@ export class LogHost {
     try {
       return await store.compact({
         ...{ from, parts: parts() },
+        delay: () => (machine.isSettled || isInVain() ? undefined : machine.nextChance()),
         end: () => {
           const snapshot = isInVain() ? undefined : this.position;
           const last = snapshot && state.end();

@@ -10,7 +10,6 @@ import type { CommandTable } from "../doors/resp/command-table.ts";
 import type { FeedOutcome } from "../doors/resp/feeder.ts";
 import { Sessions, type Turn } from "../group/sessions.ts";
 import type { LogIndex } from "../raft/position.ts";
-import type { Scripts } from "../scripts/scripts.ts";
 import type { Database } from "../store/database.ts";
 import { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
@@ -28,9 +27,13 @@ import {
 import { MovingState } from "./moving-state.ts";
 import type { Replies } from "./replies.ts";
 import { keysIn, makeRoomFor } from "./room-for-keys.ts";
+import type { RunSteps } from "./script-run.ts";
+import { NeedsLog, ScriptTimeLimit } from "./script-time-limit.ts";
 import type { EntryScripts } from "./script-writes.ts";
+import type { LogScripts } from "./scripts.ts";
 import { type StateTaker, takeFrames } from "./state-taker.ts";
 import { type TakeReply, UnitRunner } from "./unit-runner.ts";
+import { UnloggedOutcomes } from "./unlogged-outcomes.ts";
 import type { Waiting } from "./waiting-lines.ts";
 import type { PlacedKey } from "./watches.ts";
 
@@ -87,6 +90,10 @@ export class StrictMachine {
   waiting: Waiting | undefined;
   /** See UnitRunner. */
   onError: UnitRunner["onError"] = () => {};
+  readonly timeLimit = new ScriptTimeLimit();
+  readonly unlogged = new UnloggedOutcomes();
+  #isSettled = true;
+  #awaited: { readonly promise: Promise<void>; resolve(): void } | undefined;
   #sessions = new Sessions(MAX_SESSIONS);
   #index: LogIndex = 0;
   #time = 0;
@@ -110,6 +117,34 @@ export class StrictMachine {
   /** The last entry that was applied. */
   get index(): LogIndex {
     return this.#index;
+  }
+
+  /**
+   * Whether the table is exactly the state after `index`. It is not while the next entry is applied
+   * in part, or has writes of scripts whose outcome is not committed. Nothing may read it then.
+   */
+  get isSettled(): boolean {
+    return this.#isSettled;
+  }
+
+  /** Resolves at the next wake(), when the caller has to look at `isSettled` again. */
+  nextChance(): Promise<void> {
+    if (this.#awaited === undefined) {
+      let resolve = (): void => {};
+      const promise = new Promise<void>((done) => {
+        resolve = done;
+      });
+      this.#awaited = { promise, resolve };
+    }
+    return this.#awaited.promise;
+  }
+
+  /** To be called when it has settled, and now and then. Returns whether anybody was waiting. */
+  wake(): boolean {
+    const awaited = this.#awaited;
+    this.#awaited = undefined;
+    awaited?.resolve();
+    return awaited !== undefined;
   }
 
   /** The version by whose rules the next entry is applied. */
@@ -142,6 +177,7 @@ export class StrictMachine {
     this.#sessions = new Sessions(MAX_SESSIONS);
     this.#time = 0;
     this.#digest = 0;
+    this.unlogged.restore([]);
     this.#noteIndex(index);
   }
 
@@ -150,14 +186,35 @@ export class StrictMachine {
     this.#noteIndex(index);
   }
 
-  /** `scripts`: see ScriptWrites; left out: this member runs them, and tells nobody. */
+  /**
+   * Applies an entry that needs no outcome. `scripts`: see ScriptWrites; left out: this member runs
+   * them, and tells nobody. Throws RingletError STRICT_BAD_ENTRY, STRICT_ENDLESS_SCRIPT.
+   */
   apply(
     bytes: Uint8Array,
     index: LogIndex,
     wanted: RepliesWanted,
     scripts?: EntryScripts,
   ): Applied {
+    return this.steps(bytes, index, wanted, scripts).next().value as Applied;
+  }
+
+  /** Counts the batch in an entry as done, without running any of its commands. */
+  skip(bytes: Uint8Array, index: LogIndex): void {
     const entry = decodeEntry(bytes);
+    if (entry.kind === "batch") this.#takeTurn(entry.batch, index);
+    this.#noteIndex(index);
+  }
+
+  /** As apply(), for any entry. Only `scripts.run` makes it pause. */
+  *steps(
+    bytes: Uint8Array,
+    index: LogIndex,
+    wanted: RepliesWanted,
+    scripts?: EntryScripts,
+  ): RunSteps<Applied> {
+    const entry = decodeEntry(bytes);
+    this.#isSettled = false;
     const differs = this.#differs(entry.of);
     this.#time = Math.max(this.#time, entry.time);
     let turn: Turn = "now";
@@ -168,7 +225,15 @@ export class StrictMachine {
     this.#live?.store.setNow(this.#time);
     if (entry.kind === "version") this.#switchTo(entry.version);
     const batch = entry.kind === "batch" ? entry.batch : undefined;
-    if (batch !== undefined) turn = this.#applyBatch(batch, index, wanted, scripts);
+    if (batch !== undefined) turn = this.#takeTurn(batch, index);
+    const run = scripts?.run;
+    const changes = run && this.#live!.store.changes;
+    // Followers of changes hear of the writes of scripts when they are final.
+    changes?.hold(true);
+    if (batch !== undefined && turn === "now")
+      yield* this.#applyBatch(batch, index, wanted, scripts);
+    if (run !== undefined) yield* run.end();
+    changes?.hold(false);
     this.#noteIndex(index);
     return { time: this.#time, batch, turn, differs };
   }
@@ -183,18 +248,24 @@ export class StrictMachine {
 
   /** The work of a quiet moment, see EmbeddedStore. */
   keepHouse(): void {
-    const { store } = this;
+    const store = this.#isSettled ? this.store : undefined;
     // What expires now is told, though no entry may come for long.
     store?.changes.expect();
     store?.tick();
     store?.free();
   }
 
-  /** Runs what changes nothing. `slicer`: see UnitRunner.read(); left out: all of it at once. */
+  /**
+   * Runs what changes nothing; the machine must be settled. `slicer`: see UnitRunner.read(); left
+   * out: all of it at once. Throws NeedsLog.
+   */
   read(unit: Unit, take: TakeReply, slicer?: Slicer): FeedOutcome | undefined {
-    if (slicer !== undefined) return this.#live?.runner.read(unit, take, slicer);
-    this.#live?.runner.run(unit, take);
-    return undefined;
+    const mayUseLog = this.logVersion !== LOG_VERSION.initial;
+    this.timeLimit.begin(mayUseLog ? "local" : "read");
+    const outcome = this.#live?.runner.read(unit, take, slicer);
+    if (!mayUseLog || !this.timeLimit.isExceeded) return outcome;
+    outcome?.later?.then((write) => write.rest?.abandon());
+    throw new NeedsLog();
   }
 
   /** See UnitRunner. */
@@ -254,7 +325,7 @@ export class StrictMachine {
     head.list(scripts?.remembered ?? []).list(scripts?.libraries.codes ?? []);
     head.bytes(runner.numbered.encode());
     if (store.logVersion === LOG_VERSION.initial) return head.done();
-    return head.u32(store.logVersion).done();
+    return head.u32(store.logVersion).list(this.unlogged.encode(this.#index)).done();
   }
 
   /** Goes on with a state that was kept; no parts: nothing was done up to `index`. */
@@ -280,6 +351,7 @@ export class StrictMachine {
     let sessions = new Sessions(MAX_SESSIONS);
     let stamp = 0n;
     let watches = NOTHING;
+    let unlogged: Uint8Array[] = [];
     const takeHead = (part: Uint8Array): void => {
       hasHead = true;
       // What is read of it stays.
@@ -303,6 +375,7 @@ export class StrictMachine {
       live.runner.numbered.restore(head.bytes());
       if (head.isAtEnd) return;
       live.store.logVersion = knownLogVersion(head.u32());
+      unlogged = head.list();
     };
     return {
       take: (part) => {
@@ -340,6 +413,7 @@ export class StrictMachine {
         this.#time = time;
         this.#digest = digest;
         this.#digests.fill(0);
+        this.unlogged.restore(unlogged);
         this.#noteIndex(index);
         if (live !== undefined) this.#onStore(live.store);
       },
@@ -357,50 +431,55 @@ export class StrictMachine {
     void store.walker;
     makeRoomFor(store, counts);
     addScripts?.(store);
+    const scripts = scriptsOf(store);
+    if (scripts !== undefined) scripts.supervisor.limit = this.timeLimit;
     const runner = new UnitRunner(store, table, log);
     runner.onAttempt = (waiter, wanted) => this.waiting?.hear(waiter, wanted);
     runner.onError = (line, command) => this.onError(line, command);
     return { secret, store, runner, isMoving: false };
   }
 
-  #applyBatch(
+  /** Counts a batch as done if it is its turn. */
+  #takeTurn({ session, since, floor, number }: Batch, index: LogIndex): Turn {
+    if (!this.#sessions.meet(session, since, floor, index)) return "forgotten";
+    const turn = this.#sessions.turnOf(session, number);
+    if (turn === "now" && this.#live !== undefined) this.#sessions.done(session, NOTHING);
+    return turn;
+  }
+
+  *#applyBatch(
     batch: Batch,
     index: LogIndex,
     wanted: RepliesWanted,
     scripts: EntryScripts | undefined,
-  ): Turn {
-    const { session, since, floor, number } = batch;
-    if (!this.#sessions.meet(session, since, floor, index)) return "forgotten";
-    const turn = this.#sessions.turnOf(session, number);
+  ): RunSteps<void> {
     const live = this.#live;
-    if (turn !== "now" || live === undefined) return turn;
-    this.#sessions.done(session, NOTHING);
+    if (live === undefined) return;
     const { runner, store } = live;
+    const { timeLimit } = this;
     store.types!.randomSeed(BigInt(index));
     const replies = wanted.repliesTo(batch);
-    if (replies === undefined) {
-      runner.setScripts(scripts);
-      for (const unit of batch.units("writes")) runner.run(unit);
-    } else {
-      runner.setScripts(scripts && { ...scripts, told: undefined });
-      this.waiting?.forgetWrites();
-      // Replies wait for the clients that their unit serves.
-      for (const unit of batch.units(store.waits.isEmpty ? "joined" : "each")) {
-        // The others do not run what only reads, so what that draws must not change what comes next.
-        const drawn = unit.isRead ? store.types!.randomState() : undefined;
-        const wish = runner.run(unit, replies.take);
-        replies.end(wish, this.waiting?.whenServed(), unit.ends);
-        if (drawn !== undefined) store.types!.randomSeed(drawn);
-      }
+    runner.setScripts(replies === undefined ? scripts : scripts && { ...scripts, told: undefined });
+    if (replies !== undefined) this.waiting?.forgetWrites();
+    // Replies wait for the clients that their unit serves.
+    const form = replies === undefined ? "writes" : store.waits.isEmpty ? "joined" : "each";
+    for (const unit of batch.units(form)) {
+      // The others do not run what only reads, so what that draws must not change what comes next.
+      const drawn = unit.isRead ? store.types!.randomState() : undefined;
+      timeLimit.begin(unit.isRead ? "read" : "entry");
+      const wish = yield* runner.steps(unit, replies?.take);
+      if (timeLimit.isExceeded && !unit.isRead) throw timeLimit.error;
+      replies?.end(wish, this.waiting?.whenServed(), unit.ends);
+      if (drawn !== undefined) store.types!.randomSeed(drawn);
     }
     runner.setScripts(undefined);
     // Stamps count the writes: where one member has written something else, its next ones differ.
     this.#digest = mixed(this.#digest, Number(live.store.kernel.lastStampSeen() & 0xffffffffn));
-    return turn;
   }
 
   #noteIndex(index: LogIndex): void {
     this.#index = index;
+    this.#isSettled = true;
     const at = (index % DIGESTS) * 2;
     this.#digests[at] = index;
     this.#digests[at + 1] = this.#digest;
@@ -415,8 +494,8 @@ export class StrictMachine {
 const mayExpire = ({ volatileSize, withFieldsSize }: Database): boolean =>
   volatileSize + withFieldsSize !== 0;
 
-const scriptsOf = ({ scripts }: EmbeddedStore): Scripts | undefined =>
-  scripts as Scripts | undefined;
+const scriptsOf = ({ scripts }: EmbeddedStore): LogScripts | undefined =>
+  scripts as LogScripts | undefined;
 
 const mixed = (digest: number, word: number): number => {
   const product = Math.imul(digest ^ word, 0x9e3779b1);

@@ -4,6 +4,7 @@ import type { Runtime } from "../base/runtime.ts";
 import type { GroupLinks } from "../group/links.ts";
 import type { GroupSettings } from "../group/own-settings.ts";
 import type { WhoNow } from "../group/who.ts";
+import type { TrapGuard } from "../store/kernel/trap-guard.ts";
 import type { StrictStore } from "./disk/strict-store.ts";
 import type { StrictMachine } from "./machine.ts";
 
@@ -21,6 +22,8 @@ export interface MemberParts {
   readonly store: StrictStore | undefined;
   /** Bytes of the log from which on it is shortened, to half. */
   readonly maxLogBytes?: number;
+  /** Stops the node at an entry that cannot be applied; left out: only the member leaves. */
+  readonly traps?: Pick<TrapGuard, "explain" | "stop">;
   /** The newest log version that this member announces; left out: the latest. */
   readonly maxLogVersion?: number;
 }

@@ -3,6 +3,10 @@
  *
  *   units of clients ──> StrictRequests ──> the leader's log ──> machine of every member ──> replies, at the member that was asked
  */
+
+import { capitalised } from "../base/capitalised.ts";
+import { RingletError } from "../base/errors.ts";
+import { LOG_VERSION } from "../base/log-version.ts";
 import type { LogFigures } from "../doors/resp/strict-group.ts";
 import type { KeptGroup } from "../group/group-store.ts";
 import type { Management } from "../group/operator.ts";
@@ -13,18 +17,21 @@ import type { Entry, Snapshot } from "../raft/entry.ts";
 import type { Raft } from "../raft/raft.ts";
 import { DataChecks } from "./checks/data-checks.ts";
 import type { StrictStore } from "./disk/strict-store.ts";
-import type { Unit } from "./entry.ts";
-import type { StrictError } from "./error.ts";
+import { decodeEntry, hasScripts, OUTCOMES_KIND, type Unit } from "./entry.ts";
+import { busy, notRun, type StrictError } from "./error.ts";
 import { KnownLeader } from "./known-leader.ts";
 import { LogClock } from "./log-clock.ts";
 import { LIMITS, LogHost } from "./log-host.ts";
 import { LogMemory } from "./log-memory.ts";
 import { LogVersions } from "./log-versions.ts";
 import { LogWriter } from "./log-writer.ts";
+import { hasLuaCommand } from "./lua-commands.ts";
+import type { Applied } from "./machine.ts";
 import type { MemberParts } from "./member-parts.ts";
-import { HAS_LEFT, HAS_WRONG_DATA, memberTexts } from "./member-texts.ts";
+import { HAS_WRONG_DATA, memberTexts } from "./member-texts.ts";
 import type { Asker } from "./replies.ts";
 import { StrictRequests } from "./requests.ts";
+import { type CommandEntry, ScriptEntries } from "./script-entries.ts";
 import { ScriptWrites } from "./script-writes.ts";
 import { StateStream } from "./state-stream.ts";
 
@@ -44,18 +51,27 @@ export class StrictMember {
   readonly #memory = new LogMemory();
   readonly #reads = new ReadRequests();
   readonly #scripts = new ScriptWrites();
+  readonly #scriptEntries: ScriptEntries;
+  /** The clock for the timeouts of clients. It stands still while they wait for a long script. */
+  readonly #requestClock = { monotonic: () => this.#now() - this.#pausedMs };
+  #pausedMs = 0;
+  #tickedAt = 0;
   readonly #leader: KnownLeader;
   readonly #stream: StateStream;
   /** Undefined: the group has not begun, as far as this node knows. */
   #host: LogHost | undefined;
   #checks: DataChecks | undefined;
   #isClosed = false;
+  /** Why this node has left the group; undefined: it has not. */
+  #failure: string | undefined;
   /** Whether it holds what the group has agreed on, if not the newest; one that has joined copies that first. */
   hasState = false;
   /** Hears when entries were applied. */
   onApplied = (): void => {};
   /** Up to where the log was kept: when that was made is not known. */
   #keptUntil = 0;
+  /** The state from the disk, while --accept-data-loss may have to replay the log without an entry. */
+  #keptState: Pick<KeptGroup, "snapshot" | "parts"> | undefined;
   /** Where the log begins again because nobody has kept it. */
   #emptyAfter: number | undefined;
 
@@ -75,6 +91,16 @@ export class StrictMember {
       { maxWaitingBytes: settings.get("groupMaxWaitingBytes") },
       () => runtime.randomBytes(8),
     );
+    machine.timeLimit.now = () => runtime.monotonic();
+    machine.timeLimit.thresholdMs = () => settings.get("busyReplyMs");
+    this.#scriptEntries = new ScriptEntries(parts, {
+      raft: () => this.#raft(),
+      wanted: this.#requests,
+      touch: () => this.#touch(),
+      hurry: this.hurry,
+      guard: (task) => this.#guard(task),
+      diverged: (index) => this.#checks!.scriptsDiffer(index),
+    });
     this.#stream = new StateStream({
       machine,
       runtime,
@@ -122,6 +148,7 @@ export class StrictMember {
         ticks: () => this.#ticks(),
         ticked: (raft) => {
           this.#writer.tick(raft);
+          this.#scriptEntries.tick();
           if (store !== undefined) this.#keepStore(store);
           this.#host!.shorten();
           this.#checks!.tick();
@@ -162,15 +189,49 @@ export class StrictMember {
 
   /** Has all members run a unit, and tells `asker` within `timeoutMs` or soon after; why not, where that is clear at once. */
   order(unit: Unit, asker: Asker, timeoutMs: number): StrictError | undefined {
-    const refusal = this.#requests.add(unit, asker, this.#parts.runtime, timeoutMs);
+    const refusal =
+      this.busy ?? this.#requests.add(this.#forLog(unit), asker, this.#requestClock, timeoutMs);
     if (this.#requests.becomesDue) this.#host?.touchNow();
     else if (this.#requests.isReady) this.#touch();
     return refusal;
   }
 
+  /** A script that only reads is run like any other in the log: it may have to be suspended. */
+  #forLog(unit: Unit): Unit {
+    if (!(unit.runsLua ?? hasLuaCommand(unit))) return unit;
+    const isRead = unit.isRead && this.#parts.machine.logVersion === LOG_VERSION.initial;
+    return unit.runsLua === true && unit.isRead === isRead
+      ? unit
+      : { ...unit, isRead, runsLua: true };
+  }
+
+  /** The error for all commands while a script exceeds busy-reply-threshold. */
+  get busy(): StrictError | undefined {
+    const { busyText } = this.#scriptEntries;
+    return busyText === undefined ? undefined : busy(busyText);
+  }
+
+  /** See ScriptEntries.kill(). */
+  killScript(isFunction: boolean): Promise<void> {
+    return this.#scriptEntries.kill(isFunction);
+  }
+
+  /** Runs `read` as soon as the machine is settled. Rejects with StrictError. */
+  async whenSettled<Result>(read: () => Result, timeoutMs: number): Promise<Result> {
+    const { machine } = this.#parts;
+    const deadline = this.#requestClock.monotonic() + timeoutMs;
+    while (!machine.isSettled) {
+      const isOver = this.#requestClock.monotonic() >= deadline || this.hopeless !== undefined;
+      const error = this.busy ?? (isOver ? notRun(this.reason) : undefined);
+      if (error !== undefined) throw error;
+      await machine.nextChance();
+    }
+    return read();
+  }
+
   /** Resolves when this member is as new as anything that was answered before. Rejects with RingletError. */
   catchUp(timeoutMs: number): Promise<void> {
-    const read = this.#reads.add(this.#now() + timeoutMs);
+    const read = this.#reads.add(this.#requestClock.monotonic() + timeoutMs);
     this.#touch();
     return read;
   }
@@ -182,6 +243,8 @@ export class StrictMember {
   get wasNewest(): boolean {
     const raft = this.#raft();
     if (raft === undefined || this.#leader.id !== raft.id || this.#isClosed) return false;
+    // Other members may have applied an entry that is still waiting here.
+    if (this.#host!.isBehind) return false;
     // What is committed since then is answered when it is applied here, at the earliest.
     return this.#parts.machine.index >= this.#leader.leadsFrom && raft.holdsLease;
   }
@@ -200,7 +263,7 @@ export class StrictMember {
 
   /** Why nothing can be done now, and will not be in a moment; undefined: it may be. */
   get hopeless(): string | undefined {
-    if (this.#isClosed) return HAS_LEFT;
+    if (this.#isClosed) return this.#failure ?? "this node is shutting down";
     if (this.#checks?.isWrong === true) return HAS_WRONG_DATA;
     if (this.#leader.id !== undefined) return undefined;
     const status = () => (this.#stream.isTaking ? undefined : this.status);
@@ -231,7 +294,7 @@ export class StrictMember {
   readonly onLeader = (listener: () => void): (() => void) => this.#leader.onChange(listener);
 
   get hindrance(): string | undefined {
-    return this.#stream.isTaking ? undefined : this.own.hindrance;
+    return this.#failure ?? (this.#stream.isTaking ? undefined : this.own.hindrance);
   }
 
   get status(): GroupStatus | undefined {
@@ -270,6 +333,7 @@ export class StrictMember {
     const { index } = snapshot.at;
     this.#parts.machine.resume(parts, index);
     this.#keptUntil = entries.at(-1)?.index ?? index;
+    if (this.#parts.settings.get("acceptDataLoss")) this.#keptState = { snapshot, parts };
   }
 
   #joined(raft: Raft): void {
@@ -277,10 +341,14 @@ export class StrictMember {
     this.#host = new LogHost({
       ...{ raft, machine, runtime, store, maxLogBytes },
       arrivals: this.#requests,
-      send: (message) => this.#scripts.send(this.own, message),
+      send: (message) => {
+        this.#scriptEntries.beforeSending(message);
+        this.#scripts.send(this.own, message);
+      },
       flush: () => links.flush(),
       settled: () => this.#memory.settle(),
       begin: () => this.#tellLeader(raft),
+      committed: (entry) => this.#scriptEntries.committed(entry),
       apply: (entry) => this.#apply(entry),
       applied: () => this.#reads.applied(machine.index),
       answerReads: (reads) => this.#reads.answered(reads),
@@ -302,9 +370,22 @@ export class StrictMember {
 
   #ticks(): void {
     const { hopeless } = this;
-    this.#reads.expire(hopeless === undefined ? this.#now() : Number.POSITIVE_INFINITY);
-    this.#requests.tick(this.#now(), () => this.reason);
+    const { machine } = this.#parts;
+    const { longEntry } = this.#scriptEntries;
+    const isHeldUp = longEntry !== undefined && this.#leader.id !== undefined;
+    if (isHeldUp) this.#pausedMs += this.#now() - this.#tickedAt;
+    this.#tickedAt = this.#now();
+    const now = this.#requestClock.monotonic();
+    const refusal = this.busy;
+    this.#reads.expire((hopeless ?? refusal) === undefined ? now : Number.POSITIVE_INFINITY);
+    this.#requests.tick(now, () => this.reason);
     if (hopeless !== undefined) this.#requests.giveUpAll(hopeless);
+    else if (refusal !== undefined) {
+      const running = decodeEntry(longEntry!.command);
+      if (running.kind === "batch") this.#requests.refuseAll(refusal, running.batch);
+    }
+    machine.wake();
+    if (machine.index >= this.#keptUntil) this.#keptState = undefined;
     this.#stream.tick();
     this.#versions.tick();
   }
@@ -323,10 +404,13 @@ export class StrictMember {
         // What the last one was sent may be in no log.
         this.#requests.sendAgain();
         this.#reads.askAgain();
+        this.#scriptEntries.leaderChanged();
       });
     }
     if (leader === undefined) return;
     this.#reads.ask(raft);
+    // What has not been sent can still be refused with BUSY.
+    if (this.#scriptEntries.longEntry !== undefined) return;
     const { machine, runtime } = this.#parts;
     if (runtime.nextTurn !== undefined && this.#requests.lingers(runtime)) {
       this.#touch();
@@ -345,20 +429,72 @@ export class StrictMember {
     }
   }
 
-  #apply(entry: Entry): void {
+  /** Returns false if the entry is not finished. */
+  #apply(entry: Entry): boolean {
+    const { machine, store, log } = this.#parts;
+    let applied: Applied | undefined;
+    if (entry.kind !== "command" || entry.command[0] === OUTCOMES_KIND) machine.pass(entry.index);
+    else if (store?.failedEntries.isSkipped(entry) === true) {
+      machine.skip(entry.command, entry.index);
+      log.warn(
+        `Entry ${entry.index} of the strict log is skipped because of --accept-data-loss. None of its commands has taken effect on this node.`,
+      );
+    } else {
+      applied = this.#applyCommand(entry);
+      if (applied === undefined) return false;
+      this.#clock.applied(applied.time, entry.index <= this.#keptUntil);
+      this.#requests.applied(applied, this.#requestClock.monotonic());
+      this.onApplied();
+    }
+    this.#checks!.applied(entry.index, applied?.differs === true);
+    return true;
+  }
+
+  #applyCommand(entry: CommandEntry): Applied | undefined {
     const { machine } = this.#parts;
-    if (entry.kind !== "command") {
-      machine.pass(entry.index);
-      this.#checks!.applied(entry.index, false);
+    const { command, index } = entry;
+    try {
+      if (machine.logVersion === LOG_VERSION.initial) {
+        return this.#scripts.around(entry, this.#raft()?.role === "leader", (scripts) =>
+          machine.apply(command, index, this.#requests, scripts),
+        );
+      }
+      if (hasScripts(command)) return this.#scriptEntries.apply(entry);
+      return machine.apply(command, index, this.#requests);
+    } catch (error) {
+      this.#entryFailed(entry, error);
+      return undefined;
+    }
+  }
+
+  /** Names an entry that would fail again at every start. Throws unless it can replay without it. */
+  #entryFailed(entry: Entry, error: unknown): void {
+    const { machine, store, traps } = this.#parts;
+    const isEndless = error instanceof RingletError && error.code === "STRICT_ENDLESS_SCRIPT";
+    if (!isEndless && !(error instanceof WebAssembly.RuntimeError)) throw error;
+    store?.failedEntries.note(entry);
+    const recovery =
+      store === undefined
+        ? "Restart this node: it copies the state from a member that has applied the entry."
+        : "To skip the entry and all commands in it, start each member that reports it once with --accept-data-loss yes.";
+    if (!isEndless) {
+      traps?.explain(
+        `It happened while applying entry ${entry.index} of the strict log. ${recovery}`,
+      );
+      throw error;
+    }
+    const kept = this.#keptState;
+    if (store !== undefined && kept !== undefined) {
+      store.failedEntries.load(true);
+      this.#host!.repair(kept.snapshot, () => machine.resume(kept.parts, kept.snapshot.at.index));
       return;
     }
-    const applied = this.#scripts.around(entry, this.#raft()?.role === "leader", (scripts) =>
-      machine.apply(entry.command, entry.index, this.#requests, scripts),
+    const failure = new RingletError(
+      error.code,
+      `the node has stopped at entry ${entry.index} of the strict log: ${error.message}. ${recovery}`,
     );
-    this.#clock.applied(applied.time, entry.index <= this.#keptUntil);
-    this.#requests.applied(applied, this.#now());
-    this.onApplied();
-    this.#checks!.applied(entry.index, applied.differs);
+    traps?.stop(failure);
+    throw failure;
   }
 
   #repaired(snapshot: Snapshot): void {
@@ -371,6 +507,7 @@ export class StrictMember {
   /** The state that has come takes the place of the one here. */
   #install(snapshot: Snapshot): void {
     const { machine, log } = this.#parts;
+    this.#scriptEntries.reset();
     if (snapshot.at.index === this.#emptyAfter) {
       machine.beginAt(snapshot.at.index);
       log.warn("The strict databases begin again empty, because no member has kept their log.");
@@ -403,9 +540,8 @@ export class StrictMember {
   #fail(error: unknown): void {
     if (this.#isClosed) return;
     const reason = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    this.#parts.log.error("This node has left the strict databases because of an error.", {
-      reason,
-    });
+    this.#failure = this.own.fail(error);
+    this.#parts.log.error(`${capitalised(this.#failure)}.`, { reason });
     this.close().catch(() => undefined);
   }
 

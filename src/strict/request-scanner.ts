@@ -28,6 +28,7 @@ export interface PlainCommand {
   readonly writes: boolean;
   /** See Unit. */
   readonly readsClock: boolean;
+  readonly runsLua: boolean;
   /** See RequestScanner.tally(). */
   readonly calls: { total: number };
 }
@@ -39,6 +40,7 @@ export class RequestScanner {
   count = 0;
   writes = false;
   readsClock = false;
+  runsLua = false;
   /** Of the last scan: the command of each run of equal ones, and how many came before it. */
   readonly #runs: Known[] = [];
   readonly #before: number[] = [];
@@ -54,13 +56,14 @@ export class RequestScanner {
   readonly #head = new RequestHead<Known>();
 
   constructor(commands: Iterable<PlainCommand>) {
-    for (const { name, writes, readsClock, calls } of commands) {
+    for (const { name, writes, readsClock, runsLua, calls } of commands) {
       const bytes = fromLatin1(name);
       const hash = hashOf(bytes, 0, bytes.length);
       this.#known.set(hash, {
         name: bytes,
         writes,
         readsClock,
+        runsLua,
         calls,
         next: this.#known.get(hash),
       });
@@ -84,6 +87,7 @@ export class RequestScanner {
     let anyWrites = false;
     let runs = 0;
     this.readsClock = false;
+    this.runsLua = false;
     const head = this.#head;
     let running: Known | undefined;
     commands: while (end < length) {
@@ -109,6 +113,7 @@ export class RequestScanner {
       if (known !== running) {
         running = known;
         if (known.readsClock) this.readsClock = true;
+        if (known.runsLua) this.runsLua = true;
         this.#runs[runs] = known;
         this.#before[runs++] = count;
       }

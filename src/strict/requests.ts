@@ -6,7 +6,7 @@ import type { Runtime } from "../base/runtime.ts";
 import type { LogIndex } from "../raft/position.ts";
 import { Crowd } from "./crowd.ts";
 import { type BatchPlace, BatchWriter, placeBatch, type Unit } from "./entry.ts";
-import { notAnswered, notRun, replyLost, type StrictError } from "./error.ts";
+import { notAnswered, notRun, queuedAfterScript, replyLost, type StrictError } from "./error.ts";
 import type { Applied, RepliesWanted } from "./machine.ts";
 import { type Asker, Replies } from "./replies.ts";
 import type { Arrivals } from "./turn-end.ts";
@@ -199,6 +199,17 @@ export class StrictRequests implements RepliesWanted, Arrivals {
     if (now - this.#progressAt <= RESEND_MS) return;
     this.#progressAt = now;
     this.sendAgain();
+  }
+
+  /** Tells all clients that a script holds them up, except those of the batch that has the script. */
+  refuseAll(error: StrictError, running: BatchPlace): void {
+    this.#seal();
+    for (const [number, { wasSent }] of this.#waiting) {
+      if (running.session === this.#session && running.number === number) continue;
+      for (const asker of this.#take(number)!) {
+        asker.fail(wasSent && asker.writes ? queuedAfterScript() : error);
+      }
+    }
   }
 
   /** Nothing will be done soon: gives up everything. */

@@ -1,5 +1,5 @@
 /**
- * What scripts write. A leader notes it of each entry that it applies, and tells the others together with the news that the entry is committed. They do
+ * What scripts write, in log version 1. A leader notes it of each entry that it applies, and tells the others together with the news that the entry is committed. They do
  * these writes in the place of the script, which takes much less time. Who has not heard of them, or wants the replies, runs the script.
  */
 import { Copies } from "../base/copies.ts";
@@ -7,15 +7,18 @@ import type { OwnMember } from "../group/own-member.ts";
 import type { WrittenEntry } from "../group/written-entry.ts";
 import type { Message } from "../raft/message.ts";
 import type { LogIndex, NodeId, Position } from "../raft/position.ts";
+import type { ScriptRun } from "./script-run.ts";
 
 type Writes = WrittenEntry["scripts"];
 
 /** What a member that applies an entry does about its scripts. */
 export interface EntryScripts {
-  /** What the leader has told of them; undefined: nothing. */
-  readonly told: Writes | undefined;
-  /** Where it is noted what they write; undefined: nobody asks. */
-  readonly noted: (Uint8Array | undefined)[] | undefined;
+  /** Log version 1: what the leader has told of them; undefined: nothing. */
+  readonly told?: Writes | undefined;
+  /** Log version 1: where it is noted what they write; undefined: nobody asks. */
+  readonly noted?: (Uint8Array | undefined)[] | undefined;
+  /** Log version 2: runs them, or applies their outcome. */
+  readonly run?: ScriptRun;
 }
 
 /** Entries that are remembered at most, and bytes of their writes: who lags behind further runs the scripts. */

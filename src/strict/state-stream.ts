@@ -191,19 +191,23 @@ export class StateStream implements States {
 
   #giveOn(giving: Giving): void {
     if (giving.isResting) return;
+    const { machine } = this.#parts;
     this.#unlessOutOfMemory(giving.to, giving.at, () => {
       this.#slices.begin();
       while (!giving.isOver && giving.sent < giving.taken + WINDOW) {
         const next = giving.parts.next();
-        if (next.done === true) this.#giveLast(giving);
-        else this.#sendPart(giving, next.value.kind, next.value.bytes);
-        if (giving.isOver || !this.#slices.isOver()) continue;
+        // The last part has to stand for a whole entry.
+        const mustWait = next.done === true && !machine.isSettled;
+        if (next.done !== true) this.#sendPart(giving, next.value.kind, next.value.bytes);
+        else if (!mustWait) this.#giveLast(giving);
+        if (!mustWait && (giving.isOver || !this.#slices.isOver())) continue;
         giving.isResting = true;
         const goOn = () => {
           giving.isResting = false;
           if (!giving.isOver) this.#parts.guard(() => this.#giveOn(giving));
         };
-        this.#slices.goOn(goOn, giving.pace.restMs(this.#now));
+        if (mustWait) machine.nextChance().then(goOn);
+        else this.#slices.goOn(goOn, giving.pace.restMs(this.#now));
         return;
       }
     });

@@ -1,43 +1,50 @@
 /** Runs what clients want on the state of this member, by the code that a node alone has. */
 import type { Logger } from "../base/logger.ts";
-import { ReplyTooLong, type RespWriter } from "../codec/resp-writer.ts";
+import { ReplyTooLong, type RespWriter, tooLong } from "../codec/resp-writer.ts";
 import { fitsArity } from "../doors/resp/catalogue.ts";
-import type { CommandTable } from "../doors/resp/command-table.ts";
+import type { CommandRow, CommandTable } from "../doors/resp/command-table.ts";
 import { Feeder, type FeedOutcome, type LaterReply } from "../doors/resp/feeder.ts";
-import { replyTooLong } from "../doors/resp/kept-commands.ts";
 import { KeyspaceCall } from "../doors/resp/keyspace-call.ts";
 import { SlicedReply } from "../doors/resp/sliced-reply.ts";
 import { internalError } from "../ring/quorum/error-texts.ts";
-import type { Scripts } from "../scripts/scripts.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError, wrongArity } from "../store/commands/command.ts";
 import { replyNothing } from "../store/commands/waiting.ts";
 import { type EmbeddedStore, OutOfMemory } from "../store/embedded-store.ts";
 import { CONNECTION } from "../store/kernel/kernel.ts";
+import { MAX_REPLY_BYTES, replyTooLong } from "../store/reply.ts";
 import type { Slicer } from "../store/slices/slicer.ts";
-import { runNow } from "../store/slices/steps.ts";
+import { runNow, type Steps } from "../store/slices/steps.ts";
 import type { KeyWish } from "../store/waits/key-wish.ts";
 import type { Unit } from "./entry.ts";
+import { LUA_COMMANDS } from "./lua-commands.ts";
 import { NumberedWrites } from "./numbered-writes.ts";
+import { mayStopEarly, ReplyCollector } from "./reply-limit.ts";
 import { setMarks, takeMarks } from "./reply-marks.ts";
+import type { Pause, RunSteps, ScriptRun } from "./script-run.ts";
 import type { EntryScripts } from "./script-writes.ts";
+import type { LogScripts } from "./scripts.ts";
 import type { HearError } from "./table-figures.ts";
 import { decodeTransaction, encodeReplies, type StrictTransaction } from "./transaction.ts";
 import type { Waiting, Wanted } from "./waiting-lines.ts";
 import { type PlacedKey, Watches } from "./watches.ts";
 
-/** Longest reply of a command. */
-const MAX_REPLY_BYTES = 1024 * 1024 * 1024;
-
 /** Takes the bytes of replies, which are only there until it returns. */
 export type TakeReply = (bytes: Uint8Array) => void;
 
 const IGNORED: TakeReply = () => {};
-/** Scripts by their texts are remembered, so every member runs them. */
+/** In log version 1, scripts by their texts are run by every member, which remembers them. */
 const BY_DIGEST = "evalsha";
-const OF_SCRIPT = { protocol: 2, noTouch: false } as const;
+const OF_SCRIPT = { protocol: 2, noTouch: false, isRead: false } as const;
+/** Stops a feed after the command that returns it. */
+const INTERRUPTED: LaterReply = Promise.resolve(() => {});
 const MINUS = 45;
 const TEXT = new TextEncoder();
+
+interface Missing {
+  readonly wish: KeyWish;
+  readonly wanted: Wanted;
+}
 
 export class UnitRunner {
   readonly #store: EmbeddedStore;
@@ -54,13 +61,22 @@ export class UnitRunner {
   onError: HearError = () => {};
   /** Whether somebody wants the replies to what runs. */
   #isHeard = false;
+  /** Whether the running unit only reads, and what collects its replies if it is a transaction. */
+  #isRead = false;
+  #collector: ReplyCollector | undefined;
   /** What the last command would wait for. */
-  #missing: { readonly wish: KeyWish; readonly wanted: Wanted } | undefined;
+  #missing: Missing | undefined;
   /** Of the entry that is applied, and how many were run. */
   #scripts: EntryScripts | undefined;
   #scriptsDone = 0;
+  /** Handles the commands that run Lua, in log version 2. Undefined while they only read. */
+  #run: ScriptRun | undefined;
+  #sharesReplies = false;
+  /** The command at which the last feed was interrupted. */
+  #unfinished: { readonly name: string; readonly steps: RunSteps<Uint8Array> } | undefined;
   /** Does what scripts have written. */
   #within: UnitRunner | undefined;
+  #isWithin = false;
   /** Undefined: commands that go over very much are done in one go. */
   #slicer: Slicer | undefined;
 
@@ -91,25 +107,35 @@ export class UnitRunner {
   setScripts(scripts: EntryScripts | undefined): void {
     this.#scripts = scripts;
     this.#scriptsDone = 0;
-    const { lua } = (this.#store.scripts as Scripts | undefined) ?? {};
+    const { lua } = this.#lua ?? {};
     if (lua !== undefined) lua.notesWrites = scripts?.noted !== undefined;
   }
 
-  /** Runs all of a unit; `take` gets the replies, and its `ends` become theirs. Of the attempt of a client that may wait (BLPOP …), returns what for; undefined: nothing. */
-  run(unit: Unit, take: TakeReply = IGNORED): KeyWish | undefined {
+  /**
+   * Runs all of a unit; `take` gets the replies, and its `ends` become theirs. Only scripts make it
+   * pause. Of the attempt of a client that may wait (BLPOP …), returns what for; undefined: nothing.
+   */
+  *steps(unit: Unit, take: TakeReply = IGNORED): RunSteps<KeyWish | undefined> {
     const { waits } = this.#store;
     const transaction = unit.isTransaction ? decodeTransaction(unit.bytes) : undefined;
-    const { lua } = (this.#store.scripts as Scripts | undefined) ?? {};
+    const { lua } = this.#lua ?? {};
     if (lua !== undefined) lua.rights.isFull = unit.isFull === true;
     this.#missing = undefined;
     this.#isHeard = take !== IGNORED;
+    this.#run = unit.isRead ? undefined : this.#scripts?.run;
+    this.#sharesReplies = !this.#isHeard || transaction?.once !== undefined;
     // Nobody is served in between.
-    const missing = waits.asOne(() => {
-      if (transaction !== undefined) this.#runTransaction(unit, transaction, take);
+    waits.hold(true);
+    try {
+      if (transaction !== undefined) yield* this.#runTransaction(unit, transaction, take);
       else if (unit.isEviction === true) this.#evict(unit, take);
-      else this.#feed(unit, unit.database, unit.bytes, take);
-      return this.#missing;
-    });
+      else yield* this.#feedAll(unit, unit.database, unit.bytes, take);
+    } finally {
+      waits.hold(false);
+      this.#run = undefined;
+    }
+    // The type checker does not see that the feed sets it.
+    const missing = this.#missing as Missing | undefined;
     const waiter = transaction?.waiter;
     if (waiter !== undefined) {
       // Who has found nothing may have noted that it asked, which is nothing for others, and would go on for ever.
@@ -124,7 +150,7 @@ export class UnitRunner {
    * Runs what changes nothing. The reply to a command that goes over very much comes later and part by part, and what is behind that command was
    * not run.
    */
-  read(unit: Unit, take: TakeReply, slicer: Slicer): FeedOutcome {
+  read(unit: Unit, take: TakeReply, slicer: Slicer | undefined): FeedOutcome {
     this.#slicer = slicer;
     this.#isHeard = true;
     try {
@@ -148,7 +174,7 @@ export class UnitRunner {
     }
   }
 
-  #runTransaction(unit: Unit, transaction: StrictTransaction, take: TakeReply): void {
+  *#runTransaction(unit: Unit, transaction: StrictTransaction, take: TakeReply): RunSteps<void> {
     const { watched, commands, watch, release, once, resume } = transaction;
     const before = once && this.numbered.replyTo(once.series, once.number);
     if (resume !== undefined || before !== undefined) {
@@ -166,11 +192,13 @@ export class UnitRunner {
       take(encodeReplies(undefined));
       return;
     }
-    const replies = commands.map(({ database, request }) => {
-      const parts: Uint8Array[] = [];
-      this.#feed(unit, database, request, (bytes) => parts.push(bytes.slice()));
-      return joined(parts);
-    });
+    // A remembered reply is part of the state, so it must not depend on this member's settings.
+    const collector = new ReplyCollector(once ? MAX_REPLY_BYTES : this.#store.replyLimitBytes);
+    const replies: Uint8Array[] = [];
+    for (const { database, request } of commands) {
+      yield* this.#feedAll(unit, database, request, collector.take, collector);
+      replies.push(joined(collector.end()));
+    }
     // A command that only claims its number has no reply here.
     if (once !== undefined) this.numbered.remember(once.series, once.number, joined(replies));
     take(encodeReplies(replies));
@@ -193,12 +221,41 @@ export class UnitRunner {
     return made === undefined ? "" : `made ${made}`;
   }
 
-  #feed(
-    { protocol, noTouch, ends }: Pick<Unit, "protocol" | "noTouch" | "ends">,
+  /** Feeds requests, and goes on after each script that interrupts the feed. */
+  *#feedAll(
+    unit: Unit,
     database: number,
     requests: Uint8Array,
     take: TakeReply,
+    collector?: ReplyCollector,
+  ): RunSteps<void> {
+    for (let rest = requests; rest.length !== 0; ) {
+      const { consumed } = this.#feed(unit, database, rest, take, collector);
+      const unfinished = this.#unfinished;
+      if (unfinished === undefined) return;
+      this.#unfinished = undefined;
+      let reply = yield* unfinished.steps;
+      if (reply.length > this.#leftBytes) {
+        reply = TEXT.encode(`-${this.#textOf(tooLong(this.#leftBytes), unfinished.name)}\r\n`);
+      }
+      // A script that was suspended has released the table.
+      this.#store.hold(true);
+      this.#store.afterCommand();
+      if (this.#isHeard && reply[0] === MINUS) this.onError(reply, unfinished.name);
+      take(reply);
+      rest = rest.subarray(consumed);
+    }
+  }
+
+  #feed(
+    { protocol, noTouch, ends, isRead }: Pick<Unit, "protocol" | "noTouch" | "ends" | "isRead">,
+    database: number,
+    requests: Uint8Array,
+    take: TakeReply,
+    collector?: ReplyCollector,
   ): FeedOutcome {
+    this.#isRead = isRead;
+    this.#collector = collector;
     const client = this.#client;
     const { words } = this.#store.memory;
     const at = client.kernelConnection >>> 2;
@@ -226,32 +283,28 @@ export class UnitRunner {
     const store = this.#store;
     const before = reply.length;
     let name = "";
-    reply.limitBytes = MAX_REPLY_BYTES;
+    const limitBytes = this.#leftBytes;
     try {
+      if (this.#isWithin && this.#lua!.applyEffect(args, this.#client)) {
+        store.memory.words[(this.#client.kernelConnection >>> 2) + 1] = this.#client.database;
+        return undefined;
+      }
       const row = this.#table.find(args);
       name = row.fullName;
       if (!fitsArity(row.facts, args.length)) throw wrongArity(name);
+      reply.limitBytes = this.#isRead || mayStopEarly(row) ? limitBytes : MAX_REPLY_BYTES;
       store.countsAccesses = !this.#client.noTouch || name === "touch";
       store.countsHits = row.reads;
-      if (name === BY_DIGEST && this.#hasWritten()) return undefined;
-      const call = this.#call.of(this.#client, args, reply);
-      call.run(row.keyspace!);
-      if (call.work !== undefined) {
-        const { work } = call;
-        const slicer = this.#slicer;
-        if (slicer !== undefined) {
-          const textOf = (error: unknown): string => {
-            const text = this.#textOf(error, name, reply);
-            this.onError(TEXT.encode(`-${text}`), name);
-            return text;
-          };
-          return new SlicedReply({ slicer, work, reply, textOf }).begin(reply);
-        }
-        runNow(work.steps(reply));
+      if (this.#run !== undefined && LUA_COMMANDS.has(name)) {
+        const later = this.#perform(this.#run, row, args, reply);
+        if (later !== undefined) return later;
+      } else if (name !== BY_DIGEST || !this.#hasWritten()) {
+        const later = this.#runCommand(row, args, reply);
+        if (later !== undefined) return later;
       }
-      if (call.wish !== undefined) this.#hasFoundNothing(call.wish, args, reply);
+      if (reply.length - before > limitBytes) throw tooLong(limitBytes);
     } catch (error) {
-      reply.errorInstead(before, this.#textOf(error, name, reply));
+      reply.errorInstead(before, this.#textOf(error, name));
     } finally {
       store.countsAccesses = true;
       store.countsHits = false;
@@ -262,6 +315,90 @@ export class UnitRunner {
     return undefined;
   }
 
+  #runCommand(row: CommandRow, args: Arguments, reply: RespWriter): LaterReply | undefined {
+    const call = this.#call.of(this.#client, args, reply);
+    call.run(row.keyspace!);
+    const { work } = call;
+    const slicer = this.#slicer;
+    if (work !== undefined && slicer !== undefined) {
+      const textOf = (error: unknown): string => {
+        const text = this.#textOf(error, row.fullName);
+        this.onError(TEXT.encode(`-${text}`), row.fullName);
+        return text;
+      };
+      return new SlicedReply({ slicer, work, reply, textOf }).begin(reply);
+    }
+    if (work !== undefined) runNow(work.steps(reply));
+    if (call.wish !== undefined) this.#hasFoundNothing(call.wish, args, reply);
+    return undefined;
+  }
+
+  /** Hands a command that runs Lua to the entry's run. Interrupts the feed if the run pauses. */
+  #perform(
+    run: ScriptRun,
+    row: CommandRow,
+    args: Arguments,
+    reply: RespWriter,
+  ): LaterReply | undefined {
+    const { fullName: name } = row;
+    if (name === "eval") this.#remember(args);
+    const { protocol, database } = this.#client;
+    const steps = run.perform({
+      ...{ protocol, database, isFunction: name.startsWith("fcall") },
+      sharesReply: this.#sharesReplies,
+      execute: (own) => this.#startLua(row, args, own),
+      write: (commands, selected) => this.#write(commands, selected),
+    });
+    const first = steps.next();
+    if (first.done === true) {
+      reply.raw(first.value);
+      return undefined;
+    }
+    this.#unfinished = { name, steps: continued(first.value, steps) };
+    return INTERRUPTED;
+  }
+
+  /** Every member remembers the script of EVAL, whether it runs it or not. */
+  #remember(args: Arguments): void {
+    try {
+      this.#lua?.load(args, 1);
+    } catch (error) {
+      // The runner meets the same error again, and replies with it.
+      if (!(error instanceof CommandError)) throw error;
+    }
+  }
+
+  /** See LuaCommand.execute(). */
+  #startLua(row: CommandRow, args: Arguments, reply: RespWriter): Steps | undefined {
+    const fail = (error: unknown) => reply.errorInstead(0, this.#textOf(error, row.fullName));
+    reply.limitBytes = MAX_REPLY_BYTES;
+    const call = this.#call.of(this.#client, args, reply);
+    try {
+      call.run(row.keyspace!);
+    } catch (error) {
+      fail(error);
+      return undefined;
+    }
+    return call.work && catching(call.work.steps(reply), fail);
+  }
+
+  /** See LuaCommand.write(). */
+  #write(commands: Uint8Array, database: number): number {
+    this.#within ??= new UnitRunner(this.#store, this.#table, this.#log);
+    this.#within.#isWithin = true;
+    this.#within.#feed(OF_SCRIPT, database, commands, IGNORED);
+    return this.#within.#client.database;
+  }
+
+  /** Bytes that the reply of the running command may have. */
+  get #leftBytes(): number {
+    return this.#collector?.leftBytes ?? this.#store.replyLimitBytes;
+  }
+
+  get #lua(): LogScripts | undefined {
+    return this.#store.scripts as LogScripts | undefined;
+  }
+
   #hasFoundNothing(wish: KeyWish, args: Arguments, reply: RespWriter): void {
     const keys = wish.keys.map((index) => args.bytes(index));
     const wanted = { database: this.#client.database, keys, type: wish.type, group: wish.group };
@@ -269,36 +406,51 @@ export class UnitRunner {
     replyNothing(reply, wish);
   }
 
-  /** Does what the next script has written, where that is known; whether it is. */
+  /** Log version 1: does what the next script has written, where that is known; whether it is. */
   #hasWritten(): boolean {
-    const store = this.#store;
-    const { lua } = (store.scripts as Scripts | undefined) ?? {};
+    const { lua } = this.#lua ?? {};
     const writes = this.#scripts?.told?.[this.#scriptsDone];
     // Who listens to commands hears those of scripts, too.
-    if (writes === undefined || lua === undefined || store.watch !== undefined) {
+    if (writes === undefined || lua === undefined || this.#store.watch !== undefined) {
       lua?.forgetWrites();
       return false;
     }
     lua.drawSeed();
-    if (writes.length === 0) return true;
-    this.#within ??= new UnitRunner(store, this.#table, this.#log);
-    this.#within.#feed(OF_SCRIPT, this.#client.database, writes, IGNORED);
+    if (writes.length !== 0) this.#write(writes, this.#client.database);
     return true;
   }
 
   #noteScript(): void {
     this.#scriptsDone++;
-    this.#scripts?.noted?.push((this.#store.scripts as Scripts | undefined)?.lua.takeWrites());
+    this.#scripts?.noted?.push(this.#lua?.lua.takeWrites());
   }
 
-  #textOf(error: unknown, command: string, reply: RespWriter): string {
+  #textOf(error: unknown, command: string): string {
+    if (error instanceof WebAssembly.RuntimeError) throw error;
     if (error instanceof CommandError) return error.message;
-    if (error instanceof ReplyTooLong) return replyTooLong(reply);
+    if (error instanceof ReplyTooLong) {
+      const limitBytes = this.#collector?.limitBytes ?? this.#store.replyLimitBytes;
+      return replyTooLong({ limitBytes });
+    }
     if (error instanceof OutOfMemory) return `${error.code} ${error.message}`;
     const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
     this.#log.error(`a command failed because of an internal error: ${detail}`, { command });
     return internalError(command);
   }
+}
+
+function* catching(steps: Steps, fail: (error: unknown) => void): Steps {
+  try {
+    yield* steps;
+  } catch (error) {
+    fail(error);
+  }
+}
+
+/** Steps whose first pause has already been taken from them. */
+function* continued<Result>(first: Pause, steps: RunSteps<Result>): RunSteps<Result> {
+  yield first;
+  return yield* steps;
 }
 
 /** One behind the other; the only one as it is. */

@@ -14,16 +14,21 @@ import { MemoryPersistence } from "../../src/store/memory-persistence.ts";
 import { Border } from "../../src/strict/border.ts";
 import { StrictStore } from "../../src/strict/disk/strict-store.ts";
 import { addLogScripts } from "../../src/strict/scripts.ts";
+import { breadth } from "../breadth.ts";
 import { type Change, Mutants } from "../unit/mutant.ts";
 
 const SEEDS = 30;
+/** Seeds of the histories that must pass. The controls search more. */
+const RUNS = breadth(8, SEEDS);
 
 const addScripts = (store: EmbeddedStore, log: Logger): void =>
   void addLogScripts(store, log, new Border(new Set()), loadLua);
 
+const LEDGER = { addScripts, hasLedger: true, durationMs: 2000 };
+
 it("are linearizable while members join and leave, and end equal", async () => {
   const met = new Set<string>();
-  for (let seed = 1000; seed < 1000 + SEEDS; seed++) {
+  for (let seed = 1000; seed < 1000 + RUNS; seed++) {
     const durable = seed % 2 === 0;
     const options = { seed: String(seed), makeKernel: loadTypes, durable, changes: true };
     const { problems, changes } = await runStrict(options);
@@ -35,7 +40,7 @@ it("are linearizable while members join and leave, and end equal", async () => {
 
 it("are linearizable, and end equal", async () => {
   let taken = 0;
-  for (let seed = 1000; seed < 1000 + SEEDS; seed++) {
+  for (let seed = 1000; seed < 1000 + RUNS; seed++) {
     const durable = seed % 2 === 0;
     const { problems, states } = await runStrict({
       seed: String(seed),
@@ -50,7 +55,7 @@ it("are linearizable, and end equal", async () => {
 }, 240_000);
 
 it("are linearizable with scripts, and end equal", async () => {
-  for (let seed = 1000; seed < 1000 + 2 * SEEDS; seed++) {
+  for (let seed = 1000; seed < 1000 + 2 * RUNS; seed++) {
     const options = { seed: String(seed), makeKernel: loadTypes, durable: seed % 2 === 0 };
     const { problems } = await runStrict({ ...options, addScripts, durationMs: SHORT_MS });
     expect(problems, `seed ${seed}`).toEqual([]);
@@ -58,65 +63,80 @@ it("are linearizable with scripts, and end equal", async () => {
 }, 240_000);
 
 it("are linearizable with hashes, lists and transactions while clocks jump and disks are full", async () => {
-  for (let seed = 1000; seed < 1000 + SEEDS; seed++) {
+  for (let seed = 1000; seed < 1000 + RUNS; seed++) {
     const options = { seed: String(seed), makeKernel: loadTypes, durable: true, isWide: true };
     expect((await runStrict(options)).problems, `seed ${seed}`).toEqual([]);
   }
 }, 240_000);
 
-const BROKEN: Record<string, Change & Partial<Record<"changes" | "scripts" | "isWide", boolean>>> =
-  {
-    "the time of the log is the wall clock of the leader": {
-      ...{ isWide: true, file: "strict/log-clock.ts" },
-      from: "if (this.#isOld) this.#time = Math.max",
-      to: "if (true) this.#time = Math.max",
-    },
-    "members do what the scripts of another entry have written": {
-      ...{ scripts: true, file: "strict/script-writes.ts" },
-      from: "if (first.at.index === index && first.at.term === term) scripts",
-      to: "scripts",
-    },
-    "voters before and after a change decide separately": {
-      ...{ changes: true, file: "raft/configuration.ts" },
-      from: "const outgoing = added + removed > 1 ? from.voters : [];",
-      to: "const outgoing: readonly NodeId[] = [];",
-    },
-    "followers elect another leader while a lease holds": {
-      file: "raft/lease.ts",
-      from: "return this.#terms !== undefined && this.#terms.now() < this.#until;",
-      to: "return false;",
-    },
-    "a leader answers reads without a lease": {
-      file: "strict/member.ts",
-      from: "this.#parts.machine.index >= this.#leader.leadsFrom && raft.holdsLease;",
-      to: "true;",
-    },
-    "a state comes without what was done for whom": {
-      file: "strict/machine.ts",
-      from: "this.#sessions = sessions;",
-      to: "",
-    },
-    "an entry happens at another time on each member": {
-      file: "strict/machine.ts",
-      from: "this.#time = Math.max(this.#time, entry.time);",
-      to: "this.#time = Math.max(this.#time, entry.time) + Math.floor(Math.random() * 3);",
-    },
-    "a state stands for more than was applied": {
-      file: "strict/machine.ts",
-      from: "this.#digests.fill(0);\n        this.#noteIndex(index);",
-      to: "this.#digests.fill(0);\n        this.#noteIndex(index + 1);",
-    },
-    "each member draws random numbers of its own": {
-      file: "strict/machine.ts",
-      from: "randomSeed(BigInt(index));",
-      to: "randomSeed(BigInt(Math.floor(Math.random() * 2 ** 50)));",
-    },
-    "batches are done whenever they come": {
-      file: "strict/machine.ts",
-      from: 'if (turn !== "now" || live === undefined) return turn;',
-      to: "if (live === undefined) return turn;",
-    },
-  };
+it("keep the replies of scripts that see what differs between members", async () => {
+  for (let seed = 1000; seed < 1000 + RUNS; seed++) {
+    const options = { seed: String(seed), makeKernel: loadTypes, durable: seed % 2 === 0 };
+    const { problems } = await runStrict({ ...options, ...LEDGER });
+    expect(problems, `seed ${seed}`).toEqual([]);
+  }
+}, 240_000);
+
+it("show that log version 1 lets such scripts make members differ", async () => {
+  const run = await runStrict({ seed: "1000", makeKernel: loadTypes, ...LEDGER, maxLogVersion: 1 });
+  expect(run.problems).toContainEqual(expect.stringMatching(/^member \d has .* for v\d+, not /));
+});
+
+const BROKEN: Record<
+  string,
+  Change & Partial<Record<"changes" | "scripts" | "isWide" | "isOld", boolean>>
+> = {
+  "the time of the log is the wall clock of the leader": {
+    ...{ isWide: true, file: "strict/log-clock.ts" },
+    from: "if (this.#isOld) this.#time = Math.max",
+    to: "if (true) this.#time = Math.max",
+  },
+  "members do what the scripts of another entry have written": {
+    ...{ scripts: true, isOld: true, file: "strict/script-writes.ts" },
+    from: "if (first.at.index === index && first.at.term === term) scripts",
+    to: "scripts",
+  },
+  "voters before and after a change decide separately": {
+    ...{ changes: true, file: "raft/configuration.ts" },
+    from: "const outgoing = added + removed > 1 ? from.voters : [];",
+    to: "const outgoing: readonly NodeId[] = [];",
+  },
+  "followers elect another leader while a lease holds": {
+    file: "raft/lease.ts",
+    from: "return this.#terms !== undefined && this.#terms.now() < this.#until;",
+    to: "return false;",
+  },
+  "a leader answers reads without a lease": {
+    file: "strict/member.ts",
+    from: "this.#parts.machine.index >= this.#leader.leadsFrom && raft.holdsLease;",
+    to: "true;",
+  },
+  "a state comes without what was done for whom": {
+    file: "strict/machine.ts",
+    from: "this.#sessions = sessions;",
+    to: "",
+  },
+  "an entry happens at another time on each member": {
+    file: "strict/machine.ts",
+    from: "this.#time = Math.max(this.#time, entry.time);",
+    to: "this.#time = Math.max(this.#time, entry.time) + Math.floor(Math.random() * 3);",
+  },
+  "a state stands for more than was applied": {
+    file: "strict/machine.ts",
+    from: "this.unlogged.restore(unlogged);\n        this.#noteIndex(index);",
+    to: "this.unlogged.restore(unlogged);\n        this.#noteIndex(index + 1);",
+  },
+  "each member draws random numbers of its own": {
+    file: "strict/machine.ts",
+    from: "randomSeed(BigInt(index));",
+    to: "randomSeed(BigInt(Math.floor(Math.random() * 2 ** 50)));",
+  },
+  "batches are done whenever they come": {
+    file: "strict/machine.ts",
+    from: 'if (batch !== undefined && turn === "now")',
+    to: "if (batch !== undefined)",
+  },
+};
 
 describe("show that", () => {
   const mutants = new Mutants("strict");
@@ -127,16 +147,18 @@ describe("show that", () => {
     async (rule) => {
       const mutant = await mutants.load(BROKEN[rule]!, "sim/strict/strict-run.ts");
       const run = mutant.runStrict as typeof runStrict;
-      const { changes = false, scripts = false, isWide = false } = BROKEN[rule]!;
+      const { changes = false, scripts = false, isWide = false, isOld = false } = BROKEN[rule]!;
       let found = 0;
       for (let seed = 1000; seed < 1000 + 2 * SEEDS && found === 0; seed++) {
         const durable = seed % 2 === 0;
         const options = { seed: String(seed), makeKernel: loadTypes, durable, changes, isWide };
-        const report = await run({ ...options, ...(scripts && { addScripts }) }).catch(
-          (error: unknown) => ({
-            problems: [String(error)],
-          }),
-        );
+        const report = await run({
+          ...options,
+          ...(scripts && { addScripts }),
+          ...(isOld && { maxLogVersion: 1 }),
+        }).catch((error: unknown) => ({
+          problems: [String(error)],
+        }));
         found += report.problems.length;
       }
       expect(found).toBeGreaterThan(0);

@@ -96,7 +96,7 @@ export interface StrictDoor extends AgreedDatabases {
     session: Session,
     row: StrictRow,
     args: Arguments,
-    clients: Pick<ClientRegistry, "setWaiting">,
+    clients: Pick<ClientRegistry, "setWaiting" | "get">,
   ): LaterReply;
   /** Series of numbered writes that all members remember; undefined: only some databases are strict, and each member remembers its own. */
   readonly series: StrictSeries | undefined;
@@ -108,6 +108,8 @@ export interface StrictDoor extends AgreedDatabases {
   ): Promise<Uint8Array>;
   /** SCRIPT EXISTS, FLUSH, LOAD and SHOW, which are about the scripts that all members know. */
   manageScripts(session: Session, args: Arguments): LaterReply;
+  /** SCRIPT KILL or FUNCTION KILL. Replies when the script has ended on this member. */
+  killScript(isFunction: boolean): LaterReply;
   /** Who wants to know what commands do to the keys of these databases; undefined: nobody. */
   keyWatch: CommandWatch<EmbeddedStore> | undefined;
   /** Calls `hear` with each message that a script of theirs publishes: every member has its own clients hear it. */

@@ -2,6 +2,7 @@
  * One history of strict databases in virtual time: clients at all members use a register, a counter and a lock while members crash, stand still and
  * lose their disks and links. Then everything heals, what was answered is held against what can have been, and all members must have the same state.
  */
+import { latin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import { CommandTable } from "../../doors/resp/command-table.ts";
@@ -15,6 +16,7 @@ import { tableDigest } from "../../store/replication/table-digest.ts";
 import { StrictStore } from "../../strict/disk/strict-store.ts";
 import { StrictMachine } from "../../strict/machine.ts";
 import { StrictMember } from "../../strict/member.ts";
+import { functionInLog } from "../../strict/scripts.ts";
 import { Units } from "../../strict/units.ts";
 import { SimDisk } from "../disk.ts";
 import { ComingAndGoing } from "../group/coming-and-going.ts";
@@ -23,6 +25,7 @@ import { type Operation, whyNotLinearizable } from "../group/linearizable.ts";
 import type { SimProcess } from "../process.ts";
 import type { Random } from "../random.ts";
 import { DRAWN, NOTHING_DRAWN, REQUESTS, type Requests, WIDE, WITH_SCRIPTS } from "./requests.ts";
+import { type HeldLedger, ScriptLedger } from "./script-ledger.ts";
 import { answerOf, unitOf } from "./units.ts";
 
 export interface StrictRunOptions {
@@ -32,6 +35,10 @@ export interface StrictRunOptions {
   readonly durationMs?: number;
   /** Has a table run scripts; clients send some then. Left out: there are none. */
   readonly addScripts?: (store: EmbeddedStore, log: Logger) => void;
+  /** Whether some of these scripts store what only one member can see: see ScriptLedger. */
+  readonly hasLedger?: boolean;
+  /** The newest log version that members support; left out: the latest. */
+  readonly maxLogVersion?: number;
   /** Whether members have disks. */
   readonly durable?: boolean;
   /** See --fsync: "always" if left out. Members lose their power, too, one at a time. */
@@ -71,6 +78,8 @@ const LOG_BYTES = 8 * 1024;
 const FAULTS = ["crash", "pause", "pause", "cut", "cut", "power"];
 /** How far a clock jumps. */
 const JUMP_MS = 120_000;
+/** Replies that leave open what the command has done. */
+const UNKNOWN = /unknown|is lost/;
 const TEXT = new TextEncoder();
 
 export async function runStrict(options: StrictRunOptions): Promise<StrictRunReport> {
@@ -87,7 +96,8 @@ class StrictRun {
   readonly #requests: Requests;
   readonly #operations = new Map<string, Operation[]>();
   readonly #problems: string[] = [];
-  readonly #table = new CommandTable(commands, []);
+  readonly #table = new CommandTable([...commands, functionInLog], []);
+  readonly #ledger = new ScriptLedger();
   readonly #disks = new Map<string, SimDisk>();
   readonly #disksRandom: Random;
   #states = 0;
@@ -126,6 +136,7 @@ class StrictRun {
             store,
           },
           maxLogBytes: LOG_BYTES,
+          ...(options.maxLogVersion !== undefined && { maxLogVersion: options.maxLogVersion }),
         });
         const units = new Units({ member, machine, settings });
         this.#members.push(member);
@@ -236,6 +247,8 @@ class StrictRun {
     if (new Set(states).size > 1) {
       this.#problems.push(`members have different states: ${states.join(", ")}`);
     }
+    const stores = this.#group.members.map(({ name }) => this.#running.get(name)!.machine.store);
+    this.#problems.push(...this.#ledger.problemsIn(stores.map(ledgerIn)));
     // Digests say how often a collection was written, and not what is in it.
     const sets = this.#group.members.map(({ name }) =>
       setIn(this.#running.get(name)!.machine.store),
@@ -255,6 +268,7 @@ class StrictRun {
   }
 
   async #operate(node: GroupNode, random: Random): Promise<void> {
+    if (this.#options.hasLedger === true && random.chance(0.5)) return this.#note(node, random);
     const key = random.pick([...this.#operations.keys()]);
     const call = random.pick(this.#requests[key]!(`v${++this.#values}`));
     const begin = this.#group.world.nowMs;
@@ -263,12 +277,20 @@ class StrictRun {
     const given = this.#running.get(node.name)!.units.perform(unit);
     const reply = await Promise.race([given, node.gone.then(() => undefined)]);
     const answer = reply && answerOf(call, reply);
-    const isUnknown = answer === undefined || answer.includes("unknown") || /is lost/.test(answer);
+    const isUnknown = answer === undefined || UNKNOWN.test(answer);
     if (answer?.startsWith("-") && !isUnknown) return;
     if (isUnknown && isRead) return;
     const seen = call.words[0] === "SPOP" && answer !== NOTHING_DRAWN ? DRAWN : answer!;
     const answered = isUnknown ? undefined : { at: this.#group.world.nowMs, answer: seen };
     this.#operations.get(key)!.push({ call, begin, answered });
+  }
+
+  async #note(node: GroupNode, random: Random): Promise<void> {
+    const words = this.#ledger.request(`v${++this.#values}`, random);
+    const given = this.#running.get(node.name)!.units.perform(unitOf({ words }));
+    const reply = await Promise.race([given, node.gone.then(() => undefined)]);
+    const answer = reply && answerOf({}, reply);
+    if (answer !== undefined && !UNKNOWN.test(answer)) this.#ledger.answered(words, answer);
   }
 
   async #makeFaults(): Promise<void> {
@@ -332,6 +354,19 @@ class StrictRun {
   #pause(ms: number): Promise<void> {
     return new Promise((resolve) => this.#group.world.schedule(ms, "client", resolve));
   }
+}
+
+function ledgerIn(store: EmbeddedStore | undefined): HeldLedger {
+  if (store === undefined) return { notes: 0, entries: new Map() };
+  const database = store.databases[0]!;
+  const counter = database.peek(store.place(TEXT.encode("notes")));
+  const notes = counter === 0 ? 0 : Number(latin1(database.value(counter)));
+  const hash = new Elements(store, 0, store.place(TEXT.encode("ledger")));
+  const fields = hash.size === 0 ? [] : hash.read(0, hash.size);
+  return {
+    notes,
+    entries: new Map(fields.map(({ name, value }) => [latin1(name), latin1(value)])),
+  };
 }
 
 function setIn(store: EmbeddedStore | undefined): string {

@@ -8,7 +8,7 @@ const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();
 const MINUS = 45;
 
-export function unitOf({ words, isTwice = false }: Request): Unit {
+export function unitOf({ words, isTwice = false }: Pick<Request, "words" | "isTwice">): Unit {
   const request = encodeRequest(words.map((word) => ENCODER.encode(word)));
   const command = { database: 0, request };
   return {
@@ -19,7 +19,7 @@ export function unitOf({ words, isTwice = false }: Request): Unit {
 }
 
 /** Of a transaction: its replies, one behind the other. */
-export function answerOf({ isTwice }: Request, reply: Uint8Array): string {
+export function answerOf({ isTwice }: Pick<Request, "isTwice">, reply: Uint8Array): string {
   const replies = isTwice === true && reply[0] !== MINUS ? decodeReplies(reply)! : [reply];
   return replies.map((one) => DECODER.decode(one)).join("");
 }

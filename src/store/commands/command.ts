@@ -129,6 +129,8 @@ export interface CommandFacts {
   /** How nodes with Redis servers behind them treat it, where that differs from any other command. */
   readonly redisServer?: RedisServerFacts;
   readonly dynomite?: DynomiteFacts;
+  /** The log version from which on strict databases have it; left out: all have. */
+  readonly logVersion?: number;
   /** It only reads, and its reply changes with the time alone, also where no key expires. */
   readonly readsClock?: true;
   /** It is in the category @dangerous of Redis beside all with the flag `admin`: it can make a node slow, or tells much. */

@@ -93,6 +93,7 @@ export class Comparisons {
   /** Hashes the slices that are due. To be called whenever the data is that after a whole entry. */
   applied(): void {
     const { machine } = this.#parts;
+    if (!machine.isSettled) return;
     while (this.#ahead.length !== 0 && this.#ahead[0]!.index <= machine.index) {
       const comparison = this.#ahead.shift()!;
       if (comparison.index === machine.index && machine.store !== undefined) this.#hash(comparison);

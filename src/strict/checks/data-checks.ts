@@ -88,6 +88,18 @@ export class DataChecks {
     });
   }
 
+  /** To be called when this member has applied other writes of scripts than the log has agreed on. */
+  scriptsDiffer(index: LogIndex): void {
+    const { peers, log } = this.#parts;
+    if (this.isWrong || peers().length === 0) return;
+    this.#right = peers();
+    this.#comparisons.clear();
+    log.warn(
+      "This node has run a script whose writes were not committed, because another member took over. It copies the strict databases from another member.",
+      { entry: index },
+    );
+  }
+
   /** To be called when another member's state has replaced the one here. */
   replaced(): void {
     this.#right = undefined;

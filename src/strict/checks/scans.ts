@@ -54,6 +54,7 @@ interface Pass {
 export class Scans {
   readonly #parts: ScansParts;
   readonly #timers = new Map<Pace, Timer>();
+  #isStopped = false;
   /** The newest pass that was completed. All writes before its start are compared. */
   #completed: Pass | undefined;
   /** How long the last full scan took, in ms. Undefined: this leader has not completed one. */
@@ -67,6 +68,7 @@ export class Scans {
   }
 
   stop(): void {
+    this.#isStopped = true;
     for (const timer of this.#timers.values()) timer.cancel();
   }
 
@@ -82,6 +84,11 @@ export class Scans {
     const began = runtime.monotonic();
     if (!mayCompare() || (pace === RECENT && running === undefined && !this.#hasOldWrites(began))) {
       this.#after(WAIT_MS, pace, running);
+      return;
+    }
+    if (!machine.isSettled) {
+      const again = () => this.#isStopped || this.#step(pace, running);
+      machine.nextChance().then(() => this.#parts.guard(again));
       return;
     }
     const pass = running ?? this.#newPass(pace, began);

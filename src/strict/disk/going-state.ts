@@ -9,6 +9,8 @@ export interface GoingState {
   /** What it stands for comes behind this entry, or is it. */
   readonly from: LogIndex;
   readonly parts: Iterable<StatePart>;
+  /** What to wait for before end() may be called, and before asking again; undefined: nothing. */
+  delay?(): Promise<void> | undefined;
   /** Its last parts, and what it stands for with them; undefined: it is not wanted any more. */
   end(): { readonly parts: readonly StatePart[]; readonly snapshot: Snapshot } | undefined;
 }

@@ -16,6 +16,7 @@ import type { FsyncMode } from "../../store/disk/kept-table.ts";
 import type { Persistence } from "../../store/persistence.ts";
 import type { StatePart } from "../moving-state.ts";
 import { Slices, type SlicesRuntime } from "../slices.ts";
+import { FailedEntries } from "./failed-entries.ts";
 import { type FoundLog, readLog, writeBegin, writeHardState } from "./found-log.ts";
 import { type GoingState, standing } from "./going-state.ts";
 import { NotedLogs } from "./noted-logs.ts";
@@ -52,6 +53,7 @@ const UNSURE_END = ".unsure";
 
 export class StrictStore implements MemberStore {
   readonly #parts: StrictStoreParts;
+  readonly failedEntries: FailedEntries;
   readonly #noted: NotedLogs;
   readonly #records = new RecordWriter();
   #who: { id: NodeId; founders: Configuration; base: Snapshot } | undefined;
@@ -69,6 +71,7 @@ export class StrictStore implements MemberStore {
 
   constructor(parts: StrictStoreParts) {
     this.#parts = parts;
+    this.failedEntries = new FailedEntries(parts.disk);
     this.#noted = new NotedLogs(parts.persistence, parts.fullName);
   }
 
@@ -82,6 +85,7 @@ export class StrictStore implements MemberStore {
     const { disk, log, isAlone, acceptsLoss } = this.#parts;
     // The node ended while it wrote a state.
     for (const name of disk.names()) if (isDraft(name)) disk.remove(name);
+    this.failedEntries.load(acceptsLoss);
     if (acceptsLoss) await this.#takeBack();
     const earlier = await this.#loadEarlier();
     if (earlier !== undefined) return earlier;
@@ -360,6 +364,7 @@ export class StrictStore implements MemberStore {
         await new Promise<void>((done) => slices.goOn(done));
         slices.begin();
       }
+      for (let delay = state.delay?.(); delay !== undefined; delay = state.delay?.()) await delay;
       const end = state.end();
       if (end === undefined) {
         disk.remove(draft);

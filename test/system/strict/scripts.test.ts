@@ -143,10 +143,15 @@ it("who answers what a script has published is heard behind it, at every member"
     });
     await client.subscribe("talk");
   }
+  // A raw client takes one command at a time, and a message may come before the script's reply.
+  const ask = await connect(nodes[0]!);
   const rounds = 10;
   for (let round = 0; round < rounds; round++) {
-    await clients[0]!("EVAL", "return redis.call('PUBLISH', 'talk', ARGV[1])", "0", `ask ${round}`);
-    await until(() => heard.every((texts) => texts.length === 4 * (round + 1)));
+    await ask("EVAL", "return redis.call('PUBLISH', 'talk', ARGV[1])", "0", `ask ${round}`);
+    await until(
+      () => heard.every((texts) => texts.length === 4 * (round + 1)),
+      () => `the members have heard ${JSON.stringify(heard)}`,
+    );
   }
   for (const texts of heard) {
     const firsts = Array.from({ length: rounds }, (_, round) => texts[4 * round]);

@@ -17,13 +17,18 @@ const addScripts = (store: EmbeddedStore, log: Logger): void =>
 
 const WORLDS = [
   ["with scripts", { addScripts, durationMs: SHORT_MS }],
+  [
+    "with scripts that see what differs between members",
+    { addScripts, hasLedger: true, durationMs: SHORT_MS },
+  ],
+  ["with scripts of log version 1", { addScripts, maxLogVersion: 1, durationMs: SHORT_MS }],
   ["on disks", { durable: true }],
   ["while members join and leave", { changes: true }],
   ["in memory", { durable: false }],
   ["on disks that are synced every second", { durable: true, fsync: "everysec" }],
 ] as const;
 
-it.each(WORLDS.slice(0, breadth(3, WORLDS.length)))(
+it.each(WORLDS.slice(0, breadth(5, WORLDS.length)))(
   "are linearizable, and end equal: %s",
   async (_, disks) => {
     for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {

@@ -1,7 +1,6 @@
 // FUNCTION: libraries of functions in Lua.
 
 import { RespWriter } from "../../../../codec/resp-writer.ts";
-import { notBusy } from "../../../../scripts/not-busy.ts";
 import { CommandError } from "../../../../store/commands/command.ts";
 import type { LaterReply } from "../../feeder.ts";
 import {
@@ -10,7 +9,7 @@ import {
   type SessionCommand,
   subcommand,
 } from "../../session-command.ts";
-import { scriptsOf, strictFor } from "../script/family.ts";
+import { scriptsOf, strictFor, strictToKill } from "../script/family.ts";
 import { FUNCTION_ACTIONS, FUNCTION_READS } from "./actions.ts";
 
 const READS = { group: "scripting", flags: ["noscript"] } as const;
@@ -153,10 +152,11 @@ const kill = subcommand(
     summary: "Ends the function that takes long, unless it has written.",
   },
   (call: SessionCall) => {
-    // In a strict database, a function ends by itself before it takes long.
-    if (call.host.strict !== undefined && call.host.store.replicated) throw notBusy();
+    const strict = strictToKill(call);
+    if (strict !== undefined) return strict.killScript(true);
     scriptsOf(call).kill(true);
     call.reply.ok();
+    return undefined;
   },
 );
 

@@ -1,5 +1,6 @@
 // What SCRIPT and FUNCTION have in common.
 
+import { notBusy } from "../../../../scripts/not-busy.ts";
 import type { Scripts } from "../../../../scripts/scripts.ts";
 import { CommandError } from "../../../../store/commands/command.ts";
 import { NO_FUNCTIONS, runnerOf } from "../../../../store/commands/scripting/family.ts";
@@ -24,3 +25,10 @@ export const strictFor = ({
   session,
 }: Pick<SessionCall, "host" | "session">): StrictDoor | undefined =>
   strict?.covers(session.database) === true || store.replicated ? strict : undefined;
+
+/** The strict databases, if KILL concerns their script and not one that the node runs itself. */
+export function strictToKill({ host, inTransaction }: SessionCall): StrictDoor | undefined {
+  if (host.strict === undefined || host.scripts?.busyText !== undefined) return undefined;
+  if (inTransaction) throw notBusy();
+  return host.strict;
+}

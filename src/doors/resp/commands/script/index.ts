@@ -1,10 +1,10 @@
 // SCRIPT: what the node remembers of the scripts that clients have sent.
 
-import { notBusy } from "../../../../scripts/not-busy.ts";
 import { CommandError } from "../../../../store/commands/command.ts";
 import { container, type SessionCommand, subcommand } from "../../session-command.ts";
 import { SCRIPT_ACTIONS } from "./actions.ts";
-import { knownScripts, strictFor } from "./family.ts";
+import { knownScripts, strictFor, strictToKill } from "./family.ts";
+import { withRingFlush } from "./ring-flush.ts";
 
 const FAMILY = { group: "scripting", flags: ["noscript"] } as const;
 
@@ -60,7 +60,7 @@ const flush = subcommand(
     complexity: "O(N) where N is the number of scripts.",
     summary: "Forgets all scripts.",
   },
-  on("flush"),
+  withRingFlush(on("flush")),
 );
 
 const kill = subcommand(
@@ -72,10 +72,11 @@ const kill = subcommand(
     summary: "Ends the script that takes long, unless it has written.",
   },
   (call) => {
-    // In a strict database, a script ends by itself before it takes long.
-    if (call.host.strict !== undefined && call.host.store.replicated) throw notBusy();
+    const strict = strictToKill(call);
+    if (strict !== undefined) return strict.killScript(false);
     knownScripts(call).kill(false);
     call.reply.ok();
+    return undefined;
   },
 );
 

@@ -1,0 +1,42 @@
+/**
+ * Entries that this member could not apply: an endless script of log version 1, or a command that
+ * made the kernel trap. Replaying the log would meet such an entry at every start, so an empty file
+ * names it. A start with --accept-data-loss turns that into a lasting order to skip the entry.
+ */
+import type { Position } from "../../raft/position.ts";
+import type { Disk } from "../../store/disk/disk.ts";
+
+const FAILED = "strict-failed-";
+const SKIPPED = "strict-skipped-";
+
+const suffixOf = ({ index, term }: Position): string => `${index}-${term}`;
+
+export class FailedEntries {
+  readonly #disk: Disk;
+  readonly #skipped = new Set<string>();
+
+  constructor(disk: Disk) {
+    this.#disk = disk;
+  }
+
+  /** To be called at the start. */
+  load(acceptsLoss: boolean): void {
+    for (const name of this.#disk.names()) {
+      if (name.startsWith(SKIPPED)) this.#skipped.add(name.slice(SKIPPED.length));
+      if (!name.startsWith(FAILED) || !acceptsLoss) continue;
+      const suffix = name.slice(FAILED.length);
+      this.#disk.rename(name, SKIPPED + suffix);
+      this.#skipped.add(suffix);
+    }
+  }
+
+  isSkipped(entry: Position): boolean {
+    return this.#skipped.size !== 0 && this.#skipped.has(suffixOf(entry));
+  }
+
+  /** Throws RingletError DISK_FULL, DISK_FAILED. */
+  note(entry: Position): void {
+    const name = FAILED + suffixOf(entry);
+    if (!this.#disk.names().includes(name)) this.#disk.create(name).close();
+  }
+}

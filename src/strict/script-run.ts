@@ -1,0 +1,395 @@
+/**
+ * The scripts of one entry, on one member (log version 2). The member either runs them and records
+ * their outcome, or applies the outcome that another member has recorded. A runner whose outcome
+ * loses against another one changes over, if what it has written so far is part of the winner.
+ */
+import { Copies } from "../base/copies.ts";
+import { FieldWriter } from "../base/fields.ts";
+import { RespWriter } from "../codec/resp-writer.ts";
+import type { Position } from "../raft/position.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { runNow, type Steps } from "../store/slices/steps.ts";
+import { replyLost } from "./error.ts";
+import type { LoggedOutcome } from "./logged-outcome.ts";
+import {
+  decodePart,
+  encodePart,
+  type OutcomePart,
+  PART,
+  RECORD,
+  remainderOf,
+  type ScriptOutcome,
+  scriptsIn,
+} from "./outcome.ts";
+import { blockedTooLong, MS_PER_CHECK, maxBlockingMs } from "./script-time-limit.ts";
+import type { LogScripts, ScriptRecorder, Verdict } from "./scripts.ts";
+
+/** A command that runs Lua, as the unit runner hands it over. */
+export interface LuaCommand {
+  readonly isFunction: boolean;
+  readonly protocol: 2 | 3;
+  readonly database: number;
+  /** Whether other members need the reply: their client has sent it, or the state remembers it. */
+  readonly sharesReply: boolean;
+  /** Runs the command, and returns the remaining steps if it was suspended. Errors are replies. */
+  execute(reply: RespWriter): Steps | undefined;
+  /** Applies recorded writes, starting in `database`. Returns the database selected at the end. */
+  write(commands: Uint8Array, database: number): number;
+}
+
+/** What all runs of a member share. */
+export interface RunContext {
+  /** The name of this node. */
+  readonly self: string;
+  /** In ms of Runtime.monotonic(). */
+  now(): number;
+  /** busy-reply-threshold; 0: clients never get BUSY. */
+  thresholdMs(): number;
+  ceilingBytes(): number;
+  /** What the committed log has of the outcome of an entry. */
+  loggedOf(at: Position): LoggedOutcome | undefined;
+  /** Has a part put into the log. */
+  submit(part: OutcomePart): void;
+  readonly buffers: RunBuffers;
+}
+
+/** Memory that one run after the other uses. */
+export class RunBuffers {
+  records = new FieldWriter();
+  part = new FieldWriter();
+  readonly reply = new RespWriter();
+  readonly copies = new Copies();
+}
+
+/** Why a run has stopped for now: to let the event loop turn, or until the log has more. */
+export type Pause = "rest" | "wait";
+export type RunSteps<Result> = Generator<Pause, Result, void>;
+
+/** How long a member works on scripts before it returns to the event loop, in ms. */
+const SLICE_MS = 20;
+/** How often the runner reports to the log while a script writes little, in ms. */
+const REPORT_MS = 100;
+/** See PART.long, in ms. */
+const LONG_MS = 500;
+/** Records from this size on are submitted as a part. */
+const PART_BYTES = 256 * 1024;
+/** A script waits while more than this is submitted and not committed. */
+const MAX_UNCOMMITTED_BYTES = 8 * 1024 * 1024;
+/** Every member holds the writes of an entry in its log until the outcome is complete. */
+const MAX_WRITTEN_BYTES = 512 * 1024 * 1024;
+/** A script is aborted after this time in ms, or after so many thresholds if that is longer. */
+const MAX_SCRIPT_MS = 120_000;
+const MAX_SCRIPT_THRESHOLDS = 12;
+/** Random numbers of one entry start from its index; those after each script from here on. */
+const SEEDS_PER_ENTRY = 2n ** 24n;
+
+const NOTHING = new Uint8Array(0);
+const STAYS = "what it had written stays";
+const ABANDONED =
+  "ERR the script was aborted because the member that ran it was lost; nothing was written";
+const REPLY_LOST = new TextEncoder().encode(`-${replyLost().message}\r\n`);
+
+export class ScriptRun implements ScriptRecorder {
+  readonly at: Position;
+  /** 0 if this member only applies an outcome. */
+  readonly id: number;
+  /** The table has writes that the agreed outcome does not have. The run never ends then. */
+  isDiverged = false;
+  /** Whether it has been suspended, or has applied an outcome in several slices. */
+  isLong = false;
+  readonly #context: RunContext;
+  readonly #store: EmbeddedStore;
+  readonly #replaces: number;
+  readonly #abandoned: ReadonlySet<number> | undefined;
+  /** The scripts that are still to be applied, the next one last; undefined while it runs them. */
+  #agreed: ScriptOutcome[] | undefined;
+  /** The parts that it has recorded, and how many of them are known to be committed. */
+  readonly #parts: OutcomePart[] = [];
+  #committed = 0;
+  #writtenBytes = 0;
+  #reportedAt = Number.NEGATIVE_INFINITY;
+  #isRepeatable: boolean;
+  #sliceAt: number;
+  #checks = 0;
+  /** How many scripts have begun, and the state of the last one. */
+  #count = 0;
+  #startedAt = 0;
+  #usedAtStart: number | undefined;
+  #isFunction = false;
+  #hasWritten = false;
+  #isKilled = false;
+
+  /** `source`: the complete outcome to apply, or the id under which this member runs the scripts. */
+  constructor(
+    context: RunContext,
+    store: EmbeddedStore,
+    at: Position,
+    source: readonly OutcomePart[] | number,
+  ) {
+    this.#context = context;
+    this.#store = store;
+    this.at = at;
+    const isRunner = typeof source === "number";
+    const replaced = isRunner ? context.loggedOf(at) : undefined;
+    this.id = isRunner ? source : 0;
+    this.#agreed = isRunner ? undefined : scriptsIn(source).reverse();
+    this.#replaces = replaced?.latest?.run ?? 0;
+    this.#abandoned = replaced?.abandonedIfReplaced;
+    this.#isRepeatable = this.#replaces === 0;
+    this.#sliceAt = context.now();
+    context.buffers.records.clear();
+  }
+
+  /** Whether the log has chosen another member's run over this one. */
+  get hasLost(): boolean {
+    const logged = this.id === 0 ? undefined : this.#context.loggedOf(this.at);
+    const run = logged?.latest?.run;
+    if (run === undefined || run === this.id) return false;
+    return run !== this.#replaces || logged!.isComplete;
+  }
+
+  /** Aborts the script that is running, unless it has written. */
+  kill(script: number): void {
+    if (script === this.#count - 1) this.#isKilled = true;
+  }
+
+  /** Handles the next command of the entry that runs Lua. Returns its reply, valid until the next. */
+  *perform(command: LuaCommand): RunSteps<Uint8Array> {
+    const position = this.#count++;
+    let { database } = command;
+    let reply: Uint8Array | undefined;
+    if (this.#agreed === undefined && !this.hasLost) {
+      reply = yield* this.#record(command, position);
+      database = this.#scripts.lua.rights.database;
+    }
+    if (reply === undefined && this.#agreed === undefined) yield* this.#changeOver();
+    reply ??= yield* this.#apply(command, database);
+    // The runner has drawn random numbers that the others have not.
+    this.#store.types!.randomSeed(BigInt(this.at.index) * SEEDS_PER_ENTRY + BigInt(this.#count));
+    if (this.now() - this.#sliceAt >= SLICE_MS) {
+      this.#startedAt = 0;
+      this.#hasWritten = false;
+      yield* this.#rest();
+    }
+    return reply;
+  }
+
+  /** Ends the entry. Returns when the writes in the table are final. */
+  *end(): RunSteps<void> {
+    if (this.#agreed === undefined) {
+      this.#submit(PART.last | (this.#isRepeatable ? PART.repeatable : 0));
+      // Any member that runs repeatable scripts again gets the same outcome.
+      if (this.#isRepeatable) return;
+      while (!this.hasLost) {
+        if (this.#isCommitted()) return;
+        yield "wait";
+      }
+      yield* this.#changeOver();
+    }
+    if (this.#agreed!.length !== 0) yield* this.#diverge();
+  }
+
+  // ---- Running ---------------------------------------------------------------------------------
+
+  /** Returns the reply, or undefined if the run has lost before the script ended. */
+  *#record(command: LuaCommand, position: number): RunSteps<Uint8Array | undefined> {
+    const scripts = this.#scripts;
+    const { reply } = this.#context.buffers;
+    this.#hasWritten = false;
+    this.#startedAt = 0;
+    this.#usedAtStart = undefined;
+    this.#isFunction = command.isFunction;
+    this.#isKilled = false;
+    reply.clear();
+    reply.protocol = command.protocol;
+    if (this.#abandoned?.has(position) === true) reply.error(ABANDONED);
+    else {
+      scripts.beginRecording(this);
+      try {
+        const steps = command.execute(reply);
+        if (steps !== undefined && !(yield* this.#resume(steps))) return undefined;
+      } finally {
+        scripts.endRecording();
+      }
+    }
+    const bytes = reply.view();
+    this.#add(RECORD.reply, command.sharesReply ? bytes : NOTHING);
+    return bytes;
+  }
+
+  /** Runs a suspended script to its end. Returns false if it was aborted because the run has lost. */
+  *#resume(steps: Steps): RunSteps<boolean> {
+    const scripts = this.#scripts;
+    // The first step only announces that the script is suspended.
+    while (steps.next().done !== true) {
+      scripts.lua.flushWrites();
+      yield* this.#rest();
+      if (this.hasLost) {
+        scripts.abort(ABANDONED);
+        runNow(steps);
+        return false;
+      }
+      if (this.#isKilled && !this.#hasWritten) {
+        const kill = this.#isFunction ? "FUNCTION" : "SCRIPT";
+        scripts.abort(`ERR Script killed by user with ${kill} KILL...`);
+      }
+    }
+    return true;
+  }
+
+  *#rest(): RunSteps<void> {
+    this.isLong = true;
+    if (this.#agreed === undefined) {
+      this.#isRepeatable = false;
+      if (this.now() - this.#reportedAt >= REPORT_MS) this.#submit(this.#progress);
+    }
+    yield "rest";
+    while (this.#agreed === undefined && !this.hasLost && this.#isAheadOfLog()) yield "wait";
+    this.#sliceAt = this.now();
+    this.#checks = 0;
+  }
+
+  /** Flags of PART that tell the other members how the running script is doing. */
+  get #progress(): number {
+    const elapsedMs = this.#startedAt === 0 ? 0 : this.now() - this.#startedAt;
+    const thresholdMs = this.#context.thresholdMs();
+    return (
+      (elapsedMs >= LONG_MS ? PART.long : 0) |
+      (thresholdMs !== 0 && elapsedMs >= thresholdMs ? PART.busy : 0) |
+      (this.#isFunction ? PART.isFunction : 0) |
+      (this.#hasWritten ? PART.hasWritten : 0)
+    );
+  }
+
+  #add(tag: number, bytes: Uint8Array): void {
+    const { records } = this.#context.buffers;
+    records.u8(tag).bytes(bytes);
+    if (records.length < PART_BYTES) return;
+    this.#isRepeatable = false;
+    this.#submit(tag === RECORD.writes ? this.#progress : 0);
+  }
+
+  #submit(flags: number): void {
+    const { buffers, self } = this.#context;
+    const { records, copies } = buffers;
+    const isLast = (flags & PART.last) !== 0;
+    const head = {
+      ...{ at: this.at, run: this.id, replaces: this.#replaces, number: this.#parts.length, flags },
+      runner: isLast ? "" : self,
+    };
+    const part = decodePart(copies.of(encodePart(head, records.done(), buffers.part)));
+    if (records.length > 4 * PART_BYTES) {
+      buffers.records = new FieldWriter();
+      buffers.part = new FieldWriter();
+    } else records.clear();
+    this.#parts.push(part);
+    if (!isLast) this.#reportedAt = this.now();
+    this.#context.submit(part);
+  }
+
+  /** Replaces committed parts by the log's own, so that they are in memory only once. */
+  #noteCommitted(): void {
+    const logged = this.#context.loggedOf(this.at);
+    if (logged?.latest?.run !== this.id) return;
+    for (; this.#committed < logged.parts.length; this.#committed++) {
+      this.#parts[this.#committed] = logged.parts[this.#committed]!;
+    }
+  }
+
+  #isCommitted(): boolean {
+    this.#noteCommitted();
+    return this.#committed === this.#parts.length;
+  }
+
+  #isAheadOfLog(): boolean {
+    this.#noteCommitted();
+    const uncommitted = this.#parts.slice(this.#committed);
+    return uncommitted.reduce((sum, { bytes }) => sum + bytes.length, 0) > MAX_UNCOMMITTED_BYTES;
+  }
+
+  // ---- ScriptRecorder --------------------------------------------------------------------------
+
+  now(): number {
+    return this.#context.now();
+  }
+
+  check(canSuspend: boolean): Verdict {
+    const now = this.now();
+    this.#startedAt ||= now;
+    const end = this.#exceededLimit(now);
+    const blockedMs = Math.max(now - this.#sliceAt, ++this.#checks * MS_PER_CHECK);
+    if (end === undefined && blockedMs < SLICE_MS) return "goOn";
+    this.#isRepeatable = false;
+    if (end !== undefined) return { end };
+    if (canSuspend) return "suspend";
+    const limitMs = maxBlockingMs(this.#context.thresholdMs());
+    if (blockedMs < limitMs) return "goOn";
+    return {
+      end: blockedTooLong(limitMs, "in a library function such as table.sort or string.find"),
+    };
+  }
+
+  #exceededLimit(now: number): string | undefined {
+    const { thresholdMs, ceilingBytes } = this.#context;
+    const limitMs = Math.max(MAX_SCRIPT_MS, MAX_SCRIPT_THRESHOLDS * thresholdMs());
+    if (now - this.#startedAt >= limitMs) {
+      return `ERR the script was aborted after ${limitMs} ms, the most that a strict database allows; ${STAYS}`;
+    }
+    if (this.#writtenBytes > MAX_WRITTEN_BYTES) {
+      return `ERR the script was aborted after ${MAX_WRITTEN_BYTES} bytes of write commands, the most that a strict database allows; ${STAYS}`;
+    }
+    const used = this.#store.figure("usedBytes");
+    this.#usedAtStart ??= used;
+    if (used <= ceilingBytes() || used <= this.#usedAtStart) return undefined;
+    return `OOM the script was aborted because the data has reached --memory-ceiling; ${STAYS}`;
+  }
+
+  wrote(commands: Uint8Array): void {
+    this.#hasWritten = true;
+    this.note(commands);
+  }
+
+  note(command: Uint8Array): void {
+    this.#writtenBytes += command.length;
+    this.#add(RECORD.writes, command);
+  }
+
+  unrepeatable(): void {
+    this.#isRepeatable = false;
+  }
+
+  // ---- Applying --------------------------------------------------------------------------------
+
+  /** Waits for the winner's outcome, and goes on with what this member has not written of it. */
+  *#changeOver(): RunSteps<void> {
+    const { loggedOf, buffers } = this.#context;
+    const own = scriptsIn([...this.#parts, { records: buffers.records.done().slice() }]);
+    while (loggedOf(this.at)?.isComplete !== true) yield "wait";
+    const rest = remainderOf(scriptsIn(loggedOf(this.at)!.parts), own);
+    if (rest === undefined) yield* this.#diverge();
+    this.#agreed = rest!.reverse();
+    this.#sliceAt = this.now();
+  }
+
+  *#apply(command: LuaCommand, first: number): RunSteps<Uint8Array> {
+    const script = this.#agreed!.pop();
+    // The runner has met other scripts in the entry, so its state was another one before.
+    if (script === undefined) yield* this.#diverge();
+    const { writes, reply } = script!;
+    let database = first;
+    for (const [index, commands] of writes.entries()) {
+      if (index !== 0 && this.now() - this.#sliceAt >= SLICE_MS) yield* this.#rest();
+      database = command.write(commands, database);
+    }
+    return reply!.length === 0 ? REPLY_LOST : reply!;
+  }
+
+  *#diverge(): RunSteps<never> {
+    this.isDiverged = true;
+    for (;;) yield "wait";
+  }
+
+  get #scripts(): LogScripts {
+    return this.#store.scripts as LogScripts;
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * Parts of outcomes that this member has applied, or is recording, and has not yet seen in the
+ * committed log. The member submits them until it does, so an outcome outlives the leader that
+ * produced it. They are part of a copied state for the same reason.
+ */
+import type { LogIndex } from "../raft/position.ts";
+import { decodePart, type OutcomePart } from "./outcome.ts";
+
+interface Unlogged {
+  readonly part: OutcomePart;
+  /** When it was last submitted, in ms of Runtime.monotonic(). */
+  submittedAt: number;
+}
+
+/** How long a part may stay out of the committed log before it is submitted again, in ms. */
+const RESUBMIT_MS = 1000;
+/** Bytes of parts in one entry, unless a single part is longer. */
+const ENTRY_BYTES = 256 * 1024;
+const NEVER = Number.NEGATIVE_INFINITY;
+
+export class UnloggedOutcomes {
+  /** In the order of the log. */
+  #all: Unlogged[] = [];
+  /** Bytes of the parts that this member has recorded since it last submitted any. */
+  freshBytes = 0;
+
+  /** `submittedAt`: left out if no member has submitted the part yet. */
+  add(part: OutcomePart, submittedAt = NEVER): void {
+    this.#all.push({ part, submittedAt });
+    if (submittedAt === NEVER) this.freshBytes += part.bytes.length;
+  }
+
+  /** The first part that it has for an entry. */
+  of(index: LogIndex): OutcomePart | undefined {
+    const found = this.#all.find(({ part }) => part.at.index >= index)?.part;
+    return found?.at.index === index ? found : undefined;
+  }
+
+  /** The parts of the entries after `after`, up to `last`. */
+  between(after: LogIndex, last: LogIndex): OutcomePart[] {
+    const first = this.#all.findLastIndex(({ part }) => part.at.index <= after) + 1;
+    const parts = this.#all.slice(first).map(({ part }) => part);
+    return parts.filter(({ at }) => at.index <= last);
+  }
+
+  /** Drops the parts that no longer have to be submitted. */
+  remove(isDone: (part: OutcomePart) => boolean): void {
+    this.#all = this.#all.filter(({ part }) => !isDone(part));
+  }
+
+  /** What was submitted may be in no log, because the leader has changed. */
+  resubmitAll(): void {
+    for (const one of this.#all) one.submittedAt = NEVER;
+  }
+
+  /** Hands what is due to `submit`, entry by entry, until that returns false. */
+  submit(now: number, submit: (parts: readonly OutcomePart[]) => boolean): void {
+    this.freshBytes = 0;
+    const due = this.#all.filter(({ submittedAt }) => now - submittedAt >= RESUBMIT_MS);
+    for (let first = 0, end = 0; first < due.length; first = end) {
+      for (let bytes = 0; end < due.length && bytes < ENTRY_BYTES; end++) {
+        bytes += due[end]!.part.bytes.length;
+      }
+      const some = due.slice(first, end);
+      if (!submit(some.map(({ part }) => part))) return;
+      for (const one of some) one.submittedAt = now;
+    }
+  }
+
+  /** For the state as of the entry `last`. */
+  encode(last: LogIndex): Uint8Array[] {
+    return this.between(0, last).map(({ bytes }) => bytes);
+  }
+
+  restore(parts: readonly Uint8Array[]): void {
+    this.#all = parts.map((bytes) => ({ part: decodePart(bytes), submittedAt: NEVER }));
+  }
+}
