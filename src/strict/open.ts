@@ -89,7 +89,7 @@ export function openStrict(parts: OpeningParts): StrictDatabases | undefined {
   const store = storeOf(parts, isAlone({ links, who }));
   const member = new StrictMember({
     ...{ name: NAME, fullName: FULL_NAME, links: new OwnLinks(links, FULL_NAME, who) },
-    ...{ runtime, log, settings, who, machine, store },
+    ...{ runtime, log, settings, who, machine, store, traps },
   });
   node.ring?.keeper.followers.add({
     objectionTo: ({ lost, ...departure }) =>

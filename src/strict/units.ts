@@ -13,6 +13,7 @@ import type { StrictMachine } from "./machine.ts";
 import type { StrictMember } from "./member.ts";
 import { admissionLimit } from "./memory-limits.ts";
 import { type Asker, Replies } from "./replies.ts";
+import { NeedsLog } from "./script-time-limit.ts";
 
 /** What came of a unit. */
 export interface Done {
@@ -86,6 +87,14 @@ export class Units implements UnitTaker {
   }
 
   serve(client: SessionClient, unit: Unit, count: number): boolean | LongRead {
+    try {
+      return this.#serve(client, unit, count);
+    } catch (error) {
+      return this.#serve(client, throughLog(unit, error), count);
+    }
+  }
+
+  #serve(client: SessionClient, unit: Unit, count: number): boolean | LongRead {
     const { member } = this.#parts;
     if (this.#isLocal(unit)) return this.#send(client, this.#read(unit, this.#slicerNow()));
     const { hopeless } = member;
@@ -122,6 +131,14 @@ export class Units implements UnitTaker {
 
   /** Runs a unit of one request: its reply, or a promise of it. What goes wrong is the reply. */
   perform(unit: Unit): Uint8Array | Promise<Uint8Array> {
+    try {
+      return this.#perform(unit);
+    } catch (error) {
+      return this.#perform(throughLog(unit, error));
+    }
+  }
+
+  #perform(unit: Unit): Uint8Array | Promise<Uint8Array> {
     if (this.#isLocal(unit)) return this.#read(unit).slice();
     const { hopeless } = this.#parts.member;
     if (hopeless !== undefined) return this.errorReplies(notRun(hopeless), 1);
@@ -153,7 +170,7 @@ export class Units implements UnitTaker {
     try {
       await member.catchUp(this.#limits.requestTimeoutMs);
     } catch {
-      throw notRun(member.reason);
+      throw member.busy ?? notRun(member.reason);
     }
   }
 
@@ -178,8 +195,16 @@ export class Units implements UnitTaker {
   async #readLater(unit: Unit): Promise<Uint8Array> {
     // The bytes of a socket are there in this turn only.
     const kept = { ...unit, bytes: unit.bytes.slice() };
+    const { member } = this.#parts;
     await this.catchUp();
-    return this.#read(kept).slice();
+    try {
+      return await member.whenSettled(
+        () => this.#read(kept).slice(),
+        this.#limits.requestTimeoutMs,
+      );
+    } catch (error) {
+      return (await this.propose(throughLog(kept, error))).replies;
+    }
   }
 
   #read(unit: Unit, slicer?: Slicer): Uint8Array {
@@ -212,7 +237,7 @@ export class Units implements UnitTaker {
   /** Whether a unit is answered by what this member has, however old. */
   #isLocal({ isRead, reads }: Unit): boolean {
     const { machine, member } = this.#parts;
-    if (!isRead || reads !== "here") return false;
+    if (!isRead || reads !== "here" || !machine.isSettled) return false;
     return machine.store !== undefined && member.hasState && member.checks?.isWrong !== true;
   }
 
@@ -222,6 +247,12 @@ export class Units implements UnitTaker {
     if (!isRead || reads === "logged" || machine.store === undefined) return false;
     return (readsClock !== true && !machine.hasVolatile(database)) || member.age < FRESH_MS;
   }
+}
+
+/** Returns the unit for the log if `error` says that its script needs that. Throws any other. */
+function throughLog(unit: Unit, error: unknown): Unit {
+  if (error instanceof NeedsLog) return { ...unit, reads: "logged" };
+  throw error;
 }
 
 /** Requests of a client that came together. */
