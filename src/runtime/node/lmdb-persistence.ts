@@ -75,9 +75,9 @@ async function loadLmdb(): Promise<Lmdb> {
     const { code, message } = cause as NodeJS.ErrnoException;
     throw new RingletError(
       "LMDB_MISSING",
-      code === "ERR_MODULE_NOT_FOUND"
-        ? "keeping data needs the package lmdb, which is optional and is not installed: npm install lmdb"
-        : `keeping data needs the package lmdb, which cannot be loaded: ${message}`,
+      /MODULE_NOT_FOUND$/.test(code ?? "")
+        ? 'the data folder needs the native package lmdb, which was not found. Run "npm install lmdb" where the application runs. A bundle cannot contain it: keep "lmdb" external, or mark "ringlet" as external in the bundler'
+        : `the data folder needs the native package lmdb, which cannot be loaded (in a bundled application, mark "ringlet" as external): ${message}`,
       { cause },
     );
   }
