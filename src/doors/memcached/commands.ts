@@ -7,6 +7,7 @@ import type { MemcachedInvalid, MemcachedRequest } from "../../codec/memcached-m
 import { MAY_HAVE_CHANGED } from "../../ring/quorum/error-texts.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";
 import type { ItemOperation, ItemOutcome, StoreMode } from "../../store/items.ts";
+import { KernelTrap, TRAP_REPLY } from "../../store/kernel/trap-guard.ts";
 import type { Pause } from "../resp/pause.ts";
 import type { ServingState } from "../serving-state.ts";
 import { factsOf } from "./command-facts.ts";
@@ -113,7 +114,7 @@ export class MemcachedCommands {
   #textOf(error: unknown, command: string): string {
     if (error instanceof OutOfMemory) return "out of memory storing object";
     if (error instanceof ItemError) return error.message;
-    if (error instanceof WebAssembly.RuntimeError) throw error;
+    if (error instanceof KernelTrap) return TRAP_REPLY;
     const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
     this.#parts.log.error(`a memcached command failed because of an internal error: ${detail}`, {
       command,

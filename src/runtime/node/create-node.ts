@@ -41,6 +41,7 @@ import { listenTcp } from "./tcp.ts";
 import { dialPrograms } from "./tcp-transport.ts";
 import type { TicketKeysFile } from "./ticket-keys.ts";
 import type { TlsOptions } from "./tls.ts";
+import { ignoreTrapRejections } from "./trap-rejections.ts";
 
 /** A node that runs. Its commands go the way of a client's; errors and options are described at NodeClient. */
 export interface Node
@@ -256,6 +257,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     hasClosed = resolve;
   });
   const trapped = new Promise<unknown>((resolve) => traps.onTrap(resolve));
+  traps.onTrap(() => ignoreTrapRejections(closed));
   const close = () => {
     closing ??= traps
       .despiteTraps([

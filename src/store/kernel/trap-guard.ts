@@ -17,6 +17,10 @@ export class KernelTrap extends WebAssembly.RuntimeError {
   readonly code = "KERNEL_TRAP";
 }
 
+/** The error reply to a command that was running when the kernel trapped. */
+export const TRAP_REPLY =
+  "KERNEL_TRAP the node stops because its kernel trapped; the command may or may not have been stored";
+
 /** Exports that scripts.wasm imports. They stay unwrapped for speed; see `assertIntact`. */
 const DIRECT: ReadonlySet<string> = new Set(["nestedPut", "nestedGet", "nestedRun", "ranLength"]);
 /** Exports that only release something. They do nothing after a trap, so that the node can close. */
