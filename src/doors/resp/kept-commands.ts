@@ -52,5 +52,3 @@ export class KeptCommands {
     }
   }
 }
-
-export { replyTooLong };
