@@ -1,8 +1,10 @@
 /** The commands of clients that the host runs in a ring: finds who is to run each, and has it run. */
+
 import { RingletError } from "../base/errors.ts";
 import { FieldReader } from "../base/fields.ts";
 import { latin1 } from "../base/latin1.ts";
 import { CommandError } from "../store/commands/command.ts";
+import { KernelTrap, TRAP_REPLY } from "../store/kernel/trap-guard.ts";
 import { Slicer } from "../store/slices/slicer.ts";
 import { Flush } from "./all-keys/flush.ts";
 import { Gather } from "./all-keys/gather.ts";
@@ -354,7 +356,7 @@ export class RingCommands {
   /** The text of an error reply for what running `name` threw. What nothing should throw is logged. */
   textOf(error: unknown, name: string): string {
     if (error instanceof RingletError) return errorText(error);
-    if (error instanceof WebAssembly.RuntimeError) throw error;
+    if (error instanceof KernelTrap) return TRAP_REPLY;
     const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
     this.#context.log.error(`a command failed because of an internal error: ${detail}`, {
       command: name,

@@ -14,6 +14,7 @@ import { commands } from "../../store/commands/commands.ts";
 import { memcachedCommands } from "../../store/commands/memcached/index.ts";
 import type { Database, Key } from "../../store/database.ts";
 import { type EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
+import { KernelTrap, TRAP_REPLY } from "../../store/kernel/trap-guard.ts";
 import { replyTooLong } from "../../store/reply.ts";
 import type { Slicer } from "../../store/slices/slicer.ts";
 import { type LongWork, runNow } from "../../store/slices/steps.ts";
@@ -230,7 +231,7 @@ export class LocalCommands implements CommandTable {
     if (error instanceof ReplyTooLong) {
       return `ERR the command was run, but its reply is longer than ${this.#maxReplyBytes} bytes (max-frame) and was dropped: ask for less at a time`;
     }
-    if (error instanceof WebAssembly.RuntimeError) throw error;
+    if (error instanceof KernelTrap) return TRAP_REPLY;
     const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
     this.#log.error(`a command failed because of an internal error: ${detail}`, { command: name });
     return internalError(name);
