@@ -13,6 +13,7 @@ ringlet: # the name of the pool, any word
 
   listen: 127.0.0.1:8102 # (D) address for Redis clients; with data_store: 1, for memcached clients; required
   # advertise: "" # where clients reach this node, as host:port or host, if that is not where it listens
+  # cluster_enabled: no # yes: answer as a Redis Cluster node, for clients that add up the replies of all masters
   # memcached_listen: 127.0.0.1:11211 # address for memcached clients, or off (the default)
   # gossip_json_listen: 127.0.0.1:8103 # address for gossip JSON, or off (the default)
   # web_listen: 127.0.0.1:8104 # address for HTTP and WebSockets, or off (the default)
