@@ -3,6 +3,7 @@
  *
  *   propose() ──> OwnRequests ──> leader's Raft ──> log ──> AppliedLog of every member ──> answer, found in the own state
  */
+import { capitalised } from "../base/capitalised.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { unlessAborted } from "../base/unless-aborted.ts";
@@ -342,10 +343,8 @@ export class Group {
 
   /** Leaves the group for good, and says why in the log. */
   fail(error: unknown): void {
-    const { log, name } = this.#parts;
-    log.error(
-      `This node has left the group ${name} because of an error: ${error instanceof Error ? error.message : error}`,
-    );
+    const reason = error instanceof Error ? error.message : String(error);
+    this.#parts.log.error(`${capitalised(this.own.fail(error))} (${reason}).`);
     this.close().catch(() => undefined);
   }
 

@@ -5,7 +5,5 @@ export const memberTexts = (name: string) => ({
     `This node ignores ${node}, which has strict databases of another cluster. Either two clusters were joined, or one of the two nodes has kept data of another cluster.`,
 });
 
-export const HAS_LEFT = "this node has left the strict databases because of an error: see its log";
-
 export const HAS_WRONG_DATA =
   "the strict databases of this node differ from those of other members, and it is copying theirs: use another member, or try again";

@@ -1,0 +1,60 @@
+// What operators see of a strict member that is down, or whose disk is full.
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
+import { runRinglet } from "../harness.ts";
+import { until } from "../until.ts";
+
+const groupStatus = async (member: ClusterMember) =>
+  (await member.send(["RINGLET", "GROUP", "STATUS", "strict"]))[0]!;
+
+const status = async ({ statsUrl }: ClusterMember) =>
+  (await runRinglet(["status", "--stats", statsUrl])).stdout;
+
+async function leaderAmong(members: readonly ClusterMember[]): Promise<ClusterMember> {
+  let leader: ClusterMember | undefined;
+  await until(async () => {
+    const roles = await Promise.all(members.map((member) => member.send(["ROLE"])));
+    leader = members[roles.findIndex(([role]) => role!.includes("master"))];
+    return leader !== undefined;
+  });
+  return leader!;
+}
+
+it("reports the lag of a member that has not answered the new leader as unknown", async () => {
+  const cluster = await startCluster({ places: places(3), flags: ["--strict", "all"] });
+  await cluster.ready();
+  const dead = await leaderAmong(cluster.members);
+  await dead.kill();
+  const leader = await leaderAmong(cluster.members.filter(({ runs }) => runs));
+  await until(async () => (await leader.send(["SET", "key", 1]))[0] === "+OK\r\n");
+  expect(await status(leader)).toMatch(new RegExp(`:${dead.peerPort} +votes +- `));
+  expect(await groupStatus(leader)).not.toMatch(/lacks \d{4}/);
+  expect(await leader.page("/metrics")).not.toMatch(/member_lag_entries\S* \d{4}/);
+});
+
+it("reports a full disk as such, and the other members stop counting on the vote", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "ringlet-full-"));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  // A limit on the size of files, of 2 or 4 MiB depending on the shell, acts as a full disk.
+  const limited = ["-c", `trap '' XFSZ; ulimit -f 4096; exec "$0" "$@"`, process.execPath];
+  const cluster = await startCluster({
+    places: places(3),
+    flags: ["--strict", "all"],
+    flagsOf: (index) => ["--data", join(folder, String(index))],
+    runOf: (index) => (index === 2 ? { node: "sh", nodeFlags: limited } : {}),
+  });
+  await cluster.ready();
+  const [healthy, , full] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+  for (let key = 0; key < 10; key++) await healthy.send(["SET", key, "x".repeat(500_000)]);
+  const reason = "because its disk is full: free disk space, then restart the node";
+  await full.logs(reason);
+  expect(await full.page("/readyz")).toContain(reason);
+  expect((await full.send(["GET", 0]))[0]).toContain(reason);
+  expect(await groupStatus(full)).toMatch(/leader: none.*disk is full.*restart: ask another/s);
+  expect((await status(full)).replace(/\s+/g, " ")).toContain(reason);
+  await until(async () => (await groupStatus(healthy)).includes("restart: none now: 2 of 3"));
+  await cluster.stop();
+});
