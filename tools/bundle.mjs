@@ -1,10 +1,11 @@
 // Joins the compiled modules into few files. Node.js would find, read and compile about a thousand, which takes longer than all else
 // that a node does before it answers.
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
+import { builtinModules, createRequire } from "node:module";
 import { dirname, isAbsolute, join, posix, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
-import { rolldown } from "rolldown";
+import { build, rolldown } from "rolldown";
+import { esmExternalRequirePlugin } from "rolldown/plugins";
 
 const dist = fileURLToPath(new URL("../dist/", import.meta.url));
 
@@ -37,19 +38,25 @@ const APART = {
 /** Packages that the command loads when it first uses them: most nodes read no configuration file and take no WebSockets. */
 const LATE = ["ws", "yaml"];
 
+/** Packages with native addons, which the library imports dynamically. */
+const NATIVE = Object.keys(
+  JSON.parse(readFileSync(join(dist, "../package.json"), "utf8")).optionalDependencies,
+);
+
 /** Makes dist/lib/ and dist/cli/main.js from the modules that the compiler has made. */
 export async function joinModules() {
   // The command shares nothing with programs, which do without the texts of --help.
   const first = [{ name: "shared", modules: importedBy("cli/main") }];
-  const command = await joined({ main: "cli/main" }, "cli/[name].js", LATE, first);
+  const command = await joined({ main: "cli/main" }, "cli/[name].js", first, [loadLate(LATE)]);
   leaveOutHelp();
-  const library = await joined({ ...EXPORTS, ...APART }, "lib/[name].js", [], filesOfNode());
-  const chunks = [...library, ...command];
+  const plugins = [embedWasm(), importWsByCondition()];
+  const library = await joined({ ...EXPORTS, ...APART }, "lib/[name].js", filesOfNode(), plugins);
+  const chunks = [...library, ...command, await wsAsModule()];
   // Those that others import come first, so that nobody ever finds half of it.
   for (const chunk of [...chunks].sort((a, b) => a.isEntry - b.isEntry)) {
     // A file that only passes on what others have has no positions.
     if (chunk.map !== null) writeWhole(`${chunk.fileName}.map`, chunk.map.toString());
-    writeWhole(chunk.fileName, inLatin(chunk.code));
+    writeWhole(chunk.fileName, inLatin(hideNativeImports(dropBareImports(chunk.code))));
   }
   const made = new Set(chunks.flatMap(({ fileName }) => [fileName, `${fileName}.map`]));
   for (const name of readdirSync(join(dist, "lib"))) {
@@ -126,23 +133,21 @@ function filesOfNode() {
  * The files that modules become: one for each entry, those of `groups` with a name and their modules, and what else several share. Packages
  * stay imports.
  */
-async function joined(entries, entryFileNames, late, groups) {
-  const build = await rolldown({
+async function joined(entries, entryFileNames, groups, plugins) {
+  const bundle = await rolldown({
     input: Object.fromEntries(
       Object.entries(entries).map(([name, module]) => [name, join(dist, `${module}.js`)]),
     ),
     platform: "neutral",
-    external: (specifier) =>
-      specifier.endsWith(".wasm") ||
-      !(specifier.startsWith(".") || isAbsolute(specifier) || late.includes(specifier)),
-    plugins: [readMaps(), loadLate(late), keepPlaces()],
+    external: /\.wasm$/,
+    plugins: [readMaps(), ...plugins, keepPlaces(), leavePackages()],
     onLog(level, { code, message }) {
       // A busy machine is slow, and the build is right all the same.
       if (level === "warn" && code !== "PLUGIN_TIMINGS") throw new Error(message);
     },
   });
   try {
-    const { output } = await build.generate({
+    const { output } = await bundle.generate({
       ...{ dir: dist, format: "esm", sourcemap: true, comments: { jsdoc: false } },
       ...{ entryFileNames, chunkFileNames: "lib/[name]-[hash].js" },
       codeSplitting: {
@@ -153,8 +158,103 @@ async function joined(entries, entryFileNames, late, groups) {
     });
     return output.filter(({ type }) => type === "chunk");
   } finally {
-    await build.close();
+    await bundle.close();
   }
+}
+
+/** Leaves imports of packages as they are, unless an earlier plugin has resolved them. */
+function leavePackages() {
+  return {
+    name: "leave-packages",
+    resolveId: (specifier) =>
+      specifier.startsWith(".") || isAbsolute(specifier)
+        ? undefined
+        : { id: specifier, external: true },
+  };
+}
+
+/**
+ * Replaces each call `readModule("name")` with the bytes of that WebAssembly module. The library
+ * then reads no files of the package, and works when an application is bundled and moved.
+ */
+function embedWasm() {
+  const prefix = "\0wasm:";
+  return {
+    name: "embed-wasm",
+    transform(code) {
+      const imports = new Set();
+      const replaced = code.replace(/\breadModule\("(\w+)"\)/g, (_, name) => {
+        imports.add(`import { ${name}Wasm } from ${JSON.stringify(prefix + name)};`);
+        return `${name}Wasm()`;
+      });
+      // The imports come last, so that the lines of the source map stay valid.
+      return imports.size === 0
+        ? undefined
+        : { code: [replaced, ...imports].join("\n"), map: null };
+    },
+    resolveId: (specifier) => (specifier.startsWith(prefix) ? specifier : undefined),
+    load(id) {
+      if (!id.startsWith(prefix)) return undefined;
+      const name = id.slice(prefix.length);
+      const base64 = readFileSync(join(dist, `${name}.wasm`), "base64");
+      return [
+        'import { Buffer } from "node:buffer";',
+        `export const ${name}Wasm = () => Buffer.from("${base64}", "base64");`,
+      ].join("\n");
+    },
+  };
+}
+
+/** Imports ws as "#ws", which package.json maps to the package, or for bundlers to wsAsModule(). */
+function importWsByCondition() {
+  return {
+    name: "import-ws-by-condition",
+    resolveId: (specifier) => (specifier === "ws" ? { id: "#ws", external: true } : undefined),
+  };
+}
+
+/**
+ * Converts the package ws to one ES module without its optional native addons. The package itself
+ * calls require(), which fails in esbuild's ES module output, and makes webpack warn.
+ */
+async function wsAsModule() {
+  const input = fileURLToPath(import.meta.resolve("ws"));
+  const licence = readFileSync(join(input, "../LICENSE"), "utf8");
+  const { output } = await build({
+    input,
+    platform: "neutral",
+    write: false,
+    plugins: [esmExternalRequirePlugin({ external: builtinModules })],
+    transform: {
+      define: {
+        "process.env.WS_NO_BUFFER_UTIL": "true",
+        "process.env.WS_NO_UTF_8_VALIDATE": "true",
+      },
+    },
+    experimental: { attachDebugInfo: "none" },
+    output: { entryFileNames: "lib/ws.js", comments: false, postBanner: `/*! ws\n${licence}*/` },
+  });
+  return output[0];
+}
+
+/**
+ * Keeps the bundlers of applications from following imports of the optional, native packages, which
+ * do not work inside a bundle. The name stays in a variable, where file tracers can find it.
+ */
+function hideNativeImports(code) {
+  const ignore = "/* webpackIgnore: true */ /* turbopackIgnore: true */ /* @vite-ignore */";
+  return NATIVE.reduce((before, name, i) => {
+    const hidden = before.replaceAll(`import("${name}")`, `import(${ignore} nativePackage${i})`);
+    return hidden === before ? before : `var nativePackage${i} = "${name}"; ${hidden}`;
+  }, code);
+}
+
+/**
+ * Removes imports that only order the files. The package declares that its modules have no side
+ * effects, so esbuild warns about each of them.
+ */
+function dropBareImports(code) {
+  return code.replace(/^import "\.\/[^"]+\.js";$/gm, "");
 }
 
 /** Positions in stack traces stay those of the sources (node --enable-source-maps). */

@@ -1,5 +1,6 @@
 // What a program loads before its node is ready: that is what takes the time.
 import { execFile } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
@@ -7,6 +8,11 @@ import { expect, it } from "vitest";
 
 const run = promisify(execFile);
 const LIBRARY = pathToFileURL(fileURLToPath(new URL("../../dist/lib/node.js", import.meta.url)));
+
+/** Characters of the WebAssembly modules that a standalone node needs, which the code has as base64. */
+const EMBEDDED_WASM = ["codec", "types"]
+  .map((name) => readFileSync(new URL(`../${name}.wasm`, LIBRARY), "base64").length)
+  .reduce((sum, length) => sum + length);
 
 /**
  * Letters of the modules, of this package and others, that are loaded when the node is ready; of this package after clients have come, and after
@@ -47,7 +53,7 @@ it("loads little more than it needs, nothing for clients that connect, and the o
   const { stdout } = await run(process.execPath, args, { cwd: join(fileURLToPath(LIBRARY), "..") });
   const { ready, used, later } = JSON.parse(stdout) as Record<string, number>;
   expect(ready).toBeGreaterThan(300_000);
-  expect(ready).toBeLessThan(620_000);
+  expect(ready).toBeLessThan(620_000 + EMBEDDED_WASM);
   expect(used).toBe(0);
   expect(later).toBeGreaterThan(300_000);
 });

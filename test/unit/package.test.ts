@@ -25,7 +25,11 @@ interface LockedPackage {
   readonly optionalDependencies?: Readonly<Record<string, string>>;
 }
 
-describe.each(["package-lock.json", "tools/runtimes/package-lock.json"])("%s", (file) => {
+const TOOLS = ["runtimes", "bundlers", "bundlers-full"].map(
+  (name) => `tools/${name}/package-lock.json`,
+);
+
+describe.each(["package-lock.json", ...TOOLS])("%s", (file) => {
   const packages: Readonly<Record<string, LockedPackage>> = read(file).packages;
 
   // npm leaves out what its registry does not serve at the time; `npm ci` then fails, or lacks the tool, elsewhere.

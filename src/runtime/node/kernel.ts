@@ -1,9 +1,8 @@
 /** The kernels on Node.js. */
 import type { KernelExports } from "../../store/kernel/kernel.ts";
-import { loadModule } from "./wasm-file.ts";
+import { exportsOf, readModule } from "./wasm-file.ts";
 
-/** A kernel of its own: one store takes it. */
-export const loadKernel = (): KernelExports => loadModule("kernel");
+export { loadTypes } from "./types-kernel.ts";
 
-/** The same for a node that is alone, with every type of value. */
-export const loadTypes = (): KernelExports => loadModule("types");
+/** Returns a new instance of the ring's kernel. Each store needs its own. */
+export const loadKernel = (): KernelExports => exportsOf(readModule("kernel"));

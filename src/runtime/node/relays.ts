@@ -1,7 +1,7 @@
 /** The relays of `relay.wasm` on Node.js. */
 import { createRelays, type Relays } from "../../codec/relays.ts";
-import { loadModule } from "./wasm-file.ts";
+import { exportsOf, readModule } from "./wasm-file.ts";
 
 export function loadRelays(): Relays {
-  return createRelays(loadModule("relay"));
+  return createRelays(exportsOf(readModule("relay")));
 }

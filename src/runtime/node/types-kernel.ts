@@ -1,0 +1,6 @@
+/** The kernel of standalone nodes. It has its own file so that they do not load the ring's kernel. */
+import type { KernelExports } from "../../store/kernel/kernel.ts";
+import { exportsOf, readModule } from "./wasm-file.ts";
+
+/** Returns a new instance of the kernel that has every type of value. */
+export const loadTypes = (): KernelExports => exportsOf(readModule("types"));

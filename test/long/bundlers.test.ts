@@ -1,0 +1,55 @@
+// An application that embeds nodes, bundled by esbuild and rolldown without special settings.
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { build } from "rolldown";
+import { expect, it } from "vitest";
+import { requirePackages } from "../system/programs.ts";
+import { checkBundler } from "./package/bundled.ts";
+
+const FORMATS = [
+  { format: "esm", extension: "mjs" },
+  { format: "cjs", extension: "cjs" },
+] as const;
+
+it.for(FORMATS)("esbuild bundles it as $format", async ({ format, extension }, context) => {
+  const esbuild = createRequire(join(requirePackages(context, "bundlers"), "/"))("esbuild");
+  await checkBundler(async (entry, folder) => {
+    const outfile = join(folder, `main.${extension}`);
+    const { warnings } = await esbuild.build({
+      entryPoints: [entry],
+      bundle: true,
+      platform: "node",
+      minify: format === "esm",
+      format,
+      outfile,
+    });
+    expect(warnings).toEqual([]);
+    return outfile;
+  });
+});
+
+it.for(FORMATS)("rolldown bundles it as $format", ({ format, extension }) =>
+  checkBundler(async (input, dir) => {
+    const entryFileNames = `[name].${extension}`;
+    const chunkFileNames = `[name]-[hash].${extension}`;
+    await build({
+      input,
+      platform: "node",
+      output: { dir, format, entryFileNames, chunkFileNames },
+    });
+    return join(dir, `main.${extension}`);
+  }),
+);
+
+// Some bundlers replace import.meta.url with a path of the build machine, which hides the fault.
+it("the library does not locate files by import.meta", () => {
+  const folder = new URL("../../dist/lib/", import.meta.url);
+  const files = new Set(["node.js", "node-codec.js", "collections.js"]);
+  for (const file of files) {
+    const code = readFileSync(new URL(file, folder), "utf8");
+    expect([file, code.includes("import.meta")]).toEqual([file, false]);
+    for (const [, name] of code.matchAll(/(?:from |import\()"\.\/([^"]+)"/g)) files.add(name!);
+  }
+  expect(files.size).toBeGreaterThan(20);
+});

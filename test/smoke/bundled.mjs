@@ -1,0 +1,55 @@
+// An application that embeds nodes, for bundlers. It has no top-level await, which CommonJS lacks.
+import { createNode } from "ringlet";
+import { defineMap, msgpack } from "ringlet/collections";
+
+const listen = "127.0.0.1:0";
+const text = (bytes) => new TextDecoder().decode(bytes);
+const SCRIPT =
+  "redis.call('RPUSH', KEYS[1], 'job') return cjson.encode({ redis.call('LPOP', KEYS[1]) })";
+
+async function withNode(options, use) {
+  const node = await createNode(options);
+  try {
+    return await use(node);
+  } finally {
+    await node.close();
+  }
+}
+
+const runScript = async (node) => text(await node.execute(["EVAL", SCRIPT, 1, "queue"]));
+
+async function setAndGet(node) {
+  await node.ready();
+  await node.set("key", "value");
+  return text(await node.get("key"));
+}
+
+const FEATURES = {
+  lua: () => withNode({ listen }, runScript),
+  strict: () => withNode({ listen, strict: "all" }, runScript),
+  ring: () => withNode({ listen, cluster: { rack: "rack1", tokens: "0", listen } }, setAndGet),
+  webSocket: () =>
+    withNode({ listen, webListen: listen }, ({ webAddress }) =>
+      withNode({ role: "edge", connect: `ws://127.0.0.1:${webAddress.port}` }, async (edge) => {
+        // ws masks long messages in another way than short ones.
+        await edge.set("long", "x".repeat(1000));
+        return setAndGet(edge);
+      }),
+    ),
+  collection: () =>
+    withNode({ listen }, async (node) => {
+      const map = await defineMap({ name: "map", type: "text@1", codec: msgpack() }).writer(node);
+      await map.set("key", "value");
+      return [...map].join();
+    }),
+  data: () => withNode({ listen, data: process.env.DATA_FOLDER }, setAndGet),
+};
+
+/** Resolves to the result of each feature, or to the error that it has thrown. */
+export async function tryFeatures() {
+  const results = {};
+  for (const [name, run] of Object.entries(FEATURES)) {
+    results[name] = await run().catch(({ code, message }) => `${code}: ${message}`);
+  }
+  return results;
+}
