@@ -7,14 +7,16 @@ import type { ClientRegistry } from "../doors/resp/clients.ts";
 import type { LaterReply, LateWrite } from "../doors/resp/feeder.ts";
 import { UNBLOCKED } from "../doors/resp/waiting.ts";
 import type { KeyWish } from "../store/waits/key-wish.ts";
+import type { StrictMember } from "./member.ts";
 import type { Done, Units } from "./units.ts";
-import { RETRY_MS, type WaiterId, type WaitingLines } from "./waiting-lines.ts";
+import type { WaiterId, WaitingLines } from "./waiting-lines.ts";
 
 export interface BlockedParts {
   readonly lines: WaitingLines;
   readonly units: Pick<Units, "errorReplies">;
   readonly runtime: Pick<Runtime, "after">;
-  readonly clients: Pick<ClientRegistry, "setWaiting">;
+  readonly clients: Pick<ClientRegistry, "setWaiting" | "get">;
+  readonly member: Pick<StrictMember, "hopeless">;
   /** The client gets an error that the log has not made. */
   failed(line: Uint8Array): void;
   /** Has the command run by the log, with these arguments; without any, the others only hear that it waits no more. Rejects with StrictError. */
@@ -43,9 +45,15 @@ export class BlockedClient {
   }
 
   async #run(id: number, words: readonly Uint8Array[]): LaterReply {
-    const { attempt, lines } = this.#parts;
+    const { clients, lines, member } = this.#parts;
     try {
-      const { replies, wish } = await attempt(this.#waiter, words);
+      const queued = lines.window.take(this.#waiter.number, false);
+      if (queued !== undefined) {
+        await queued;
+        // An element that is taken for a client that has disconnected would be lost.
+        if (clients.get(id)?.isFinishing !== false) return (reply) => reply.nullArray();
+      }
+      const { replies, wish } = await this.#attempt(words);
       if (wish === undefined) return raw(replies);
       const found = await this.#wait(id, wish.args ?? words, wish);
       if (found !== undefined) return raw(found);
@@ -53,11 +61,29 @@ export class BlockedClient {
       this.#parts.failed(UNBLOCKED_REPLY);
       return raw(UNBLOCKED_REPLY);
     } catch (error) {
+      // Without a majority, the attempts of all other blocked clients fail too, and report that.
+      if (member.hopeless !== undefined) lines.callAll();
       return raw(this.#parts.units.errorReplies(error, 1));
     } finally {
-      // If that is lost, the others pass it over when its turn has come.
-      if (lines.leave(this.#waiter)) attempt(this.#waiter, undefined).catch(() => undefined);
+      lines.window.release(this.#waiter.number);
+      if (lines.leave(this.#waiter)) void this.#announceLeaving();
     }
+  }
+
+  /** Runs an attempt in the place that this client has taken in the window. */
+  async #attempt(words: readonly Uint8Array[] | undefined): Promise<Done> {
+    try {
+      return await this.#parts.attempt(this.#waiter, words);
+    } finally {
+      this.#parts.lines.window.release(this.#waiter.number);
+    }
+  }
+
+  async #announceLeaving(): Promise<void> {
+    const queued = this.#parts.lines.window.take(this.#waiter.number, false);
+    if (queued !== undefined) await queued;
+    // If the announcement is lost, the other members skip this client when its turn comes.
+    await this.#attempt(undefined).catch(() => undefined);
   }
 
   /** Undefined: it was ended, which happens between two attempts only: what one of them takes must reach the client. */
@@ -66,7 +92,7 @@ export class BlockedClient {
     words: readonly Uint8Array[],
     { timeoutMs }: KeyWish,
   ): Promise<Uint8Array | undefined> {
-    const { attempt, clients, runtime } = this.#parts;
+    const { clients, lines, runtime } = this.#parts;
     const end = (reason: "timeout" | "error" = "timeout"): boolean => {
       clients.setWaiting(id, undefined);
       this.#end ??= reason;
@@ -77,8 +103,11 @@ export class BlockedClient {
     const timer = timeoutMs === 0 ? undefined : runtime.after(timeoutMs, () => end());
     try {
       for (await this.#turn(); this.#end === undefined; await this.#turn()) {
+        const queued = lines.window.take(this.#waiter.number, true);
+        if (queued !== undefined) await queued;
+        if (this.#end !== undefined) break;
         this.#isCalled = false;
-        const { replies, wish } = await attempt(this.#waiter, words);
+        const { replies, wish } = await this.#attempt(words);
         if (wish === undefined) return replies;
       }
       return undefined;
@@ -91,13 +120,8 @@ export class BlockedClient {
   async #turn(): Promise<void> {
     if (this.#isCalled || this.#end !== undefined) return;
     await new Promise<void>((resolve) => {
-      const timer = this.#parts.runtime.after(RETRY_MS, resolve);
-      this.#wake = () => {
-        timer.cancel();
-        resolve();
-      };
+      this.#wake = resolve;
     });
-    this.#wake = () => {};
   }
 }
 

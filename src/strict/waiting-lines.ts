@@ -14,6 +14,7 @@ import { Elements } from "../store/elements.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { AwaitedCounts } from "../store/waits/key-waits.ts";
 import type { AwaitedType } from "../store/waits/key-wish.ts";
+import { AttemptWindow } from "./attempt-window.ts";
 
 /** A client that waits: at which member, in this life of it, and which one there. */
 export interface WaiterId {
@@ -47,18 +48,22 @@ export interface LinesParts {
   hurry(): void;
 }
 
-/** After how long a client tries again without being called, in ms: so the others know that it still waits, and it hears of a lost majority. */
+/**
+ * How often some blocked clients repeat their attempts although nothing was written, in ms. That
+ * shows the other members that the clients still wait, and it detects a lost majority.
+ */
 export const RETRY_MS = 5000;
+/** How many clients of a member do so each time, in rotation. */
+export const RETRIED_CLIENTS = 32;
 /** How long a member may let the turn of its client pass, in ms. */
 export const TURN_MS = 250;
-const FORGOTTEN_MS = 3 * RETRY_MS;
+/** A client of another member is forgotten when it has missed this many rotations. */
+const MISSED_ROTATIONS = 3;
 
 interface Waiter extends WaiterId {
   readonly lines: readonly Line[];
-  /** When its last attempt was applied, in ms of Runtime.monotonic(). */
-  triedAt: number;
-  /** Of this member: it was told to try again, and that is not applied yet. */
-  isCalled: boolean;
+  /** For a client of another member: when it is forgotten, in ms of Runtime.monotonic(). */
+  expiresAt: number;
 }
 
 /** Those who take from each other at a key: what one of them has not found, none would. */
@@ -76,13 +81,19 @@ interface Line extends Omit<Wanted, "keys"> {
 }
 
 export class WaitingLines implements Waiting {
+  readonly window = new AttemptWindow();
   readonly #self: string;
   readonly #runtime: LinesParts["runtime"];
   readonly #hurry: () => void;
   #store: EmbeddedStore | undefined;
   readonly #lines = new Map<string, Line>();
-  /** The one that has tried longest ago comes first. */
-  readonly #waiters = new Map<string, Waiter>();
+  /** By member and number. */
+  readonly #waiters = new Map<string, Map<number, Waiter>>();
+  /** The waiters of this member that have not been called since their last attempt, oldest first. */
+  readonly #resting = new Set<Waiter>();
+  /** Runs while this member has blocked clients. */
+  #retryTimer: Timer | undefined;
+  #lastExpiryAt = Number.NEGATIVE_INFINITY;
   /** What has each client of this member try again, by its number. */
   readonly #calls = new Map<number, () => void>();
   /** See whenServed(). */
@@ -98,8 +109,8 @@ export class WaitingLines implements Waiting {
 
   /** Of the clients of this member. */
   get counts(): AwaitedCounts {
-    const own = [...this.#waiters.values()].filter(({ member }) => member === this.#self);
-    const lines = own.flatMap((waiter) => waiter.lines);
+    const own = [...(this.#waiters.get(this.#self)?.values() ?? [])];
+    const lines = [...new Set(own.flatMap((waiter) => waiter.lines))];
     const keysOf = (some: readonly Line[]) =>
       new Set(some.map(({ database, key }) => `${database} ${latin1(key)}`)).size;
     const ofGroups = lines.filter(({ group }) => group !== undefined);
@@ -115,23 +126,35 @@ export class WaitingLines implements Waiting {
   /** A client of this member tries no more. Whether the others still have it in a line. */
   leave(id: WaiterId): boolean {
     this.#calls.delete(id.number);
-    const waiter = this.#waiters.get(nameOf(id));
+    if (this.#calls.size === 0) {
+      this.#retryTimer?.cancel();
+      this.#retryTimer = undefined;
+    }
+    const waiter = this.#find(id);
     if (waiter === undefined) return false;
     this.#remove([waiter]);
     return waiter.lines.every(isShared);
+  }
+
+  /** Makes all blocked clients of this member try again. */
+  callAll(): void {
+    for (const waiter of this.#resting) this.#call(waiter);
   }
 
   /** The keys are those of another table from now on, in which anything may have happened. */
   moveTo(store: EmbeddedStore): void {
     for (const line of [...this.#lines.values()]) this.#close(line);
     this.#waiters.clear();
+    this.#resting.clear();
     this.#store = store;
     for (const call of this.#calls.values()) call();
   }
 
   hear(id: WaiterId, wanted: Wanted | undefined): void {
-    const name = nameOf(id);
-    const known = this.#waiters.get(name);
+    const isOwn = id.member === this.#self;
+    // Not only when the reply arrives: a reply can wait for other clients, which need places too.
+    if (isOwn) this.window.release(id.number);
+    const known = this.#find(id);
     // A writer at another member may wait for this.
     if (known?.lines.some((line) => line.hasNews && isShared(line))) this.#hurry();
     if (wanted === undefined) {
@@ -141,17 +164,16 @@ export class WaitingLines implements Waiting {
       this.#remove([known]);
       return;
     }
-    if (id.member === this.#self ? !this.#calls.has(id.number) : !isShared(wanted)) return;
+    if (isOwn ? !this.#calls.has(id.number) : !isShared(wanted)) return;
     const waiter = known ?? this.#lineUp(id, wanted);
-    waiter.isCalled = false;
-    waiter.triedAt = this.#runtime.monotonic();
-    this.#waiters.delete(name);
-    this.#waiters.set(name, waiter);
+    const now = this.#runtime.monotonic();
+    if (isOwn) this.#rest(waiter);
+    else waiter.expiresAt = now + MISSED_ROTATIONS * this.#rotationMs(id.member);
     for (const line of waiter.lines) {
       line.hasNews = false;
       this.#look(line);
     }
-    this.#forgetBefore(waiter.triedAt - FORGOTTEN_MS);
+    this.#forgetExpired(now);
   }
 
   whenServed(): Promise<unknown> | undefined {
@@ -171,9 +193,39 @@ export class WaitingLines implements Waiting {
     if (this.#written.size !== 0) this.#written.clear();
   }
 
+  #find({ member, number }: WaiterId): Waiter | undefined {
+    return this.#waiters.get(member)?.get(number);
+  }
+
+  /** Returns how long a member takes to repeat the attempts of all its clients. */
+  #rotationMs(member: string): number {
+    return Math.ceil(this.#waiters.get(member)!.size / RETRIED_CLIENTS) * RETRY_MS;
+  }
+
+  #rest(waiter: Waiter): void {
+    this.#resting.delete(waiter);
+    this.#resting.add(waiter);
+    this.#retryTimer ??= this.#runtime.after(RETRY_MS, () => this.#retrySome());
+  }
+
+  #call(waiter: Waiter): void {
+    if (this.#resting.delete(waiter)) this.#calls.get(waiter.number)!();
+  }
+
+  #retrySome(): void {
+    this.#retryTimer = this.#runtime.after(RETRY_MS, () => this.#retrySome());
+    const resting = [...this.#resting];
+    // The other members do not track plain XREAD. One such client is enough to test the majority.
+    const shared = resting.filter(({ lines }) => lines.every(isShared));
+    const chosen = shared.length === 0 ? resting.slice(0, 1) : shared.slice(0, RETRIED_CLIENTS);
+    for (const waiter of chosen) this.#call(waiter);
+  }
+
   #lineUp(id: WaiterId, wanted: Wanted): Waiter {
     const lines = [...new Set(wanted.keys.map((key) => this.#lineAt(key, wanted, id)))];
-    const waiter = { member: id.member, number: id.number, lines, triedAt: 0, isCalled: false };
+    const waiter = { member: id.member, number: id.number, lines, expiresAt: Infinity };
+    const ofMember = this.#waiters.get(id.member) ?? new Map<number, Waiter>();
+    this.#waiters.set(id.member, ofMember.set(id.number, waiter));
     for (const { waiters } of lines) waiters.add(waiter);
     return waiter;
   }
@@ -212,23 +264,23 @@ export class WaitingLines implements Waiting {
     const [first] = line.waiters;
     this.#giveTurn(line, left === 0 || first!.member === this.#self ? undefined : first);
     // The next ones are called when those are through: each of them would else look at all the others again.
-    if (first!.isCalled) return;
+    if (!this.#resting.has(first!)) return;
     for (const waiter of line.waiters) {
       if (left-- === 0 || waiter.member !== this.#self) return;
-      if (waiter.isCalled) continue;
-      waiter.isCalled = true;
-      this.#calls.get(waiter.number)!();
+      this.#call(waiter);
     }
   }
 
-  /** For how many there may be something. Readers of a group go one by one, and hear also that it is gone. */
+  /** Returns how many clients of a line may get a reply now. */
   #servedAt({ database, key, type, group, hasNews }: Line): number {
     if (!hasNews) return 0;
     const store = this.#store!;
     if (type === "stream") {
       const stream = StreamValue.peek(store, database, key);
       if (group === undefined) return stream === undefined ? 0 : 1;
-      return stream !== undefined && Group.find(stream, group)?.nextRank === stream.size ? 0 : 1;
+      const next = stream && Group.find(stream, group)?.nextRank;
+      // If the stream or the group is gone, all its readers get an error.
+      return next === undefined ? Infinity : stream!.size - next;
     }
     const table = store.databases[database]!;
     const placed = store.place(key);
@@ -259,21 +311,22 @@ export class WaitingLines implements Waiting {
 
   /** A member has let its turn pass. If it is still there, its clients line up again with their next attempts. */
   #passOver(member: string): void {
-    this.#remove([...this.#waiters.values()].filter((waiter) => waiter.member === member));
+    this.#remove([...this.#waiters.get(member)!.values()]);
   }
 
-  #forgetBefore(time: number): void {
-    const gone: Waiter[] = [];
-    for (const waiter of this.#waiters.values()) {
-      if (waiter.triedAt >= time) break;
-      if (waiter.member !== this.#self) gone.push(waiter);
-    }
-    if (gone.length !== 0) this.#remove(gone);
+  #forgetExpired(now: number): void {
+    if (now - this.#lastExpiryAt < RETRY_MS) return;
+    this.#lastExpiryAt = now;
+    const all = [...this.#waiters.values()].flatMap((ofMember) => [...ofMember.values()]);
+    this.#remove(all.filter(({ expiresAt }) => expiresAt < now));
   }
 
   #remove(waiters: readonly Waiter[]): void {
     for (const waiter of waiters) {
-      this.#waiters.delete(nameOf(waiter));
+      const ofMember = this.#waiters.get(waiter.member)!;
+      ofMember.delete(waiter.number);
+      if (ofMember.size === 0) this.#waiters.delete(waiter.member);
+      this.#resting.delete(waiter);
       for (const line of waiter.lines) line.waiters.delete(waiter);
     }
     for (const line of new Set(waiters.flatMap(({ lines }) => lines))) {
@@ -290,8 +343,6 @@ export class WaitingLines implements Waiting {
     this.#lines.delete(line.name);
   }
 }
-
-const nameOf = ({ member, number }: WaiterId): string => `${member} ${number}`;
 
 /** The last one of the first `count`. */
 function lastOf(waiters: ReadonlySet<Waiter>, count: number): Waiter | undefined {

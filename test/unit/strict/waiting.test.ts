@@ -1,13 +1,20 @@
 // Clients of several members that wait at keys: one log, a machine for each member, and time that the test moves.
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { RespWriter } from "../../../src/codec/resp-writer.ts";
-import type { ClientRegistry } from "../../../src/doors/resp/clients.ts";
+import type { ClientHandle, ClientRegistry } from "../../../src/doors/resp/clients.ts";
 import { encodeRequest } from "../../../src/doors/resp/feeder.ts";
+import { MAX_ATTEMPTS } from "../../../src/strict/attempt-window.ts";
 import { BlockedClient } from "../../../src/strict/blocked-client.ts";
 import type { Unit } from "../../../src/strict/entry.ts";
+import { notRun } from "../../../src/strict/error.ts";
 import { decodeReplies, encodeTransaction } from "../../../src/strict/transaction.ts";
 import type { Done } from "../../../src/strict/units.ts";
-import { RETRY_MS, TURN_MS, WaitingLines } from "../../../src/strict/waiting-lines.ts";
+import {
+  RETRIED_CLIENTS,
+  RETRY_MS,
+  TURN_MS,
+  WaitingLines,
+} from "../../../src/strict/waiting-lines.ts";
 import { Member, unitOf } from "./machine-under-test.ts";
 
 const ENCODER = new TextEncoder();
@@ -38,22 +45,44 @@ class Cluster {
   /** What clients have heard, in the order of that. */
   readonly heard: string[] = [];
   readonly releases = new Map<string, Parameters<ClientRegistry["setWaiting"]>[1]>();
+  /** Clients that have disconnected. */
+  readonly gone = new Set<string>();
+  /** Set while there is no majority. */
+  hopeless: string | undefined;
   entries = 0;
+  /** Units that were proposed and are not applied yet: now, and the most so far. */
+  #pending = 0;
+  mostPending = 0;
 
   write(at: number, line: string): void {
     void this.#propose(at, unitOf(line, false)).then(({ replies }) => this.#hear(line, replies));
   }
 
   async wait(at: number, name: string, line: string): Promise<void> {
+    this.send(at, name, line);
+    await pass(2 * LOG_MS);
+  }
+
+  /** Sends a blocking command from many clients at once. They are named w0, w1 and so on. */
+  sendMany(at: number, count: number, line: string): void {
+    for (let i = 0; i < count; i++) this.send(at, `w${i}`, line);
+  }
+
+  send(at: number, name: string, line: string): void {
     const parts: ConstructorParameters<typeof BlockedClient>[0] = {
       ...{ lines: this.lines[at]!, runtime },
       units: {
         errorReplies: (error) => {
-          throw error;
+          if (this.hopeless === undefined) throw error;
+          return ENCODER.encode("-CLUSTERDOWN\r\n");
         },
       },
       failed: () => {},
-      clients: { setWaiting: (_, release) => void this.releases.set(name, release) },
+      member: this,
+      clients: {
+        setWaiting: (_, release) => void this.releases.set(name, release),
+        get: () => ({ isFinishing: this.gone.has(name) }) as ClientHandle,
+      },
       attempt: async (waiter, words) => {
         const commands =
           words === undefined ? [] : [{ database: 0, request: encodeRequest(words) }];
@@ -69,7 +98,6 @@ class Cluster {
       write(reply);
       this.#hear(name, reply.view());
     });
-    await pass(2 * LOG_MS);
   }
 
   get isAnyAwaited(): boolean {
@@ -85,10 +113,13 @@ class Cluster {
   #propose(from: number, unit: Unit): Promise<Done> {
     return new Promise((resolve, fail) => {
       if (this.dead.has(from)) return;
+      if (this.hopeless !== undefined) return fail(notRun(this.hopeless));
+      this.mostPending = Math.max(this.mostPending, ++this.#pending);
       const answer = (replies: Uint8Array, wish: Done["wish"]) =>
         resolve({ replies: replies.slice(), wish });
       setTimeout(() => {
         this.entries++;
+        this.#pending--;
         for (const [at, member] of this.members.entries()) {
           if (this.dead.has(at)) continue;
           member.applyUnit(unit, at === from ? { writes: true, answer, fail } : undefined);
@@ -216,4 +247,93 @@ it("has its clients try again when the member has copied the state", async () =>
   await pass();
   expect(cluster.heard).toEqual(["worker a"]);
   expect(cluster.isAnyAwaited).toBe(false);
+});
+
+const MANY = MAX_ATTEMPTS + 100;
+const numbers = (count: number) => Array.from({ length: count }, (_, i) => i);
+
+it("bounds the attempts in the log while many clients arrive and are served in order", async () => {
+  const cluster = new Cluster();
+  cluster.sendMany(1, MANY, "BLPOP jobs 0");
+  await pass();
+  cluster.write(0, `RPUSH jobs ${numbers(MANY).join(" ")}`);
+  await pass();
+  expect(cluster.heard.filter((line) => line.startsWith("w"))).toEqual(
+    numbers(MANY).map((i) => `w${i} ${i}`),
+  );
+  expect(cluster.mostPending).toBe(MAX_ATTEMPTS);
+  expect(cluster.isAnyAwaited).toBe(false);
+});
+
+it("bounds the attempts in the log while many clients time out", async () => {
+  const cluster = new Cluster();
+  cluster.sendMany(1, MANY, "BZPOPMIN jobs 0.05");
+  await pass(100);
+  expect(cluster.heard).toHaveLength(MANY);
+  expect(cluster.mostPending).toBe(MAX_ATTEMPTS);
+  expect(cluster.isAnyAwaited).toBe(false);
+});
+
+it("uses a constant number of entries while many clients wait, and forgets none", async () => {
+  const cluster = new Cluster();
+  const count = 10 * RETRIED_CLIENTS;
+  cluster.sendMany(1, count, "BLPOP jobs 0");
+  await pass();
+  const before = cluster.entries;
+  await pass(40 * RETRY_MS);
+  expect(cluster.entries - before).toBe(40 * RETRIED_CLIENTS);
+  await cluster.wait(0, "last", "BLPOP jobs 0");
+  cluster.write(0, `RPUSH jobs ${numbers(count + 1).join(" ")}`);
+  await pass();
+  expect(cluster.heard).toEqual(
+    expect.arrayContaining([...numbers(count).map((i) => `w${i} ${i}`), `last ${count}`]),
+  );
+});
+
+it.each(["BLPOP jobs 0", "XREAD BLOCK 0 STREAMS s $"])(
+  "reports a lost majority to all clients of %s after one period",
+  async (line) => {
+    const cluster = new Cluster();
+    cluster.sendMany(1, MANY, line);
+    await pass();
+    cluster.hopeless = "no majority";
+    await pass(RETRY_MS);
+    expect(cluster.heard.filter((reply) => reply.endsWith("-CLUSTERDOWN"))).toHaveLength(MANY);
+    expect(vi.getTimerCount()).toBe(0);
+  },
+);
+
+it("takes nothing for a client that disconnects before its first attempt is sent", async () => {
+  const cluster = new Cluster();
+  cluster.write(0, "RPUSH full a");
+  cluster.sendMany(1, MAX_ATTEMPTS, "BLPOP empty 0");
+  cluster.send(1, "gone", "BLPOP full 0");
+  cluster.send(1, "present", "BLPOP full 0");
+  cluster.gone.add("gone");
+  await pass();
+  expect(cluster.heard).toEqual(["RPUSH full a :1", "gone *-1", "present a"]);
+});
+
+it("serves a client that a whole window of BLMOVE replies waits for", async () => {
+  const cluster = new Cluster();
+  cluster.write(1, `RPUSH source ${numbers(MANY).join(" ")}`);
+  await cluster.wait(1, "worker", "BLPOP target 0");
+  cluster.sendMany(1, MANY, "BLMOVE source target LEFT RIGHT 0");
+  await pass();
+  expect(cluster.heard).toContain("worker 0");
+  expect(cluster.heard).toHaveLength(MANY + 2);
+});
+
+it("serves many readers of a group, and reports its removal, in a few round trips", async () => {
+  const cluster = new Cluster();
+  cluster.write(0, "XGROUP CREATE s g $ MKSTREAM");
+  cluster.sendMany(1, 200, "XREADGROUP GROUP g c COUNT 1 BLOCK 0 STREAMS s >");
+  await pass();
+  for (const i of numbers(100)) cluster.write(0, `XADD s * f ${i}`);
+  await pass(5 * LOG_MS);
+  cluster.write(0, "XGROUP DESTROY s g");
+  await pass(5 * LOG_MS);
+  const replies = cluster.heard.filter((line) => line.startsWith("w"));
+  expect(replies.slice(0, 100)).toEqual(numbers(100).map((i) => `w${i} ${i}`));
+  expect(replies.filter((line) => line.includes("-NOGROUP"))).toHaveLength(100);
 });
