@@ -27,7 +27,6 @@ import type { StrictDatabases } from "../../strict/databases.ts";
 import type { Listener } from "../../transport/stream.ts";
 import { loadClientCodec } from "./client-codec.ts";
 import { endOfTurn } from "./end-of-turn.ts";
-import { loadKernel, loadTypes } from "./kernel.ts";
 import { LateGroups } from "./late-groups.ts";
 import {
   type CreateNodeOptions,
@@ -42,6 +41,7 @@ import { dialPrograms } from "./tcp-transport.ts";
 import type { TicketKeysFile } from "./ticket-keys.ts";
 import type { TlsOptions } from "./tls.ts";
 import { ignoreTrapRejections } from "./trap-rejections.ts";
+import { loadTypes } from "./types-kernel.ts";
 
 /** A node that runs. Its commands go the way of a client's; errors and options are described at NodeClient. */
 export interface Node
@@ -182,7 +182,10 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
   const groups = async () => (await import("./groups.ts")).groupsWith(memberTickets, log);
   const parts: NodeParts = {
     runtime: { ...nodeRuntime, endOfTurn: endOfTurn() },
-    kernel: member === undefined && behind === undefined ? loadTypes() : loadKernel(),
+    kernel:
+      member === undefined && behind === undefined
+        ? loadTypes()
+        : (await import("./kernel.ts")).loadKernel(),
     log,
     settings,
     groups: isLight
