@@ -461,6 +461,6 @@ export class KeptTable implements Settling {
 const OVERTAKEN = Symbol("overtaken");
 
 const REFUSAL =
-  "MISCONF the disk of this node accepts no more data; nothing was written. Reads still work. Free space on the disk, or see the log of the node";
+  "MISCONF the disk of this node accepts no more data; nothing was written. Reads still work, except in strict databases. Free space on the disk, or see the log of the node";
 
 const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
