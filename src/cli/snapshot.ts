@@ -2,6 +2,7 @@
 // of Redis and Valkey over a client connection.
 
 import { readFileSync, statSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { RingletError } from "../base/errors.ts";
 import { formatHostPort } from "../base/host-port.ts";
 import { Settings } from "../base/settings/settings.ts";
@@ -22,7 +23,7 @@ import { RdbError } from "../store/rdb/rdb-error.ts";
 import { askClient } from "./ask-client.ts";
 import { UsageError } from "./given.ts";
 import { type ImportSource, openSource } from "./rdb/import-source.ts";
-import { PIECE_BYTES, type RdbFile } from "./rdb/rdb-file.ts";
+import { PIECE_BYTES, type RdbFile, temporaryFile } from "./rdb/rdb-file.ts";
 import { CannotSnapshotError } from "./refusals.ts";
 import { SnapshotReader, SnapshotWriter } from "./snapshot-file.ts";
 import type { SnapshotOptions } from "./snapshot-options.ts";
@@ -195,6 +196,7 @@ async function importSnapshot(options: SnapshotOptions, parts: Parts): Promise<s
   try {
     // Nothing is sent of a file that is not whole.
     await source.check();
+    await requireFit(source, options, parts);
     return await send(source, options, parts);
   } finally {
     source.close();
@@ -209,7 +211,6 @@ async function importAof(
 ): Promise<string> {
   const { replayAsCommands } = await import("./aof/as-commands.ts");
   const { truncationNote } = await import("./rdb/import-rdb.ts");
-  const sendFile = (file: RdbFile) => send(oneStream(file), options, parts);
   const replayed = await replayAsCommands(source, parts.codec).catch((error: unknown) => {
     const isPlain = source.parts.length === 1 && !source.parts[0]!.file.isRdb;
     if (isPlain && error instanceof RdbError && error.code === "AOF_UNKNOWN_COMMAND")
@@ -217,9 +218,11 @@ async function importAof(
     throw error;
   });
   // A backend may have commands that Ringlet does not. The node checks that before it runs any.
-  if (replayed === undefined) return sendFile(source.parts[0]!.file);
+  if (replayed === undefined) return send(oneStream(source.parts[0]!.file), options, parts);
   try {
-    return (await sendFile(replayed.file)) + truncationNote(replayed.truncatedBytes);
+    const commands = oneStream(replayed.file);
+    await requireFit(commands, options, parts);
+    return (await send(commands, options, parts)) + truncationNote(replayed.truncatedBytes);
   } finally {
     replayed.file.close();
   }
@@ -237,6 +240,28 @@ const oneStream = (file: RdbFile): StreamSource => ({
   },
 });
 
+/** Asks the node whether it can store all streams. Rejects with EntropyError if it cannot. */
+async function requireFit(
+  source: StreamSource,
+  { to }: SnapshotOptions,
+  parts: Parts,
+): Promise<void> {
+  const { sizeList } = await import("./size-list.ts");
+  const pieces = sizeList(source.streams(MAX_SNAPSHOT_BYTES), parts.codec);
+  const list = await temporaryFile((path) => writeFile(path, pieces, { mode: 0o600 }));
+  try {
+    const transport = tcpTransport();
+    await sendSnapshot(to, { ...parts, runtime: nodeRuntime, transport, source: oneStream(list) });
+  } catch (error) {
+    // An older node does not know the question, and another may not take so long a stream. Both
+    // still check each stream of the snapshot.
+    const isRefused = error instanceof EntropyError && error.code === "ENTROPY_REFUSED";
+    if (!isRefused || error.message.includes("says ENTROPY_DOES_NOT_FIT")) throw error;
+  } finally {
+    list.close();
+  }
+}
+
 async function send(
   source: StreamSource,
   { to }: SnapshotOptions,
@@ -252,11 +277,15 @@ async function send(
     );
   }
   const { records, applied, refused, elsewhere } = taken;
-  const ahead =
-    refused === 0 ? "" : `; ${refused} were refused, stamped too far ahead of its clock`;
+  if (refused > 0) {
+    throw new EntropyError(
+      "ENTROPY_NOT_APPLIED",
+      `${formatHostPort(to)} refused ${refused} of ${records} records, which are stamped too far ahead of its clock, and applied ${applied}. Correct the clock, and import again: that does no harm`,
+    );
+  }
   const others =
     elsewhere === 0 ? "" : `; ${elsewhere} belong to other members: import into those too`;
-  return `imported ${records} records in ${streamsText(streams)} into ${formatHostPort(to)}: ${applied} were new there${ahead}${others}`;
+  return `imported ${records} records in ${streamsText(streams)} into ${formatHostPort(to)}: ${applied} were new there${others}`;
 }
 
 const streamsText = (count: number): string => `${count} ${count === 1 ? "stream" : "streams"}`;

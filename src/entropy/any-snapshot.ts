@@ -38,9 +38,12 @@ export function kindOf(beginning: Uint8Array): "records" | "commands" {
   return "commands";
 }
 
-/** The first bytes of a stream, as many as say what it is. */
-export async function beginningOf(stream: StreamBytes): Promise<Uint8Array> {
-  const beginning = new Uint8Array(Math.min(BODY_HEAD.length, stream.size));
+/** The first bytes of a stream, by default as many as say what it is. */
+export async function beginningOf(
+  stream: StreamBytes,
+  length = BODY_HEAD.length,
+): Promise<Uint8Array> {
+  const beginning = new Uint8Array(Math.min(length, stream.size));
   let filled = 0;
   for await (const piece of stream.pieces()) {
     const part = piece.subarray(0, beginning.length - filled);

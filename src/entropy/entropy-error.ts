@@ -10,6 +10,7 @@ import { RingletError } from "../base/errors.ts";
  *   ENTROPY_BUSY, ENTROPY_NO_ROOM        too many connections, or too many bytes that wait for the rest of their stream
  *   ENTROPY_STAGING                      the disk did not keep a long stream until it was whole
  *   ENTROPY_NOT_A_SNAPSHOT, ENTROPY_BAD_RECORD   the plain bytes are no snapshot that this node can apply
+ *   ENTROPY_DOES_NOT_FIT                 the node lacks the types or the memory that an import needs
  *   ENTROPY_NOT_APPLIED                  applying a whole stream broke off
  *   ENTROPY_REFUSED                      the receiver has said that it did not take a stream; its own code is in the message
  *   ENTROPY_SOURCE                       the snapshot could not be read to its end

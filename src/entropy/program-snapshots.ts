@@ -4,7 +4,9 @@ import { typeName } from "../base/type-name.ts";
 import { concat } from "../codec/concat.ts";
 import { MAX_SNAPSHOT_BYTES } from "../codec/entropy-format.ts";
 import { EntropyError } from "./entropy-error.ts";
+import { isSizeList } from "./fit-check.ts";
 import {
+  NOTHING_TAKEN,
   type StreamBytes,
   type StreamSink,
   type StreamSource,
@@ -105,6 +107,7 @@ export class ReceivedSnapshot implements SizedBytes {
 /** Has a program take snapshots. */
 export const programSink = (sink: SnapshotSink): StreamSink => ({
   async take(stream, from): Promise<TakenStream> {
+    if (await isSizeList(stream)) return NOTHING_TAKEN;
     const snapshot = new ReceivedSnapshot(stream, from);
     try {
       await sink.apply(snapshot);

@@ -13,6 +13,7 @@ import type { CommandConnection } from "../entropy/commands/command-runner.ts";
 import { RecordReplay } from "../entropy/commands/record-replay.ts";
 import { ServerCommands } from "../entropy/commands/server-commands.ts";
 import { TableCommands } from "../entropy/commands/table-commands.ts";
+import { FitCheck } from "../entropy/fit-check.ts";
 import { InTurn } from "../entropy/in-turn.ts";
 import { joinedSinks, joinedSources } from "../entropy/joined-snapshots.ts";
 import { LogSnapshot, type RecordsLog } from "../entropy/log-snapshot.ts";
@@ -139,7 +140,7 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
     takesAll: isStrict,
   };
   const turn = new InTurn();
-  return new AnySnapshot({
+  const snapshots = new AnySnapshot({
     records:
       backend === undefined
         ? joinedSinks(() => {
@@ -152,6 +153,11 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
         : turn.sink(new RecordReplay(replay)),
     commands: turn.sink(new CommandReplay(replay)),
   });
+  const ownStore = backend === undefined ? store : undefined;
+  const storeOf = (database: number) =>
+    isStrict(database) ? strict!()!.storeOf(database) : ownStore;
+  const holds = (key: Uint8Array) => ring?.holds(key) ?? true;
+  return new FitCheck({ runtime, settings, codec, storeOf, holds }, snapshots);
 }
 
 /** Asks the server behind a node itself: a ring has rows of its own commands only. */

@@ -2,47 +2,22 @@
 // its keys are written to a private store, a few at a time, to measure what they take.
 
 import { setTimeout } from "node:timers/promises";
-import { RespWriter } from "../../codec/resp-writer.ts";
-import { humanBytes } from "../../doors/resp/commands/info/section.ts";
-import { KeyspaceCall } from "../../doors/resp/keyspace-call.ts";
-import { type Command, nameOf } from "../../entropy/commands/read-commands.ts";
 import { errorOf, itemsOf, numberOf, textOf } from "../../entropy/commands/reply-values.ts";
-import { loadKernel, loadTypes } from "../../runtime/node/kernel.ts";
-import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
-import { commands } from "../../store/commands/commands.ts";
-import { withWords } from "../../store/commands/kernel-words.ts";
-import { EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
-import { readFile, shownKey } from "../../store/rdb/read-file.ts";
-import { redisValues } from "../../store/rdb/redis-values.ts";
-import { runNow } from "../../store/slices/steps.ts";
+import { freeMemory, lackOfMemory, type MemoryState } from "../../entropy/free-memory.ts";
+import { readFile } from "../../store/rdb/read-file.ts";
+import { Scale } from "../scale.ts";
 import { commandsOf, weightOf } from "./commands-of.ts";
-import { misfit } from "./fit.ts";
+import { misfit, PROBE_KEY } from "./fit.ts";
 import type { RdbContents } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import type { RdbFile } from "./rdb-file.ts";
 
-/** The share of --memory-ceiling that data can take, after the fixed part below. */
-const CEILING_SHARE = 0.8;
-const CEILING_FIXED_BYTES = 12 * 1024 * 1024;
-/** Strict databases start to evict at this share of --maxmemory. */
-const EVICTION_SHARE = 0.95;
 /** How much more than an equal share of the keys a member of a rack is assumed to get. */
 const UNEVENNESS = 1.25;
 /** The keys that are measured before the node is asked about them. */
 const BATCH_KEYS = 1000;
-/** The size at which the private store is emptied. */
-const SCALE_BYTES = 16 * 1024 * 1024;
-
 /** A node that is freeing memory makes progress within this time. */
 const FREEING_MS = 250;
-
-interface FreeMemory {
-  readonly bytes: number;
-  readonly used: number;
-  /** The flag that sets the limit. */
-  readonly flag: string;
-}
 
 /**
  * `now`: the time at which keys count as expired. Rejects with RdbError RDB_DOES_NOT_FIT, with
@@ -54,58 +29,61 @@ export async function requireMemory(
   contents: RdbContents,
   now: number,
 ): Promise<void> {
-  let free = await freeMemory(node);
-  if (contents.mostBytes <= free.bytes) return;
+  let memory = await memoryOf(node);
+  if (contents.mostBytes <= freeMemory(memory).bytes) return;
+  const growth = await measureGrowth(node, file, contents, now);
+  while (growth > freeMemory(memory).bytes) {
+    // After FLUSHALL, a node frees the memory in the background.
+    const before = memory.usedBytes;
+    await setTimeout(FREEING_MS);
+    memory = await memoryOf(node);
+    if (memory.usedBytes >= before) throw misfit(lackOfMemory(growth, freeMemory(memory)));
+  }
+}
+
+/** Returns the most bytes by which the node's memory grows at any point of the import. */
+async function measureGrowth(
+  node: NodeConnection,
+  file: RdbFile,
+  contents: RdbContents,
+  now: number,
+): Promise<number> {
   const growth = new Growth(node, await shareOfMember(node));
-  const scales = new Map<number, Scale>();
-  const kinds = new Map<boolean, Scale>();
+  const [full, ring] = [new Scale(false, now), new Scale(true, now)];
+  const ringDatabases = new Set<number>();
   for (const database of contents.databases.keys()) {
     await node.ask("SELECT", database);
     // Only ring databases have no lists.
-    const isRing = errorOf(await node.ask("LLEN", "ringlet:import:probe")) !== undefined;
-    if (!kinds.has(isRing)) kinds.set(isRing, new Scale(isRing, now));
-    scales.set(database, kinds.get(isRing)!);
+    if (errorOf(await node.ask("LLEN", PROBE_KEY)) !== undefined) ringDatabases.add(database);
   }
   const input = file.input();
   for (const part of readFile(input)) {
     if (part.is !== "key") continue;
     const { database, key } = part;
-    const ofKey = commandsOf(file, input, part, now);
-    const scale = scales.get(database);
-    // A database without a scale has only keys that have expired, which must be read all the same.
-    if (scale === undefined) Array.from(ofKey);
-    else if (growth.add(database, key, scale.weigh(database, key, ofKey))) await growth.settle();
+    const scale = ringDatabases.has(database) ? ring : full;
+    let transientBytes = 0;
+    for (const command of commandsOf(file, input, part, now)) {
+      scale.run(database, command);
+      transientBytes = Math.max(transientBytes, weightOf(command));
+    }
+    const weight = { bytes: scale.finishKey(), transientBytes, isRing: scale.isRing };
+    if (growth.add(database, key, weight)) await growth.settle();
   }
   await growth.settle();
-  // After FLUSHALL, a node frees the memory in the background.
-  for (let before = -1; growth.peak > free.bytes && free.used !== before; ) {
-    before = free.used;
-    await setTimeout(FREEING_MS);
-    free = await freeMemory(node);
-    if (free.used > before) break;
-  }
-  if (growth.peak <= free.bytes) return;
-  throw misfit(
-    `it needs at least ${humanBytes(Math.ceil(growth.peak))}, and the node has room for ${humanBytes(Math.floor(free.bytes))}: give it a higher ${free.flag}, or delete keys there`,
-  );
+  return growth.peak;
 }
 
-async function freeMemory(node: NodeConnection): Promise<FreeMemory> {
+async function memoryOf(node: NodeConnection): Promise<MemoryState> {
   const info = new Map([...(await node.info("memory")), ...(await node.info("ringlet"))]);
   const number = (name: string) => Number(info.get(name) ?? 0);
   // With a backend, INFO memory is the backend's, and the node's ceiling does not matter.
-  const ceiling = info.get("mem_allocator") === "ringlet" && number("kernel_memory_ceiling_bytes");
-  const evicts = info.get("maxmemory_policy") !== "noeviction";
-  const limits = {
-    "--maxmemory": number("maxmemory") * (evicts ? EVICTION_SHARE : 1) || Number.POSITIVE_INFINITY,
-    "--memory-ceiling": ceiling
-      ? (ceiling - CEILING_FIXED_BYTES) * CEILING_SHARE
-      : Number.POSITIVE_INFINITY,
+  const hasBackend = info.get("mem_allocator") !== "ringlet";
+  return {
+    usedBytes: number("used_memory"),
+    maxMemoryBytes: number("maxmemory"),
+    ceilingBytes: hasBackend ? 0 : number("kernel_memory_ceiling_bytes"),
+    evicts: info.get("maxmemory_policy") !== "noeviction",
   };
-  const flag =
-    limits["--maxmemory"] <= limits["--memory-ceiling"] ? "--maxmemory" : "--memory-ceiling";
-  const used = number("used_memory");
-  return { flag, used, bytes: Math.max(0, limits[flag] - used) };
 }
 
 /** Returns the share of a ring's keys that a member of the smallest rack stores. */
@@ -164,58 +142,5 @@ class Growth {
       this.#bytes += (weight.bytes - usages[index]!) * (weight.isRing ? this.#ringShare : 1);
       this.peak = Math.max(this.peak, this.#bytes + weight.transientBytes);
     }
-  }
-}
-
-/** A private store with the memory layout of the target's databases. */
-class Scale {
-  readonly #store: EmbeddedStore;
-  readonly #call: KeyspaceCall;
-  readonly #commands = new Map(commands.map((command) => [command.name, command]));
-
-  constructor(isRing: boolean, now: number) {
-    this.#store = new EmbeddedStore(
-      isRing ? loadKernel() : loadTypes(),
-      nodeRuntime.randomBytes(16),
-      {
-        tombstones: isRing,
-        maxBulkBytes: 512 * 1024 * 1024,
-      },
-    );
-    this.#store.setNow(now);
-    this.#store.valueFormat = redisValues;
-    this.#call = new KeyspaceCall(this.#store);
-  }
-
-  /** Runs the commands that create a key. */
-  weigh(database: number, key: Uint8Array, ofKey: Iterable<Command>): Weight {
-    const store = this.#store;
-    const before = store.figure("usedBytes");
-    let transientBytes = 0;
-    for (const command of ofKey) {
-      this.#run(database % DATABASES, key, command);
-      transientBytes = Math.max(transientBytes, weightOf(command));
-    }
-    const bytes = store.figure("usedBytes") - before;
-    if (before + bytes > SCALE_BYTES) {
-      store.flushAll();
-      while (store.free());
-    }
-    return { bytes, transientBytes, isRing: store.replicated };
-  }
-
-  #run(database: number, key: Uint8Array, command: Command): void {
-    const reply = new RespWriter();
-    try {
-      withWords(this.#store, command, (args) => {
-        const call = this.#call.of({ database }, args, reply);
-        call.run(this.#commands.get(nameOf(command))!);
-        if (call.work !== undefined) runNow(call.work.steps(reply));
-      });
-    } catch (error) {
-      if (!(error instanceof OutOfMemory)) throw error;
-      throw misfit(`the key ${shownKey(key)} takes more memory than any node has`);
-    }
-    this.#store.afterCommand();
   }
 }

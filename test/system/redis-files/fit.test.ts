@@ -2,12 +2,21 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
 import { temporaryFolder } from "../restartable-server.ts";
 import { type StrictOptions, startNodes } from "../strict/targets.ts";
 import { until } from "../until.ts";
 import { contentsOf } from "./contents.ts";
-import { connect, type Endpoint, importInto, logOf, startStandalone } from "./servers.ts";
+import {
+  connect,
+  type Endpoint,
+  HOST,
+  importInto,
+  logOf,
+  runSnapshot,
+  startStandalone,
+} from "./servers.ts";
 
 const QUORUM = { readConsistency: "dc_quorum", writeConsistency: "dc_safe_quorum" } as const;
 
@@ -130,4 +139,53 @@ it("--memory-ceiling is a limit, too", async () => {
   await expect(importInto(node, megabytes(31))).rejects.toThrow(/higher --memory-ceiling/);
   expect(await node.client.dbsize()).toBe("0");
   expect(await importInto(node, megabytes(10))).toMatch(/^imported 10 keys/);
+});
+
+describe("over the entropy channel", () => {
+  const CHANNEL = { entropyListen: `${HOST}:0`, entropyAllowPlain: true } as const;
+  const PLAIN = ["--entropy-allow-plain", "yes"];
+  const log = SHAPES.strings! + SHAPES.hashes! + logOf("SELECT 5", "XADD last 1-1 f v");
+
+  /** Returns a file with the data. A snapshot has many streams, with the key "last" in the last. */
+  async function fileAs(format: "records" | "commands" | "aof"): Promise<string> {
+    if (format === "aof") return fileOf(log);
+    await using source = await createNode({
+      ...CHANNEL,
+      listen: `${HOST}:0`,
+      entropyStreamBytes: 20_000,
+      entropyFormat: format,
+    });
+    await importInto(connect(source.address.port), fileOf(log));
+    const path = join(temporaryFolder(), "all.snapshot");
+    await runSnapshot("export", path, "--node", `${HOST}:${source.address.port}`, ...PLAIN);
+    return path;
+  }
+
+  async function startTarget(members: number, options: StrictOptions) {
+    const nodes = await startNodes(members, { ...options, ...CHANNEL });
+    onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.close()))));
+    await Promise.all(nodes.map((node) => node.ready()));
+    const to = `${HOST}:${nodes[0]!.entropyAddress!.port}`;
+    const take = (path: string) => runSnapshot("import", path, "--to", to, ...PLAIN);
+    return { client: connect(nodes[0]!.address.port).client, take };
+  }
+
+  it.each(["records", "commands", "aof"] as const)("%s are checked first", async (format) => {
+    const path = await fileAs(format);
+    const ring = await startTarget(2, QUORUM);
+    await expect(ring.take(path)).rejects.toThrow(/DOES_NOT_FIT.*database 5 .* "last"/);
+    expect(await ring.client.dbsize()).toBe("0");
+
+    for (const options of breadth(
+      [{}],
+      [{}, { strict: "all" }, { maxMemoryPolicy: "allkeys-lru" }],
+    )) {
+      const { client, take } = await startTarget(1, { ...options, maxMemoryBytes: 300_000 });
+      await expect(take(path)).rejects.toThrow(/DOES_NOT_FIT.*--maxmemory/);
+      expect(await client.dbsize()).toBe("0");
+      await client.config("SET", "maxmemory", 800_000);
+      for (let round = 0; round < 2; round++) await take(path);
+      expect(await client.dbsize()).toBe("4020");
+    }
+  });
 });

@@ -1,0 +1,92 @@
+// A private store in which an import measures how much memory its keys will take in the target.
+
+import { RespWriter } from "../codec/resp-writer.ts";
+import { CommandTable } from "../doors/resp/command-table.ts";
+import { KeyspaceCall } from "../doors/resp/keyspace-call.ts";
+import type { Command } from "../entropy/commands/read-commands.ts";
+import { ANY_NODE } from "../node/request-limits.ts";
+import { loadKernel, loadTypes } from "../runtime/node/kernel.ts";
+import { nodeRuntime } from "../runtime/node/node-runtime.ts";
+import { CommandError } from "../store/commands/command.ts";
+import { commands } from "../store/commands/commands.ts";
+import { withWords } from "../store/commands/kernel-words.ts";
+import { EmbeddedStore, OutOfMemory } from "../store/embedded-store.ts";
+import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
+import { RdbError } from "../store/rdb/rdb-error.ts";
+import { redisValues } from "../store/rdb/redis-values.ts";
+import { applyFrame } from "../store/replication/apply.ts";
+import { hasElements } from "../store/replication/element-frames.ts";
+import { runNow } from "../store/slices/steps.ts";
+
+/** The size at which the store is emptied. */
+const FULL_BYTES = 16 * 1024 * 1024;
+
+export class Scale {
+  readonly isRing: boolean;
+  readonly #kernel: KernelExports;
+  readonly #now: number;
+  readonly #table = new CommandTable(commands, []);
+  #store: EmbeddedStore;
+  #startBytes = 0;
+
+  /** `isRing`: whether to use the memory layout of ring databases. `now`: in ms since the epoch. */
+  constructor(isRing: boolean, now: number) {
+    this.isRing = isRing;
+    this.#kernel = isRing ? loadKernel() : loadTypes();
+    this.#now = now;
+    this.#store = this.#emptyStore();
+  }
+
+  /**
+   * Runs a command that writes the current key. Returns false if a ring does not have its type. A
+   * command that fails for another reason adds nothing.
+   */
+  run(database: number, command: Command): boolean {
+    const store = this.#store;
+    const reply = new RespWriter();
+    try {
+      withWords(store, command, (args) => {
+        const call = new KeyspaceCall(store).of({ database: database % DATABASES }, args, reply);
+        const { keyspace } = this.#table.find(args);
+        call.run(keyspace!);
+        if (call.work !== undefined) runNow(call.work.steps(reply));
+      });
+      store.afterCommand();
+      return true;
+    } catch (error) {
+      if (error instanceof OutOfMemory) throw tooLarge();
+      if (!(error instanceof CommandError)) throw error;
+      return !error.message.includes("a ring has no");
+    }
+  }
+
+  /** Applies a record of the current key. Returns false if a ring does not have its type. */
+  apply(frame: Uint8Array): boolean {
+    if (this.isRing && hasElements(frame)) return false;
+    if (applyFrame(this.#store, frame) === "noMemory") throw tooLarge();
+    this.#store.afterCommand();
+    return true;
+  }
+
+  /** Ends the current key, and returns how many bytes it takes. */
+  finishKey(): number {
+    const used = this.#store.figure("usedBytes");
+    const bytes = used - this.#startBytes;
+    if (used > FULL_BYTES) this.#store = this.#emptyStore();
+    this.#startBytes = this.#store.figure("usedBytes");
+    return Math.max(0, bytes);
+  }
+
+  #emptyStore(): EmbeddedStore {
+    const store = new EmbeddedStore(this.#kernel, nodeRuntime.randomBytes(16), {
+      tombstones: this.isRing,
+      maxBulkBytes: ANY_NODE.maxArgumentBytes,
+    });
+    store.setNow(this.#now);
+    store.valueFormat = redisValues;
+    return store;
+  }
+}
+
+const tooLarge = () =>
+  new RdbError("RDB_DOES_NOT_FIT", "one of its keys takes more memory than any node has");

@@ -1,0 +1,110 @@
+/**
+ * Answers whether a node can store a snapshot. `ringlet snapshot import` asks this before it sends
+ * the first stream, because a node applies each stream without knowing those that follow.
+ *
+ * The question is a stream of its own, which changes nothing. It is SIZE_LIST_HEAD followed by one
+ * RESP array for each key:
+ *
+ *   database, key, bytes in a standalone or strict database, bytes in a ring (-1: impossible)
+ *
+ * A key may be listed several times, and its sizes then add up. Older nodes refuse the stream.
+ */
+import { fromLatin1, latin1 } from "../base/latin1.ts";
+import type { Runtime } from "../base/runtime.ts";
+import type { Settings } from "../base/settings/settings.ts";
+import type { RespRequestFace } from "../codec/resp-request.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { shownKey } from "../store/rdb/read-file.ts";
+import { beginningOf } from "./any-snapshot.ts";
+import { KnownKeys } from "./commands/known-keys.ts";
+import { readCommands } from "./commands/read-commands.ts";
+import { EntropyError } from "./entropy-error.ts";
+import { freeMemory, lackOfMemory } from "./free-memory.ts";
+import { NOTHING_TAKEN, type StreamBytes, type StreamSink, type TakenStream } from "./snapshot.ts";
+import { badRecord } from "./snapshot-body.ts";
+import { nextTurn } from "./turns.ts";
+
+/** It reads as an inline command without arguments. */
+export const SIZE_LIST_HEAD: Uint8Array = fromLatin1("RINGLET\x02sizes\r\n");
+/** What a key takes in the index, beside its record. */
+const SLOT_BYTES = 16;
+
+export async function isSizeList(stream: StreamBytes): Promise<boolean> {
+  return latin1(await beginningOf(stream, SIZE_LIST_HEAD.length)) === latin1(SIZE_LIST_HEAD);
+}
+
+export interface FitCheckParts {
+  readonly runtime: Runtime;
+  readonly settings: Settings;
+  readonly codec: Pick<RespRequestFace, "parseRequests">;
+  /** Returns the store of a database. Undefined: its memory cannot be checked here. */
+  storeOf(database: number): EmbeddedStore | undefined;
+  /** Returns whether this member of a ring stores a key. */
+  holds(key: Uint8Array): boolean;
+}
+
+/** Answers size lists, and passes all other streams on. */
+export class FitCheck implements StreamSink {
+  readonly #parts: FitCheckParts;
+  readonly #others: StreamSink;
+
+  constructor(parts: FitCheckParts, others: StreamSink) {
+    this.#parts = parts;
+    this.#others = others;
+  }
+
+  /** Rejects with EntropyError ENTROPY_DOES_NOT_FIT for a size list that does not fit. */
+  async take(stream: StreamBytes, from: string): Promise<TakenStream> {
+    if (!(await isSizeList(stream))) return this.#others.take(stream, from);
+    const { runtime, settings } = this.#parts;
+    for (const [store, growth] of await this.#growthOfStores(stream)) {
+      const free = () =>
+        freeMemory({
+          usedBytes: store.figure("usedBytes"),
+          maxMemoryBytes: settings.get("maxMemoryBytes"),
+          ceilingBytes: settings.get("ceilingBytes"),
+          evicts: settings.get("maxMemoryPolicy") !== "noeviction",
+        });
+      // What was flushed counts until it is freed.
+      while (growth > free().bytes && store.free()) await nextTurn(runtime);
+      if (growth > free().bytes) throw misfit(lackOfMemory(growth, free()));
+    }
+    return NOTHING_TAKEN;
+  }
+
+  /** Returns the most bytes by which each store would have grown at any point of the import. */
+  async #growthOfStores(stream: StreamBytes): Promise<Map<EmbeddedStore, number>> {
+    const { runtime, codec, storeOf, holds } = this.#parts;
+    const known = new KnownKeys(new DataView(runtime.randomBytes(4).slice().buffer).getUint32(0));
+    const totals = new Map<EmbeddedStore, number>();
+    const peaks = new Map<EmbeddedStore, number>();
+    for await (const entries of readCommands(codec, stream)) {
+      for (const entry of entries) {
+        if (entry.length === 1) continue;
+        if (entry.length !== 4) throw badRecord("an entry of the size list has no four items");
+        const key = entry[1]!;
+        const [index, bytes, ringBytes] = [0, 2, 3].map((at) => Number(latin1(entry[at]!)));
+        const store = storeOf(index!);
+        const database = store?.databases[index!];
+        if (store === undefined || database === undefined) continue;
+        if (store.replicated && ringBytes === -1) {
+          throw misfit(
+            `database ${index} cannot store the key ${shownKey(key)}: a ring has only strings, and hashes without fields that expire`,
+          );
+        }
+        if (store.replicated && !holds(key)) continue;
+        const old = known.add(index!, key) ? database.peek(store.place(key)) : 0;
+        const freed =
+          old === 0 ? 0 : database.recordBytes(old) + database.objectBytes(old) + SLOT_BYTES;
+        const total = (totals.get(store) ?? 0) + (store.replicated ? ringBytes! : bytes!) - freed;
+        totals.set(store, total);
+        peaks.set(store, Math.max(peaks.get(store) ?? 0, total));
+      }
+      await nextTurn(runtime);
+    }
+    return peaks;
+  }
+}
+
+const misfit = (reason: string): EntropyError =>
+  new EntropyError("ENTROPY_DOES_NOT_FIT", `nothing of the snapshot was applied: ${reason}`);
