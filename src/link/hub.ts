@@ -1,6 +1,7 @@
 /**
  * All links of a node: it listens for peers, dials them, and keeps one session with each, again and again.
  */
+import { despiteTrap } from "../base/despite-trap.ts";
 import { toHex } from "../base/hex.ts";
 import type { Timer } from "../base/runtime.ts";
 import type { ByteStream, Listener, RefusedStream } from "../transport/stream.ts";
@@ -201,8 +202,8 @@ export class LinkHub {
     this.#peers.pending.clear();
     this.#dialler.stop();
     for (const peer of this.#peers.all()) {
-      peer.session?.close("stopped");
-      peer.version1?.close("stopped");
+      despiteTrap(() => peer.session?.close("stopped"));
+      despiteTrap(() => peer.version1?.close("stopped"));
     }
     await Promise.all(this.#listeners.map((listener) => listener.close()));
   }

@@ -1,4 +1,5 @@
 /** Begins and ends what the ring of one node does, and does the work of every tick in between. */
+import { despiteTrap } from "../base/despite-trap.ts";
 import type { Timer } from "../base/runtime.ts";
 import type { Listener } from "../transport/stream.ts";
 import type { RingAssembly, RingDriver } from "./ring-assembly.ts";
@@ -63,14 +64,17 @@ export class RingLife {
     const { antiEntropy, catchingUp, gossiping, heartbeats, hints, hub, members, turns } =
       this.#own;
     for (const timer of this.#timers) timer.cancel();
-    catchingUp.stop();
-    if (typeof antiEntropy !== "string") antiEntropy.stop();
-    turns.flush();
+    despiteTrap(() => catchingUp.stop());
+    if (typeof antiEntropy !== "string") despiteTrap(() => antiEntropy.stop());
+    despiteTrap(() => turns.flush());
     hints.stop();
-    await members.close();
-    gossiping?.close();
-    heartbeats.close();
-    await hub.close();
+    try {
+      await members.close();
+    } finally {
+      gossiping?.close();
+      heartbeats.close();
+      await hub.close();
+    }
   }
 
   /** The work of every tick: deadlines, clocks, copies. */
