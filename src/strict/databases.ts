@@ -22,6 +22,7 @@ import type {
 } from "../doors/resp/strict-door.ts";
 import { isOfAllKeys } from "../doors/tickets/grant.ts";
 import { EntropyError } from "../entropy/entropy-error.ts";
+import type { ScriptMonitors } from "../scripts/script-host.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { ChangeStreams } from "../store/changes/streams.ts";
 import type { CommandWatch } from "../store/command-watch.ts";
@@ -33,16 +34,16 @@ import { DATABASES } from "../store/kernel/kernel.ts";
 import { BlockedClient } from "./blocked-client.ts";
 import { Border } from "./border.ts";
 import { ClientTransactions, databaseOf } from "./client-transactions.ts";
+import { requireLogVersion } from "./command-version.ts";
 import type { Unit } from "./entry.ts";
 import { StrictFeeder, type UnitClient, unitOf } from "./feeder.ts";
 import type { Freshness } from "./freshness.ts";
-import { requireLogVersion } from "./log-versions.ts";
 import { LUA_COMMANDS } from "./lua-commands.ts";
 import type { StrictMachine } from "./machine.ts";
 import type { StrictMember } from "./member.ts";
 import { TAKE_RECORDS } from "./records.ts";
 import { RequestScanner } from "./request-scanner.ts";
-import { SCRIPT_READS, type TellMessage } from "./scripts.ts";
+import { type LogScripts, SCRIPT_READS, type TellMessage } from "./scripts.ts";
 import { TableFigures } from "./table-figures.ts";
 import { decodeReplies } from "./transaction.ts";
 import { joined } from "./unit-runner.ts";
@@ -95,6 +96,7 @@ export class StrictDatabases implements StrictDoor {
   readonly #transactions: ClientTransactions;
   readonly #lines: WaitingLines;
   #hear: TellMessage = () => {};
+  #monitors: ScriptMonitors | undefined;
   #watch: CommandWatch<EmbeddedStore> | undefined;
   readonly #series: StrictSeries = {
     resume: async (session, name) => {
@@ -136,6 +138,7 @@ export class StrictDatabases implements StrictDoor {
       this.changes.moveTo(store);
       this.figures.moveTo(store);
       store.watch = this.#watch;
+      this.#showScripts();
     });
     const plain = commands.filter(
       ({ name, subcommands, flags, logVersion }) =>
@@ -277,6 +280,16 @@ export class StrictDatabases implements StrictDoor {
 
   onMessage(hear: TellMessage): void {
     this.#hear = hear;
+  }
+
+  showScriptsTo(monitors: ScriptMonitors): void {
+    this.#monitors = monitors;
+    this.#showScripts();
+  }
+
+  #showScripts(): void {
+    const scripts = this.#parts.machine.store?.scripts as LogScripts | undefined;
+    if (scripts !== undefined) scripts.lua.rights.monitors = this.#monitors;
   }
 
   /** A script has published a message. While this member catches up with the others, its clients have come later than that. */

@@ -7,7 +7,6 @@
  */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import { LATEST_LOG_VERSION, LOG_VERSION } from "../base/log-version.ts";
-import { CommandError, type CommandFacts } from "../store/commands/command.ts";
 import type { MemberParts } from "./member-parts.ts";
 
 type Parts = Pick<
@@ -19,17 +18,6 @@ type Parts = Pick<
 const ASK_MS = 1000;
 /** How long a linked member may stay silent before it counts as an older release, in ms. */
 const SILENT_MS = 3000;
-
-/** Throws CommandError for a command that members of an older release could not apply. */
-export function requireLogVersion(
-  { fullName, facts }: { readonly fullName: string; readonly facts: CommandFacts },
-  logVersion: number,
-): void {
-  if (facts.logVersion === undefined || facts.logVersion <= logVersion) return;
-  throw new CommandError(
-    `ERR '${fullName}' needs log version ${facts.logVersion}, and the strict databases use version ${logVersion} until all members are upgraded and running; nothing was done`,
-  );
-}
 
 export class LogVersions {
   readonly #parts: Parts;

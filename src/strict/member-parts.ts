@@ -23,7 +23,7 @@ export interface MemberParts {
   /** Bytes of the log from which on it is shortened, to half. */
   readonly maxLogBytes?: number;
   /** Stops the node at an entry that cannot be applied; left out: only the member leaves. */
-  readonly traps?: Pick<TrapGuard, "explain" | "stop">;
+  readonly traps?: Pick<TrapGuard, "explain" | "stop" | "failure">;
   /** The newest log version that this member announces; left out: the latest. */
   readonly maxLogVersion?: number;
 }

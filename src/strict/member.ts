@@ -442,6 +442,7 @@ export class StrictMember {
     } else {
       applied = this.#applyCommand(entry);
       if (applied === undefined) return false;
+      store?.failedEntries.applied(entry);
       this.#clock.applied(applied.time, entry.index <= this.#keptUntil);
       this.#requests.applied(applied, this.#requestClock.monotonic());
       this.onApplied();
@@ -451,8 +452,10 @@ export class StrictMember {
   }
 
   #applyCommand(entry: CommandEntry): Applied | undefined {
-    const { machine } = this.#parts;
+    const { machine, traps } = this.#parts;
     const { command, index } = entry;
+    // After a trap elsewhere every call into the kernel throws, which is not this entry's fault.
+    if (traps?.failure !== undefined) throw traps.failure;
     try {
       if (machine.logVersion === LOG_VERSION.initial) {
         return this.#scripts.around(entry, this.#raft()?.role === "leader", (scripts) =>

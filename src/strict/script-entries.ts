@@ -56,6 +56,8 @@ const PACKET = {
 
 /** Outcomes of repeatable scripts are logged with the next tick, or when this much has gathered. */
 const LAZY_BYTES = 128 * 1024;
+/** The pause between two slices of a long script, in ms. */
+export const REST_MS = 1;
 /** Early outcomes that a member stores at most. A member that lags further waits for the log. */
 const MAX_EARLY = 1024;
 const MAX_EARLY_BYTES = 16 * 1024 * 1024;
@@ -223,7 +225,7 @@ export class ScriptEntries {
 
   #rest(): void {
     this.#isResting = true;
-    this.#parts.runtime.after(0, () => {
+    this.#parts.runtime.after(REST_MS, () => {
       this.#isResting = false;
       this.#owner.touch();
     });

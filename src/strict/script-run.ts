@@ -253,9 +253,10 @@ export class ScriptRun implements ScriptRecorder {
   get #progress(): number {
     const elapsedMs = this.#startedAt === 0 ? 0 : this.now() - this.#startedAt;
     const thresholdMs = this.#context.thresholdMs();
+    const isBusy = thresholdMs !== 0 && elapsedMs >= thresholdMs;
     return (
-      (elapsedMs >= LONG_MS ? PART.long : 0) |
-      (thresholdMs !== 0 && elapsedMs >= thresholdMs ? PART.busy : 0) |
+      (isBusy || elapsedMs >= LONG_MS ? PART.long : 0) |
+      (isBusy ? PART.busy : 0) |
       (this.#isFunction ? PART.isFunction : 0) |
       (this.#hasWritten ? PART.hasWritten : 0)
     );

@@ -30,7 +30,7 @@ import { type Command, CommandError, NO_KEYS } from "../store/commands/command.t
 import { commands } from "../store/commands/commands.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { Border } from "./border.ts";
-import { requireLogVersion } from "./log-versions.ts";
+import { requireLogVersion } from "./command-version.ts";
 import { isRepeatable, LISTS_HASH } from "./lua-commands.ts";
 
 /** Instructions of a script in log version 1: about a second. The same on all members. */

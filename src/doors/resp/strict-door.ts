@@ -5,6 +5,7 @@ import type { Runtime } from "../../base/runtime.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { DescribedGroup } from "../../group/described-group.ts";
 import type { WatchedKey } from "../../ring/commands/execute-request.ts";
+import type { ScriptMonitors } from "../../scripts/script-host.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { ChangeStreams } from "../../store/changes/streams.ts";
 import type { CommandWatch } from "../../store/command-watch.ts";
@@ -114,6 +115,8 @@ export interface StrictDoor extends AgreedDatabases {
   keyWatch: CommandWatch<EmbeddedStore> | undefined;
   /** Calls `hear` with each message that a script of theirs publishes: every member has its own clients hear it. */
   onMessage(hear: (kind: "channel" | "shard", channel: Uint8Array, text: Uint8Array) => void): void;
+  /** Has MONITOR show the commands of the scripts that this member runs. */
+  showScriptsTo(monitors: ScriptMonitors): void;
   /** A script that these members know, by its digest in lower case. */
   codeOf(digest: string): Uint8Array | undefined;
   /** WATCH for such a client. */

@@ -13,6 +13,7 @@ const suffixOf = ({ index, term }: Position): string => `${index}-${term}`;
 
 export class FailedEntries {
   readonly #disk: Disk;
+  readonly #failed = new Set<string>();
   readonly #skipped = new Set<string>();
 
   constructor(disk: Disk) {
@@ -23,8 +24,12 @@ export class FailedEntries {
   load(acceptsLoss: boolean): void {
     for (const name of this.#disk.names()) {
       if (name.startsWith(SKIPPED)) this.#skipped.add(name.slice(SKIPPED.length));
-      if (!name.startsWith(FAILED) || !acceptsLoss) continue;
+      if (!name.startsWith(FAILED)) continue;
       const suffix = name.slice(FAILED.length);
+      if (!acceptsLoss) {
+        this.#failed.add(suffix);
+        continue;
+      }
       this.#disk.rename(name, SKIPPED + suffix);
       this.#skipped.add(suffix);
     }
@@ -32,6 +37,12 @@ export class FailedEntries {
 
   isSkipped(entry: Position): boolean {
     return this.#skipped.size !== 0 && this.#skipped.has(suffixOf(entry));
+  }
+
+  /** An entry that failed earlier has been applied after all, so it must never be skipped. */
+  applied(entry: Position): void {
+    if (this.#failed.size === 0 || !this.#failed.delete(suffixOf(entry))) return;
+    this.#disk.remove(FAILED + suffixOf(entry));
   }
 
   /** Throws RingletError DISK_FULL, DISK_FAILED. */

@@ -1,0 +1,189 @@
+/** Members of strict databases with Lua, in a simulated network, for tests that stage one scenario. */
+import { expect } from "vitest";
+import { type Logger, SILENT } from "../../../src/base/logger.ts";
+import type { Runtime } from "../../../src/base/runtime.ts";
+import type { Settings } from "../../../src/base/settings/settings.ts";
+import { CommandTable } from "../../../src/doors/resp/command-table.ts";
+import type { GroupParts } from "../../../src/group/group.ts";
+import { loadTypes } from "../../../src/runtime/node/kernel.ts";
+import { loadLua } from "../../../src/runtime/node/lua.ts";
+import { SimDisk } from "../../../src/sim/disk.ts";
+import { type GroupNode, GroupWorld } from "../../../src/sim/group/group-world.ts";
+import type { SimProcess } from "../../../src/sim/process.ts";
+import { Random } from "../../../src/sim/random.ts";
+import { commands } from "../../../src/store/commands/commands.ts";
+import { Border } from "../../../src/strict/border.ts";
+import { StrictStore } from "../../../src/strict/disk/strict-store.ts";
+import type { Unit } from "../../../src/strict/entry.ts";
+import { StrictMachine } from "../../../src/strict/machine.ts";
+import { StrictMember } from "../../../src/strict/member.ts";
+import { REST_MS } from "../../../src/strict/script-entries.ts";
+import { addLogScripts, functionInLog, scriptInLog } from "../../../src/strict/scripts.ts";
+import { Units } from "../../../src/strict/units.ts";
+import { type Argument, encodeRequest } from "../store/harness.ts";
+
+export const THRESHOLD_MS = 600;
+/** Work takes no virtual time, so each slice of a script is followed by a pause of this many ms. */
+const SLICE_MS = 200;
+
+const table = new CommandTable([...commands, scriptInLog, functionInLog], []);
+
+export const unitOf = (words: readonly Argument[], isRead = false): Unit => ({
+  ...{ database: 0, protocol: 2, noTouch: false, isTransaction: false, isRead },
+  bytes: Buffer.from(encodeRequest(words), "latin1"),
+});
+
+/** One node, across its restarts. */
+export class Seat {
+  /** Apply at the next start. */
+  options: { maxLogVersion?: number; acceptsLoss?: boolean } = {};
+  /** Warnings and errors. */
+  readonly logged: string[] = [];
+  node!: GroupNode;
+  member!: StrictMember;
+  machine!: StrictMachine;
+  units!: Units;
+  readonly #disk = new SimDisk(new Random("disk"));
+
+  start(parts: GroupParts, { durable = false, maxLogBytes }: ClusterOptions): StrictMember {
+    const { acceptsLoss = false, ...version } = this.options;
+    const note: Logger["error"] = (text, fields) =>
+      void this.logged.push(`${text} ${fields?.reason ?? ""}`.trim());
+    const log = { ...SILENT, warn: note, error: note };
+    const given = parts.settings as Settings;
+    const settings = {
+      get: (name) => (name === "acceptDataLoss" ? acceptsLoss : given.get(name)),
+    } as Settings;
+    const process = parts.runtime as SimProcess;
+    const runtime = withSlowSlices(process);
+    this.machine = new StrictMachine({
+      ...{ makeKernel: loadTypes, table, log, ceilingBytes: 2 ** 28, maxBulkBytes: 2 ** 20 },
+      addScripts: (store) => addLogScripts(store, log, new Border(new Set()), loadLua),
+    });
+    const store = durable
+      ? new StrictStore({
+          ...{ persistence: parts.persistence!, fullName: "strict", runtime, log, acceptsLoss },
+          disk: this.#disk.lend(process, () => process.isAlive),
+          fsync: () => "always",
+          isAlone: false,
+        })
+      : undefined;
+    this.member = new StrictMember({
+      ...{ ...parts, ...version, ...(maxLogBytes !== undefined && { maxLogBytes }) },
+      ...{ name: "strict databases", fullName: "strict", runtime, log, settings, store },
+      machine: this.machine,
+    });
+    this.units = new Units({ member: this.member, machine: this.machine, settings: given });
+    return this.member;
+  }
+
+  /** The reply to a read of this member's own data. */
+  holds(...words: readonly Argument[]): string {
+    expect(this.machine.isSettled).toBe(true);
+    let reply = "";
+    this.machine.read(unitOf(words, true), (bytes) => {
+      reply += Buffer.from(bytes).toString("latin1");
+    });
+    return plain(reply);
+  }
+}
+
+export interface ClusterOptions {
+  readonly nodes?: number;
+  readonly durable?: boolean;
+  readonly maxLogBytes?: number;
+  /** Of each node at its first start. */
+  readonly versions?: readonly number[];
+}
+
+export class Cluster {
+  readonly seats: readonly Seat[];
+  readonly group: GroupWorld;
+
+  static async start(options: ClusterOptions = {}): Promise<Cluster> {
+    const cluster = new Cluster(options);
+    for (const { node } of cluster.seats) node.start();
+    await cluster.ready();
+    return cluster;
+  }
+
+  private constructor(options: ClusterOptions) {
+    const { nodes = 3, durable = false, versions = [] } = options;
+    this.seats = Array.from({ length: nodes }, () => new Seat());
+    this.group = new GroupWorld({
+      ...{ seed: "scenario", nodes, voters: Math.min(nodes, 3), kinds: [], durable },
+      settings: { groupHeartbeatMs: 50, groupElectionMs: 300, busyReplyMs: THRESHOLD_MS },
+      host: (parts) =>
+        this.seats.find(({ node }) => node.name === parts.links.self)!.start(parts, options),
+    });
+    for (const [at, seat] of this.seats.entries()) {
+      seat.node = this.group.node(at);
+      if (versions[at] !== undefined) seat.options = { maxLogVersion: versions[at] };
+    }
+  }
+
+  get running(): readonly Seat[] {
+    return this.seats.filter(({ node }) => node.isUp);
+  }
+
+  get leader(): Seat {
+    return this.running.find(({ member }) => member.leads)!;
+  }
+
+  get followers(): readonly Seat[] {
+    return this.running.filter(({ member }) => !member.leads);
+  }
+
+  /** Waits until all running members are ready, and have applied the same entries. */
+  async ready(): Promise<void> {
+    await this.advance(200);
+    await this.until(() =>
+      this.running.every(
+        ({ member, machine }) =>
+          member.isReady && machine.isSettled && machine.index === this.leader?.machine.index,
+      ),
+    );
+  }
+
+  async until(condition: () => boolean): Promise<void> {
+    expect(await this.group.world.until(condition, 30_000)).toBe(true);
+    expect(this.group.world.failures).toEqual([]);
+  }
+
+  advance(ms: number): Promise<void> {
+    return this.group.world.advance(ms);
+  }
+
+  /** Sends a unit to a member. Time passes only when the returned function waits for the reply. */
+  send(seat: Seat, unit: Unit): () => Promise<string> {
+    const reply = Promise.resolve(seat.units.perform(unit));
+    return async () => plain(Buffer.from(await this.settle(reply)).toString("latin1"));
+  }
+
+  run(seat: Seat, ...words: readonly Argument[]): Promise<string> {
+    return this.send(seat, unitOf(words))();
+  }
+
+  /** Lets time pass until a promise is settled. */
+  async settle<Result>(promise: Promise<Result>): Promise<Result> {
+    let isSettled = false;
+    const done = () => {
+      isSettled = true;
+    };
+    promise.then(done, done);
+    await this.until(() => isSettled);
+    return promise;
+  }
+}
+
+const plain = (reply: string): string => reply.replaceAll("\r\n", " ").trim();
+
+function withSlowSlices(process: SimProcess): Runtime {
+  const after: Runtime["after"] = (ms, task) => process.after(ms === REST_MS ? SLICE_MS : ms, task);
+  return new Proxy(process, {
+    get: (target, name: keyof SimProcess) => {
+      const value = name === "after" ? after : target[name];
+      return typeof value === "function" ? value.bind(target) : value;
+    },
+  });
+}

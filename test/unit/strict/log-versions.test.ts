@@ -1,0 +1,70 @@
+/** When the members of strict databases switch to a newer log version. */
+import { expect, it } from "vitest";
+import { LATEST_LOG_VERSION } from "../../../src/base/log-version.ts";
+import { commands } from "../../../src/store/commands/commands.ts";
+import { requireLogVersion } from "../../../src/strict/command-version.ts";
+import { decodeEntry, encodeVersion } from "../../../src/strict/entry.ts";
+import { Cluster, type Seat } from "./cluster-under-test.ts";
+
+const versionsOf = ({ running }: Cluster) => running.map(({ machine }) => machine.logVersion);
+
+function restart(seat: Seat, options: Seat["options"] = {}): void {
+  if (seat.node.isUp) seat.node.crash();
+  seat.options = options;
+  seat.node.start();
+}
+
+it("a new cluster starts at the latest version", async () => {
+  expect(new Set(versionsOf(await Cluster.start()))).toEqual(new Set([LATEST_LOG_VERSION]));
+});
+
+it("the switch waits for a member that is old or absent, also if it has no vote", async () => {
+  const cluster = await Cluster.start({ nodes: 4, versions: [2, 2, 2, 1] });
+  const last = cluster.seats[3]!;
+  await cluster.advance(10_000);
+  expect(versionsOf(cluster)).toEqual([1, 1, 1, 1]);
+  last.node.crash();
+  await cluster.advance(10_000);
+  expect(versionsOf(cluster)).toEqual([1, 1, 1]);
+  restart(last);
+  await cluster.ready();
+  expect(versionsOf(cluster)).toEqual([2, 2, 2, 2]);
+});
+
+it.each([true, false])(
+  "the version is part of the state when the log is shortened (disks: %s)",
+  async (durable) => {
+    const cluster = await Cluster.start({ durable, maxLogBytes: 1024 });
+    for (let n = 0; n < 40; n++) await cluster.run(cluster.leader, "SET", "k", "v".repeat(200));
+    await cluster.advance(1000);
+    const seat = cluster.followers[0]!;
+    restart(seat);
+    await cluster.ready();
+    expect(seat.member.takenStates).toBe(durable ? 0 : 1);
+    expect(seat.machine.logVersion).toBe(2);
+  },
+);
+
+it("a member that comes back as an older release is named, and its writes are refused", async () => {
+  const cluster = await Cluster.start({ durable: true });
+  const { leader } = cluster;
+  const old = cluster.followers[0]!;
+  restart(old, { maxLogVersion: 1 });
+  await cluster.until(() => leader.logged.length !== 0);
+  expect(leader.logged).toEqual([
+    expect.stringMatching(`^${old.node.name} is refused .* supports log version 1, .* version 2`),
+  ]);
+  expect(await cluster.run(old, "SET", "k", "v")).toMatch(/^-/);
+  expect(await cluster.run(leader, "GET", "k")).toBe("$-1");
+});
+
+it("a version that this release does not know is refused with the reason", () => {
+  const entry = encodeVersion(1, { index: 0, digest: 0 }, LATEST_LOG_VERSION + 1);
+  expect(() => decodeEntry(entry)).toThrow(/use log version \d+, .* upgrade this member/);
+});
+
+it("a command of a newer version is refused with the reason until the switch", () => {
+  const row = { fullName: "new", facts: { ...commands[0]!, logVersion: 2 } };
+  expect(() => requireLogVersion(row, 1)).toThrow(/^ERR 'new' needs log version 2, .* upgraded/);
+  expect(() => requireLogVersion(row, 2)).not.toThrow();
+});
