@@ -3,6 +3,7 @@
  * order, chance or a clock decide, and so must be what the keys hold in the end. RINGLET_SEED replays a run, RINGLET_ROUNDS makes it longer.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { breadth } from "../breadth.ts";
 import { SEED } from "../seed.ts";
 import { type Cluster, places, startCluster } from "../system/cluster-harness.ts";
 import { bitmapCommand } from "../system/differential/bitmap-commands.ts";
@@ -36,7 +37,7 @@ const FAMILIES: Readonly<Record<string, CommandSource>> = {
 };
 
 const MAX_BULK_BYTES = 1024 * 1024;
-const ROUNDS = Number(process.env.RINGLET_ROUNDS ?? 30);
+const ROUNDS = Number(process.env.RINGLET_ROUNDS ?? breadth(10, 30));
 const COMMANDS_PER_ROUND = 150;
 /** How far apart the clocks of the two sides may be. */
 const EXPIRY_TOLERANCE_MS = 60_000;

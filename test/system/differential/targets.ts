@@ -1,8 +1,6 @@
 /** What the same commands are sent to in a differential run. */
 
 import { storedExpiry } from "../../../src/store/far-expiry.ts";
-import { HashObject } from "../../../src/store/objects/hash.ts";
-import type { HostObject } from "../../../src/store/objects/objects.ts";
 import { type Decoded, decodeReply } from "../../unit/store/decode-reply.ts";
 import { type Argument, Harness, type HarnessOptions } from "../../unit/store/harness.ts";
 import { HASH_KEY, KEYS } from "./command-source.ts";
@@ -125,8 +123,8 @@ export class LocalTarget implements Target {
       const entry = this.#harness.find(key);
       if (entry === 0) return { value: undefined, expiry: 0 };
       const expiry = database.expiry(entry);
-      if (database.isObject(entry)) {
-        return { value: inOrder(fieldsOf(database.object(entry))), expiry };
+      if (database.type(entry) === "hash") {
+        return { value: inOrder(this.#harness.run("HGETALL", key) as Decoded[]), expiry };
       }
       return { value: Buffer.from(database.value(entry)).toString("latin1"), expiry };
     });
@@ -137,12 +135,4 @@ export class LocalTarget implements Target {
 function inOrder(fields: readonly Decoded[]): string {
   const pairs = Array.from({ length: fields.length / 2 }, (_, i) => fields.slice(2 * i, 2 * i + 2));
   return JSON.stringify(pairs.map((pair) => JSON.stringify(pair)).sort());
-}
-
-function fieldsOf(object: HostObject): string[] {
-  if (!(object instanceof HashObject)) throw new Error(`a ${object.type} is not known here`);
-  return Array.from({ length: object.size }, (_, place) => [
-    object.fieldAt(place),
-    Buffer.from(object.valueAt(place) as string, "latin1").toString("latin1"),
-  ]).flat();
 }
