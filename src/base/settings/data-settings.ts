@@ -123,7 +123,7 @@ export const DATA_SETTINGS = {
     flag: "memory-ceiling",
     atRunTime: false,
     description:
-      "Bytes of WebAssembly memory that the node may take. The most is 4 GiB less 1 MiB.",
+      "Bytes of WebAssembly memory that the node may take. The most is 4 GiB less 1 MiB. With --data or --strict, an eighth (at most 256 MiB) is reserved for persistence.",
   },
   activeExpiry: {
     type: "boolean",
