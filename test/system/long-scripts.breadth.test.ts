@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { createNode } from "../../src/runtime/node/create-any-node.ts";
 import { RawClient } from "./differential/raw-client.ts";
 
-it("a loop that cannot be suspended ends after a number of instructions", async () => {
+it("a loop that cannot be suspended is aborted after the threshold", async () => {
   const node = await createNode({ listen: "127.0.0.1:0", busyReplyThreshold: 1 });
   const client = await RawClient.connect({ host: "127.0.0.1", port: node.address.port });
   try {

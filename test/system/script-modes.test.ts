@@ -17,7 +17,7 @@ async function monitorScripts(clients: readonly Redis[]): Promise<string[][]> {
   return seen;
 }
 
-describe.each(["standalone", "ring"] as const)("%s", (mode) => {
+describe.each(["standalone", "strict", "ring"] as const)("%s", (mode) => {
   const connect = useMode(mode);
   const members = mode === "standalone" ? [0] : [0, 1, 2];
 

@@ -43,6 +43,7 @@ export function makeScripts(commander: ScriptCommander, modules: () => LuaModule
   });
   store.scripts = scripts;
   scripts.lua.rights.monitors = commander.monitors;
+  commander.strict?.showScriptsTo(commander.monitors);
   serveFlushRequests(commander);
   scripts.onBusy((isBusy) => {
     state.busyText = scripts.busyText;
