@@ -203,6 +203,8 @@ export class LinkHub {
     this.#dialler.stop();
     for (const peer of this.#peers.all()) {
       despiteTrap(() => peer.session?.close("stopped"));
+      // After a trap, a node with a disk cannot send its last frame.
+      peer.session?.abort("stopped");
       despiteTrap(() => peer.version1?.close("stopped"));
     }
     await Promise.all(this.#listeners.map((listener) => listener.close()));
@@ -358,7 +360,7 @@ export class LinkHub {
       peer.isFresh = true;
     }
     log.info(`The link with ${nameOf(session.peer)} is closed: ${reason}.`, { link: peer.link });
-    events.closed(session, reason);
+    despiteTrap(() => events.closed(session, reason));
     this.#dialler.dialLater(peer);
   }
 

@@ -1,4 +1,5 @@
 /** What the sessions with peers bring: their opening, what comes over them, and their end, each told to all parts that it concerns. */
+import { despiteTrap } from "../../base/despite-trap.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
@@ -202,9 +203,11 @@ export class Sessions implements LinkEvents {
     peers.closed(peer, reason, runtime.now());
     if (reason === "overflow") status.noteDropped(session.link);
     this.#feeder.forget(session.link);
-    heldBack.closed(session);
-    store.kernel.linkDown(session.link);
-    this.#parts.hints.closed(peer);
+    despiteTrap(() => {
+      heldBack.closed(session);
+      store.kernel.linkDown(session.link);
+      this.#parts.hints.closed(peer);
+    });
     requests.closed(session);
     catchingUp.closed(peer);
     this.#epochs.closed(peer);
