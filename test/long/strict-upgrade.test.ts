@@ -1,0 +1,113 @@
+/** A rolling upgrade of strict databases from the release 1eb10f76, while clients run scripts. */
+import { rmSync, symlinkSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { expect, it } from "vitest";
+import { type ClusterMember, places, startCluster } from "../system/cluster-harness.ts";
+import { newDirectory } from "../system/killed-under-load.ts";
+import { until } from "../system/until.ts";
+import { releasedMain } from "./package/released.ts";
+
+const NOTE =
+  "local n = redis.call('INCR', 'count') redis.call('HSET', 'notes', ARGV[1], n) return n";
+const CURRENT = join(import.meta.dirname, "../../dist/cli/main.js");
+const SWITCHED = "use log version 2";
+
+/** Runs scripts at the members that are up, and remembers what was acknowledged. */
+class Load {
+  readonly acknowledged = new Map<string, string>();
+  #isStopped = false;
+  readonly #clients: Promise<void>[];
+
+  constructor(members: readonly ClusterMember[], digest: string) {
+    this.#clients = members.map(async (member, at) => {
+      for (let number = 0; !this.#isStopped; number++) {
+        const id = `${at}-${number}`;
+        const script = number % 2 === 0 ? ["EVAL", NOTE] : ["EVALSHA", digest];
+        const [reply] = await member.send([...script, "0", id]).catch(() => []);
+        if (reply?.startsWith(":") === true) this.acknowledged.set(id, reply.slice(1, -2));
+        await new Promise((resolve) => setTimeout(resolve, 10));
+      }
+    });
+  }
+
+  /** Waits until every member has acknowledged more scripts. */
+  async goesOn(): Promise<void> {
+    const before = this.acknowledged.size;
+    const members = () => [...this.acknowledged.keys()].slice(before).map((id) => id[0]);
+    await until(() => members().length >= 30 && new Set(members()).size === 3);
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#clients);
+  }
+}
+
+it("keeps every acknowledged script with either release as leader, and switches at the end", async (context) => {
+  const released = releasedMain(context, "1eb10f76");
+  const folders = await Promise.all([1, 2, 3].map(newDirectory));
+  const programs = dirname(await newDirectory());
+  /** Points a member's program at a release, and returns its path. */
+  const install = (index: number, main: string): string => {
+    const link = join(programs, `member-${index}.js`);
+    rmSync(link, { force: true });
+    symlinkSync(main, link);
+    return link;
+  };
+  const cluster = await startCluster({
+    places: places(3),
+    flags: ["--strict", "all"],
+    flagsOf: (index) => ["--data", folders[index]!],
+    runOf: (index) => ({ main: install(index, released) }),
+  });
+  await cluster.ready();
+  const { members } = cluster;
+  const [first, second, last] = members as [ClusterMember, ClusterMember, ClusterMember];
+  const restart = async (member: ClusterMember, main = CURRENT) => {
+    await member.stop();
+    install(members.indexOf(member), main);
+    await member.start();
+  };
+  const lead = (member: ClusterMember) =>
+    until(async () => {
+      const name = `dc1/r${members.indexOf(member) + 1}/0`;
+      await member.send(["RINGLET", "GROUP", "LEAD", name, "strict"]);
+      return (await member.send(["ROLE"]))[0]!.includes("master");
+    });
+
+  const [loaded] = await first.send(["SCRIPT", "LOAD", NOTE]);
+  const load = new Load(members, loaded!.split("\r\n")[1]!);
+  context.onTestFinished(() => load.stop());
+  await load.goesOn();
+  for (const member of [first, second]) {
+    await restart(member);
+    await member.ready();
+    for (const leader of [member, last]) {
+      await lead(leader);
+      await load.goesOn();
+    }
+  }
+  expect(first.log + second.log).not.toContain(SWITCHED);
+  await restart(last);
+  for (const member of members) await member.logs(SWITCHED);
+  await load.goesOn();
+  await load.stop();
+
+  const ids = [...load.acknowledged.keys()];
+  const expected = [...load.acknowledged.values()].map((n) => `$${n.length}\r\n${n}\r\n`);
+  for (const member of members) {
+    const [count, size, notes] = await member.send(
+      ["GET", "count"],
+      ["HLEN", "notes"],
+      ["HMGET", "notes", ...ids],
+    );
+    expect(`:${count!.split("\r\n")[1]}\r\n`).toBe(size);
+    expect(notes).toBe(`*${ids.length}\r\n${expected.join("")}`);
+    expect(member.log).not.toContain("differ from");
+  }
+  await cluster.equal();
+
+  await restart(last, released);
+  await last.logs("an entry that this release does not know");
+  await first.logs(/dc1\/r3\/0 is refused .* Upgrade dc1\/r3\/0/);
+}, 600_000);
