@@ -80,8 +80,8 @@ const MAX_WRITTEN_BYTES = 512 * 1024 * 1024;
 /** A script is aborted after this time in ms, or after so many thresholds if that is longer. */
 const MAX_SCRIPT_MS = 120_000;
 const MAX_SCRIPT_THRESHOLDS = 12;
-/** Random numbers of one entry start from its index; those after each script from here on. */
-const SEEDS_PER_ENTRY = 2n ** 24n;
+/** Random numbers of an entry start from its index, and this much higher after each script. */
+const SEED_STEP = 2 ** 32;
 
 const NOTHING = new Uint8Array(0);
 const STAYS = "what it had written stays";
@@ -165,7 +165,7 @@ export class ScriptRun implements ScriptRecorder {
     if (reply === undefined && this.#agreed === undefined) yield* this.#changeOver();
     reply ??= yield* this.#apply(command, database);
     // The runner has drawn random numbers that the others have not.
-    this.#store.types!.randomSeed(BigInt(this.at.index) * SEEDS_PER_ENTRY + BigInt(this.#count));
+    this.#store.types!.randomSeed(BigInt(this.at.index + this.#count * SEED_STEP));
     if (this.now() - this.#sliceAt >= SLICE_MS) {
       this.#startedAt = 0;
       this.#hasWritten = false;
@@ -275,7 +275,11 @@ export class ScriptRun implements ScriptRecorder {
     const { records, copies } = buffers;
     const isLast = (flags & PART.last) !== 0;
     const head = {
-      ...{ at: this.at, run: this.id, replaces: this.#replaces, number: this.#parts.length, flags },
+      at: this.at,
+      run: this.id,
+      replaces: this.#replaces,
+      number: this.#parts.length,
+      flags,
       runner: isLast ? "" : self,
     };
     const part = decodePart(copies.of(encodePart(head, records.done(), buffers.part)));

@@ -344,7 +344,9 @@ export class UnitRunner {
     if (name === "eval") this.#remember(args);
     const { protocol, database } = this.#client;
     const steps = run.perform({
-      ...{ protocol, database, isFunction: name.startsWith("fcall") },
+      protocol,
+      database,
+      isFunction: name.startsWith("fcall"),
       sharesReply: this.#sharesReplies,
       execute: (own) => this.#startLua(row, args, own),
       write: (commands, selected) => this.#write(commands, selected),
