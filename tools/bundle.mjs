@@ -38,11 +38,6 @@ const APART = {
 /** Packages that the command loads when it first uses them: most nodes read no configuration file and take no WebSockets. */
 const LATE = ["ws", "yaml"];
 
-/** Packages with native addons, which the library imports dynamically. */
-const NATIVE = Object.keys(
-  JSON.parse(readFileSync(join(dist, "../package.json"), "utf8")).optionalDependencies,
-);
-
 /** Makes dist/lib/ and dist/cli/main.js from the modules that the compiler has made. */
 export async function joinModules() {
   // The command shares nothing with programs, which do without the texts of --help.
@@ -51,12 +46,12 @@ export async function joinModules() {
   leaveOutHelp();
   const plugins = [embedWasm(), importWsByCondition()];
   const library = await joined({ ...EXPORTS, ...APART }, "lib/[name].js", filesOfNode(), plugins);
-  const chunks = [...library, ...command, await wsAsModule()];
+  const chunks = [...library, ...command, await wsAsModule(), ...lmdbImporters()];
   // Those that others import come first, so that nobody ever finds half of it.
   for (const chunk of [...chunks].sort((a, b) => a.isEntry - b.isEntry)) {
     // A file that only passes on what others have has no positions.
     if (chunk.map !== null) writeWhole(`${chunk.fileName}.map`, chunk.map.toString());
-    writeWhole(chunk.fileName, inLatin(hideNativeImports(dropBareImports(chunk.code))));
+    writeWhole(chunk.fileName, inLatin(importLmdbIndirectly(dropBareImports(chunk.code))));
   }
   const made = new Set(chunks.flatMap(({ fileName }) => [fileName, `${fileName}.map`]));
   for (const name of readdirSync(join(dist, "lib"))) {
@@ -237,16 +232,34 @@ async function wsAsModule() {
   return output[0];
 }
 
+/** Imports lmdb through "#lmdb", which package.json maps to one of lmdbImporters(). */
+function importLmdbIndirectly(code) {
+  return code.replaceAll(
+    'import("lmdb")',
+    'import("#lmdb").then(({ importLmdb }) => importLmdb())',
+  );
+}
+
 /**
- * Keeps the bundlers of applications from following imports of the optional, native packages, which
- * do not work inside a bundle. The name stays in a variable, where file tracers can find it.
+ * Modules that import the native package lmdb, which does not work inside a bundle. esbuild and
+ * rolldown do not follow a name in a variable. webpack and Turbopack need comments, but those also
+ * hide lmdb from file tracing when Ringlet is external, so only bundlers get the file with them.
  */
-function hideNativeImports(code) {
-  const ignore = "/* webpackIgnore: true */ /* turbopackIgnore: true */ /* @vite-ignore */";
-  return NATIVE.reduce((before, name, i) => {
-    const hidden = before.replaceAll(`import("${name}")`, `import(${ignore} nativePackage${i})`);
-    return hidden === before ? before : `var nativePackage${i} = "${name}"; ${hidden}`;
-  }, code);
+function lmdbImporters() {
+  const importer = (fileName, comments) => ({
+    fileName,
+    code: `var name = "lmdb";\nexport const importLmdb = () => import(${comments} name);\n`,
+    map: null,
+    isEntry: false,
+  });
+  const vite = "/* @vite-ignore */";
+  return [
+    importer("lib/lmdb.js", vite),
+    importer(
+      "lib/lmdb-bundled.js",
+      `/* webpackIgnore: true */ /* turbopackIgnore: true */ ${vite}`,
+    ),
+  ];
 }
 
 /**

@@ -28,10 +28,14 @@ export const dynamic = "force-dynamic";
 export const GET = async () => Response.json(await tryFeatures());
 `;
 
-it.for(["--turbopack", "--webpack"])(
-  "next build %s bundles it",
+it.for([
+  { flag: "--turbopack", external: [] },
+  { flag: "--webpack", external: [] },
+  { flag: "--turbopack", external: ["ringlet"] },
+])(
+  "next build $flag builds it, with $external as external packages",
   { timeout: 600_000 },
-  async (flag, context) => {
+  async ({ flag, external }, context) => {
     const packages = realpathSync(join(requirePackages(context, "bundlers-full"), "node_modules"));
     const { folder, remove } = installPackage();
     onTestFinished(remove);
@@ -40,8 +44,16 @@ it.for(["--turbopack", "--webpack"])(
     mkdirSync(join(folder, "app"));
     copyFileSync(FEATURES_FILE, join(folder, "features.mjs"));
     writeFileSync(join(folder, "app/route.js"), ROUTE);
-    // This setting only makes the output movable.
-    writeFileSync(join(folder, "next.config.mjs"), 'export default { output: "standalone" };\n');
+    const outputFileTracingIncludes = {
+      "/**": external.length === 0 ? [] : ["node_modules/@lmdb/**"],
+    };
+    // "standalone" only makes the output movable.
+    const config = JSON.stringify({
+      output: "standalone",
+      serverExternalPackages: external,
+      outputFileTracingIncludes,
+    });
+    writeFileSync(join(folder, "next.config.mjs"), `export default ${config};\n`);
     const quiet = { NEXT_TELEMETRY_DISABLED: "1", NODE_ENV: "production" };
     await promisify(execFile)(
       process.execPath,
@@ -63,6 +75,8 @@ it.for(["--turbopack", "--webpack"])(
       () => server.stdout.includes("Ready"),
       () => server.stderr,
     );
-    expect(await (await fetch(`http://127.0.0.1:${port}/`)).json()).toEqual(WITHOUT_PACKAGES);
+    expect(await (await fetch(`http://127.0.0.1:${port}/`)).json()).toEqual(
+      external.length === 0 ? WITHOUT_PACKAGES : { ...WITHOUT_PACKAGES, data: "value" },
+    );
   },
 );
