@@ -213,10 +213,10 @@ function importWsByCondition() {
  * calls require(), which fails in esbuild's ES module output, and makes webpack warn.
  */
 async function wsAsModule() {
-  const input = fileURLToPath(import.meta.resolve("ws"));
-  const licence = readFileSync(join(input, "../LICENSE"), "utf8");
+  const folder = dirname(createRequire(import.meta.url).resolve("ws/package.json"));
+  const licence = readFileSync(join(folder, "LICENSE"), "utf8");
   const { output } = await build({
-    input,
+    input: join(folder, "wrapper.mjs"),
     platform: "neutral",
     write: false,
     plugins: [esmExternalRequirePlugin({ external: builtinModules })],
