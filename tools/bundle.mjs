@@ -38,6 +38,9 @@ const APART = {
 /** Packages that the command loads when it first uses them: most nodes read no configuration file and take no WebSockets. */
 const LATE = ["ws", "yaml"];
 
+/** Begins the ids of the virtual modules that hold WebAssembly. */
+const WASM_PREFIX = "\0wasm:";
+
 /** Makes dist/lib/ and dist/cli/main.js from the modules that the compiler has made. */
 export async function joinModules() {
   // The command shares nothing with programs, which do without the texts of --help.
@@ -45,7 +48,12 @@ export async function joinModules() {
   const command = await joined({ main: "cli/main" }, "cli/[name].js", first, [loadLate(LATE)]);
   leaveOutHelp();
   const plugins = [embedWasm(), importWsByCondition()];
-  const library = await joined({ ...EXPORTS, ...APART }, "lib/[name].js", filesOfNode(), plugins);
+  // In a file of the node, the codec's bytes would make ringlet/codec load the whole node.
+  const files = [
+    { name: "codec-wasm", modules: new Set([`${WASM_PREFIX}codec`]) },
+    ...filesOfNode(),
+  ];
+  const library = await joined({ ...EXPORTS, ...APART }, "lib/[name].js", files, plugins);
   const chunks = [...library, ...command, await wsAsModule(), ...lmdbImporters()];
   // Those that others import come first, so that nobody ever finds half of it.
   for (const chunk of [...chunks].sort((a, b) => a.isEntry - b.isEntry)) {
@@ -173,13 +181,12 @@ function leavePackages() {
  * then reads no files of the package, and works when an application is bundled and moved.
  */
 function embedWasm() {
-  const prefix = "\0wasm:";
   return {
     name: "embed-wasm",
     transform(code) {
       const imports = new Set();
       const replaced = code.replace(/\breadModule\("(\w+)"\)/g, (_, name) => {
-        imports.add(`import { ${name}Wasm } from ${JSON.stringify(prefix + name)};`);
+        imports.add(`import { ${name}Wasm } from ${JSON.stringify(WASM_PREFIX + name)};`);
         return `${name}Wasm()`;
       });
       // The imports come last, so that the lines of the source map stay valid.
@@ -187,10 +194,10 @@ function embedWasm() {
         ? undefined
         : { code: [replaced, ...imports].join("\n"), map: null };
     },
-    resolveId: (specifier) => (specifier.startsWith(prefix) ? specifier : undefined),
+    resolveId: (specifier) => (specifier.startsWith(WASM_PREFIX) ? specifier : undefined),
     load(id) {
-      if (!id.startsWith(prefix)) return undefined;
-      const name = id.slice(prefix.length);
+      if (!id.startsWith(WASM_PREFIX)) return undefined;
+      const name = id.slice(WASM_PREFIX.length);
       const base64 = readFileSync(join(dist, `${name}.wasm`), "base64");
       return [
         'import { Buffer } from "node:buffer";',
