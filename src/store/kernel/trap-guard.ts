@@ -12,8 +12,11 @@ import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { KernelExports } from "./kernel.ts";
 
+/** Typed as Error, because applications may compile without the types of WebAssembly. */
+const RuntimeError: new (message: string) => Error = WebAssembly.RuntimeError;
+
 /** What calls into a kernel throw after a trap. */
-export class KernelTrap extends WebAssembly.RuntimeError {
+export class KernelTrap extends RuntimeError {
   readonly code = "KERNEL_TRAP";
 }
 
