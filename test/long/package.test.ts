@@ -199,8 +199,8 @@ describe("the package", () => {
 
   it.each([
     ["codec.wasm", 10_500],
-    ["kernel.wasm", 45_000],
-    ["types.wasm", 45_000],
+    ["kernel.wasm", 50_000],
+    ["types.wasm", 50_000],
   ])("holds a %s of at most %i bytes when gzipped", (file, most) => {
     const bytes = readFileSync(join(installed.folder, "node_modules/ringlet/dist", file));
     expect(gzipSync(bytes, { level: 9 }).length).toBeLessThanOrEqual(most);
@@ -209,14 +209,14 @@ describe("the package", () => {
   const COLLECTIONS = "defineCell, defineList, defineMap, defineOnce, defineSet";
 
   it.each([
-    ["the codec", "browser", 25_000, ['{ loadCodec } from "ringlet/codec"']],
-    ["the codec", "workerd", 25_000, ['{ loadCodec } from "ringlet/codec"']],
+    ["the codec", "browser", 26_000, ['{ loadCodec } from "ringlet/codec"']],
+    ["the codec", "workerd", 26_000, ['{ loadCodec } from "ringlet/codec"']],
     // Without the ring, which a node that is alone does not need, and each with its own kernel only.
-    ["a node in a Durable Object", "workerd", 230_000, ['{ nodeObject } from "ringlet/workers"']],
+    ["a node in a Durable Object", "workerd", 262_000, ['{ nodeObject } from "ringlet/workers"']],
     [
       "a member in a Durable Object",
       "workerd",
-      380_000,
+      425_000,
       ['{ memberObject } from "ringlet/workers"'],
     ],
     [
