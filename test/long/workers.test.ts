@@ -159,7 +159,8 @@ describe("the storage of an object", () => {
     await until(reachable);
     const answer = await fetch(`http://127.0.0.1:${port}/sharing`);
     const { bytes, refused } = (await answer.json()) as { bytes: number; refused: string[] };
-    expect(bytes).toBeGreaterThan(10_000_000);
+    // Each object reserves an eighth of its share for persistence.
+    expect(bytes).toBeGreaterThan((10_000_000 * 7) / 8);
     expect(bytes).toBeLessThan(40 * 1024 ** 2);
     for (const message of refused) expect(message).toContain("'isolateMemoryBytes' together");
   });
