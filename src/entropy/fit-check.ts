@@ -26,7 +26,7 @@ import { nextTurn } from "./turns.ts";
 
 /** It reads as an inline command without arguments. */
 export const SIZE_LIST_HEAD: Uint8Array = fromLatin1("RINGLET\x02sizes\r\n");
-/** What a key takes in the index, beside its record. */
+/** The memory that a key uses in the index, in addition to its record. */
 const SLOT_BYTES = 16;
 
 export async function isSizeList(stream: StreamBytes): Promise<boolean> {

@@ -10,7 +10,7 @@ export interface LibraryFunction {
   /** In Redis's order. */
   readonly flagNames: readonly string[];
   readonly flags: ScriptFlags;
-  /** What an instance of Lua knows the function by. */
+  /** Identifies the function within an instance of Lua. */
   readonly reference: number;
   readonly instance: number;
 }

@@ -23,11 +23,11 @@ export class LogVersions {
   readonly #parts: Parts;
   readonly #channel: string;
   readonly #own: number;
-  /** What members have announced since their links opened. */
+  /** The version that each member has announced since its link opened. */
   readonly #announced = new Map<string, number>();
   /** When each member was first seen to be older than this node, in ms. */
   readonly #olderSince = new Map<string, number>();
-  /** What was last logged about each member. */
+  /** The last log message about each member. */
   readonly #logged = new Map<string, string>();
   #askedAt = 0;
 

@@ -45,7 +45,7 @@ export interface OutcomePart extends PartHead {
   readonly bytes: Uint8Array;
 }
 
-/** What one script of an entry did. */
+/** The writes and the reply of one script in an entry. */
 export interface ScriptOutcome {
   /** Whole commands in RESP. */
   readonly writes: Uint8Array[];

@@ -30,7 +30,7 @@ import { maxBlockingMs } from "./script-time-limit.ts";
 
 export type CommandEntry = Extract<Entry, { readonly kind: "command" }>;
 
-/** What it needs of its member. */
+/** The parts of the member that ScriptEntries uses. */
 export interface EntriesOwner {
   raft(): Raft | undefined;
   readonly wanted: RepliesWanted;

@@ -37,7 +37,7 @@ export interface LuaCommand {
   write(commands: Uint8Array, database: number): number;
 }
 
-/** What all runs of a member share. */
+/** The state and services that all runs of a member share. */
 export interface RunContext {
   /** The name of this node. */
   readonly self: string;
@@ -46,7 +46,7 @@ export interface RunContext {
   /** busy-reply-threshold; 0: clients never get BUSY. */
   thresholdMs(): number;
   ceilingBytes(): number;
-  /** What the committed log has of the outcome of an entry. */
+  /** Returns the parts of an entry's outcome that are in the committed log. */
   loggedOf(at: Position): LoggedOutcome | undefined;
   /** Has a part put into the log. */
   submit(part: OutcomePart): void;

@@ -48,7 +48,7 @@ export class UnloggedOutcomes {
     this.#all = this.#all.filter(({ part }) => !isDone(part));
   }
 
-  /** What was submitted may be in no log, because the leader has changed. */
+  /** Marks all parts for resubmission, because a leader change may have lost them. */
   resubmitAll(): void {
     for (const one of this.#all) one.submittedAt = NEVER;
   }

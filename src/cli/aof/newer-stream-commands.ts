@@ -9,7 +9,7 @@ import { noGroup } from "../../store/commands/stream/no-group.ts";
 import { StreamValue } from "../../store/commands/stream/stream-value.ts";
 import { xack } from "../../store/commands/stream/xack.ts";
 
-/** What a deletion does about consumer groups that refer to the entry. */
+/** How a deletion treats consumer groups that refer to the entry. */
 const REFERENCES = ["keepref", "delref", "acked"];
 
 interface Options {

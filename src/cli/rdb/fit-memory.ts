@@ -98,9 +98,9 @@ async function shareOfMember(node: NodeConnection): Promise<number> {
 }
 
 interface Weight {
-  /** What the key takes once it is written. */
+  /** The memory that the key uses once it is written. */
   readonly bytes: number;
-  /** What its longest command needs on top of that while it runs. */
+  /** The additional memory that its longest command needs while it runs. */
   readonly transientBytes: number;
   /** Whether the key is in a ring database, where a member stores only its share of the keys. */
   readonly isRing: boolean;

@@ -20,7 +20,7 @@ const PROBES: Readonly<Partial<Record<Feature, readonly string[]>>> = {
   stream: ["XLEN", PROBE_KEY],
   "expiring field": ["HTTL", PROBE_KEY, "FIELDS", "1", "field"],
 };
-/** What a command takes besides its key and its longest argument: see commands-of.ts. */
+/** The size of a command without its key and its longest argument: see commands-of.ts. */
 const COMMAND_MARGIN_BYTES = 1024;
 
 export const misfit = (reason: string): RdbError => new RdbError("RDB_DOES_NOT_FIT", reason);

@@ -8,7 +8,7 @@ import { readElements } from "../../store/rdb/read-value.ts";
 import type { ValueKind } from "../../store/rdb/value-types.ts";
 import { hasPassed, type KeyPart } from "./commands-of.ts";
 
-/** What a database of the target must be able to store. */
+/** The requirements that an import places on one database of the target. */
 export type Feature = ValueKind | "expiring field";
 
 export interface RdbContents {

@@ -8,7 +8,7 @@ const ANSWER_MS = 3000;
 /** Errors of connect() which prove that no process listens. */
 const NO_LISTENER: ReadonlySet<string> = new Set(["ECONNREFUSED", "ENOENT", "ENOTSOCK"]);
 
-/** What a connection to a lock socket found. A "silent" listener is alive, but stopped or busy. */
+/** The result of connecting to a lock socket. A "silent" listener is alive, but stopped or busy. */
 export type Probe =
   | { readonly state: "absent" | "silent" }
   | { readonly state: "answered"; readonly text: string };

@@ -15,7 +15,7 @@ import type { KernelExports } from "./kernel.ts";
 /** Typed as Error, because applications may compile without the types of WebAssembly. */
 const RuntimeError: new (message: string) => Error = WebAssembly.RuntimeError;
 
-/** What calls into a kernel throw after a trap. */
+/** The error that every call into a kernel throws after a trap. */
 export class KernelTrap extends RuntimeError {
   readonly code = "KERNEL_TRAP";
 }

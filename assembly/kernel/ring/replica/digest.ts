@@ -24,7 +24,7 @@ import { collectionDigest } from "../../types/content-digest";
 /** Slots whose records are loaded together. */
 const TOUCHED_SLOTS: u32 = 64;
 
-/** What a digest covers besides keys, strings and expiries: stamps with their nodes, and the elements of collections. */
+/** Flags that add stamps with their nodes, and the elements of collections, to a digest. */
 const STAMPS: u32 = 1;
 const ELEMENTS: u32 = 2;
 

@@ -51,7 +51,7 @@ export class Clustering {
     this.shares = new Shares({ ...parts, serving });
   }
 
-  /** What ROLE, HELLO and INFO report; undefined for a master without replicas. */
+  /** The replication state for ROLE, HELLO and INFO; undefined for a master without replicas. */
   get role(): Leading | Following | undefined {
     // Cluster clients use database 0. If that is a ring database, every member is a master to them.
     return this.isEnabled && !this.serving.isLed ? undefined : this.replication?.view;
