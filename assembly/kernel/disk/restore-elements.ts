@@ -1,6 +1,6 @@
 // Collections from frames (elements.ts) back into the table.
 
-import { now, observeStamp } from "../clock";
+import { expiredUpTo, observeStamp } from "../clock";
 import { HASH, LIST, SET, SORTED_SET, STREAM } from "../collections/kinds";
 import { forgetReaders, mark } from "../collections/readers";
 import { kindOf } from "../collections/shape";
@@ -59,13 +59,13 @@ export function takeElements(frame: u32, hash: u32): i32 {
     const isAnew = isWhole && (!isSameStamp || (ofKind == LIST && !isNumbered));
     const isOther = !(recordFlags(held) & FLAG_OBJECT) || kindOf(held) != ofKind;
     if (isSameStamp && isAnew && !isOther) return TAKEN_EQUAL;
-    if (isOther || isAnew || (expiry != 0 && expiry <= now)) {
+    if (isOther || isAnew || (expiry != 0 && expiry <= expiredUpTo)) {
       drop(database, slot);
       held = 0;
     }
   }
   // What has changed in a collection that is not there any more, or that has expired, is of no use.
-  if ((held == 0 && !isWhole) || (expiry != 0 && expiry <= now)) return TAKEN;
+  if ((held == 0 && !isWhole) || (expiry != 0 && expiry <= expiredUpTo)) return TAKEN;
   if (ofKind < HASH || ofKind > STREAM) return TAKEN_BROKEN;
   openRecord(held, database, hash, key, keyLength);
   // Numbers of lists are changed in place here.

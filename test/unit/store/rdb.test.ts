@@ -146,6 +146,25 @@ describe("RESTORE of a stream", () => {
   });
 });
 
+it.each([
+  ["SET", "k", "v"],
+  ["HSET", "k", "f", "v"],
+  ["RPUSH", "k", "v"],
+  ["SADD", "k", "v"],
+  ["ZADD", "k", "1", "v"],
+  ["XADD", "k", "1-1", "f", "v"],
+])("while loading, RESTORE keeps an expired key of %s for a later PERSIST", (name, ...args) => {
+  const harness = new Harness();
+  harness.store.valueFormat = redisValues;
+  harness.run(name, ...args);
+  const payload = harness.raw("DUMP", "k").replace(/^\$\d+\r\n|\r\n$/g, "");
+  harness.store.setLoading(true);
+  expect(harness.raw("RESTORE", "old", 1, fromLatin1(payload), "ABSTTL")).toBe("+OK\r\n");
+  expect(harness.run("PERSIST", "old")).toBe(1);
+  harness.store.setLoading(false);
+  expect(harness.run("TYPE", "old")).toBe(harness.run("TYPE", "k"));
+});
+
 it("the checksum of a file whose beginning has changed follows from the old one", () => {
   const rest = fromLatin1("what comes behind the version of a file");
   const sumOf = (head: string) => new Crc64().add(fromLatin1(head)).add(rest).value;
