@@ -52,8 +52,12 @@ const sorted = (reply: string): string => reply.split("\r\n").sort().join(" ");
 it("are as of their beginning, and change nothing", async () => {
   const [one, other] = [new Member().begin(), new Member().begin()];
   for (const member of [one, other]) member.run(...FILL);
+  // Each step seems to take a whole slice, so the speed of the machine does not decide what is long.
+  let now = 0;
   const units = new Units({
-    ...{ machine: one.machine, settings: new Settings({}), runtime: nodeRuntime },
+    machine: one.machine,
+    settings: new Settings({}),
+    runtime: { ...nodeRuntime, monotonic: () => (now += 10) },
     member: { wasNewest: true, age: 0 } as StrictMember,
   });
   let long = 0;
