@@ -88,7 +88,7 @@ function describe({ host, session }: SessionCall, reply: RespWriter): void {
   reply.bulk("mode");
   reply.bulk(isEnabled ? "cluster" : "standalone");
   reply.bulk("role");
-  reply.bulk(role?.role === "slave" ? "replica" : "master");
+  reply.bulk(isEnabled && role?.role === "slave" ? "replica" : "master");
   reply.bulk("modules");
   reply.array(0);
 }
