@@ -33,7 +33,7 @@ export function hindranceOf(view: GroupView): string | undefined {
       : `the group ${name} has not started: it waits for ${listOf(awaited)}`;
   }
   if (status.leader !== undefined) return undefined;
-  if (!status.knowsVoters && !view.isConfirmed) return waitsForLeader(view);
+  if (!view.isConfirmed) return waitsForLeader(view);
   const { all, needed } = status.votes;
   // A member without a log knows only the first voters, and takes all that have restarted since
   // then for members that have lost their votes.
@@ -42,11 +42,10 @@ export function hindranceOf(view: GroupView): string | undefined {
     .map(({ node }) => node);
   const returned = restarted.filter((node) => status.knowsVoters || !holders.includes(node));
   const present = status.votes.present + restarted.length - returned.length;
-  const mayHaveLeader = !view.isConfirmed && absent.length !== 0;
-  if (present >= needed && !mayHaveLeader) return `the group ${name} elects a leader`;
-  const canJudge =
-    status.knowsVoters || (holders.length < needed && view.present.length > absent.length);
-  if (!view.isConfirmed || !canJudge) return waitsForLeader(view);
+  if (present >= needed) return `the group ${name} elects a leader`;
+  // Other voters than the first ones may have a majority, among the holders or the absent members.
+  const mayHaveMajority = holders.length >= needed || absent.length >= view.present.length;
+  if (!status.knowsVoters && mayHaveMajority) return waitsForLeader(view);
   const votes = `the group ${name} has no majority: ${present} of ${all} voters are connected, ${needed} are needed`;
   const lost =
     returned.length === 0

@@ -105,8 +105,18 @@ export class Elections {
 
   /** Time has gone on by a tick, and this member does not lead. */
   tick(): void {
-    if (this.#timer.tick()) this.campaign();
+    if (this.#timer.tick()) this.#timeOut();
     else if (this.#member.lease !== undefined) this.#askAgain();
+  }
+
+  /**
+   * Handles the election timeout. A learner does not stand for election, but it forgets a silent
+   * leader too: a leader that steps down notifies nobody, and there may be no successor.
+   */
+  #timeOut(): void {
+    const { id, log } = this.#member;
+    if (isVoter(log.configuration, id) || this.leader === undefined) this.campaign();
+    else this.follow(this.#term, undefined);
   }
 
   /** Stands for election now, if the others have no leader, and this member has promised nothing. */

@@ -66,3 +66,28 @@ it("suggests recovery only as the last resort while a member with the log is awa
     );
   }
 });
+
+it("members without a vote notice that the leader has stepped down, and confirm the outage", async () => {
+  const group = await begin({ durable: false, nodes: 5, voters: 3 });
+  await done(group, add(group.node(0), 5));
+  const leader = group.leader!;
+  const voters = group.members.filter((node) => node.group!.status!.role === "votes");
+  expect(voters).toHaveLength(3);
+  // The links of the leader to the other two members stay open.
+  const lost = voters.filter((node) => node !== leader);
+  for (const node of lost) node.crash();
+  await group.world.advance(5000);
+  for (const node of lost) node.start();
+  await group.world.advance(10_000);
+  for (let second = 0; second < 20; second++) {
+    await group.world.advance(1000);
+    for (const node of group.members) {
+      expect(node.group!.isOnline).toBe(false);
+      if (!lost.includes(node))
+        expect(node.group!.hindrance).toContain("Run `ringlet group recover`");
+    }
+  }
+  leader.group!.recover();
+  await group.world.advance(5000);
+  for (const node of group.members) expect(node.group!.isOnline).toBe(true);
+});
