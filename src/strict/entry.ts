@@ -270,9 +270,7 @@ function unitsOf(entry: Uint8Array, view: DataView, as: UnitsAs): readonly Unit[
     const database = entry[at + 1]!;
     let to = from + view.getUint32(at + 2, true);
     at += UNIT_HEAD_BYTES;
-    // A script may interrupt the feed of its unit, and the ends of replies would be lost then.
-    const alone = FLAG.transaction | FLAG.read | (as === "joined" ? FLAG.lua : 0);
-    const mayJoin = as !== "each" && (flags & alone) === 0;
+    const mayJoin = as !== "each" && (flags & (FLAG.transaction | FLAG.read)) === 0;
     let ends: number[] | undefined;
     while (mayJoin && at < end && entry[at] === flags && entry[at + 1] === database) {
       if (as === "joined") {

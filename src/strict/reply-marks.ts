@@ -14,6 +14,11 @@ export function setMarks(words: Uint32Array, context: number, ends: readonly num
   words[context + CONTEXT.taken] = 0;
 }
 
+/** Counts a reply that was taken between two feeds of the same input. */
+export function countTaken(words: Uint32Array, context: number, bytes: number): void {
+  words[context + CONTEXT.taken]! += bytes;
+}
+
 /** After the feed: in the place of `ends` comes where the replies of each client end. No mark is left. */
 export function takeMarks(words: Uint32Array, context: number, ends: number[]): void {
   const count = ends.length - 1;

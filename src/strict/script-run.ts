@@ -81,13 +81,16 @@ const MAX_WRITTEN_BYTES = 512 * 1024 * 1024;
 const MAX_SCRIPT_MS = 120_000;
 const MAX_SCRIPT_THRESHOLDS = 12;
 /** Random numbers of an entry start from its index, and this much higher after each script. */
-const SEED_STEP = 2 ** 32;
+const SEED_STEP = 2n ** 32n;
 
 const NOTHING = new Uint8Array(0);
 const STAYS = "what it had written stays";
 const ABANDONED =
   "ERR the script was aborted because the member that ran it was lost; nothing was written";
 const REPLY_LOST = new TextEncoder().encode(`-${replyLost().message}\r\n`);
+
+const replyOf = ({ reply }: ScriptOutcome): Uint8Array =>
+  reply!.length === 0 ? REPLY_LOST : reply!;
 
 export class ScriptRun implements ScriptRecorder {
   readonly at: Position;
@@ -111,6 +114,7 @@ export class ScriptRun implements ScriptRecorder {
   #isRepeatable: boolean;
   #sliceAt: number;
   #checks = 0;
+  #seed: bigint;
   /** How many scripts have begun, and the state of the last one. */
   #count = 0;
   #startedAt = 0;
@@ -129,6 +133,7 @@ export class ScriptRun implements ScriptRecorder {
     this.#context = context;
     this.#store = store;
     this.at = at;
+    this.#seed = BigInt(at.index);
     const isRunner = typeof source === "number";
     const replaced = isRunner ? context.loggedOf(at) : undefined;
     this.id = isRunner ? source : 0;
@@ -153,24 +158,41 @@ export class ScriptRun implements ScriptRecorder {
     if (script === this.#count - 1) this.#isKilled = true;
   }
 
-  /** Handles the next command of the entry that runs Lua. Returns its reply, valid until the next. */
-  *perform(command: LuaCommand): RunSteps<Uint8Array> {
+  /**
+   * Handles the next command of the entry that runs Lua. Returns its reply, valid until the next
+   * command, or the steps that lead to it. Short scripts need no generator, which is costly.
+   */
+  perform(command: LuaCommand): Uint8Array | RunSteps<Uint8Array> {
     const position = this.#count++;
-    let { database } = command;
-    let reply: Uint8Array | undefined;
-    if (this.#agreed === undefined && !this.hasLost) {
-      reply = yield* this.#record(command, position);
-      database = this.#scripts.lua.rights.database;
+    const script = this.#agreed?.at(-1);
+    if (script !== undefined && script.writes.length <= 1) {
+      this.#agreed!.pop();
+      if (script.writes.length !== 0) command.write(script.writes[0]!, command.database);
+      return this.#endScript(replyOf(script));
     }
-    if (reply === undefined && this.#agreed === undefined) yield* this.#changeOver();
-    reply ??= yield* this.#apply(command, database);
+    if (this.#agreed !== undefined || this.hasLost) return this.#apply(command, command.database);
+    const suspended = this.#start(command, position);
+    if (suspended !== undefined) return this.#resume(command, suspended);
+    return this.#endScript(this.#recordReply(command));
+  }
+
+  /** Returns the reply, after a pause if the slice is used up. */
+  #endScript(reply: Uint8Array): Uint8Array | RunSteps<Uint8Array> {
     // The runner has drawn random numbers that the others have not.
-    this.#store.types!.randomSeed(BigInt(this.at.index + this.#count * SEED_STEP));
-    if (this.now() - this.#sliceAt >= SLICE_MS) {
-      this.#startedAt = 0;
-      this.#hasWritten = false;
-      yield* this.#rest();
-    }
+    this.#seed = BigInt.asUintN(64, this.#seed + SEED_STEP);
+    this.#store.types!.randomSeed(this.#seed);
+    return this.now() - this.#sliceAt < SLICE_MS ? reply : this.#restBefore(reply);
+  }
+
+  *#endScriptInSteps(reply: Uint8Array): RunSteps<Uint8Array> {
+    const end = this.#endScript(reply);
+    return end instanceof Uint8Array ? end : yield* end;
+  }
+
+  *#restBefore(reply: Uint8Array): RunSteps<Uint8Array> {
+    this.#startedAt = 0;
+    this.#hasWritten = false;
+    yield* this.#rest();
     return reply;
   }
 
@@ -191,8 +213,8 @@ export class ScriptRun implements ScriptRecorder {
 
   // ---- Running ---------------------------------------------------------------------------------
 
-  /** Returns the reply, or undefined if the run has lost before the script ended. */
-  *#record(command: LuaCommand, position: number): RunSteps<Uint8Array | undefined> {
+  /** Starts a script. Returns its remaining steps if it was suspended, and is still recorded. */
+  #start(command: LuaCommand, position: number): Steps | undefined {
     const scripts = this.#scripts;
     const { reply } = this.#context.buffers;
     this.#hasWritten = false;
@@ -202,23 +224,41 @@ export class ScriptRun implements ScriptRecorder {
     this.#isKilled = false;
     reply.clear();
     reply.protocol = command.protocol;
-    if (this.#abandoned?.has(position) === true) reply.error(ABANDONED);
-    else {
-      scripts.beginRecording(this);
-      try {
-        const steps = command.execute(reply);
-        if (steps !== undefined && !(yield* this.#resume(steps))) return undefined;
-      } finally {
-        scripts.endRecording();
-      }
+    if (this.#abandoned?.has(position) === true) {
+      reply.error(ABANDONED);
+      return undefined;
     }
-    const bytes = reply.view();
+    let suspended: Steps | undefined;
+    scripts.beginRecording(this);
+    try {
+      suspended = command.execute(reply);
+    } finally {
+      if (suspended === undefined) scripts.endRecording();
+    }
+    return suspended;
+  }
+
+  #recordReply(command: LuaCommand): Uint8Array {
+    const bytes = this.#context.buffers.reply.view();
     this.#add(RECORD.reply, command.sharesReply ? bytes : NOTHING);
     return bytes;
   }
 
-  /** Runs a suspended script to its end. Returns false if it was aborted because the run has lost. */
-  *#resume(steps: Steps): RunSteps<boolean> {
+  /** Finishes a suspended script, with the winner's outcome if the run loses meanwhile. */
+  *#resume(command: LuaCommand, steps: Steps): RunSteps<Uint8Array> {
+    const scripts = this.#scripts;
+    let hasEnded: boolean;
+    try {
+      hasEnded = yield* this.#runToEnd(steps);
+    } finally {
+      scripts.endRecording();
+    }
+    if (hasEnded) return yield* this.#endScriptInSteps(this.#recordReply(command));
+    return yield* this.#apply(command, scripts.lua.rights.database);
+  }
+
+  /** Returns false if the script was aborted because the run has lost. */
+  *#runToEnd(steps: Steps): RunSteps<boolean> {
     const scripts = this.#scripts;
     // The first step only announces that the script is suspended.
     while (steps.next().done !== true) {
@@ -377,16 +417,16 @@ export class ScriptRun implements ScriptRecorder {
   }
 
   *#apply(command: LuaCommand, first: number): RunSteps<Uint8Array> {
+    if (this.#agreed === undefined) yield* this.#changeOver();
     const script = this.#agreed!.pop();
     // The runner has met other scripts in the entry, so its state was another one before.
     if (script === undefined) yield* this.#diverge();
-    const { writes, reply } = script!;
     let database = first;
-    for (const [index, commands] of writes.entries()) {
+    for (const [index, commands] of script!.writes.entries()) {
       if (index !== 0 && this.now() - this.#sliceAt >= SLICE_MS) yield* this.#rest();
       database = command.write(commands, database);
     }
-    return reply!.length === 0 ? REPLY_LOST : reply!;
+    return yield* this.#endScriptInSteps(replyOf(script!));
   }
 
   *#diverge(): RunSteps<never> {

@@ -20,7 +20,7 @@ import type { Unit } from "./entry.ts";
 import { LUA_COMMANDS } from "./lua-commands.ts";
 import { NumberedWrites } from "./numbered-writes.ts";
 import { mayStopEarly, ReplyCollector } from "./reply-limit.ts";
-import { setMarks, takeMarks } from "./reply-marks.ts";
+import { countTaken, setMarks, takeMarks } from "./reply-marks.ts";
 import type { Pause, RunSteps, ScriptRun } from "./script-run.ts";
 import type { EntryScripts } from "./script-writes.ts";
 import type { LogScripts } from "./scripts.ts";
@@ -128,7 +128,7 @@ export class UnitRunner {
     waits.hold(true);
     try {
       if (transaction !== undefined) yield* this.#runTransaction(unit, transaction, take);
-      else if (unit.isEviction === true) this.#evict(unit, take);
+      else if (unit.isEviction === true) yield* this.#evict(unit, take);
       else yield* this.#feedAll(unit, unit.database, unit.bytes, take);
     } finally {
       waits.hold(false);
@@ -161,13 +161,13 @@ export class UnitRunner {
   }
 
   /** Those who listen hear that the keys were evicted, and of no command. */
-  #evict(unit: Unit, take: TakeReply): void {
+  *#evict(unit: Unit, take: TakeReply): RunSteps<void> {
     const store = this.#store;
     const { watch } = store;
     store.watch = undefined;
     store.types!.setEvicting(1);
     try {
-      this.#feed(unit, unit.database, unit.bytes, take);
+      yield* this.#feedAll(unit, unit.database, unit.bytes, take);
     } finally {
       store.types!.setEvicting(0);
       store.watch = watch;
@@ -229,26 +229,36 @@ export class UnitRunner {
     take: TakeReply,
     collector?: ReplyCollector,
   ): RunSteps<void> {
-    for (let rest = requests; rest.length !== 0; ) {
-      const { consumed } = this.#feed(unit, database, rest, take, collector);
-      const unfinished = this.#unfinished;
-      if (unfinished === undefined) return;
-      this.#unfinished = undefined;
-      let reply = yield* unfinished.steps;
-      if (reply.length > this.#leftBytes) {
-        reply = TEXT.encode(`-${this.#textOf(tooLong(this.#leftBytes), unfinished.name)}\r\n`);
+    const { ends } = unit;
+    const { memory } = this.#store;
+    const { fields } = this.#feeder;
+    // Marks count from the end of the input, so they stay valid when the rest of it is fed.
+    if (ends !== undefined) setMarks(memory.words, fields, ends);
+    try {
+      for (let rest = requests; rest.length !== 0; ) {
+        const { consumed } = this.#feed(unit, database, rest, take, collector);
+        const unfinished = this.#unfinished;
+        if (unfinished === undefined) return;
+        this.#unfinished = undefined;
+        let reply = yield* unfinished.steps;
+        if (reply.length > this.#leftBytes) {
+          reply = TEXT.encode(`-${this.#textOf(tooLong(this.#leftBytes), unfinished.name)}\r\n`);
+        }
+        // A script that was suspended has released the table.
+        this.#store.hold(true);
+        this.#store.afterCommand();
+        if (this.#isHeard && reply[0] === MINUS) this.onError(reply, unfinished.name);
+        countTaken(memory.words, fields, reply.length);
+        take(reply);
+        rest = rest.subarray(consumed);
       }
-      // A script that was suspended has released the table.
-      this.#store.hold(true);
-      this.#store.afterCommand();
-      if (this.#isHeard && reply[0] === MINUS) this.onError(reply, unfinished.name);
-      take(reply);
-      rest = rest.subarray(consumed);
+    } finally {
+      if (ends !== undefined) takeMarks(memory.words, fields, ends);
     }
   }
 
   #feed(
-    { protocol, noTouch, ends, isRead }: Pick<Unit, "protocol" | "noTouch" | "ends" | "isRead">,
+    { protocol, noTouch, isRead }: Pick<Unit, "protocol" | "noTouch" | "isRead">,
     database: number,
     requests: Uint8Array,
     take: TakeReply,
@@ -269,13 +279,10 @@ export class UnitRunner {
     client.database = database;
     client.noTouch = noTouch;
     client.send = take;
-    const feeder = this.#feeder;
-    if (ends !== undefined) setMarks(words, feeder.fields, ends);
     try {
-      return feeder.feed(client, [requests], requests.length);
+      return this.#feeder.feed(client, [requests], requests.length);
     } finally {
       client.send = IGNORED;
-      if (ends !== undefined) takeMarks(this.#store.memory.words, feeder.fields, ends);
     }
   }
 
@@ -351,13 +358,19 @@ export class UnitRunner {
       execute: (own) => this.#startLua(row, args, own),
       write: (commands, selected) => this.#write(commands, selected),
     });
-    const first = steps.next();
-    if (first.done === true) {
-      reply.raw(first.value);
-      return undefined;
+    let result: Uint8Array;
+    if (steps instanceof Uint8Array) result = steps;
+    else {
+      const first = steps.next();
+      if (first.done !== true) {
+        this.#unfinished = { name, steps: continued(first.value, steps) };
+        return INTERRUPTED;
+      }
+      result = first.value;
     }
-    this.#unfinished = { name, steps: continued(first.value, steps) };
-    return INTERRUPTED;
+    // A transaction may remember its replies, also where no client waits for them.
+    if (this.#isHeard || this.#collector !== undefined) reply.raw(result);
+    return undefined;
   }
 
   /** Every member remembers the script of EVAL, whether it runs it or not. */

@@ -1,6 +1,7 @@
 /** Scripts of strict databases that take long or never end, while members fail. */
 import { describe, expect, it, vi } from "vitest";
 import { FailedEntries } from "../../../src/strict/disk/failed-entries.ts";
+import type { Unit } from "../../../src/strict/entry.ts";
 import { encodeTransaction } from "../../../src/strict/transaction.ts";
 import { Cluster, type Seat, THRESHOLD_MS, unitOf } from "./cluster-under-test.ts";
 
@@ -102,6 +103,27 @@ describe("an endless script", () => {
 });
 
 describe("a long script", () => {
+  it.each(["leader", "follower"])("leaves the clients of a %s their own replies", async (role) => {
+    const cluster = await Cluster.start();
+    const echo = (text: string, loops = 0) => script(`for n = 1, ${loops} do end return '${text}'`);
+    const pipeline = (...units: Unit[]): Unit => ({
+      ...units[0]!,
+      bytes: Buffer.concat(units.map(({ bytes }) => bytes)),
+    });
+    const clients = [
+      [echo("a"), "$1 a"],
+      [echo("bb", 2e7), "$2 bb"],
+      [pipeline(echo("c"), echo("ddd", 2e7), unitOf(["SET", "k", "v"])), "$1 c $3 ddd +OK"],
+      [echo("eeee"), "$4 eeee"],
+      [echo("f", 2e7), "$1 f"],
+    ] as const;
+    const seat = role === "leader" ? cluster.leader : cluster.followers[0]!;
+    const answers = clients.map(([unit]) => cluster.send(seat, unit));
+    const replies: string[] = [];
+    for (const answer of answers) replies.push(await answer());
+    expect(replies).toEqual(clients.map(([, reply]) => reply));
+  });
+
   it("finishes although the leader changes, and its reply is what all members store", async () => {
     const cluster = await Cluster.start();
     const { leader: runner, followers } = cluster;
