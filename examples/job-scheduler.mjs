@@ -17,6 +17,7 @@ class Scheduler {
   constructor(node, name) {
     this.node = node;
     this.name = name;
+    this.isStopped = false;
   }
 
   async start() {
@@ -30,7 +31,7 @@ class Scheduler {
   async lead() {
     let seen;
     let seenAt = performance.now();
-    while (this.node !== undefined) {
+    while (!this.isStopped) {
       const current = this.leader.value;
       const beats = `${current?.name} ${current?.beats}`;
       if (beats !== seen) [seen, seenAt] = [beats, performance.now()];
@@ -39,7 +40,8 @@ class Scheduler {
         const next = { name: this.name, beats: (current?.beats ?? 0) + 1 };
         const { swapped } = await this.leader.compareAndSet(current, next);
         if (swapped && !isMine) console.log(`${this.name} leads`);
-        if (swapped) await this.giveOut();
+        // stop() may have been called while compareAndSet was waiting.
+        if (swapped && !this.isStopped) await this.giveOut();
       }
       await sleep(BEAT_MS);
     }
@@ -70,9 +72,8 @@ class Scheduler {
   }
 
   async stop() {
-    const { node } = this;
-    this.node = undefined;
-    await node?.close();
+    this.isStopped = true;
+    await this.node.close();
     await this.ended;
   }
 }
@@ -91,6 +92,9 @@ try {
     const cluster = { rack, tokens: "0", listen: { host, port: port + i }, seeds };
     schedulers.push(new Scheduler(await createNode({ listen: { host, port: 0 }, cluster }), rack));
   }
+  // Jobs go only to members that are up, so wait until all three can take their share.
+  const seesAll = ({ node }) => node.members().every(({ state }) => state === "up");
+  while (!schedulers.every(seesAll)) await sleep(10);
   await Promise.all(schedulers.map((scheduler) => scheduler.start()));
 
   const first = await schedulers[0].leader.when.is((leader) => leader !== undefined);
