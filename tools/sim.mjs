@@ -23,6 +23,17 @@ const SHORT_RUNS = 3;
 /** Of so many seeds one has members come and go under all faults, too: such a run takes as long as two. */
 const CHANGES_EVERY = 10;
 
+/** How often a line reports progress, in ms. */
+const PROGRESS_MS = 30_000;
+/**
+ * Runs that together meet every expected situation, which fresh seeds do only by chance. After a
+ * change to the simulator or the ring, --verbose helps to find seeds for what is no longer met.
+ */
+const SITUATION_RUNS = [
+  ...["5", "25", "38", "46", "52", "53", "55"].map(plainRun),
+  ...["29.1", "30.3", "35.2"].map(shortRun),
+];
+
 const HELP = `npm run sim -- [options]
   --seed N          the first seed; the others follow it (default 1). Any text with --runs 1
   --runs N          how many seeds (default 100). Behind each of several, there are ${SHORT_RUNS} short runs,
@@ -38,7 +49,9 @@ const HELP = `npm run sim -- [options]
   --keep-going      run the other seeds when one has failed
   --save FILE       write the plan of the first failing run, with the faults that it needs, to FILE
   --plan FILE       run a plan that was saved; can be given several times
-  --situations      fail when a situation that runs should meet was never met`;
+  --situations      fail when a situation that runs should meet was never met. Without --runs, --ms
+                    or --plan, runs a fixed list of seeds that meets all of them
+  --verbose         print each run with the expected situations that it was the first to meet`;
 
 const { values } = parseArgs({
   options: {
@@ -56,6 +69,7 @@ const { values } = parseArgs({
     save: { type: "string" },
     plan: { type: "string", multiple: true },
     situations: { type: "boolean", default: false },
+    verbose: { type: "boolean", default: false },
     help: { type: "boolean", default: false },
   },
 });
@@ -82,6 +96,7 @@ let failed = 0;
 let events = 0;
 let operations = 0;
 let virtualMs = 0;
+let reportedAt = begin;
 for (const start of starts()) {
   if (values.ms !== undefined && Date.now() - begin > Number(values.ms)) break;
   const report = await run(start);
@@ -89,7 +104,16 @@ for (const start of starts()) {
   events += report.events;
   operations += report.operations.length;
   virtualMs += report.virtualMs;
+  if (values.verbose) {
+    const isNew = (situation) => met.of(situation) === 0 && report.sometimes.of(situation) !== 0;
+    console.log([start.again, ...EXPECTED_SITUATIONS.filter(isNew)].join("\n  "));
+  }
   met.add(report.sometimes);
+  if (Date.now() - reportedAt >= PROGRESS_MS) {
+    reportedAt = Date.now();
+    const seconds = ((reportedAt - begin) / 1000).toFixed(0);
+    console.log(`progress: ${runs} runs in ${seconds} s, ${failed} failed; at seed ${start.seed}`);
+  }
   if (report.problems.length === 0) continue;
   failed++;
   await tell(start, report);
@@ -119,25 +143,31 @@ function* starts() {
     }
     return;
   }
+  if (values.situations && values.runs === undefined && values.ms === undefined) {
+    yield* SITUATION_RUNS;
+    return;
+  }
   const isFocused = ["sabotage", "focus", "duration", "changes", "short"].some(
     (name) => values[name],
   );
   const count = Number(values.runs ?? (values.ms === undefined ? 100 : Number.POSITIVE_INFINITY));
   for (let i = 0; i < count; i++) {
     const seed = i === 0 ? values.seed : String(Number(values.seed) + i);
-    yield { seed, again: `--seed ${seed} --runs 1` };
+    yield plainRun(seed);
     if (count === 1 || isFocused) continue;
     if (i % CHANGES_EVERY === 0) {
       yield { seed, focus: { changes: true }, again: `--seed ${seed} --runs 1 --changes` };
     }
-    for (let k = 1; k <= SHORT_RUNS; k++) {
-      const short = `${seed}.${k}`;
-      yield {
-        ...{ seed: short, plan: drawShortPlan(short) },
-        again: `--seed ${short} --runs 1 --short`,
-      };
-    }
+    for (let k = 1; k <= SHORT_RUNS; k++) yield shortRun(`${seed}.${k}`);
   }
+}
+
+function plainRun(seed) {
+  return { seed, again: `--seed ${seed} --runs 1` };
+}
+
+function shortRun(seed) {
+  return { seed, plan: drawShortPlan(seed), again: `--seed ${seed} --runs 1 --short` };
 }
 
 async function run({ seed, plan: saved, focus }, faults) {
