@@ -128,7 +128,7 @@ it("BullMQ loses no job while members are killed, and does none twice without a 
     await add(other);
     await until(async () => (await completed(other)) > before + 20);
     await member.start();
-    await member.ready();
+    await cluster.ready();
   }
   await until(
     async () => (await completed(0)) === ids.length,
@@ -153,10 +153,11 @@ it("BullMQ keeps to the limit of a queue, whichever member its workers ask", asy
   onTestFinished(async () => {
     await Promise.all([queue, ...workers].map((one) => one.close()));
   });
+  const addedAt = performance.now();
   await queue.addBulk(Array.from({ length: 20 }, () => ({ name: "job", data: {} })));
   await until(() => begun.length === 20);
-  // Four times 200 ms lie between the first and the last job at least, less what the first one came late.
-  expect(begun.at(-1)! - begun[0]!).toBeGreaterThan(300);
+  // The last five jobs wait for three periods of 200 ms. A slow machine only makes that longer.
+  expect(begun.at(-1)! - addedAt).toBeGreaterThan(550);
 });
 
 it("redlock lets one client in at a time", async () => {

@@ -44,7 +44,7 @@ it.for(["tcp", "websocket"])(
       const other = cluster.members.find((one) => one !== member)!;
       expect(await other.send(["SET", `without ${member.port}`, "1"])).toEqual(["+OK\r\n"]);
       await member.start();
-      await member.ready();
+      await cluster.ready();
     }
     await writeThroughEach(cluster, "last");
     await cluster.equal();

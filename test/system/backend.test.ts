@@ -273,14 +273,14 @@ it("answers every request when the server is killed under load, and goes on when
 
 it("ends requests after the timeout where the server has stopped, and goes on when it continues", async (context) => {
   const server = await RestartableServer.redis(context);
-  const node = await startBefore(server, 0, "timeout: 300");
+  const node = await startBefore(server, 0, "timeout: 1000");
   const [one, other] = [clientOf(node), clientOf(node)];
   await one.set("a", "1");
   await other.get("a");
   await server.pause();
   const ends = await Promise.allSettled([one.get("a"), one.incr("a"), other.get("a")]);
   for (const end of ends) {
-    expect(end.status === "rejected" && end.reason.message).toMatch(/no reply within 300 ms/);
+    expect(end.status === "rejected" && end.reason.message).toMatch(/no reply within 1000 ms/);
   }
   server.process.kill("SIGCONT");
   await until(async () => (await one.get("a").catch(() => null)) !== null);

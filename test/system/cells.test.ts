@@ -5,12 +5,14 @@ import type { Node } from "../../src/runtime/node/create-node.ts";
 import { CellPeer } from "../reference/cell-peer.ts";
 import { freePorts } from "./cluster-harness.ts";
 import { startMember } from "./group-member.ts";
+import { linked } from "./linked.ts";
 import { until } from "./until.ts";
 
 let nodes: Node[];
 beforeAll(async () => {
   const ports = await freePorts(3);
   nodes = await Promise.all(ports.map((_, i) => startMember(ports, i)));
+  await linked(nodes);
 });
 afterAll(() => Promise.all(nodes.map((node) => node.close())).then(() => {}));
 

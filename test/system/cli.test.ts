@@ -242,6 +242,8 @@ describe("a node that is told to stop", () => {
     socket.write("CLIENT PAUSE 60000 WRITE\r\nSET a 1\r\n");
     await until(() => received() === "+OK\r\n");
     node.process.kill("SIGTERM");
+    // The node measures the second from when it handles the first signal.
+    await until(() => node.stderr.includes("Draining"));
     await new Promise((resolve) => setTimeout(resolve, 1200));
     expect(await node.stop()).toMatchObject({ code: 1 });
   });

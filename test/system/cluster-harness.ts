@@ -2,6 +2,7 @@
 import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:net";
+import type { RingDescription } from "../../src/ring/report/view.ts";
 import { decodeReply } from "../unit/store/decode-reply.ts";
 import type { Argument } from "../unit/store/harness.ts";
 import { RawClient } from "./differential/raw-client.ts";
@@ -20,6 +21,8 @@ const HOST = "127.0.0.1";
  * of 300 ms, a leader that waits for a core loses its lead in the middle of a test.
  */
 const ELECTION_MS = process.env.RINGLET_TEST_ELECTION_MS;
+/** The same timeout as options of createNode(), for members that run in this process. */
+export const ELECTION = ELECTION_MS === undefined ? {} : { groupElectionMs: Number(ELECTION_MS) };
 
 /** Where a member stands in its cluster. */
 export interface Place {
@@ -104,9 +107,14 @@ export class Cluster {
     this.members = members;
   }
 
-  /** Waits until /readyz of every member that runs is 200. */
+  /**
+   * Waits until every running member is ready and sees all other running members as up. A test that
+   * wants only a quorum calls ClusterMember.ready().
+   */
   async ready(): Promise<void> {
-    for (const member of this.members) if (member.runs) await member.ready();
+    const running = this.members.filter(({ runs }) => runs);
+    for (const member of running) await member.ready();
+    for (const member of running) await member.linkedTo(running.filter((one) => one !== member));
   }
 
   /**
@@ -208,6 +216,19 @@ export class ClusterMember {
     await until(
       async () => (await this.status("/readyz")) === 200,
       () => `a member did not get ready; its log:\n${this.log}`,
+    );
+  }
+
+  /** Waits until the member sees these peers as up. Ignores peers that have left the ring. */
+  async linkedTo(peers: readonly ClusterMember[]): Promise<void> {
+    const isPeer = (address: string) =>
+      peers.some(({ peerPort }) => address.endsWith(`:${peerPort}`));
+    await until(
+      async () => {
+        const { members }: RingDescription = JSON.parse(await this.page("/ring"));
+        return members.every(({ address, state }) => state === "up" || !isPeer(address));
+      },
+      () => `a member is not linked to all others; its log:\n${this.log}`,
     );
   }
 

@@ -5,6 +5,7 @@ import { type AnyCollection, CONTRACTS } from "../unit/collections/contract.ts";
 import { expectAnswers, expectContent, makeChanges } from "../unit/collections/contract-round.ts";
 import { freePorts } from "./cluster-harness.ts";
 import { startMember } from "./group-member.ts";
+import { linked } from "./linked.ts";
 
 const ROUNDS = 20;
 const CHANGES = 30;
@@ -14,6 +15,7 @@ it("all answer and hold what plain ones do, on every node", async () => {
   const ports = await freePorts(3);
   const nodes = await Promise.all(ports.map((_, i) => startMember(ports, i)));
   onTestFinished(() => Promise.all(nodes.map((node) => node.close())).then(() => {}));
+  await linked(nodes);
   const collections = await Promise.all(
     CONTRACTS.map(async (contract) => ({
       ...{ contract, model: contract.newModel() },

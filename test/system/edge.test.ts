@@ -235,8 +235,9 @@ describe("keys that are followed", () => {
     await member.set("kept:*:1", "b");
     await member.del("kept:*:2");
     await member.execute(["HSET", "kept:*:hash", "f", "v"]);
-    await member.set("kept:*:last", "c", { expiresInMs: 500 });
+    await member.set("kept:*:last", "c", { expiresInMs: 600_000 });
     await holds({ "kept:*:1": "b", "kept:*:last": "c" });
+    await member.execute(["PEXPIRE", "kept:*:last", 50]);
     await holds({ "kept:*:1": "b" });
     expect(changes.at(-1)).toBe("kept:*:last undefined");
     await member.execute(["FLUSHALL"]);

@@ -1,11 +1,13 @@
 /** Members of a group, in this process and over TCP. */
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
+import { ELECTION } from "./cluster-harness.ts";
 
 export const GROUP_HOST = "127.0.0.1";
 
 /** One of three racks; `dataFolder`: where it keeps its data. */
 export function startMember(ports: readonly number[], i: number, dataFolder = ""): Promise<Node> {
   return createNode({
+    ...ELECTION,
     ...{ listen: { host: GROUP_HOST, port: 0 }, dataFolder, groupSnapshotEntries: 100 },
     cluster: {
       ...{ name: "group", datacenter: "dc", rack: `rack${i}`, tokens: "0" },

@@ -14,6 +14,7 @@ import type { Node } from "../../src/runtime/node/create-node.ts";
 import { freePorts } from "./cluster-harness.ts";
 import { GROUP_HOST, startMember } from "./group-member.ts";
 import { runRinglet } from "./harness.ts";
+import { linked } from "./linked.ts";
 import { until } from "./until.ts";
 
 const KEY = Uint8Array.of(1);
@@ -23,6 +24,7 @@ it("agrees on what programs of several nodes write, and goes on without one of t
   const start = (i: number) => startMember(ports, i);
   const nodes = await Promise.all([0, 1, 2].map(start));
   onTestFinished(() => Promise.all(nodes.map((node) => node.close())).then(() => {}));
+  await linked(nodes);
   const open = ({ group }: Node) => group.open(keyedMachines(), { name: "m", type: "bytes" });
   const machines = await Promise.all(nodes.map(open));
 

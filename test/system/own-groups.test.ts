@@ -16,6 +16,7 @@ import type { CreateNodeOptions } from "../../src/runtime/node/node-options.ts";
 import { issuerOf, SECRET } from "../unit/doors/tickets/issuer.ts";
 import { freePorts } from "./cluster-harness.ts";
 import { runRinglet } from "./harness.ts";
+import { linked } from "./linked.ts";
 import { until } from "./until.ts";
 
 const host = "127.0.0.1";
@@ -38,6 +39,7 @@ async function cluster(count: number, optionsOf: (i: number) => CreateNodeOption
     });
   const nodes = await Promise.all(ports.map((_, i) => start(i)));
   onTestFinished(() => Promise.all(nodes.map((node) => node.close())).then(() => {}));
+  await linked(nodes);
   return { nodes, start };
 }
 

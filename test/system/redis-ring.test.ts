@@ -90,6 +90,7 @@ it("refuses what it does not serve, and does nothing of it", async (context) => 
   expect(replies[13]).toBe("+PONG\r\n");
   expect(replies[14]).toBe("$1\r\n1\r\n");
   expect(replies[15]).toBe("+OK\r\n");
+  await becomeEqual(servers);
   expect(await clientOf(servers[0]!).get("key")).toBe("1");
 });
 

@@ -54,13 +54,6 @@ export async function startRing(
   };
   const cluster = await startCluster({ places: members, flagsOf });
   await cluster.ready();
-  // A member is ready when it reaches a majority. PUBLISH and PUBSUB need all links.
-  for (const member of cluster.members) {
-    await until(
-      async () => !/^ringlet_ring_peer_up\{.*\} 0$/m.test(await member.page("/metrics")),
-      () => `a member does not reach all others:\n${member.log}`,
-    );
-  }
   return { cluster, members: cluster.members, servers };
 }
 

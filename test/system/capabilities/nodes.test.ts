@@ -5,7 +5,7 @@ import { createNode, type Node } from "../../../src/runtime/node/create-node.ts"
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { freePorts } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { until } from "../until.ts";
+import { linked } from "../linked.ts";
 
 /** Nodes of one cluster, each with capabilities of its own; what starts one again. */
 async function nodesWith(
@@ -25,9 +25,6 @@ async function nodesWith(
   await linked(nodes);
   return { nodes, start, addresses: ports.map((port) => `127.0.0.1:${port}`) };
 }
-
-const linked = (nodes: readonly Node[]) =>
-  until(() => nodes.every((node) => node.members().every(({ state }) => state === "up")));
 
 const COLOURS = { name: "colour", supportedValues: ["red", "green", "blue"] };
 /** Too much for the first frame of a link. */

@@ -33,7 +33,7 @@ const run = promisify(execFile);
 /** The replies to commands that one member is sent in one go. */
 const ask = (member: ClusterMember, ...lines: string[]) =>
   member.send(...lines.map((line) => line.split(" ")));
-/** What a member itself holds. */
+/** What a member itself holds. After a write at a quorum, call cluster.equal() first. */
 const askAlone = (member: ClusterMember, ...lines: string[]) =>
   member.sendAtOne(...lines.map((line) => line.split(" ")));
 
@@ -128,6 +128,7 @@ describe("ioredis", () => {
       clients.flatMap((client) => Array.from({ length: 300 }, () => client.incr("counter"))),
     );
     expect(replies.sort((a, b) => a - b)).toEqual(Array.from({ length: 900 }, (_, i) => i + 1));
+    await cluster.equal();
     for (const member of cluster.members) {
       expect(await askAlone(member, "GET counter")).toEqual(["$3\r\n900\r\n"]);
     }
@@ -144,6 +145,7 @@ describe("ioredis", () => {
         }),
       ),
     );
+    await cluster.equal();
     for (const member of cluster.members) {
       expect(await askAlone(member, "HLEN hash", "HGET hash sum", "HGET hash f2:99")).toEqual([
         ":151\r\n",
@@ -211,6 +213,8 @@ describe("node-redis", () => {
     const values = Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`n${i}`, `v${i}`]));
     expect(await clients[0]!.mSet(values)).toBe("OK");
     expect(await clients[1]!.mGet(Object.keys(values))).toEqual(Object.values(values));
+    // SCAN and DBSIZE read one replica, which need not have been in the quorum.
+    await cluster.equal();
     const seen: string[] = [];
     for await (const keys of clients[2]!.scanIterator({ MATCH: "n*" })) seen.push(...keys);
     expect(new Set(seen)).toEqual(new Set(Object.keys(values)));
@@ -223,8 +227,9 @@ describe("node-redis", () => {
 
 describe("a key that expires", () => {
   it("does so at the same time on all replicas, by itself", async () => {
-    await ask(one, "SET short x PX 400", "SET long x EX 1000", "HSET hash:short f v");
-    await ask(two, "PEXPIRE hash:short 400");
+    await ask(one, "SET short x PX 400000", "SET long x EX 1000", "HSET hash:short f v");
+    await ask(two, "PEXPIRE hash:short 400000");
+    await cluster.equal();
     const times = await Promise.all(
       cluster.members.map((member) =>
         askAlone(member, "PEXPIRETIME short", "PEXPIRETIME long", "PEXPIRETIME hash:short"),
@@ -233,6 +238,8 @@ describe("a key that expires", () => {
     expect(times[0]![0]).toMatch(/^:\d{13}\r\n$/);
     expect(times[1]).toEqual(times[0]);
     expect(times[2]).toEqual(times[0]);
+    await ask(one, "SET short x PX 400");
+    await ask(two, "PEXPIRE hash:short 400");
     for (const member of cluster.members) {
       await until(
         async () => (await askAlone(member, "EXISTS short hash:short"))[0] === ":0\r\n",
@@ -240,6 +247,7 @@ describe("a key that expires", () => {
       );
     }
     expect(await ask(three, "PERSIST long")).toEqual([":1\r\n"]);
+    await cluster.equal();
     for (const member of cluster.members) {
       expect(await askAlone(member, "TTL long")).toEqual([":-1\r\n"]);
     }
@@ -277,6 +285,7 @@ describe("FLUSHALL", () => {
   it("empties all replicas and databases, and what is written afterwards stays", async () => {
     await ask(one, "SET a 1", "HSET h f v", "SELECT 5", "SET b 2");
     expect(await ask(two, "FLUSHALL", "SET after 1")).toEqual(["+OK\r\n", "+OK\r\n"]);
+    await cluster.equal();
     for (const member of cluster.members) {
       expect(await askAlone(member, "KEYS *", "DBSIZE", "SELECT 5", "DBSIZE")).toEqual([
         "*1\r\n$5\r\nafter\r\n",

@@ -28,9 +28,9 @@ function connect(port: number): Redis {
   return client;
 }
 
-async function whenAllAreKnown({ members }: Cluster): Promise<void> {
-  for (const member of members) {
-    await member.ready();
+async function whenAllAreKnown(cluster: Cluster): Promise<void> {
+  await cluster.ready();
+  for (const member of cluster.members) {
     await until(async () => (await member.send(["CLUSTER", "INFO"]))[0]!.includes("known_nodes:3"));
   }
 }

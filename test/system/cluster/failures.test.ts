@@ -156,7 +156,7 @@ describe("each node in turn", () => {
       await writers[i]!.stop();
       for (const writer of writers) if (writer !== writers[i]) await writer.more(200);
       await member.start();
-      await member.ready();
+      await cluster.ready();
       writers[i] = await Writer.start(member, `again${i}`);
       all.push(writers[i]);
       await writers[i].more(200);

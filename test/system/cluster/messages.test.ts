@@ -56,6 +56,8 @@ it("brings each message once to every member, in the order of its sender", async
 it("keeps that order where one message is long", async () => {
   const [one, two] = cluster.members as [ClusterMember, ClusterMember];
   const listener = await subscribed(two, "SUBSCRIBE", "long");
+  // The reply to SUBSCRIBE does not wait until other members know the subscription.
+  await until(async () => (await one.send(["PUBSUB", "NUMSUB", "long"]))[0]!.endsWith(":1\r\n"));
   const texts = ["a".repeat(100), "b".repeat(5_000_000), "c".repeat(100), "d".repeat(2_000_000)];
   await one.send(...texts.map((text) => ["PUBLISH", "long", text]));
   expect(await heard(listener, 4)).toEqual(texts);

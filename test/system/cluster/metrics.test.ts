@@ -70,6 +70,10 @@ describe("three members", () => {
     });
     [one, two, three] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
     await cluster.ready();
+    // The counts below are exact, so no member may still be copying.
+    for (const member of cluster.members) {
+      await becomes(member, "ring_members up", (value) => value === 3);
+    }
   });
   afterAll(() => cluster.stop());
 
@@ -85,18 +89,16 @@ describe("three members", () => {
     expect(grown("ring_latency_seconds_sum dc_quorum write")).toBeGreaterThan(0);
     expect(grown("link_bytes_total out")).toBeGreaterThan(20 * 28);
     await becomes(one, "ring_pending_requests", (value) => value === 0);
-    await until(
-      async () =>
-        (await scrape(two))("ring_peer_records_total applied") >
-        replica("ring_peer_records_total applied"),
-      () => "the replica has counted no record",
-    );
+    // The quorum may have consisted of the other two members.
+    for (const sample of ["ring_peer_records_total applied", "ring_acknowledgements_total out"]) {
+      await becomes(two, sample, (value) => value >= replica(sample) + 10);
+    }
     const after = await scrape(two);
     const gained = (sample: string) => after(sample) - replica(sample);
     expect(gained("ring_peer_records_total applied")).toBe(10);
     expect(gained("ring_frames_total in write")).toBe(10);
     expect(gained("ring_acknowledgements_total out")).toBe(10);
-    expect((await scrape(one))("ring_acknowledgements_total in")).toBeGreaterThanOrEqual(20);
+    await becomes(one, "ring_acknowledgements_total in", (value) => value >= 20);
     expect((await scrape(one))("ring_frames_total in acks")).toBeGreaterThan(0);
     expect((await scrape(two))("ring_frames_total out acks")).toBeGreaterThan(0);
   });

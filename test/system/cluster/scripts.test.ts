@@ -3,6 +3,7 @@ import { Redis } from "ioredis";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { freePorts } from "../cluster-harness.ts";
+import { linked } from "../linked.ts";
 import { until } from "../until.ts";
 
 /** Two racks of two members each: a key has two owners. */
@@ -21,6 +22,7 @@ beforeAll(async () => {
     });
   nodes = await Promise.all(places.map(start));
   await Promise.all(nodes.map((node) => node.ready()));
+  await linked(nodes);
 });
 afterAll(() => Promise.all(nodes.map((node) => node.close())));
 

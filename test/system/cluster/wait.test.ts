@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { freePorts } from "../cluster-harness.ts";
+import { ELECTION, freePorts } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
+import { linked } from "../linked.ts";
 
 /** Racks of so many members, which share the keys evenly. */
 async function startNodes(racks: number, perRack: number, options: CreateNodeOptions = {}) {
@@ -24,12 +25,14 @@ async function startNodes(racks: number, perRack: number, options: CreateNodeOpt
         ...{ listen: "127.0.0.1:0", clusterName: "wait", datacenter: "dc1", rack, tokens },
         ...{ dynListen: `127.0.0.1:${port}`, data: join(folder, String(port)) },
         dynSeeds: places.filter((other) => other.seed !== seed).map((other) => other.seed),
+        ...ELECTION,
         ...options,
       }),
     ),
   );
   onTestFinished(() => Promise.all(nodes.map((node) => node.close())).then(() => {}));
   await Promise.all(nodes.map((node) => node.ready()));
+  await linked(nodes);
   return nodes;
 }
 
@@ -53,6 +56,8 @@ it("strict databases: followers that have applied it, and have it on their disks
   expect(await ask("INCR", "n")).toBe(":1\r\n");
   expect(await ask("WAIT", "1", "0")).toBe(":1\r\n");
   expect(await ask("WAIT", "2", "100")).toBe(":1\r\n");
+  // Wait for both disks first: an fsync can take longer than the timeout below.
+  expect(await ask("WAITAOF", "1", "1", "0")).toBe("*2\r\n:1\r\n:1\r\n");
   expect(await ask("WAITAOF", "1", "2", "100")).toBe("*2\r\n:1\r\n:1\r\n");
   await ask("MULTI");
   await ask("SET", "k", "w");

@@ -10,6 +10,7 @@ import {
   peerStream,
 } from "../../reference/entropy-peer.ts";
 import { freePorts } from "../cluster-harness.ts";
+import { linked } from "../linked.ts";
 import { type ChannelNode, channelNode, HOST, KEY, until } from "./channel-nodes.ts";
 
 const NOT_SAID = { debug: () => {}, info: () => {}, error: () => {} };
@@ -208,6 +209,7 @@ describe("a receiver that others wrote", () => {
       ),
     );
     await Promise.all(ring.map((node) => node.ready()));
+    await linked(ring);
     const [one, two, three] = [ring[0]!, ring[1]!, ring[2]!];
     const lists = appendOnlyFile(["SET", "not", "there"], ["RPUSH", "list", "a"]);
     await peerSends(one.entropyPort, lists, { key: KEY });

@@ -12,6 +12,7 @@ import {
   peerSends,
 } from "../../reference/entropy-peer.ts";
 import { freePorts } from "../cluster-harness.ts";
+import { linked } from "../linked.ts";
 import { clientOf } from "../redis-ring.ts";
 import { RestartableServer, temporaryFolder } from "../restartable-server.ts";
 import { channelNode, HOST, KEY, until } from "./channel-nodes.ts";
@@ -216,6 +217,7 @@ it("a ring of servers takes a snapshot at one member, and each member gives what
     ),
   );
   await Promise.all(nodes.map((node) => node.ready()));
+  await linked(nodes);
   const file = appendOnlyFile(
     ...[
       ["RPUSH", "list", "a", "b"],

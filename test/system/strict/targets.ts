@@ -1,9 +1,10 @@
 /** A node that is alone, a strict cluster of one, and one of three, in this process: what they answer must be the same. */
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { freePorts } from "../cluster-harness.ts";
+import { ELECTION, freePorts } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { SharedTarget, SocketTarget, type Target } from "../differential/targets.ts";
+import { linked } from "../linked.ts";
 
 export interface StrictTarget {
   readonly target: Target;
@@ -36,16 +37,20 @@ export async function startTarget(
 /** Options of createNode that all members get. */
 export type StrictOptions = Omit<CreateNodeOptions, "listen" | "cluster">;
 
-/** Members of one cluster; one that is alone has none. */
+/** Starts a standalone node, or the members of a cluster and waits for all their links. */
 export async function startNodes(members: number, options: StrictOptions): Promise<Node[]> {
   if (members === 1) return [await createNode({ ...options, listen: LISTEN })];
   const ports = await freePorts(members);
   const seeds = ports.map((port, at) => `127.0.0.1:${port}:r${at}:dc1:0`);
   const start = (port: number, at: number) =>
     createNode({
+      ...ELECTION,
       ...{ ...options, listen: LISTEN, clusterName: "strict", datacenter: "dc1", rack: `r${at}` },
       ...{ tokens: "0", dynListen: `127.0.0.1:${port}` },
       dynSeeds: seeds.filter((_, other) => other !== at),
     });
-  return Promise.all(ports.map(start));
+  const nodes = await Promise.all(ports.map(start));
+  await Promise.all(nodes.map((node) => node.ready()));
+  await linked(nodes);
+  return nodes;
 }
