@@ -437,7 +437,8 @@ describe("clients of a mixed ring", () => {
         () => c.strings.get(`n${client}`) === String(ROUNDS),
         () => `n${client} is ${c.strings.get(`n${client}`)} there`,
       );
-      expect(c.strings.get(`s${client}`)).toBe(String(ROUNDS - 1));
+      // The counter may have come over the link of another member.
+      await expect.poll(() => c.strings.get(`s${client}`)).toBe(String(ROUNDS - 1));
       for (const node of ours) {
         const wanted = [`$2\r\n${ROUNDS}\r\n`, `$2\r\n${ROUNDS - 1}\r\n`];
         await until(
