@@ -1,5 +1,5 @@
 // Makes what the kernel, and code without the table of commands, must know of commands, from their rows in src/store/commands/ and
-// src/doors/resp/commands/. A row that is wrong fails the build.
+// src/server/commands/. A row that is wrong fails the build.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -16,11 +16,7 @@ export const STORE_FILE = "src/store/generated/commands.ts";
 const FAMILIES = "src/store/commands";
 
 /** Folders with the rows, and what is needed to read them. */
-export const COMMAND_SOURCES = [
-  FAMILIES,
-  "src/doors/resp/commands",
-  "src/doors/resp/session-commands.ts",
-];
+export const COMMAND_SOURCES = [FAMILIES, "src/server/commands", "src/server/session-commands.ts"];
 
 export async function makeCommands() {
   const files = readdirSync(join(root, FAMILIES), { recursive: true })
@@ -72,7 +68,7 @@ async function loadRows(files) {
           return [
             ...files.map((file, i) => `export * as file${i} from ${path(`${FAMILIES}/${file}`)};`),
             `export { serverOnlyCommands } from ${path(`${FAMILIES}/server-only/index.ts`)};`,
-            `export { sessionCommands } from ${path("src/doors/resp/session-commands.ts")};`,
+            `export { sessionCommands } from ${path("src/server/session-commands.ts")};`,
           ].join("\n");
         },
       },

@@ -2,8 +2,8 @@
 
 import { connect } from "node:net";
 import { formatHostPort, type HostPort } from "../base/host-port.ts";
+import { plainReply, type Reply } from "../client/plain-reply.ts";
 import type { Codec } from "../codec/codec.ts";
-import { plainReply, type Reply } from "../node/plain-reply.ts";
 import { CannotAskError } from "./refusals.ts";
 
 /**

@@ -1,10 +1,10 @@
 // A private store in which an import measures how much memory its keys will take in the target.
 
+import { ANY_NODE } from "../client/request-limits.ts";
 import { RespWriter } from "../codec/resp-writer.ts";
-import { CommandTable } from "../doors/resp/command-table.ts";
-import { KeyspaceCall } from "../doors/resp/keyspace-call.ts";
+import { CommandTable } from "../engine/command-table.ts";
+import { KeyspaceCall } from "../engine/keyspace-call.ts";
 import type { Command } from "../entropy/commands/read-commands.ts";
-import { ANY_NODE } from "../node/request-limits.ts";
 import { loadKernel, loadTypes } from "../runtime/node/kernel.ts";
 import { nodeRuntime } from "../runtime/node/node-runtime.ts";
 import { CommandError } from "../store/commands/command.ts";

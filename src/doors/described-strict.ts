@@ -1,8 +1,8 @@
 /** What operators see of strict databases: who leads, how far the others are, and the log of this member. */
 import { formatHostPort } from "../base/host-port.ts";
 import type { DescribedGroup } from "../group/described-group.ts";
+import type { DescribingHost, StrictDoor } from "../server/strict-door.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
-import type { DescribingHost, StrictDoor } from "./resp/strict-door.ts";
 
 /** Undefined: they have not begun. */
 export function describeStrict(

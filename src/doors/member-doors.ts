@@ -4,10 +4,10 @@ import type { MetricRegistry } from "../base/metrics.ts";
 import { RingReport } from "../ring/report/report.ts";
 import type { RingView } from "../ring/report/view.ts";
 import type { Ring } from "../ring/ring.ts";
+import { RingClients, type RingClientsParts } from "../server/ring-clients.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { addMemberMetrics } from "./metrics/member-metrics.ts";
 import { addRingMetrics } from "./metrics/ring-metrics.ts";
-import { RingClients, type RingClientsParts } from "./resp/ring-clients.ts";
 
 export const memberDoors = {
   /** What operators and clients see of the ring. */

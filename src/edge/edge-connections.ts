@@ -1,8 +1,8 @@
 /** The connections of an edge node: all to the same member, as long as that can be reached, and looked after together. */
 import type { RingletError } from "../base/errors.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
+import type { FreshConnection, NodeConnection } from "../client/pipelined-client.ts";
 import type { ClientCodec } from "../codec/client-codec.ts";
-import type { FreshConnection, NodeConnection } from "../node/pipelined-client.ts";
 import type { ByteStream } from "../transport/stream.ts";
 import { ResumedConnection } from "./resumed-connection.ts";
 

@@ -5,9 +5,9 @@
 import { callEach } from "../base/call-each.ts";
 import { RingletError } from "../base/errors.ts";
 import { unlessAborted } from "../base/unless-aborted.ts";
-import { READY_OPTIONS, type ReadyOptions, readOptions } from "../node/call-options.ts";
-import { NodeClient } from "../node/node-client.ts";
-import { isRefusal } from "../node/stream-client.ts";
+import { READY_OPTIONS, type ReadyOptions, readOptions } from "../client/call-options.ts";
+import { NodeClient } from "../client/node-client.ts";
+import { isRefusal } from "../client/stream-client.ts";
 import { EdgeConnections, type EdgeConnectionsParts } from "./edge-connections.ts";
 import { FollowedKeys, type FollowOptions } from "./followed-keys.ts";
 import { type EdgeMemberEvent, type EdgeMemberView, MembersView } from "./members-view.ts";

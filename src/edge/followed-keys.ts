@@ -10,13 +10,13 @@ import {
   readNumber,
   readOptions,
   readSignal,
-} from "../node/call-options.ts";
-import type { ChangeSource } from "../node/change-source.ts";
-import type { ChangesOptions } from "../node/changes.ts";
-import type { NodeClient } from "../node/node-client.ts";
-import { badArgument } from "../node/not-sent.ts";
-import type { Reply } from "../node/plain-reply.ts";
-import { isPermanent } from "../node/stream-client.ts";
+} from "../client/call-options.ts";
+import type { ChangeSource } from "../client/change-source.ts";
+import type { ChangesOptions } from "../client/changes.ts";
+import type { NodeClient } from "../client/node-client.ts";
+import { badArgument } from "../client/not-sent.ts";
+import type { Reply } from "../client/plain-reply.ts";
+import { isPermanent } from "../client/stream-client.ts";
 
 /** Which keys are followed: all that begin with a prefix or one of several, keys by name, or both. */
 export interface FollowOptions {

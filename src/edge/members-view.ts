@@ -1,9 +1,9 @@
 /** The members of the cluster as an edge node knows them: from its member, which tells each change. */
 import { callEach } from "../base/call-each.ts";
 import { parseHostPort } from "../base/host-port.ts";
+import type { NodeConnection } from "../client/node-client.ts";
+import { plainReply, type Reply } from "../client/plain-reply.ts";
 import type { RespValue } from "../codec/resp-value.ts";
-import type { NodeConnection } from "../node/node-client.ts";
-import { plainReply, type Reply } from "../node/plain-reply.ts";
 import type { MemberEvent } from "../ring/peers/peers.ts";
 import type { MemberView } from "../ring/report/view.ts";
 import { MEMBERS_TOPIC } from "./protocol.ts";

@@ -1,7 +1,7 @@
 // What becomes of a command when its connection is lost before the reply has come.
 
 import { READ_COMMANDS } from "../base/generated/commands.ts";
-import type { Waiter } from "../node/pipelined-client.ts";
+import type { Waiter } from "../client/pipelined-client.ts";
 
 /**
  * - read: it is sent again, since it changes nothing.

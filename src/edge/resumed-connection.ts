@@ -4,21 +4,21 @@
  */
 import { RingletError } from "../base/errors.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
-import type { ClientCodec } from "../codec/client-codec.ts";
-import { wrapRequest } from "../codec/request-writer.ts";
-import type { RespValue } from "../codec/resp-value.ts";
-import { Backoff } from "../link/backoff.ts";
-import { notSent } from "../node/not-sent.ts";
+import { notSent } from "../client/not-sent.ts";
 import type {
   CommandArgument,
   FreshConnection,
   LongReplyTaker,
   NodeConnection,
   PushListener,
-} from "../node/pipelined-client.ts";
-import { confirmationsOf } from "../node/pipelined-client.ts";
-import { ANY_NODE } from "../node/request-limits.ts";
-import { isPermanent, StreamClient } from "../node/stream-client.ts";
+} from "../client/pipelined-client.ts";
+import { confirmationsOf } from "../client/pipelined-client.ts";
+import { ANY_NODE } from "../client/request-limits.ts";
+import { isPermanent, StreamClient } from "../client/stream-client.ts";
+import type { ClientCodec } from "../codec/client-codec.ts";
+import { wrapRequest } from "../codec/request-writer.ts";
+import type { RespValue } from "../codec/resp-value.ts";
+import { Backoff } from "../link/backoff.ts";
 import type { ByteStream } from "../transport/stream.ts";
 import { MAX_SERIES_WRITES } from "./protocol.ts";
 import { EdgeRequest } from "./requests.ts";

@@ -1,6 +1,7 @@
 /** Snapshots of a node's data, or of the program that embeds it, which it takes and sends over the entropy channel. */
 import { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
+import { limitsOf } from "../client/request-limits.ts";
 import type { EntropyFace } from "../codec/entropy.ts";
 import type { EntropyCipher } from "../codec/entropy-format.ts";
 import type { RequestLimits } from "../codec/request-writer.ts";
@@ -33,7 +34,6 @@ import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { RingletNode } from "./node.ts";
-import { limitsOf } from "./request-limits.ts";
 
 /** What a runtime gives a node whose snapshots are taken and sent. */
 export interface EntropyParts {

@@ -1,4 +1,4 @@
-import { allCommands } from "../doors/resp/all-commands.ts";
+import { allCommands } from "../server/all-commands.ts";
 
 /** What simulated nodes say of their processes. */
 const NODE_FACTS = {

@@ -3,9 +3,9 @@
  * WaitingLines), so it finds what is there then, and what it takes nobody else gets.
  */
 import type { Runtime } from "../base/runtime.ts";
-import type { ClientRegistry } from "../doors/resp/clients.ts";
-import type { LaterReply, LateWrite } from "../doors/resp/feeder.ts";
-import { UNBLOCKED } from "../doors/resp/waiting.ts";
+import type { LaterReply, LateWrite } from "../engine/feeder.ts";
+import type { ClientRegistry } from "../server/clients.ts";
+import { UNBLOCKED } from "../server/waiting.ts";
 import type { KeyWish } from "../store/waits/key-wish.ts";
 import type { StrictMember } from "./member.ts";
 import type { Done, Units } from "./units.ts";

@@ -1,11 +1,11 @@
 /** WATCH and EXEC of the clients of this member, and all else that comes into the log as a transaction. */
 import { latin1 } from "../base/latin1.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
-import { encodeRequest, type LaterReply } from "../doors/resp/feeder.ts";
-import type { Session } from "../doors/resp/session.ts";
-import { MIXED_KINDS } from "../doors/resp/strict-door.ts";
-import type { Transaction } from "../doors/resp/transaction.ts";
+import { encodeRequest, type LaterReply } from "../engine/feeder.ts";
+import type { Transaction } from "../engine/transaction.ts";
 import type { WatchedKey } from "../ring/commands/execute-request.ts";
+import type { Session } from "../server/session.ts";
+import { MIXED_KINDS } from "../server/strict-door.ts";
 import { commands } from "../store/commands/commands.ts";
 import { type UnitClient, unitOf } from "./feeder.ts";
 import type { StrictMachine } from "./machine.ts";

@@ -5,24 +5,24 @@ import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import { describeStrict } from "../doors/described-strict.ts";
 import { addStrictMetrics } from "../doors/metrics/strict-metrics.ts";
-import { sizeOf } from "../doors/resp/admission.ts";
-import type { ClientRegistry } from "../doors/resp/clients.ts";
-import { Redirects } from "../doors/resp/clustering/redirects.ts";
-import { Replication } from "../doors/resp/clustering/replication.ts";
-import { recoverStrict } from "../doors/resp/commands/ringlet/recovery.ts";
-import { encodeRequest, type Feeder, type LaterReply, laterBytes } from "../doors/resp/feeder.ts";
-import type { NumberedWrite, Session } from "../doors/resp/session.ts";
-import { followReplyLimit } from "../doors/resp/store-settings.ts";
+import { encodeRequest, type Feeder, type LaterReply, laterBytes } from "../engine/feeder.ts";
+import { followReplyLimit } from "../engine/store-settings.ts";
+import { EntropyError } from "../entropy/entropy-error.ts";
+import type { ScriptMonitors } from "../scripts/script-host.ts";
+import { sizeOf } from "../server/admission.ts";
+import type { ClientRegistry } from "../server/clients.ts";
+import { Redirects } from "../server/clustering/redirects.ts";
+import { Replication } from "../server/clustering/replication.ts";
+import { recoverStrict } from "../server/commands/ringlet/recovery.ts";
+import type { NumberedWrite, Session } from "../server/session.ts";
 import type {
   DescribingHost,
   DoorFeeder,
   StrictDoor,
   StrictRow,
   StrictSeries,
-} from "../doors/resp/strict-door.ts";
-import { isOfAllKeys } from "../doors/tickets/grant.ts";
-import { EntropyError } from "../entropy/entropy-error.ts";
-import type { ScriptMonitors } from "../scripts/script-host.ts";
+} from "../server/strict-door.ts";
+import { isOfAllKeys } from "../server/tickets/grant.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { ChangeStreams } from "../store/changes/streams.ts";
 import type { CommandWatch } from "../store/command-watch.ts";

@@ -3,7 +3,7 @@
  * little below the limit, since it takes a moment.
  */
 import type { Settings } from "../base/settings/settings.ts";
-import { encodeRequest } from "../doors/resp/feeder.ts";
+import { encodeRequest } from "../engine/feeder.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { type MaxMemoryPolicy, POLICIES, RECORD } from "../store/kernel/kernel.ts";
 import { flagsOf } from "../store/records.ts";

@@ -2,9 +2,9 @@
  * Stands in front of a door's feeder: requests on strict databases go to the log, or to a read, as they are, all of a chunk together. What has
  * another way, such as the commands of the session, goes to the feeder behind.
  */
-import type { Feeder, FeedOutcome, LaterReply } from "../doors/resp/feeder.ts";
-import type { Session } from "../doors/resp/session.ts";
-import type { DoorFeeder, SessionClient } from "../doors/resp/strict-door.ts";
+import type { Feeder, FeedOutcome, LaterReply } from "../engine/feeder.ts";
+import type { Session } from "../server/session.ts";
+import type { DoorFeeder, SessionClient } from "../server/strict-door.ts";
 import type { Unit } from "./entry.ts";
 import type { RequestScanner } from "./request-scanner.ts";
 import { joined } from "./unit-runner.ts";

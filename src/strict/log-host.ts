@@ -3,13 +3,13 @@
  * durable, more comes together for the next time. It also keeps the log short.
  */
 import type { Runtime, Timer } from "../base/runtime.ts";
-import type { LogFigures } from "../doors/resp/strict-group.ts";
 import { type Entry, type Snapshot, sizeOf } from "../raft/entry.ts";
 import type { DurableMark } from "../raft/log.ts";
 import type { Message } from "../raft/message.ts";
 import type { LogIndex, Term } from "../raft/position.ts";
 import type { Raft } from "../raft/raft.ts";
 import type { Ready, ReadyRead } from "../raft/ready.ts";
+import type { LogFigures } from "../server/strict-group.ts";
 import { OutOfMemory } from "../store/embedded-store.ts";
 import type { StrictStore } from "./disk/strict-store.ts";
 import type { StrictMachine } from "./machine.ts";

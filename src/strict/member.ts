@@ -7,7 +7,6 @@
 import { capitalised } from "../base/capitalised.ts";
 import { RingletError } from "../base/errors.ts";
 import { LOG_VERSION } from "../base/log-version.ts";
-import type { LogFigures } from "../doors/resp/strict-group.ts";
 import type { KeptGroup } from "../group/group-store.ts";
 import type { Management } from "../group/operator.ts";
 import { OwnMember } from "../group/own-member.ts";
@@ -15,6 +14,7 @@ import { ReadRequests } from "../group/reads.ts";
 import type { GroupStatus } from "../group/status.ts";
 import type { Entry, Snapshot } from "../raft/entry.ts";
 import type { Raft } from "../raft/raft.ts";
+import type { LogFigures } from "../server/strict-group.ts";
 import { DataChecks } from "./checks/data-checks.ts";
 import type { StrictStore } from "./disk/strict-store.ts";
 import { decodeEntry, hasScripts, OUTCOMES_KIND, type Unit } from "./entry.ts";

@@ -1,6 +1,6 @@
 /** Makes the strict databases of a node (--strict). */
 import { RingletError } from "../base/errors.ts";
-import { CommandTable } from "../doors/resp/command-table.ts";
+import { CommandTable } from "../engine/command-table.ts";
 import { STRICT_GROUP } from "../group/default-group.ts";
 import { GroupDefinition } from "../group/definition.ts";
 import { isAlone } from "../group/kept-group.ts";

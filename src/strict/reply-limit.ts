@@ -3,7 +3,7 @@
  * what the client receives, but never what a command does to the state.
  */
 import { fromLatin1 } from "../base/latin1.ts";
-import type { CommandRow } from "../doors/resp/command-table.ts";
+import type { CommandRow } from "../engine/command-table.ts";
 import { runsScripts } from "../store/commands/command.ts";
 import { replyTooLong } from "../store/reply.ts";
 

@@ -7,24 +7,24 @@ import { fromLatin1 } from "../base/latin1.ts";
 import { LOG_VERSION } from "../base/log-version.ts";
 import type { Logger } from "../base/logger.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
-import { type CommandRow, CommandTable } from "../doors/resp/command-table.ts";
-import { echo } from "../doors/resp/commands/echo.ts";
-import {
-  FUNCTION_ACTIONS,
-  FUNCTION_READS,
-  type FunctionAction,
-} from "../doors/resp/commands/function/actions.ts";
-import { publish, spublish } from "../doors/resp/commands/messages/publish.ts";
-import { ping } from "../doors/resp/commands/ping.ts";
-import { SCRIPT_ACTIONS, type ScriptAction } from "../doors/resp/commands/script/actions.ts";
-import { select, selectedBy } from "../doors/resp/commands/select.ts";
-import { time } from "../doors/resp/commands/time.ts";
-import { encodeRequest } from "../doors/resp/feeder.ts";
-import { REDIS_VERSION } from "../doors/resp/versions.ts";
+import { type CommandRow, CommandTable } from "../engine/command-table.ts";
+import { encodeRequest } from "../engine/feeder.ts";
+import { REDIS_VERSION } from "../engine/versions.ts";
 import type { LuaModules } from "../scripts/lua-instance.ts";
 import type { ScriptConnection, ScriptHost } from "../scripts/script-host.ts";
 import type { LogSupervisor } from "../scripts/script-timer.ts";
 import { Scripts } from "../scripts/scripts.ts";
+import { echo } from "../server/commands/echo.ts";
+import {
+  FUNCTION_ACTIONS,
+  FUNCTION_READS,
+  type FunctionAction,
+} from "../server/commands/function/actions.ts";
+import { publish, spublish } from "../server/commands/messages/publish.ts";
+import { ping } from "../server/commands/ping.ts";
+import { SCRIPT_ACTIONS, type ScriptAction } from "../server/commands/script/actions.ts";
+import { select, selectedBy } from "../server/commands/select.ts";
+import { time } from "../server/commands/time.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { type Command, CommandError, NO_KEYS } from "../store/commands/command.ts";
 import { commands } from "../store/commands/commands.ts";

@@ -1,6 +1,6 @@
 /** What strict databases add to the figures of a node, in INFO and the metrics. */
 import { KERNEL_COMMANDS } from "../base/generated/commands.ts";
-import { type AddedFigures, Counter } from "../doors/resp/statistics.ts";
+import { type AddedFigures, Counter } from "../server/statistics.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { FIGURE } from "../store/kernel/kernel.ts";
 

@@ -1,11 +1,11 @@
 /** Runs what clients want on the state of this member, by the code that a node alone has. */
 import type { Logger } from "../base/logger.ts";
 import { ReplyTooLong, type RespWriter, tooLong } from "../codec/resp-writer.ts";
-import { fitsArity } from "../doors/resp/catalogue.ts";
-import type { CommandRow, CommandTable } from "../doors/resp/command-table.ts";
-import { Feeder, type FeedOutcome, type LaterReply } from "../doors/resp/feeder.ts";
-import { KeyspaceCall } from "../doors/resp/keyspace-call.ts";
-import { SlicedReply } from "../doors/resp/sliced-reply.ts";
+import { fitsArity } from "../engine/catalogue.ts";
+import type { CommandRow, CommandTable } from "../engine/command-table.ts";
+import { Feeder, type FeedOutcome, type LaterReply } from "../engine/feeder.ts";
+import { KeyspaceCall } from "../engine/keyspace-call.ts";
+import { SlicedReply } from "../engine/sliced-reply.ts";
 import { internalError } from "../ring/quorum/error-texts.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError, wrongArity } from "../store/commands/command.ts";

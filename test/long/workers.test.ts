@@ -14,7 +14,7 @@ import {
   onTestFinished,
 } from "vitest";
 import { WebSocket } from "ws";
-import type { NodeClient } from "../../src/node/node-client.ts";
+import type { NodeClient } from "../../src/client/node-client.ts";
 import { loadCodec } from "../../src/runtime/node/codec.ts";
 import { clientMaker } from "../../src/runtime/web/client.ts";
 import type { Persistence } from "../../src/store/persistence.ts";

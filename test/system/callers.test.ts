@@ -11,7 +11,7 @@ import {
   type TestContext,
 } from "vitest";
 import { WebSocket } from "ws";
-import type { NodeClient } from "../../src/node/node-client.ts";
+import type { NodeClient } from "../../src/client/node-client.ts";
 import { loadCodec } from "../../src/runtime/node/codec.ts";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import { clientMaker } from "../../src/runtime/web/client.ts";

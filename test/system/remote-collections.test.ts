@@ -1,8 +1,8 @@
 /** The contract of collections for programs that have no more than a connection to a member. */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
+import { NodeClient } from "../../src/client/node-client.ts";
 import { defineCell } from "../../src/collections/cell.ts";
-import { NodeClient } from "../../src/node/node-client.ts";
 import { loadCodec } from "../../src/runtime/node/codec.ts";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import { clientMaker } from "../../src/runtime/web/client.ts";

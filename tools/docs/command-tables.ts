@@ -1,5 +1,5 @@
 // The tables of the commands that Redis clients can send, one for each group.
-import { sessionCommands } from "../../src/doors/resp/session-commands.ts";
+import { sessionCommands } from "../../src/server/session-commands.ts";
 import type { CommandFacts } from "../../src/store/commands/command.ts";
 import { commands } from "../../src/store/commands/commands.ts";
 import { shownSyntax } from "../../src/store/commands/syntax.ts";

@@ -3,9 +3,9 @@
 
 import { SILENT } from "../../base/logger.ts";
 import { SETTINGS } from "../../base/settings/setting-table.ts";
+import { ClientConnections } from "../../client/client-connections.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { ServedNode } from "../../doors/served-node.ts";
-import { ClientConnections } from "../../node/client-connections.ts";
 import { RingletNode } from "../../node/node.ts";
 import { nodeCommands, redisValues } from "../../runtime/node/all-commands.ts";
 import { loadTypes } from "../../runtime/node/kernel.ts";

@@ -1,6 +1,6 @@
 // What writes to the ring while `ringlet dev --demo repair` has a node killed and started again.
 
-import type { Reply } from "../../node/plain-reply.ts";
+import type { Reply } from "../../client/plain-reply.ts";
 
 /** How often keys are written, in ms. */
 const STEP_MS = 50;

@@ -2,7 +2,7 @@
 // it comes to hold what the others do.
 
 import { rm } from "node:fs/promises";
-import type { Reply } from "../../node/plain-reply.ts";
+import type { Reply } from "../../client/plain-reply.ts";
 import { loadCodec } from "../../runtime/node/codec.ts";
 import { askClient } from "../ask-client.ts";
 import { httpGet } from "../http-get.ts";

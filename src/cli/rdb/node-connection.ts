@@ -2,12 +2,12 @@
 
 import type { RingletError } from "../../base/errors.ts";
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
+import { StreamClient } from "../../client/stream-client.ts";
 import type { Codec } from "../../codec/codec.ts";
 import type { RequestArgument } from "../../codec/request-writer.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
 import type { CommandConnection } from "../../entropy/commands/command-runner.ts";
 import { errorOf, textOf } from "../../entropy/commands/reply-values.ts";
-import { StreamClient } from "../../node/stream-client.ts";
 import { tcpTransport } from "../../runtime/node/tcp-transport.ts";
 import { CannotAskError } from "../refusals.ts";
 

@@ -1,10 +1,10 @@
 // What the page /info of Dynomite tells, by its names, as far as this node counts it; what it does not count is left out.
 
 import { LATENCY_BOUNDS_SECONDS } from "../../base/histogram.ts";
+import type { CatalogueRow } from "../../engine/catalogue.ts";
 import type { RingView } from "../../ring/report/view.ts";
+import type { Commander } from "../../server/commander.ts";
 import type { Backend } from "../../store/backend/backend.ts";
-import type { CatalogueRow } from "../resp/catalogue.ts";
-import type { Commander } from "../resp/commander.ts";
 
 export interface EngineInfoSource {
   readonly commander: Commander;

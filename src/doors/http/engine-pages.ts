@@ -4,7 +4,7 @@ import { formatHostPort } from "../../base/host-port.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import { LEVELS, parseLevel } from "../../ring/quorum/levels.ts";
 import { describeCluster, type RingView } from "../../ring/report/view.ts";
-import { SERVING_STATES } from "../serving-state.ts";
+import { SERVING_STATES } from "../../server/serving-state.ts";
 import { neighbourOf, parseLogLevel } from "./log-levels.ts";
 import { CHANGE, ofRing, type Page, type StatsSource, TELL } from "./page.ts";
 import { json, text } from "./responses.ts";

@@ -1,7 +1,7 @@
 // Serves the HTTP door for operators.
 
+import { infoSnapshot } from "../../server/commands/info/index.ts";
 import type { Listener } from "../../transport/stream.ts";
-import { infoSnapshot } from "../resp/commands/info/index.ts";
 import type { ServedNode } from "../served-node.ts";
 import { engineInfo } from "./engine-info.ts";
 import { type HttpHandler, statsHandler } from "./stats.ts";

@@ -9,9 +9,9 @@ import type { LinkHub } from "../../link/hub.ts";
 import type { ClusterMap } from "../../members/cluster-map.ts";
 import type { NodeMap } from "../../node/node-map.ts";
 import type { RingView } from "../../ring/report/view.ts";
+import type { ServingState } from "../../server/serving-state.ts";
+import type { StrictGroup } from "../../server/strict-group.ts";
 import type { Backend } from "../../store/backend/backend.ts";
-import type { StrictGroup } from "../resp/strict-group.ts";
-import type { ServingState } from "../serving-state.ts";
 import { text } from "./responses.ts";
 import type { TimeoutFactor } from "./timeout-factor.ts";
 

@@ -5,6 +5,7 @@ import { RingletError } from "../../base/errors.ts";
 import type { RespReplyFace } from "../../codec/resp-reply.ts";
 import type { RingPort } from "../../ring/ring-api.ts";
 import type { RingCommands } from "../../ring/ring-commands.ts";
+import type { SessionLevels } from "../../server/session.ts";
 import {
   encodeOperation,
   ITEM_COMMANDS,
@@ -13,7 +14,6 @@ import {
 } from "../../store/commands/memcached/item-message.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { bytesNeeded, type ItemOperation, type ItemOutcome, runItem } from "../../store/items.ts";
-import type { SessionLevels } from "../resp/session.ts";
 
 /** An operation that the node could not do, or does not know the outcome of; the message is that of the ring. */
 export class ItemError extends Error {}

@@ -6,7 +6,7 @@ import type { MemcachedFace } from "../../codec/memcached.ts";
 import type { RespReplyFace } from "../../codec/resp-reply.ts";
 import type { RingletNode } from "../../node/node.ts";
 import { PassedRequests } from "../../ring/redis-servers/passed-requests.ts";
-import type { RingClients } from "../resp/ring-clients.ts";
+import type { RingClients } from "../../server/ring-clients.ts";
 import type { MemcachedCommands } from "./commands.ts";
 import { Items } from "./items.ts";
 import { ReplyBuffer } from "./reply-buffer.ts";

@@ -4,17 +4,17 @@
 import { fromLatin1 } from "../../base/latin1.ts";
 import type { MemcachedRelay, MemcachedRun } from "../../codec/memcached-relay.ts";
 import type { CommandRest } from "../../codec/resp-relay.ts";
-import type { Backend } from "../../store/backend/backend.ts";
-import type { BackendConnection, ReplySink } from "../../store/backend/connection.ts";
-import { type BackendError, failureText } from "../../store/backend/failure.ts";
-import type { HeldRequests } from "../held-requests.ts";
 import {
   type ClientRequests,
   FAILED,
   type RequestClient,
   withRoom,
-} from "../relay/backend-client.ts";
-import type { ServingState } from "../serving-state.ts";
+} from "../../proxy/backend-client.ts";
+import type { HeldRequests } from "../../proxy/held-requests.ts";
+import type { ServingState } from "../../server/serving-state.ts";
+import type { Backend } from "../../store/backend/backend.ts";
+import type { BackendConnection, ReplySink } from "../../store/backend/connection.ts";
+import { type BackendError, failureText } from "../../store/backend/failure.ts";
 import { binaryRun, isBinary, refuseBinary } from "./binary.ts";
 import { MergedParts, partsOfGat } from "./gat-parts.ts";
 import { faultOf } from "./line-faults.ts";

@@ -1,8 +1,8 @@
 // What the memcached door counts, and the answer to "stats".
 
 import type { Settings } from "../../base/settings/settings.ts";
+import type { NodeFacts } from "../../server/session-command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import type { NodeFacts } from "../resp/session-command.ts";
 
 /** The version of memcached whose commands the door speaks: what clients look at before they use a command. */
 export const MEMCACHED_VERSION = "1.6.18";

@@ -1,8 +1,8 @@
 // The metrics of those who follow changes.
 
 import type { MetricRegistry } from "../../base/metrics.ts";
+import type { ChangePushes } from "../../server/pushes/change-pushes.ts";
 import type { ChangeStreams } from "../../store/changes/streams.ts";
-import type { ChangePushes } from "../resp/pushes/change-pushes.ts";
 
 export function addChangeMetrics(
   metrics: MetricRegistry,

@@ -2,7 +2,7 @@
 
 import type { MetricRegistry } from "../../base/metrics.ts";
 import type { MessageLinks } from "../../ring/messages/message-links.ts";
-import type { Channels } from "../resp/messages/channels.ts";
+import type { Channels } from "../../server/messages/channels.ts";
 
 export function addMessageMetrics(
   metrics: MetricRegistry,

@@ -2,9 +2,9 @@
 
 import { KERNEL_COMMANDS } from "../../base/generated/commands.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
+import { TICKET_OUTCOMES } from "../../server/access.ts";
+import type { Commander } from "../../server/commander.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
-import { TICKET_OUTCOMES } from "../resp/access.ts";
-import type { Commander } from "../resp/commander.ts";
 import type { RespDoor } from "../resp/door.ts";
 
 const PAGE_BYTES = 65536;

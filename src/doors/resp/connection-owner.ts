@@ -1,13 +1,13 @@
 /** The door of a client's connection. */
 import type { RespWriter } from "../../codec/resp-writer.ts";
+import type { Outcome } from "../../engine/feeder.ts";
+import type { Session } from "../../server/session.ts";
+import type { DoorFeeder } from "../../server/strict-door.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { ConnectionDoor } from "../client-connection.ts";
 import type { Pace } from "../pace.ts";
-import type { Outcome } from "./feeder.ts";
 import type { InputOwner } from "./pending-input.ts";
 import type { ReplyGate } from "./reply-gate.ts";
-import type { Session } from "./session.ts";
-import type { DoorFeeder } from "./strict-door.ts";
 
 /** What a connection needs of the door that it came in by. */
 export interface ConnectionOwner<Connection> extends ConnectionDoor<Connection>, InputOwner {

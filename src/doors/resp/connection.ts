@@ -1,21 +1,27 @@
 // One client of the RESP door: keeps what came of a command in progress, feeds whole commands, sends replies in order.
 
 import type { RespWriter } from "../../codec/resp-writer.ts";
+import type {
+  FeedOutcome,
+  LaterReply,
+  LateWrite,
+  Outcome,
+  RestOfReply,
+} from "../../engine/feeder.ts";
+import { laterBytes } from "../../engine/feeder.ts";
 import { hostOf } from "../../link/failure.ts";
+import type { ClientHandle } from "../../server/clients.ts";
+import { ClientPushes } from "../../server/pushes/client-pushes.ts";
+import type { Pusher } from "../../server/pushes/pushes.ts";
+import type { Session } from "../../server/session.ts";
+import type { SessionClient } from "../../server/strict-door.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { ClientConnection } from "../client-connection.ts";
 import type { Sent } from "../pace.ts";
-import type { ClientHandle } from "./clients.ts";
 import type { ConnectionOwner } from "./connection-owner.ts";
-import type { FeedOutcome, LaterReply, LateWrite, Outcome, RestOfReply } from "./feeder.ts";
-import { laterBytes } from "./feeder.ts";
 import { PendingInput, tail } from "./pending-input.ts";
-import { ClientPushes } from "./pushes/client-pushes.ts";
-import type { Pusher } from "./pushes/pushes.ts";
-import type { Session } from "./session.ts";
-import type { SessionClient } from "./strict-door.ts";
 
 /** Text encoder for the few replies that do not come from a writer. */
 const TEXT = new TextEncoder();

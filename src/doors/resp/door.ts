@@ -2,19 +2,19 @@
 
 import type { Logger } from "../../base/logger.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
+import { Feeder } from "../../engine/feeder.ts";
 import { hostOf } from "../../link/failure.ts";
 import type { RingletNode } from "../../node/node.ts";
+import type { Commander } from "../../server/commander.ts";
+import { Session } from "../../server/session.ts";
+import type { DoorFeeder } from "../../server/strict-door.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { isLoopback, OpenConnections, type Refusal, refuseClient } from "../open-connections.ts";
 import { Pace, type PaceLimits } from "../pace.ts";
-import type { Commander } from "./commander.ts";
 import { RespConnection } from "./connection.ts";
 import type { ConnectionOwner } from "./connection-owner.ts";
-import { Feeder } from "./feeder.ts";
 import { InputBlocks } from "./input-blocks.ts";
 import type { ReplyGate } from "./reply-gate.ts";
-import { Session } from "./session.ts";
-import type { DoorFeeder } from "./strict-door.ts";
 
 /** What a door works with. */
 export interface RespDoorParts {

@@ -1,8 +1,8 @@
 /** What the paths of the web door run, each request on a connection of its own. */
 import type { Runtime } from "../../base/runtime.ts";
+import type { MemoryClient } from "../../client/memory-client.ts";
+import type { CommandArgument, PipelinedClient } from "../../client/pipelined-client.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
-import type { MemoryClient } from "../../node/memory-client.ts";
-import type { CommandArgument, PipelinedClient } from "../../node/pipelined-client.ts";
 import { singleLineEvent, standardEvent } from "./event-formats.ts";
 import { EVENT_STREAM_TYPE, EventStream, isSubscription } from "./event-stream.ts";
 import { errorJson, JSON_TYPE, type ReplyFormat, type WebBody } from "./formats.ts";

@@ -5,9 +5,9 @@
  *   data: subscribe,CHANNEL,1        data: message,CHANNEL,TEXT        data: pmessage,PATTERN,CHANNEL,TEXT
  */
 import type { Runtime, Timer } from "../../base/runtime.ts";
+import type { MemoryClient } from "../../client/memory-client.ts";
+import type { CommandArgument } from "../../client/pipelined-client.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
-import type { MemoryClient } from "../../node/memory-client.ts";
-import type { CommandArgument } from "../../node/pipelined-client.ts";
 import type { EventFormat } from "./event-formats.ts";
 
 /** The type of such an answer. */

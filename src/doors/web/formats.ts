@@ -1,8 +1,8 @@
 /** What replies are written as: JSON, or the protocol's own bytes where a program asks for them. */
 import { RingletError } from "../../base/errors.ts";
+import type { Elements, ReplyMaker } from "../../client/reply-reader.ts";
 import type { ClientCodec } from "../../codec/client-codec.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
-import type { Elements, ReplyMaker } from "../../node/reply-reader.ts";
 import { jsonElement, jsonReply } from "./json-reply.ts";
 import type { Target } from "./path-command.ts";
 import { joinPieces, type Piece, WrittenReply } from "./written-reply.ts";

@@ -1,7 +1,7 @@
 /** Commands as JSON: arrays of text and numbers, whose digits all count. */
 import { RingletError } from "../../base/errors.ts";
 import { mayLoseDigits, numberText, rewriteNumbers } from "../../base/json-numbers.ts";
-import type { CommandArgument } from "../../node/pipelined-client.ts";
+import type { CommandArgument } from "../../client/pipelined-client.ts";
 
 export type JsonCommand = readonly CommandArgument[];
 

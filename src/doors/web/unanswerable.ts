@@ -1,7 +1,7 @@
 /** Commands that HTTP has no answer for: a server is silent behind them, says more than one thing, or forgets them with the request. */
 import { ENDLESS_COMMANDS, TRANSACTION_COMMANDS } from "../../base/generated/commands.ts";
 import { latin1 } from "../../base/latin1.ts";
-import type { CommandArgument } from "../../node/pipelined-client.ts";
+import type { CommandArgument } from "../../client/pipelined-client.ts";
 import { isSubscription } from "./event-stream.ts";
 import type { JsonCommand } from "./json-command.ts";
 import { whyTooLong } from "./long-wait.ts";

@@ -1,6 +1,6 @@
 /** Every command of a node on Node.js, with what only some of them need: few nodes of tests load it. */
-import { allCommands } from "../../doors/resp/all-commands.ts";
-import type { CommandSet } from "../../doors/resp/command-set.ts";
+import { allCommands } from "../../server/all-commands.ts";
+import type { CommandSet } from "../../server/command-set.ts";
 import { nodeScripts } from "./lua.ts";
 
 export { redisValues } from "../../store/rdb/redis-values.ts";

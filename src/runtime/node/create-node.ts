@@ -4,17 +4,13 @@ import { formatHostPort, reachableHost } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
 import { Settings } from "../../base/settings/settings.ts";
 import { unlessAborted } from "../../base/unless-aborted.ts";
+import { READY_OPTIONS, type ReadyOptions, readOptions } from "../../client/call-options.ts";
+import { ClientConnections } from "../../client/client-connections.ts";
+import { FollowingClient } from "../../client/following-client.ts";
 import type { Codec } from "../../codec/codec.ts";
-import type { CommandSet } from "../../doors/resp/command-set.ts";
-import { firstCommands } from "../../doors/resp/first-commands.ts";
-import { lateCommands } from "../../doors/resp/late-commands.ts";
-import type { Migrate } from "../../doors/resp/migration.ts";
 import { type Listen, ServedNode } from "../../doors/served-node.ts";
 import type { GroupChoice } from "../../group/definition.ts";
 import type { MachineHost } from "../../group/hosted.ts";
-import { READY_OPTIONS, type ReadyOptions, readOptions } from "../../node/call-options.ts";
-import { ClientConnections } from "../../node/client-connections.ts";
-import { FollowingClient } from "../../node/following-client.ts";
 import { gossipPeers } from "../../node/gossip-peers.ts";
 import { type NodeParts, RingletNode } from "../../node/node.ts";
 import type { NodeMap } from "../../node/node-map.ts";
@@ -22,6 +18,10 @@ import type { CapabilityEvent, MemberReference } from "../../ring/peers/member-c
 import type { MemberEvent } from "../../ring/peers/peers.ts";
 import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
 import type { MemberView } from "../../ring/report/view.ts";
+import type { CommandSet } from "../../server/command-set.ts";
+import { firstCommands } from "../../server/first-commands.ts";
+import { lateCommands } from "../../server/late-commands.ts";
+import type { Migrate } from "../../server/migration.ts";
 import type { BackendOptions } from "../../store/backend-options.ts";
 import type { StrictDatabases } from "../../strict/databases.ts";
 import type { Listener } from "../../transport/stream.ts";
@@ -235,7 +235,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     throw node?.traps.failure ?? error;
   }
   const migrate: Migrate = async (migration) => {
-    const { migrate: move } = await import("../../doors/resp/migration.ts");
+    const { migrate: move } = await import("../../server/migration.ts");
     const clients = new ClientConnections({ ...served.clientParts(codec), name: "migrate" });
     const connect = (database: number) => clients.open({ database });
     return move({ runtime: nodeRuntime, codec, dial: dialPrograms(), connect }, migration);

@@ -1,6 +1,7 @@
 /** Lua on Node.js, for scripts: its modules are read when the first one comes. */
-import { type MakeScripts, makeScripts } from "../../doors/resp/script-commands.ts";
+
 import type { LuaModules } from "../../scripts/lua-instance.ts";
+import { type MakeScripts, makeScripts } from "../../server/script-commands.ts";
 import { readModule } from "./wasm-file.ts";
 
 export const loadLua = (): LuaModules => ({

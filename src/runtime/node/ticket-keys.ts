@@ -1,7 +1,7 @@
 /** The keys of tickets on Node.js: read from a file, and again when an operator asks for it. */
 import type { Logger } from "../../base/logger.ts";
-import { sayPassedOver } from "../../doors/tickets/keys.ts";
-import { Tickets } from "../../doors/tickets/tickets.ts";
+import { sayPassedOver } from "../../server/tickets/keys.ts";
+import { Tickets } from "../../server/tickets/tickets.ts";
 import { readNamedFile } from "./named-file.ts";
 
 export interface TicketKeysFile {

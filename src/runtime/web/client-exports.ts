@@ -1,14 +1,14 @@
 /** What `ringlet/web` has on every runtime, besides createNode() and createClient(). */
 export { RingletError } from "../../base/errors.ts";
+export type { Change, ChangesOptions } from "../../client/changes.ts";
+export type { Message, SubscribeOptions } from "../../client/messages.ts";
+export type { ExecuteOptions, NodeClient, SetOptions } from "../../client/node-client.ts";
+export type { CommandArgument } from "../../client/pipelined-client.ts";
+export type { Reply } from "../../client/plain-reply.ts";
+export type { Subscription } from "../../client/subscription.ts";
 export type { EdgeNode, EdgeState, EdgeStateListener } from "../../edge/edge-node.ts";
 export type { FollowedChange, FollowedKeys, FollowOptions } from "../../edge/followed-keys.ts";
 export type { EdgeMemberEvent, EdgeMemberView } from "../../edge/members-view.ts";
-export type { Change, ChangesOptions } from "../../node/changes.ts";
-export type { Message, SubscribeOptions } from "../../node/messages.ts";
-export type { ExecuteOptions, NodeClient, SetOptions } from "../../node/node-client.ts";
-export type { CommandArgument } from "../../node/pipelined-client.ts";
-export type { Reply } from "../../node/plain-reply.ts";
-export type { Subscription } from "../../node/subscription.ts";
 export type { ConsistencyLevel } from "../../ring/quorum/levels.ts";
 export type { CreateClient, CreateClientOptions } from "./client.ts";
 export type { CreateEdgeNode, CreateEdgeNodeOptions } from "./create-node.ts";

@@ -3,9 +3,9 @@
 import { readOptions } from "../../base/options/options.ts";
 import { callable, passwordOf, text } from "../../base/options/readers.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
+import { NodeClient } from "../../client/node-client.ts";
+import { StreamClient } from "../../client/stream-client.ts";
 import type { ClientCodec } from "../../codec/client-codec.ts";
-import { NodeClient } from "../../node/node-client.ts";
-import { StreamClient } from "../../node/stream-client.ts";
 import { webRuntime } from "./web-runtime.ts";
 import { dialWebSocket, type WebSocketClass } from "./web-socket.ts";
 

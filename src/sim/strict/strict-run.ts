@@ -5,7 +5,7 @@
 import { latin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Settings } from "../../base/settings/settings.ts";
-import { CommandTable } from "../../doors/resp/command-table.ts";
+import { CommandTable } from "../../engine/command-table.ts";
 import type { GroupParts } from "../../group/group.ts";
 import { commands } from "../../store/commands/commands.ts";
 import type { FsyncMode } from "../../store/disk/kept-table.ts";

@@ -1,5 +1,5 @@
 /** Requests of a history as a member takes them, and its replies as texts. */
-import { encodeRequest } from "../../doors/resp/feeder.ts";
+import { encodeRequest } from "../../engine/feeder.ts";
 import type { Unit } from "../../strict/entry.ts";
 import { decodeReplies, encodeTransaction } from "../../strict/transaction.ts";
 import type { Request } from "./requests.ts";

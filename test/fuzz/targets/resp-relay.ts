@@ -1,7 +1,7 @@
 /** RESP passed on as it came: runs of commands, held ones read on, and replies cut for those that wait, against the slow parsers. */
 import { CodecInstance } from "../../../src/codec/instance.ts";
 import { INLINE_COMMAND, RespRelay, type RespRelayExports } from "../../../src/codec/resp-relay.ts";
-import { HeldRequests } from "../../../src/doors/held-requests.ts";
+import { HeldRequests } from "../../../src/proxy/held-requests.ts";
 import { loadModule } from "../../../src/runtime/node/wasm-file.ts";
 import { latin1 } from "../../reference/cut.ts";
 import { readReplies } from "../../reference/resp-reply.ts";

@@ -4,7 +4,7 @@
  */
 import { readdirSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { Reply } from "../../../src/node/plain-reply.ts";
+import type { Reply } from "../../../src/client/plain-reply.ts";
 import { SEED } from "../../seed.ts";
 import { RandomSource } from "../../unit/store/random-source.ts";
 import { type CommandSource, KEYS } from "../differential/command-source.ts";

@@ -2,7 +2,7 @@
 import { createConnection } from "node:net";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
-import type { Reply } from "../../../src/node/plain-reply.ts";
+import type { Reply } from "../../../src/client/plain-reply.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { edgeNodeMaker } from "../../../src/runtime/web/create-node.ts";

@@ -1,10 +1,10 @@
 /** Many callers of one client: whatever some of them ask for, each is told what is theirs. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { NodeClient } from "../../../src/client/node-client.ts";
+import { StreamClient } from "../../../src/client/stream-client.ts";
 import { defineCell } from "../../../src/collections/cell.ts";
 import { EdgeNode } from "../../../src/edge/edge-node.ts";
-import { NodeClient } from "../../../src/node/node-client.ts";
-import { StreamClient } from "../../../src/node/stream-client.ts";
 import type { ByteStream } from "../../../src/transport/stream.ts";
 import { breadth } from "../../breadth.ts";
 import { codec } from "../codec/codec-under-test.ts";

@@ -1,7 +1,7 @@
 // client.changes(): the changes of a node as a loop, through the node's real door.
 import { describe, expect, it } from "vitest";
-import type { Change, ChangesOptions } from "../../../src/node/changes.ts";
-import { NodeClient } from "../../../src/node/node-client.ts";
+import type { Change, ChangesOptions } from "../../../src/client/changes.ts";
+import { NodeClient } from "../../../src/client/node-client.ts";
 import { breadth } from "../../breadth.ts";
 import { codec } from "../codec/codec-under-test.ts";
 import { RandomSource } from "../store/random-source.ts";

@@ -1,8 +1,8 @@
 // client.subscribe(): messages as a loop or with a listener, through the node's real door.
 import { describe, expect, it } from "vitest";
 import type { RingletError } from "../../../src/base/errors.ts";
-import type { SubscribeOptions } from "../../../src/node/messages.ts";
-import { NodeClient } from "../../../src/node/node-client.ts";
+import type { SubscribeOptions } from "../../../src/client/messages.ts";
+import { NodeClient } from "../../../src/client/node-client.ts";
 import { codec } from "../codec/codec-under-test.ts";
 import { settle, TestNode } from "./resp/node-under-test.ts";
 

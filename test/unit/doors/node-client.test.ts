@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from "vitest";
 import { RingletError } from "../../../src/base/errors.ts";
-import type { CommandArgument, ExecuteOptions } from "../../../src/node/node-client.ts";
-import { NodeClient } from "../../../src/node/node-client.ts";
+import type { CommandArgument, ExecuteOptions } from "../../../src/client/node-client.ts";
+import { NodeClient } from "../../../src/client/node-client.ts";
 import { codec } from "../codec/codec-under-test.ts";
 import { TestNode } from "./resp/node-under-test.ts";
 

@@ -1,6 +1,10 @@
 /** Calls of a client, good and impossible ones. What each is told names it, so that an answer that went elsewhere is seen. */
 import fc from "fast-check";
-import type { CommandArgument, ExecuteOptions, NodeClient } from "../../../src/node/node-client.ts";
+import type {
+  CommandArgument,
+  ExecuteOptions,
+  NodeClient,
+} from "../../../src/client/node-client.ts";
 
 /** Of the node that they are sent to: some calls go beyond its limits, and none waits in vain for a connection. */
 export const SETTINGS = {

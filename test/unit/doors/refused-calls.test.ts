@@ -1,7 +1,7 @@
 // Calls that cannot be sent: each fails alone, and says why, and nobody else hears of it.
 
 import { describe, expect, it } from "vitest";
-import { NodeClient } from "../../../src/node/node-client.ts";
+import { NodeClient } from "../../../src/client/node-client.ts";
 import { codec } from "../codec/codec-under-test.ts";
 import { settle, TestNode } from "./resp/node-under-test.ts";
 
@@ -120,8 +120,8 @@ it("what one caller does with its answer keeps nobody from theirs", async () => 
   const thrown: unknown[] = [];
   const note = (error: unknown) => thrown.push(error);
   process.on("unhandledRejection", note);
-  const { MemoryClient } = await import("../../../src/node/memory-client.ts");
-  const { ANY_NODE } = await import("../../../src/node/request-limits.ts");
+  const { MemoryClient } = await import("../../../src/client/memory-client.ts");
+  const { ANY_NODE } = await import("../../../src/client/request-limits.ts");
   const connection = new MemoryClient({ codec, limits: ANY_NODE });
   node.accept(connection);
   const heard: string[] = [];

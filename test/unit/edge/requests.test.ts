@@ -1,7 +1,7 @@
 // What an edge node sends again when its connection was lost, as the commands themselves say what they do.
 import { expect, it } from "vitest";
 import { READ_COMMANDS } from "../../../src/base/generated/commands.ts";
-import { sessionCommands } from "../../../src/doors/resp/session-commands.ts";
+import { sessionCommands } from "../../../src/server/session-commands.ts";
 import { commands } from "../../../src/store/commands/commands.ts";
 
 it("no command that writes passes for a read", () => {

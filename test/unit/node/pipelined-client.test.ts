@@ -1,8 +1,8 @@
 // A client of one connection: replies to commands, and pushes between them.
 import { describe, expect, it } from "vitest";
+import { MemoryClient } from "../../../src/client/memory-client.ts";
+import { ANY_NODE } from "../../../src/client/request-limits.ts";
 import type { RespValue } from "../../../src/codec/resp-value.ts";
-import { MemoryClient } from "../../../src/node/memory-client.ts";
-import { ANY_NODE } from "../../../src/node/request-limits.ts";
 import { codec } from "../codec/codec-under-test.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);

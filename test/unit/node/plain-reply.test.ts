@@ -1,6 +1,6 @@
 // What an error reply is to a program that embeds a node or is connected to one.
 import { expect, it } from "vitest";
-import { replyError } from "../../../src/node/plain-reply.ts";
+import { replyError } from "../../../src/client/plain-reply.ts";
 
 const SHORT = "ERR Dynomite: Failed to achieve Quorum (2 of 3 needed, 1 answered)";
 

@@ -1,9 +1,9 @@
 /** Machines of a group on programs that reach it through one member at a time: they never go back, and what they want is done once. */
 import { describe, expect, it } from "vitest";
+import { RemoteMachine } from "../../../src/client/remote-machine.ts";
 import { defineCell } from "../../../src/collections/cell.ts";
 import { collectionMachines } from "../../../src/collections/machines.ts";
 import type { FeedMessage } from "../../../src/group/guests/messages.ts";
-import { RemoteMachine } from "../../../src/node/remote-machine.ts";
 import { type GroupNode, GroupWorld } from "../../../src/sim/group/group-world.ts";
 import { World } from "../../../src/sim/world.ts";
 import { Random } from "../../fuzz/random.ts";

@@ -3,11 +3,11 @@ import { RingletError } from "../../../src/base/errors.ts";
 import { SILENT } from "../../../src/base/logger.ts";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
 import { Settings } from "../../../src/base/settings/settings.ts";
+import type { CommandArgument, PushListener } from "../../../src/client/pipelined-client.ts";
+import { RemoteGroup } from "../../../src/client/remote-group.ts";
 import type { Guest } from "../../../src/group/guests/guest.ts";
 import { Guests } from "../../../src/group/guests/guests.ts";
 import { encodeFeedMessage, type FeedMessage } from "../../../src/group/guests/messages.ts";
-import type { CommandArgument, PushListener } from "../../../src/node/pipelined-client.ts";
-import { RemoteGroup } from "../../../src/node/remote-group.ts";
 import type { GroupNode, GroupWorld } from "../../../src/sim/group/group-world.ts";
 import type { SimProcess } from "../../../src/sim/process.ts";
 

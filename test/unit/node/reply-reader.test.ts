@@ -1,9 +1,9 @@
 // Replies that come in parts: the same values, wherever they are cut, and long ones are made while they come.
 import { describe, expect, it } from "vitest";
+import { PLAIN_REPLIES, plainReply } from "../../../src/client/plain-reply.ts";
+import { type ReplyMaker, ReplyReader } from "../../../src/client/reply-reader.ts";
 import { concat } from "../../../src/codec/concat.ts";
 import type { RespValue } from "../../../src/codec/resp-value.ts";
-import { PLAIN_REPLIES, plainReply } from "../../../src/node/plain-reply.ts";
-import { type ReplyMaker, ReplyReader } from "../../../src/node/reply-reader.ts";
 import { codec } from "../codec/codec-under-test.ts";
 
 const TEXT = new TextEncoder();

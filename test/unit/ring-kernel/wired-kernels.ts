@@ -5,7 +5,7 @@
 
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
 import type { RespWriter } from "../../../src/codec/resp-writer.ts";
-import { type FeedClient, Feeder, type LaterReply } from "../../../src/doors/resp/feeder.ts";
+import { type FeedClient, Feeder, type LaterReply } from "../../../src/engine/feeder.ts";
 import { PeerFeeder } from "../../../src/ring/peers/peer-feeder.ts";
 import { HostQuorums, type Retry } from "../../../src/ring/quorum/host-quorums.ts";
 import { ReplyGates } from "../../../src/ring/quorum/reply-gate.ts";

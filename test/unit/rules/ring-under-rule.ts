@@ -1,6 +1,6 @@
 /** A ring of whole nodes in a simulated network, and clients at their doors: what the tests of the rules run on. */
 import { expect, onTestFinished } from "vitest";
-import { plainReply, type Reply } from "../../../src/node/plain-reply.ts";
+import { plainReply, type Reply } from "../../../src/client/plain-reply.ts";
 import type { ConsistencyLevel } from "../../../src/ring/quorum/levels.ts";
 import { type ClusterFacts, SimCluster, type SimNode } from "../../../src/sim/cluster.ts";
 import { CALM_PATH, Network } from "../../../src/sim/network.ts";

@@ -1,6 +1,6 @@
 /** A store that runs scripts on a clock that stands still, as in Workers and the simulator. */
 import { SILENT } from "../../../src/base/logger.ts";
-import { CommandTable } from "../../../src/doors/resp/command-table.ts";
+import { CommandTable } from "../../../src/engine/command-table.ts";
 import { loadLua } from "../../../src/runtime/node/lua.ts";
 import type { ScriptHost } from "../../../src/scripts/script-host.ts";
 import { Scripts, type ScriptsParts } from "../../../src/scripts/scripts.ts";

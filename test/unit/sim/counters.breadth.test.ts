@@ -1,7 +1,7 @@
 // Declared counters in a simulated network: whatever is cut, paused or killed, each increment that was acknowledged counts, once.
 
 import { describe, expect, it } from "vitest";
-import { NodeClient } from "../../../src/node/node-client.ts";
+import { NodeClient } from "../../../src/client/node-client.ts";
 import { RuleRing, type Told } from "../rules/ring-under-rule.ts";
 
 const SEEDS = Array.from({ length: 12 }, (_, seed) => `${seed}`);

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from "vitest";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
-import { NodeClient } from "../../../src/node/node-client.ts";
+import { NodeClient } from "../../../src/client/node-client.ts";
 import { type NodeSabotage, places, SimCluster, type SimNode } from "../../../src/sim/cluster.ts";
 import { CALM_PATH, Network } from "../../../src/sim/network.ts";
 import { replicaState } from "../../../src/sim/replica-state.ts";

@@ -1,7 +1,7 @@
 // A member that can take nothing more, since its disk is full or its memory is: what it answers at a quorum is the newest, or an error.
 
 import { expect, it } from "vitest";
-import { NodeClient } from "../../../src/node/node-client.ts";
+import { NodeClient } from "../../../src/client/node-client.ts";
 import { places, SimCluster, type SimNode } from "../../../src/sim/cluster.ts";
 import { CALM_PATH, Network } from "../../../src/sim/network.ts";
 import { World } from "../../../src/sim/world.ts";

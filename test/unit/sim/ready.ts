@@ -1,7 +1,7 @@
 // Nodes that have just started, in a simulated network: from when they say that they are ready, their clients have what is promised.
 
 import { describe, expect, it } from "vitest";
-import { NodeClient } from "../../../src/node/node-client.ts";
+import { NodeClient } from "../../../src/client/node-client.ts";
 import { type NodePlace, places, SimCluster } from "../../../src/sim/cluster.ts";
 import { CALM_PATH, Network } from "../../../src/sim/network.ts";
 import { World } from "../../../src/sim/world.ts";

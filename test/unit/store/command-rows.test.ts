@@ -1,6 +1,6 @@
 // The build refuses rows of commands that lack a fact or contradict themselves (tools/command-checks.mjs).
 import { expect, it } from "vitest";
-import { sessionCommands } from "../../../src/doors/resp/session-commands.ts";
+import { sessionCommands } from "../../../src/server/session-commands.ts";
 import { commands } from "../../../src/store/commands/commands.ts";
 import { serverOnlyCommands } from "../../../src/store/commands/server-only/index.ts";
 

@@ -5,9 +5,9 @@
 
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
 import { RespWriter } from "../../../src/codec/resp-writer.ts";
-import { fitsArity } from "../../../src/doors/resp/catalogue.ts";
-import { CommandTable } from "../../../src/doors/resp/command-table.ts";
-import { Feeder } from "../../../src/doors/resp/feeder.ts";
+import { fitsArity } from "../../../src/engine/catalogue.ts";
+import { CommandTable } from "../../../src/engine/command-table.ts";
+import { Feeder } from "../../../src/engine/feeder.ts";
 import type { Arguments } from "../../../src/store/arguments.ts";
 import { type Call, CommandError, wrongArity } from "../../../src/store/commands/command.ts";
 import { commands } from "../../../src/store/commands/commands.ts";

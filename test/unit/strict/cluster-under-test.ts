@@ -3,7 +3,7 @@ import { expect } from "vitest";
 import { type Logger, SILENT } from "../../../src/base/logger.ts";
 import type { Runtime } from "../../../src/base/runtime.ts";
 import type { Settings } from "../../../src/base/settings/settings.ts";
-import { CommandTable } from "../../../src/doors/resp/command-table.ts";
+import { CommandTable } from "../../../src/engine/command-table.ts";
 import type { GroupParts } from "../../../src/group/group.ts";
 import { loadTypes } from "../../../src/runtime/node/kernel.ts";
 import { loadLua } from "../../../src/runtime/node/lua.ts";

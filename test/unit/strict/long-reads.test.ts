@@ -2,10 +2,10 @@
 import { expect, it } from "vitest";
 import { Settings } from "../../../src/base/settings/settings.ts";
 import { RespWriter } from "../../../src/codec/resp-writer.ts";
-import { writeWhole } from "../../../src/doors/resp/feeder.ts";
-import type { Session } from "../../../src/doors/resp/session.ts";
-import type { SessionClient } from "../../../src/doors/resp/strict-door.ts";
+import { writeWhole } from "../../../src/engine/feeder.ts";
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
+import type { Session } from "../../../src/server/session.ts";
+import type { SessionClient } from "../../../src/server/strict-door.ts";
 import type { StrictMember } from "../../../src/strict/member.ts";
 import { Units } from "../../../src/strict/units.ts";
 import { Member, unitOf } from "./machine-under-test.ts";

@@ -1,7 +1,7 @@
 /** The state machine of strict databases by itself, for tests that write its entries. */
 import { SILENT } from "../../../src/base/logger.ts";
-import { CommandTable } from "../../../src/doors/resp/command-table.ts";
-import { encodeRequest } from "../../../src/doors/resp/feeder.ts";
+import { CommandTable } from "../../../src/engine/command-table.ts";
+import { encodeRequest } from "../../../src/engine/feeder.ts";
 import { loadTypes } from "../../../src/runtime/node/kernel.ts";
 import { commands } from "../../../src/store/commands/commands.ts";
 import { tableDigest } from "../../../src/store/replication/table-digest.ts";

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import type { Settings } from "../../../src/base/settings/settings.ts";
-import { CommandTable } from "../../../src/doors/resp/command-table.ts";
+import { CommandTable } from "../../../src/engine/command-table.ts";
 import { loadTypes } from "../../../src/runtime/node/kernel.ts";
 import { GroupWorld } from "../../../src/sim/group/group-world.ts";
 import { commands } from "../../../src/store/commands/commands.ts";

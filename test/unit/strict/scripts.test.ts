@@ -2,8 +2,8 @@
 import { createHash } from "node:crypto";
 import { expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
-import { CommandTable } from "../../../src/doors/resp/command-table.ts";
-import { encodeRequest } from "../../../src/doors/resp/feeder.ts";
+import { CommandTable } from "../../../src/engine/command-table.ts";
+import { encodeRequest } from "../../../src/engine/feeder.ts";
 import { loadTypes } from "../../../src/runtime/node/kernel.ts";
 import { loadLua } from "../../../src/runtime/node/lua.ts";
 import type { Scripts } from "../../../src/scripts/scripts.ts";

@@ -1,8 +1,8 @@
 // Clients of several members that wait at keys: one log, a machine for each member, and time that the test moves.
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { RespWriter } from "../../../src/codec/resp-writer.ts";
-import type { ClientHandle, ClientRegistry } from "../../../src/doors/resp/clients.ts";
-import { encodeRequest } from "../../../src/doors/resp/feeder.ts";
+import { encodeRequest } from "../../../src/engine/feeder.ts";
+import type { ClientHandle, ClientRegistry } from "../../../src/server/clients.ts";
 import { MAX_ATTEMPTS } from "../../../src/strict/attempt-window.ts";
 import { BlockedClient } from "../../../src/strict/blocked-client.ts";
 import type { Unit } from "../../../src/strict/entry.ts";

@@ -5,10 +5,10 @@ import { Settings } from "../../../../src/base/settings/settings.ts";
 import type { StatsSource } from "../../../../src/doors/http/page.ts";
 import { statsHandler } from "../../../../src/doors/http/stats.ts";
 import { TimeoutFactor } from "../../../../src/doors/http/timeout-factor.ts";
-import { ServingState } from "../../../../src/doors/serving-state.ts";
 import type { Group } from "../../../../src/group/group.ts";
 import type { GroupRole, GroupStatus } from "../../../../src/group/status.ts";
 import { ClusterMap } from "../../../../src/members/cluster-map.ts";
+import { ServingState } from "../../../../src/server/serving-state.ts";
 import { Histogram } from "../../../reference/histogram.ts";
 import { parseOpenMetrics } from "../../../reference/open-metrics.ts";
 

@@ -2,14 +2,14 @@
 import { SILENT } from "../../../../src/base/logger.ts";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import { concat } from "../../../../src/codec/concat.ts";
-import { allCommands } from "../../../../src/doors/resp/all-commands.ts";
-import { serveFromBehind } from "../../../../src/doors/resp/relay/redis-relay.ts";
 import { ServedNode } from "../../../../src/doors/served-node.ts";
 import { collections } from "../../../../src/node/groups.ts";
 import { RingletNode } from "../../../../src/node/node.ts";
 import { serverBehind } from "../../../../src/node/server-behind.ts";
+import { serveFromBehind } from "../../../../src/proxy/redis/redis-relay.ts";
 import { loadCodec } from "../../../../src/runtime/node/codec.ts";
 import { loadRelays } from "../../../../src/runtime/node/relays.ts";
+import { allCommands } from "../../../../src/server/all-commands.ts";
 import type { BackendLimits } from "../../../../src/store/backend/limits.ts";
 import type { BackendOptions } from "../../../../src/store/backend-options.ts";
 import type { StreamHandler } from "../../../../src/transport/stream.ts";

@@ -1,6 +1,6 @@
 // RINGLET CHANGES: what clients are told of keys that they follow.
 import { describe, expect, it } from "vitest";
-import { type Grant, readGrant } from "../../../../src/doors/tickets/grant.ts";
+import { type Grant, readGrant } from "../../../../src/server/tickets/grant.ts";
 import type { Argument } from "../../store/harness.ts";
 import { failed, type TestClient, TestNode } from "./node-under-test.ts";
 

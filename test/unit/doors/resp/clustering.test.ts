@@ -1,9 +1,9 @@
 // What clients of Redis Cluster and Sentinel are told, where one node is enough to see it.
 import { describe, expect, it, onTestFinished } from "vitest";
+import type { Reply } from "../../../../src/client/plain-reply.ts";
 import { readAdvertised } from "../../../../src/doors/advertised.ts";
-import { keySlot } from "../../../../src/doors/resp/clustering/key-slot.ts";
-import type { Reply } from "../../../../src/node/plain-reply.ts";
 import { createNode } from "../../../../src/runtime/node/create-node.ts";
+import { keySlot } from "../../../../src/server/clustering/key-slot.ts";
 
 /** As redis-server 7 answers CLUSTER KEYSLOT. */
 const SLOTS_OF_KEYS: readonly (readonly [string, number])[] = [

@@ -3,9 +3,9 @@ import { describe, expect, it } from "vitest";
 import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
 import { encodeKeyedCommand } from "../../../../src/collections/keyed/command.ts";
 import { keyedMachines } from "../../../../src/collections/keyed/machine.ts";
-import { type Grant, readGrant } from "../../../../src/doors/tickets/grant.ts";
-import { Tickets } from "../../../../src/doors/tickets/tickets.ts";
 import { decodeFeedMessage, type FeedMessage } from "../../../../src/group/guests/messages.ts";
+import { type Grant, readGrant } from "../../../../src/server/tickets/grant.ts";
+import { Tickets } from "../../../../src/server/tickets/tickets.ts";
 import type { Argument } from "../../store/harness.ts";
 import { failed, type TestClient, TestNode } from "./node-under-test.ts";
 

@@ -1,9 +1,9 @@
 // A node that begins with few commands: the others come with the first of them that a client sends, and nobody notices.
 import { expect, it } from "vitest";
-import type { CommandSet } from "../../../../src/doors/resp/command-set.ts";
-import { firstCommands } from "../../../../src/doors/resp/first-commands.ts";
-import { lateCommands } from "../../../../src/doors/resp/late-commands.ts";
 import { nodeCommands } from "../../../../src/runtime/node/all-commands.ts";
+import type { CommandSet } from "../../../../src/server/command-set.ts";
+import { firstCommands } from "../../../../src/server/first-commands.ts";
+import { lateCommands } from "../../../../src/server/late-commands.ts";
 import { breadth } from "../../../breadth.ts";
 import { encodeRequest } from "../../store/harness.ts";
 import { failed, settle, TestNode } from "./node-under-test.ts";

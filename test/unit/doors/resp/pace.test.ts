@@ -1,7 +1,7 @@
 /** Clients that send more than they may, and addresses with more connections than they may have. */
 import { describe, expect, it } from "vitest";
 import { openMetrics } from "../../../../src/doors/http/open-metrics.ts";
-import { readGrant } from "../../../../src/doors/tickets/grant.ts";
+import { readGrant } from "../../../../src/server/tickets/grant.ts";
 import { failed, type TestClient, TestNode } from "./node-under-test.ts";
 
 const ALL = readGrant({ admin: true });

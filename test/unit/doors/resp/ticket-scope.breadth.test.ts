@@ -3,9 +3,9 @@
  * differ in nothing but the keys that it may not touch: it must not be able to tell them apart, nor to change those keys.
  */
 import { describe, expect, it } from "vitest";
-import type { CommandRow } from "../../../../src/doors/resp/command-table.ts";
-import { type Grant, readGrant } from "../../../../src/doors/tickets/grant.ts";
-import { Tickets } from "../../../../src/doors/tickets/tickets.ts";
+import type { CommandRow } from "../../../../src/engine/command-table.ts";
+import { type Grant, readGrant } from "../../../../src/server/tickets/grant.ts";
+import { Tickets } from "../../../../src/server/tickets/tickets.ts";
 import { Random } from "../../../fuzz/random.ts";
 import { settle, type TestClient, TestNode } from "./node-under-test.ts";
 

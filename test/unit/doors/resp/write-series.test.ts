@@ -1,11 +1,11 @@
 // RINGLET RESUME and ONCE: what a client sends again is run once.
 import { describe, expect, it } from "vitest";
+import { MAX_SERIES_WRITES } from "../../../../src/edge/protocol.ts";
 import {
   MAX_SERIES,
   SERIES_KEPT_MS,
   WriteSeriesTable,
-} from "../../../../src/doors/resp/write-series.ts";
-import { MAX_SERIES_WRITES } from "../../../../src/edge/protocol.ts";
+} from "../../../../src/server/write-series.ts";
 import type { Argument } from "../../store/harness.ts";
 import { settle, type TestClient, TestNode, TestRuntime } from "./node-under-test.ts";
 

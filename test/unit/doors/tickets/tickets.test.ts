@@ -5,7 +5,7 @@ import {
   looksLikeTicket,
   MAX_TICKET_BYTES,
   Tickets,
-} from "../../../../src/doors/tickets/tickets.ts";
+} from "../../../../src/server/tickets/tickets.ts";
 import { type Issuer, issuerOf, SECRET } from "./issuer.ts";
 
 const NOW = Date.UTC(2026, 11, 23, 12);

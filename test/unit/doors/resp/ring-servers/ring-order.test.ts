@@ -1,10 +1,7 @@
 // What a client's next command in a ring with servers behind its nodes comes after, and which keys WAIT counts the replicas of.
 import { describe, expect, it } from "vitest";
-import {
-  WAIT_KEYS,
-  WrittenKeys,
-} from "../../../../../src/doors/resp/ring-servers/recent-writes.ts";
-import { CommandOrder } from "../../../../../src/doors/resp/ring-servers/ring-order.ts";
+import { WAIT_KEYS, WrittenKeys } from "../../../../../src/proxy/ring/recent-writes.ts";
+import { CommandOrder } from "../../../../../src/proxy/ring/ring-order.ts";
 
 /** A command that is done when it is told. */
 function command() {

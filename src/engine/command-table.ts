@@ -1,0 +1,187 @@
+// Every command that a client can send, by name: the keyspace's, the session's, and their subcommands.
+
+import { KERNEL_COMMANDS } from "../base/generated/commands.ts";
+import { latin1 } from "../base/latin1.ts";
+import type { SessionCommand } from "../server/session-command.ts";
+import { CommandCounters } from "../server/statistics.ts";
+import type { Arguments } from "../store/arguments.ts";
+import {
+  type Command,
+  CommandError,
+  type CommandFacts,
+  unknownSubcommand,
+} from "../store/commands/command.ts";
+import type { Catalogue, CatalogueRow } from "./catalogue.ts";
+
+/** A command or subcommand with what the commander must know of it at each call. */
+export interface CommandRow extends CatalogueRow {
+  /** What runs it: one of the two. */
+  readonly keyspace: Command | undefined;
+  readonly session: SessionCommand | undefined;
+  readonly subcommands: ReadonlyMap<string, CommandRow> | undefined;
+  // Its flags.
+  readonly reads: boolean;
+  readonly denyOom: boolean;
+  readonly noAuth: boolean;
+  readonly noMulti: boolean;
+}
+
+/** Longest name that is looked for. */
+const MAX_NAME_BYTES = 64;
+/** Characters of a name, and of all arguments together, that an error repeats. */
+const SHOWN_CHARACTERS = 128;
+
+/** A power of two. */
+const RECENT = 512;
+
+export class CommandTable implements Catalogue {
+  /** Makes the row of each command: a node at its start has no use for hundreds of them. */
+  readonly #makers = new Map<string, () => CommandRow>();
+  readonly #rows = new Map<string, CommandRow>();
+  /** Why there are not more; undefined: these are all. */
+  refusal: CommandError | undefined;
+  /** Names as clients have written them, by their first letter and length: to make a text of one takes longer than many a command. */
+  readonly #recent = new Array<{ letters: Uint8Array; row: CommandRow } | undefined>(RECENT).fill(
+    undefined,
+  );
+
+  constructor(keyspace: readonly Command[], session: readonly SessionCommand[]) {
+    this.take(keyspace, session);
+  }
+
+  /** Has these commands from now on, with all that it had: their rows stay, and what those have counted. */
+  take(keyspace: readonly Command[], session: readonly SessionCommand[]): void {
+    this.#makers.clear();
+    for (const command of keyspace) this.#add(command.name, () => keyspaceRow(command, ""));
+    for (const command of session) this.#add(command.name, () => sessionRow(command, ""));
+  }
+
+  get size(): number {
+    return this.#makers.size;
+  }
+
+  *rows(): IterableIterator<CommandRow> {
+    for (const name of this.#makers.keys()) yield this.#row(name)!;
+  }
+
+  *allRows(): IterableIterator<CommandRow> {
+    for (const row of this.rows()) {
+      yield row;
+      if (row.subcommands !== undefined) yield* row.subcommands.values();
+    }
+  }
+
+  get(fullName: string): CommandRow | undefined {
+    const bar = fullName.indexOf("|");
+    if (bar < 0) return this.#row(fullName);
+    return this.#row(fullName.slice(0, bar))?.subcommands?.get(fullName.slice(bar + 1));
+  }
+
+  /** The command that the first argument names, whatever subcommand follows. */
+  commandOf(args: Arguments): CommandRow | undefined {
+    return this.#named(args, 0);
+  }
+
+  /** The command that the arguments name. Throws the error of an unknown one. */
+  find(args: Arguments): CommandRow {
+    const row = this.#named(args, 0);
+    if (row === undefined) throw this.refusal ?? unknownCommand(args);
+    if (row.subcommands === undefined || args.length === 1) return row;
+    const sub = this.#named(args, 1, row);
+    if (sub === undefined) throw unknownSubcommand(row.fullName, shown(args, 1, SHOWN_CHARACTERS));
+    return sub;
+  }
+
+  findFrom(args: Arguments, start: number): CommandRow | undefined {
+    const row = this.#named(args, start);
+    if (row?.subcommands === undefined || args.length === start + 1) return row;
+    return this.#named(args, start + 1, row);
+  }
+
+  /** The command that an argument names, or the subcommand of `parent`. */
+  #named(args: Arguments, index: number, parent?: CommandRow): CommandRow | undefined {
+    if (args.size(index) > MAX_NAME_BYTES) return undefined;
+    if (parent !== undefined) return parent.subcommands?.get(args.word(index));
+    const place = (args.firstByte(index) + args.size(index) * 27) & (RECENT - 1);
+    const recent = this.#recent[place];
+    if (recent !== undefined && args.is(index, recent.letters)) return recent.row;
+    const row = this.#row(args.word(index));
+    if (row !== undefined && recent === undefined) {
+      this.#recent[place] = { letters: args.bytes(index), row };
+    }
+    return row;
+  }
+
+  #row(name: string): CommandRow | undefined {
+    let row = this.#rows.get(name);
+    if (row === undefined) {
+      row = this.#makers.get(name)?.();
+      if (row !== undefined) this.#rows.set(name, row);
+    }
+    return row;
+  }
+
+  #add(name: string, make: () => CommandRow): void {
+    if (this.#makers.has(name)) throw new Error(`two commands are named ${name}`);
+    this.#makers.set(name, make);
+  }
+}
+
+function keyspaceRow(command: Command, prefix: string): CommandRow {
+  const fullName = prefix + command.name;
+  const subcommands = command.subcommands?.map(
+    (sub) => [sub.name, keyspaceRow(sub, `${fullName}|`)] as const,
+  );
+  return {
+    ...row(command, fullName),
+    keyspace: command,
+    session: undefined,
+    findKeys: command.findKeys?.bind(command),
+    subcommands: subcommands === undefined ? undefined : new Map(subcommands),
+  };
+}
+
+function sessionRow(command: SessionCommand, prefix: string): CommandRow {
+  const fullName = prefix + command.name;
+  const subcommands = command.subcommands?.map(
+    (sub) => [sub.name, sessionRow(sub, `${fullName}|`)] as const,
+  );
+  return {
+    ...row(command, fullName),
+    keyspace: undefined,
+    session: command,
+    findKeys: undefined,
+    subcommands: subcommands === undefined ? undefined : new Map(subcommands),
+  };
+}
+
+function row(facts: CommandFacts, fullName: string) {
+  const { flags } = facts;
+  return {
+    facts,
+    fullName,
+    counters: new CommandCounters(),
+    kernelNumber: Math.max(0, (KERNEL_COMMANDS as readonly string[]).indexOf(fullName)),
+    write: flags.includes("write"),
+    reads: flags.includes("readonly"),
+    denyOom: flags.includes("denyoom"),
+    noAuth: flags.includes("no_auth"),
+    noMulti: flags.includes("no_multi"),
+  };
+}
+
+function unknownCommand(args: Arguments): CommandError {
+  let rest = "";
+  for (let i = 1; i < args.length && rest.length < SHOWN_CHARACTERS; i++) {
+    rest += `'${shown(args, i, SHOWN_CHARACTERS - rest.length)}' `;
+  }
+  const name = shown(args, 0, SHOWN_CHARACTERS);
+  return new CommandError(`ERR unknown command '${name}', with args beginning with: ${rest}`);
+}
+
+/** The beginning of an argument, as C shows it: up to the first NUL. */
+function shown(args: Arguments, index: number, most: number): string {
+  const text = latin1(args.view(index), 0, Math.min(most, args.size(index)));
+  const nul = text.indexOf("\0");
+  return nul < 0 ? text : text.slice(0, nul);
+}

@@ -1,0 +1,251 @@
+// What becomes of each command of a client of the server behind the node: it goes there, is answered here, or is refused.
+
+import type { ReplySink } from "../../store/backend/connection.ts";
+import type { CommandWay } from "../../store/commands/other-engines.ts";
+import { FAILED, type RequestClient } from "../backend-client.ts";
+import { isForServer, NAMED_COMMANDS, refusalOf, SECTIONS_OF_NODE } from "./backend-commands.ts";
+import type { CommandRequests } from "./relayed-commands.ts";
+import { type RequestParts, ServerRequests } from "./server-requests.ts";
+import type { OwnState } from "./server-session.ts";
+
+const TEXT = new TextEncoder();
+const DECODER = new TextDecoder();
+
+export class BackendRequests implements CommandRequests {
+  readonly #client: RequestClient;
+  readonly #parts: RequestParts;
+  readonly #server: ServerRequests;
+
+  constructor(client: RequestClient, parts: RequestParts) {
+    this.#client = client;
+    this.#parts = parts;
+    this.#server = new ServerRequests(client, parts);
+  }
+
+  get outstanding(): number {
+    return this.#server.outstanding;
+  }
+
+  /** Whether a command waits in the server for as long as it likes. */
+  get isBlocking(): boolean {
+    return this.#server.own?.isBlocking === true;
+  }
+
+  /** Whether all bytes of the server pass as they come. */
+  get isRaw(): boolean {
+    return this.#server.own?.isRaw === true;
+  }
+
+  /** Gives a command to the door, behind all replies; false: it must wait. */
+  answerHere(bytes: Uint8Array, name = ""): boolean {
+    if (this.#server.outstanding !== 0) {
+      this.#client.waitFor("replies");
+      return false;
+    }
+    if (name === "reset") this.#reset();
+    this.#client.answerHere(bytes);
+    if (!this.#client.isClosed) this.#server.followProtocol();
+    return true;
+  }
+
+  /** Forgets what it has selected, watched and subscribed to. */
+  #reset(): void {
+    this.drop();
+    this.#server.database = 0;
+    this.#client.isListener = false;
+  }
+
+  passLong(parts: () => readonly Uint8Array[]): boolean {
+    return this.#server.passParts(parts(), 1);
+  }
+
+  /** Passes on a run of commands, or answers them; false: they must wait. */
+  pass(bytes: Uint8Array, commands: number): boolean {
+    return this.#server.pass(bytes, commands);
+  }
+
+  /** The client is gone. */
+  drop(): void {
+    this.#server.drop();
+  }
+
+  /** Runs one command that has a way of its own; false: it must wait. */
+  perform(number: number, args: readonly Uint8Array[], bytes: Uint8Array): boolean {
+    const [name, way] = NAMED_COMMANDS[number - 1]!;
+    if (this.#server.isTransactionRefused && way === "end") return this.#endRefused(name);
+    if (this.#server.own?.isRaw === true) return this.#performRaw(name, way, bytes);
+    if (this.#server.own?.inMulti === true) return this.#performInMulti(name, way, args, bytes);
+    const word = (index: number) => {
+      const argument = args[index];
+      return argument === undefined ? "" : DECODER.decode(argument).toLowerCase();
+    };
+    switch (way) {
+      case "local":
+        return this.answerHere(bytes, name);
+      case "client":
+        return isForServer(name, word(1)) && this.#mayStream(word(1))
+          ? this.#beginRaw(bytes)
+          : this.answerHere(bytes);
+      case "info":
+        return args.length > 1 && args.every((_, i) => i === 0 || SECTIONS_OF_NODE.has(word(i)))
+          ? this.answerHere(bytes)
+          : this.pass(bytes, 1);
+      case "refused":
+        return this.#server.answer(refusalOf(name));
+      case "multi":
+        return this.#sendOwn(bytes, (own) => {
+          if (own === undefined) this.#server.isTransactionRefused = true;
+          else own.inMulti = args.length === 1;
+        });
+      case "watch":
+        return this.#sendOwn(bytes, (own) => {
+          if (own !== undefined) own.isWatching = true;
+        });
+      case "end":
+      case "unwatch":
+        if (this.#server.own !== undefined && args.length === 1 && name !== "discard") {
+          this.#server.own.isWatching = false;
+        }
+        return this.pass(bytes, 1);
+      case "select":
+        if (this.#server.own === undefined && this.#server.database === 0 && word(1) === "0") {
+          return this.pass(bytes, 1);
+        }
+        return this.#select(bytes, Number(word(1)));
+      case "blocking":
+        return this.#block(bytes);
+      case "read":
+        return args.some((_, i) => word(i) === "block") ? this.#block(bytes) : this.pass(bytes, 1);
+      case "wait":
+        return this.#block(bytes, true);
+      case "kill":
+        if (word(1) === "debug") return this.#server.answer(refusalOf("script debug"));
+        return word(1) === "kill" ? this.#block(bytes) : this.pass(bytes, 1);
+      case "stream":
+        return this.#beginRaw(bytes);
+    }
+  }
+
+  /** Sends one command over the connection of its own; `before` hears which, or that there is none. False: it must wait. */
+  #sendOwn(bytes: Uint8Array, before: (own: OwnState | undefined) => void): boolean {
+    const own = this.#server.openOwn();
+    if (own === undefined) return false;
+    before(own === FAILED ? undefined : own);
+    if (own !== FAILED) this.#server.sendOver(own, bytes);
+    return true;
+  }
+
+  /** Sends a command that may take as long as it likes. `afterOthers`: it asks for what the connection has done. */
+  #block(bytes: Uint8Array, afterOthers = false): boolean {
+    const own = this.#server.openOwn();
+    if (own === undefined) return false;
+    if (own === FAILED) return true;
+    if (afterOthers) this.#server.sendSilently(own, ["PING"]);
+    own.isBlocking = true;
+    this.#parts.setWaiting((reason) => this.#unblock(own, reason));
+    this.#server.sendOver(own, bytes, { forEver: true });
+    return true;
+  }
+
+  /** CLIENT UNBLOCK: the server lets the command go on; false where it does not know which. */
+  #unblock(own: OwnState, reason: "timeout" | "error"): boolean {
+    const { serverId } = own.connection;
+    const shared = this.#parts.backend.share();
+    if (serverId === undefined || shared === undefined) return false;
+    const request = ["CLIENT", "UNBLOCK", serverId, reason.toUpperCase()];
+    shared.send(NOBODY, 1, this.#parts.backend.codec.writeRequest(request));
+    return true;
+  }
+
+  #select(bytes: Uint8Array, database: number): boolean {
+    const own = this.#server.openOwn();
+    if (own === undefined) return false;
+    if (own === FAILED) return true;
+    const server = this.#server;
+    server.sendOver(own, bytes, undefined, {
+      replies: (reply, count) => {
+        if (reply[0] === PLUS) server.database = database;
+        server.replies(reply, count);
+      },
+      failed: (count, error, torn) => server.failed(count, error, torn),
+      settled: () => server.settled(),
+    });
+    return true;
+  }
+
+  /** Gives the client a connection of its own on which everything passes as it comes, in both directions. */
+  #beginRaw(bytes: Uint8Array): boolean {
+    if (this.#server.outstanding !== 0) {
+      this.#client.waitFor("replies");
+      return false;
+    }
+    const own = this.#server.openOwn();
+    if (own === undefined) return false;
+    if (own === FAILED) return true;
+    own.isRaw = true;
+    this.#client.isListener = true;
+    own.connection.startRaw(this.#server);
+    own.connection.write(bytes);
+    return true;
+  }
+
+  /** Tracking takes pushes, which only protocol 3 has on the same connection. */
+  #mayStream(subcommand: string): boolean {
+    return subcommand === "reply" || this.#server.protocol === 3;
+  }
+
+  #performRaw(name: string, way: CommandWay, bytes: Uint8Array): boolean {
+    const own = this.#server.own!;
+    if (name === "reset") return this.answerHere(bytes, name);
+    if (way === "refused" || (way === "local" && name !== "quit" && name !== "hello")) {
+      this.#client.reply(TEXT.encode(`-${refusalOf(name)}\r\n`));
+      return true;
+    }
+    own.connection.write(bytes);
+    return true;
+  }
+
+  #performInMulti(
+    name: string,
+    way: CommandWay,
+    args: readonly Uint8Array[],
+    bytes: Uint8Array,
+  ): boolean {
+    const own = this.#server.own!;
+    if (name === "quit" || name === "reset") return this.answerHere(bytes, name);
+    if (way === "local" || way === "client" || way === "stream" || way === "refused") {
+      if (!this.#server.answer(`ERR ${name.toUpperCase()} cannot be part of a transaction here`))
+        return false;
+      own.isSpoilt = true;
+      return true;
+    }
+    if (way === "select") own.isChanged = true;
+    if (way !== "end" || args.length !== 1) return this.pass(bytes, 1);
+    if (!own.isSpoilt || name === "discard") {
+      if (!this.pass(bytes, 1)) return false;
+      own.endTransaction();
+      return true;
+    }
+    if (this.#server.outstanding !== 0) {
+      this.#client.waitFor("replies");
+      return false;
+    }
+    this.#server.sendSilently(own, ["DISCARD"]);
+    own.endTransaction();
+    return this.#server.answerLater("EXECABORT Transaction discarded because of previous errors.");
+  }
+
+  #endRefused(name: string): boolean {
+    const isDone = this.#server.answer(
+      name === "discard"
+        ? "ERR DISCARD without MULTI"
+        : "EXECABORT Transaction discarded because of previous errors.",
+    );
+    if (isDone) this.#server.isTransactionRefused = false;
+    return isDone;
+  }
+}
+
+/** Takes replies that nobody waits for. */
+const NOBODY: ReplySink = { replies() {}, failed() {}, settled() {} };
+const PLUS = 43;

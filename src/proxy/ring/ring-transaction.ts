@@ -1,0 +1,199 @@
+// What a client of a ring has begun by MULTI and WATCH, where the nodes have servers behind them: its commands run at the executor of
+// their keys, and what they publish goes to the subscribers when they have.
+
+import { latin1 } from "../../base/latin1.ts";
+import { concat } from "../../codec/concat.ts";
+import { transactionTooLong, WatchedKeys } from "../../engine/transaction.ts";
+import type { QueuedCommand } from "../../ring/commands/execute-request.ts";
+import type { KeyspaceCommand } from "../../ring/commands/local-commands.ts";
+import { errorReply } from "../../ring/commands/reply-parts.ts";
+import type { ReplicaSet } from "../../ring/placement/topology.ts";
+import type { RingClients, SessionOptions } from "../../server/ring-clients.ts";
+import { wrongArity } from "../../store/commands/command.ts";
+import type { CommandOrder } from "./ring-order.ts";
+
+export interface RingTransactionParts {
+  readonly ring: RingClients;
+  readonly session: SessionOptions;
+  readonly order: CommandOrder;
+  /** Bytes that a client may queue between MULTI and EXEC. */
+  readonly maxTransactionBytes: () => number;
+}
+
+/** A reply that comes later, and the keys that it is about. It never rejects. */
+export interface LaterAnswer {
+  readonly keys: readonly string[];
+  readonly reply: Promise<Uint8Array>;
+}
+
+/** A message that is published behind the commands, and its place among all. */
+interface QueuedMessage {
+  readonly at: number;
+  readonly name: string;
+  readonly args: readonly Uint8Array[];
+}
+
+const TEXT = new TextEncoder();
+const OK = TEXT.encode("+OK\r\n");
+const QUEUED = TEXT.encode("+QUEUED\r\n");
+/** The reply to EXEC where a watched key has changed. */
+const NOTHING_WAS_RUN = { 2: TEXT.encode("*-1\r\n"), 3: TEXT.encode("_\r\n") } as const;
+
+export class RingTransaction {
+  readonly #parts: RingTransactionParts;
+  /** Commands since MULTI; undefined: there was none. */
+  #commands: QueuedCommand[] | undefined;
+  #messages: QueuedMessage[] = [];
+  /** Their keys, and those that are watched. */
+  #keys: string[] = [];
+  /** The replicas that all of these have, undefined before the first. */
+  #set: ReplicaSet | undefined;
+  /** Bytes of all arguments. */
+  #bytes = 0;
+  /** A command was refused: EXEC runs nothing. */
+  #isBroken = false;
+  #watched = new WatchedKeys();
+  /** Resolves when what WATCH remembers is known; it never rejects. */
+  #whenWatched: Promise<void> = Promise.resolve();
+
+  constructor(parts: RingTransactionParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether MULTI has come, and what ends it has not. */
+  get isOpen(): boolean {
+    return this.#commands !== undefined;
+  }
+
+  /** Between MULTI and EXEC, lets go of the commands: they cannot be run any more. */
+  break(): void {
+    if (this.#commands === undefined) return;
+    this.#isBroken = true;
+    this.#commands = [];
+    this.#messages = [];
+    this.#bytes = 0;
+  }
+
+  /** Forgets commands and watched keys. */
+  clear(): void {
+    this.#commands = undefined;
+    this.#messages = [];
+    this.#keys = [];
+    this.#set = undefined;
+    this.#bytes = 0;
+    this.#isBroken = false;
+    this.#watched = new WatchedKeys();
+    this.#whenWatched = Promise.resolve();
+  }
+
+  /** MULTI. */
+  begin(args: readonly Uint8Array[]): Uint8Array {
+    if (args.length !== 1) return errorReply(wrongArity("multi").message);
+    if (this.isOpen) return errorReply("ERR MULTI calls can not be nested");
+    this.#commands = [];
+    return OK;
+  }
+
+  /** Queues a command, or refuses it with the reason, and the transaction with it. */
+  queue(
+    { name, command }: KeyspaceCommand,
+    args: readonly Uint8Array[],
+    keys: readonly string[],
+  ): Uint8Array {
+    const commands = this.#commands!;
+    const isMessage = command.redisServer?.runsOnAll === true;
+    const refusal =
+      keys.length === 0 && !isMessage ? notInTransaction(name) : this.#refusal(name, args);
+    if (refusal !== undefined) {
+      this.break();
+      return errorReply(refusal);
+    }
+    if (this.#isBroken) return QUEUED;
+    if (isMessage) this.#messages.push({ at: commands.length + this.#messages.length, name, args });
+    else commands.push({ database: 0, args });
+    this.#keys.push(...keys);
+    return QUEUED;
+  }
+
+  /** WATCH. */
+  watch(args: readonly Uint8Array[]): Uint8Array | LaterAnswer {
+    if (this.isOpen) return errorReply("ERR WATCH inside MULTI is not allowed");
+    if (args.length < 2) return errorReply(wrongArity("watch").message);
+    const { order, ring, session } = this.#parts;
+    // They outlive the call.
+    const keys = args.slice(1).map((key) => key.slice());
+    const names = keys.map((key) => latin1(key));
+    try {
+      this.#set = ring.commands.joinKeys(this.#set, keys);
+    } catch (error) {
+      return errorReply(ring.commands.textOf(error, "watch"));
+    }
+    this.#keys.push(...names);
+    const set = this.#set;
+    const watched = this.#watched;
+    const reply = ring.versionsFor(session, keys, order.before(names)).then(
+      (versions) => {
+        watched.addInRing(versions, set);
+        return OK;
+      },
+      (error: unknown) => errorReply(ring.commands.textOf(error, "watch")),
+    );
+    const before = this.#whenWatched;
+    this.#whenWatched = reply.then(() => before);
+    return { keys: names, reply };
+  }
+
+  /** EXEC. */
+  run(): Uint8Array | LaterAnswer {
+    const commands = this.#commands;
+    if (commands === undefined) return errorReply("ERR EXEC without MULTI");
+    const isBroken = this.#isBroken;
+    const [messages, keys, set] = [this.#messages, this.#keys, this.#set];
+    const [watched, whenWatched] = [this.#watched, this.#whenWatched];
+    this.clear();
+    if (isBroken) {
+      return errorReply("EXECABORT Transaction discarded because of previous errors.");
+    }
+    const { order, ring, session } = this.#parts;
+    const { protocol } = session;
+    const earlier = order.before(keys);
+    const reply = async (): Promise<Uint8Array> => {
+      await whenWatched;
+      const transaction = { commands, watched: watched.inRing };
+      const replies =
+        set === undefined ? [] : await ring.transactionFor(session, set, transaction, earlier);
+      if (replies === undefined) return NOTHING_WAS_RUN[protocol];
+      const all = [...replies];
+      for (const { at, name, args } of messages) {
+        all.splice(at, 0, await ring.runFor(session, name, args, undefined)!);
+      }
+      return concat([TEXT.encode(`*${all.length}\r\n`), ...all]);
+    };
+    const failed = (error: unknown) => errorReply(ring.commands.textOf(error, "exec"));
+    return { keys, reply: reply().catch(failed) };
+  }
+
+  /** DISCARD. */
+  discard(): Uint8Array {
+    if (!this.isOpen) return errorReply("ERR DISCARD without MULTI");
+    this.clear();
+    return OK;
+  }
+
+  /** Adds a command to the replicas and bytes; a text: why it cannot be part of the transaction. */
+  #refusal(name: string, args: readonly Uint8Array[]): string | undefined {
+    const { ring, maxTransactionBytes } = this.#parts;
+    const limit = maxTransactionBytes();
+    for (const argument of args) this.#bytes += argument.length;
+    try {
+      this.#set = ring.commands.join(this.#set, { name, args });
+    } catch (error) {
+      return ring.commands.textOf(error, name);
+    }
+    return this.#bytes > limit ? transactionTooLong(limit).message : undefined;
+  }
+}
+
+/** Why a command that names no keys is refused in a transaction. */
+export const notInTransaction = (name: string): string =>
+  `ERR '${name}' cannot be part of a transaction of a ring: use only commands on keys, or send it before MULTI`;

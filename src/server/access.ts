@@ -1,0 +1,140 @@
+// Who may use the node: who shows the password or a ticket; where it has neither, everybody whom the door lets in.
+
+import { RingletError } from "../base/errors.ts";
+import { latin1 } from "../base/latin1.ts";
+import type { Logger } from "../base/logger.ts";
+import type { Runtime } from "../base/runtime.ts";
+import { sameBytes } from "../base/same-bytes.ts";
+import type { Settings } from "../base/settings/settings.ts";
+import type { RespWriter } from "../codec/resp-writer.ts";
+import type { LaterReply } from "../engine/feeder.ts";
+import { hostOf } from "../link/failure.ts";
+import { RepeatedLog } from "../link/repeated-log.ts";
+import { CommandError } from "../store/commands/command.ts";
+import type { ClientHandle, ClientRegistry } from "./clients.ts";
+import type { Session } from "./session.ts";
+import { looksLikeTicket, type Ticket, type Tickets } from "./tickets/tickets.ts";
+
+/** The only user. */
+export const USER = "default";
+
+const TEXT = new TextEncoder();
+
+/** What becomes of tickets: shown and good, shown and refused, or good until the connection was closed for it. */
+export const TICKET_OUTCOMES = ["accepted", "refused", "expired"] as const;
+
+export interface AccessParts {
+  readonly settings: Settings;
+  readonly runtime: Runtime;
+  readonly log: Logger;
+  readonly clients: ClientRegistry;
+  /** What reads tickets; undefined where the node takes none. */
+  readonly tickets: Tickets | undefined;
+}
+
+/** The command that shows a secret: a SessionCall. */
+interface LoginCall {
+  readonly session: Session;
+  readonly reply: RespWriter;
+  readonly inTransaction: boolean;
+}
+
+export class Access {
+  readonly #parts: AccessParts;
+  readonly #said: RepeatedLog;
+  /** Clients that have come in with a ticket. */
+  readonly #holders = new Set<ClientHandle>();
+  readonly tickets: Record<(typeof TICKET_OUTCOMES)[number], number> = {
+    accepted: 0,
+    refused: 0,
+    expired: 0,
+  };
+
+  constructor(parts: AccessParts) {
+    this.#parts = parts;
+    this.#said = new RepeatedLog(parts.log);
+  }
+
+  /** Whether nothing is asked of clients. */
+  get isOpen(): boolean {
+    return this.#parts.tickets === undefined && this.#parts.settings.get("password") === "";
+  }
+
+  /**
+   * Lets a client in that shows the password, or a ticket, and has `welcome` write the reply. Throws CommandError, or replies with one,
+   * when it is wrong; who shows a wrong ticket is closed then.
+   */
+  login(
+    { session, reply, inTransaction }: LoginCall,
+    { user, secret }: { readonly user: string; readonly secret: Uint8Array },
+    welcome: (reply: RespWriter) => void,
+  ): LaterReply | undefined {
+    const text = latin1(secret);
+    if (this.#parts.tickets === undefined || !looksLikeTicket(text)) {
+      if (user !== USER || !this.#isPassword(secret)) throw wrongPassword();
+      session.admit(undefined);
+      welcome(reply);
+      return undefined;
+    }
+    if (inTransaction) {
+      throw new CommandError("ERR a ticket cannot be shown inside a transaction");
+    }
+    return this.#loginWithTicket(session, this.#parts.tickets.read(text, this.#now), welcome);
+  }
+
+  async #loginWithTicket(
+    session: Session,
+    reading: Promise<Ticket>,
+    welcome: (reply: RespWriter) => void,
+  ): LaterReply {
+    try {
+      session.admit(await reading);
+    } catch (error) {
+      if (!(error instanceof RingletError)) throw error;
+      this.#refuse(session, error);
+      return (reply) => reply.error(`WRONGPASS ${error.message}`);
+    }
+    this.tickets.accepted++;
+    const handle = this.#parts.clients.get(session.facts.id);
+    if (handle !== undefined) this.#holders.add(handle);
+    return welcome;
+  }
+
+  #refuse(session: Session, { code, message }: RingletError): void {
+    this.tickets.refused++;
+    const host = hostOf(session.facts.remoteAddress);
+    this.#said.say(`host ${host}`, code, `Refused a client at ${host}: ${message}.`);
+    this.#parts.clients.get(session.facts.id)?.explain("ticket");
+    session.closing = true;
+  }
+
+  /** Closes clients whose tickets hold no more, when what they have sent is answered. */
+  tick(): void {
+    const now = this.#now;
+    for (const handle of this.#holders) {
+      const { session } = handle;
+      const isHere = this.#parts.clients.get(session.facts.id) === handle;
+      if (isHere && session.ticket !== undefined) {
+        if (this.#parts.tickets!.holds(session.ticket, now)) continue;
+        this.tickets.expired++;
+        session.dismiss();
+        handle.explain("ticket");
+        handle.finish();
+      }
+      this.#holders.delete(handle);
+    }
+  }
+
+  get #now(): number {
+    return this.#parts.runtime.now();
+  }
+
+  /** Any is right where none is set, unless tickets are asked for. */
+  #isPassword(given: Uint8Array): boolean {
+    const password = this.#parts.settings.get("password");
+    return password === "" ? this.isOpen : sameBytes(TEXT.encode(password), given);
+  }
+}
+
+const wrongPassword = (): CommandError =>
+  new CommandError("WRONGPASS invalid username-password pair or user is disabled.");

@@ -1,0 +1,7 @@
+// Every command of a node.
+
+import { commands } from "../store/commands/commands.ts";
+import type { CommandSet } from "./command-set.ts";
+import { sessionCommands } from "./session-commands.ts";
+
+export const allCommands: CommandSet = { keyspace: commands, session: sessionCommands };

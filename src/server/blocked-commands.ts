@@ -1,0 +1,73 @@
+// Commands that wait until there is something at their keys: each runs again, as it came, when that may be so.
+
+import type { Runtime } from "../base/runtime.ts";
+import { RespWriter } from "../codec/resp-writer.ts";
+import type { LaterReply } from "../engine/feeder.ts";
+import type { Arguments } from "../store/arguments.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import type { KeyWait } from "../store/waits/key-waits.ts";
+import type { KeyWish } from "../store/waits/key-wish.ts";
+import type { ClientRegistry } from "./clients.ts";
+import type { KeptCommands } from "./kept-commands.ts";
+import type { Session } from "./session.ts";
+import { WaitingClient } from "./waiting.ts";
+
+export interface BlockedCommandsParts {
+  readonly store: EmbeddedStore;
+  readonly clients: ClientRegistry;
+  readonly runtime: Runtime;
+  readonly kept: KeptCommands;
+}
+
+/** Runs a command once more; whether it has to wait on. Never throws. */
+export type RunAgain = (args: Arguments, reply: RespWriter) => boolean;
+
+export class BlockedCommands {
+  readonly #parts: BlockedCommandsParts;
+
+  constructor(parts: BlockedCommandsParts) {
+    this.#parts = parts;
+  }
+
+  /** Has a client wait for what its command wishes. `args`: those with which it came. */
+  begin(session: Session, args: Arguments, wish: KeyWish, runAgain: RunAgain): LaterReply {
+    const { store, clients, runtime, kept } = this.#parts;
+    const command =
+      wish.args ?? Array.from({ length: args.length }, (_, index) => args.bytes(index));
+    const retry = () => {
+      const reply = new RespWriter();
+      reply.protocol = session.protocol;
+      let waits = false;
+      kept.run(session, command, reply, (again, writer) => {
+        waits = runAgain(again, writer);
+        return undefined;
+      });
+      if (!waits) waiting.answer((later) => later.raw(reply.view()));
+      return !waits;
+    };
+    // Nothing is removed for a client that may have disconnected unnoticed.
+    const { probePeer } = session.facts;
+    let isProbing = false;
+    const probeFirst = async () => {
+      if (isProbing) return;
+      isProbing = true;
+      const isConnected = await probePeer!();
+      isProbing = false;
+      if (isConnected && !waiting.isAnswered) store.waits.resume(wait);
+    };
+    const wait: KeyWait = {
+      database: session.database,
+      keys: wish.keys.map((index) => args.bytes(index)),
+      type: wish.type,
+      mindsRemoval: wish.mindsRemoval === true,
+      retry,
+      defer: probePeer && probeFirst,
+    };
+    const waiting: WaitingClient = new WaitingClient({
+      ...{ clients, runtime, id: session.facts.id, timeoutMs: wish.timeoutMs },
+      timedOut: (reply) => reply.nullArray(),
+      ended: store.waits.begin(wait),
+    });
+    return waiting.reply;
+  }
+}

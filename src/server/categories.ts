@@ -1,0 +1,62 @@
+// The ACL categories of a command, as COMMAND INFO and ACL CAT show them: from its flags and its group.
+
+import type { CatalogueRow } from "../engine/catalogue.ts";
+import { type CommandFlag, runsScripts } from "../store/commands/command.ts";
+
+/** Every category that a command here can have, in Redis's order. */
+export const CATEGORIES: readonly string[] = [
+  "keyspace",
+  "read",
+  "write",
+  "set",
+  "sortedset",
+  "list",
+  "hash",
+  "string",
+  "bitmap",
+  "hyperloglog",
+  "geo",
+  "stream",
+  "pubsub",
+  "admin",
+  "fast",
+  "slow",
+  "blocking",
+  "dangerous",
+  "connection",
+  "transaction",
+  "scripting",
+];
+
+const GROUP_CATEGORIES: Readonly<Record<string, string>> = {
+  string: "string",
+  bitmap: "bitmap",
+  hash: "hash",
+  set: "set",
+  "sorted-set": "sortedset",
+  list: "list",
+  hyperloglog: "hyperloglog",
+  geo: "geo",
+  stream: "stream",
+  generic: "keyspace",
+  connection: "connection",
+  transactions: "transaction",
+  scripting: "scripting",
+};
+
+/** The categories of a command, without the "@". */
+export function categoriesOf({ facts }: CatalogueRow): string[] {
+  const has = (flag: CommandFlag) => facts.flags.includes(flag);
+  const isScript = runsScripts(facts);
+  const categories: string[] = [];
+  const group = GROUP_CATEGORIES[facts.group];
+  if (group !== undefined) categories.push(group);
+  if (has("write") && !isScript) categories.push("write");
+  if (has("readonly") && !isScript) categories.push("read");
+  if (has("pubsub")) categories.push("pubsub");
+  if (has("admin")) categories.push("admin");
+  if (has("blocking")) categories.push("blocking");
+  if (has("admin") || facts.dangerous) categories.push("dangerous");
+  categories.push(has("fast") ? "fast" : "slow");
+  return CATEGORIES.filter((category) => categories.includes(category));
+}

@@ -1,0 +1,65 @@
+/** What a node does for clients that know several members: those of Redis Cluster and of Redis Sentinel. */
+import type { HostPort } from "../../base/host-port.ts";
+import type { Runtime } from "../../base/runtime.ts";
+import type { ClientRegistry } from "../clients.ts";
+import type { Channels } from "../messages/channels.ts";
+import type { ClusterMembers } from "../pushes/members-news.ts";
+import type { StrictDoor } from "../strict-door.ts";
+import type { Redirects } from "./redirects.ts";
+import type { Following, Leading, Replication } from "./replication.ts";
+import { ServingMembers } from "./serving-members.ts";
+import { Shares } from "./shares.ts";
+import { SwitchNews } from "./switch-news.ts";
+
+export interface ClusteringParts {
+  readonly runtime: Pick<Runtime, "after" | "monotonic">;
+  readonly clients: ClientRegistry;
+  readonly channels: Pick<Channels, "tell">;
+  readonly strict: StrictDoor | undefined;
+  /** Undefined for a node that is alone. */
+  readonly members: ClusterMembers | undefined;
+  /** Where clients reach this node; left out: nowhere. */
+  readonly clientAddress?: (() => HostPort | undefined) | undefined;
+  readonly runId: string;
+  /** Of the cluster; undefined for a node that is alone. */
+  readonly name: string | undefined;
+  /** The setting --cluster-enabled. */
+  readonly isEnabled: boolean;
+  /** The port of Redis clients. */
+  readonly port: () => number;
+}
+
+export class Clustering {
+  /** Whether the node presents itself as a Redis Cluster node (--cluster-enabled). */
+  readonly isEnabled: boolean;
+  readonly serving: ServingMembers;
+  readonly shares: Shares;
+  /** Undefined: there is nobody to send clients to. */
+  readonly redirects: Redirects | undefined;
+  readonly news: SwitchNews;
+  /** Undefined: there are no strict databases, and every node is a master. */
+  readonly replication: Replication | undefined;
+
+  constructor(parts: ClusteringParts) {
+    const { strict, clients, channels, runtime, clientAddress = () => undefined, name } = parts;
+    this.serving = new ServingMembers({ ...parts, clientAddress });
+    const { serving } = this;
+    this.redirects = strict?.redirects({ clients, serving });
+    this.replication = strict?.replication({ runtime, serving });
+    this.news = new SwitchNews({ strict, serving, channels, name });
+    this.isEnabled = parts.isEnabled;
+    this.shares = new Shares({ ...parts, serving });
+  }
+
+  /** The replication state for ROLE, HELLO and INFO; undefined for a master without replicas. */
+  get role(): Leading | Following | undefined {
+    // Cluster clients use database 0. If that is a ring database, every member is a master to them.
+    return this.isEnabled && !this.serving.isLed ? undefined : this.replication?.view;
+  }
+
+  /** To be called several times a second. */
+  tick(): void {
+    this.replication?.tick();
+    this.news.tick();
+  }
+}

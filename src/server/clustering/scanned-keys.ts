@@ -1,0 +1,38 @@
+/** All keys of the database of a client, by the command SCAN, so that others are served in between. */
+import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { CommandError } from "../../store/commands/command.ts";
+import type { SessionCall } from "../session-command.ts";
+
+const KEYS_OF_A_PAGE = "1000";
+const [MINUS, CR] = [45, 13];
+
+/** One page after the other; a key may come twice while the table grows. Throws CommandError as SCAN does. */
+export async function* scannedKeys({
+  host,
+  session,
+}: Pick<SessionCall, "host" | "session">): AsyncGenerator<readonly Uint8Array[], void> {
+  let cursor = "0";
+  do {
+    const command = ["SCAN", cursor, "COUNT", KEYS_OF_A_PAGE].map(fromLatin1);
+    const reply = await host.runWithin(session, command);
+    if (reply[0] === MINUS) throw new CommandError(latin1(reply.subarray(1, reply.length - 2)));
+    const [next, ...keys] = bulksIn(reply);
+    cursor = latin1(next!);
+    yield keys;
+  } while (cursor !== "0");
+}
+
+/** The texts in a reply, whatever arrays they are in. */
+function bulksIn(reply: Uint8Array): Uint8Array[] {
+  const found: Uint8Array[] = [];
+  for (let at = 0; at < reply.length; ) {
+    const end = reply.indexOf(CR, at);
+    const line = latin1(reply.subarray(at, end));
+    at = end + 2;
+    if (!line.startsWith("$")) continue;
+    const length = Number(line.slice(1));
+    found.push(reply.subarray(at, at + length));
+    at += length + 2;
+  }
+  return found;
+}

@@ -1,0 +1,33 @@
+// AUTH: shows the password, or a ticket. There is one user, "default".
+
+import { CommandError, NO_KEYS, syntaxError } from "../../store/commands/command.ts";
+import { USER } from "../access.ts";
+import type { SessionCommand } from "../session-command.ts";
+
+export const auth: SessionCommand = {
+  name: "auth",
+  arity: -2,
+  syntax: "[username] password",
+  flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
+  keys: NO_KEYS,
+  group: "connection",
+  since: "1.0.0",
+  complexity: "O(N) where N is the length of the password.",
+  summary: 'Shows the password or a ticket, and the user "default" where two arguments are given.',
+  ofConnection: true,
+  isForAnyTicket: true,
+  redisServer: { way: "local" },
+  run(call) {
+    const { host, args } = call;
+    if (args.length > 3) throw syntaxError();
+    if (args.length === 2 && host.access.isOpen) throw noPassword();
+    const user = args.length === 3 ? args.text(1) : USER;
+    const secret = args.view(args.length - 1);
+    return host.access.login(call, { user, secret }, (reply) => reply.ok());
+  },
+};
+
+const noPassword = () =>
+  new CommandError(
+    "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?",
+  );

@@ -1,0 +1,86 @@
+// CLIENT TRACKING, CACHING, GETREDIR, TRACKINGINFO: there is no tracking of keys, so turning it on is refused.
+
+import { CommandError, syntaxError } from "../../../store/commands/command.ts";
+import { type SessionCommand, subcommand } from "../../session-command.ts";
+import { CLIENT } from "./family.ts";
+
+const SINCE = "6.0.0";
+const NOT_TRACKED = {
+  because:
+    "reads go to the servers of many nodes, and no server knows what this connection has read. Let copies of values expire, or have writers PUBLISH what they change",
+} as const;
+
+export const tracking: SessionCommand = subcommand(
+  CLIENT,
+  {
+    name: "tracking",
+    redisServer: { way: "stream", notInRing: NOT_TRACKED },
+    isForAnyTicket: true,
+    arity: -3,
+    syntax:
+      "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
+    since: SINCE,
+    summary: "OFF is the only mode; ON is refused.",
+  },
+  ({ args, reply }) => {
+    const word = args.word(2);
+    if (word === "on") {
+      throw new CommandError(
+        "ERR CLIENT TRACKING is not supported by ringlet; turn client-side caching off",
+      );
+    }
+    if (word !== "off") throw syntaxError();
+    reply.ok();
+  },
+);
+
+export const caching: SessionCommand = subcommand(
+  CLIENT,
+  {
+    name: "caching",
+    redisServer: { way: "stream", notInRing: NOT_TRACKED },
+    isForAnyTicket: true,
+    arity: 3,
+    syntax: "<YES | NO>",
+    since: SINCE,
+    summary: "Refused: there is no tracking.",
+  },
+  () => {
+    throw new CommandError("ERR CLIENT CACHING is not supported by ringlet");
+  },
+);
+
+export const getredir: SessionCommand = subcommand(
+  CLIENT,
+  {
+    name: "getredir",
+    isForAnyTicket: true,
+    arity: 2,
+    since: SINCE,
+    summary: "Returns -1: there is no tracking.",
+  },
+  ({ reply }) => {
+    reply.integer(-1);
+  },
+);
+
+export const trackinginfo: SessionCommand = subcommand(
+  CLIENT,
+  {
+    name: "trackinginfo",
+    isForAnyTicket: true,
+    arity: 2,
+    since: "6.2.0",
+    summary: "Returns that tracking is off.",
+  },
+  ({ reply }) => {
+    reply.map(3);
+    reply.bulk("flags");
+    reply.set(1);
+    reply.bulk("off");
+    reply.bulk("redirect");
+    reply.integer(-1);
+    reply.bulk("prefixes");
+    reply.array(0);
+  },
+);

@@ -1,0 +1,83 @@
+/** CLUSTER KEYSLOT, COUNTKEYSINSLOT and GETKEYSINSLOT. Keys do not lie by slots: the last two look through all keys, and others are served meanwhile. */
+import { latin1 } from "../../../base/latin1.ts";
+import type { RespWriter } from "../../../codec/resp-writer.ts";
+import type { LaterReply } from "../../../engine/feeder.ts";
+import { CommandError } from "../../../store/commands/command.ts";
+import { readInteger } from "../../../store/commands/parse.ts";
+import { keySlot, SLOTS } from "../../clustering/key-slot.ts";
+import { scannedKeys } from "../../clustering/scanned-keys.ts";
+import type { SessionCall, SessionCommand } from "../../session-command.ts";
+import { ofCluster } from "./family.ts";
+
+export const keyslot: SessionCommand = ofCluster(
+  {
+    ...{ name: "keyslot", arity: 3, syntax: "key:string", since: "3.0.0" },
+    complexity: "O(N) where N is the length of the key.",
+    summary: "Returns the slot of a key.",
+    isForAnyTicket: true,
+  },
+  ({ args, reply }) => {
+    reply.integer(keySlot(args.view(2)));
+    return undefined;
+  },
+);
+
+export const countkeysinslot: SessionCommand = ofCluster(
+  {
+    ...{ name: "countkeysinslot", arity: 3, syntax: "slot", since: "3.0.0" },
+    complexity: "O(N) where N is the number of keys.",
+    summary: "Returns how many keys are in a slot.",
+  },
+  (call) =>
+    findKeys(call, readSlot(call), Number.POSITIVE_INFINITY, (reply, keys) =>
+      reply.integer(keys.length),
+    ),
+);
+
+export const getkeysinslot: SessionCommand = ofCluster(
+  {
+    ...{ name: "getkeysinslot", arity: 4, syntax: "slot count", since: "3.0.0" },
+    complexity: "O(N) where N is the number of keys.",
+    summary: "Returns at most so many keys of a slot.",
+  },
+  (call) => {
+    const most = readInteger(call.args, 3);
+    if (most < 0n) throw invalid();
+    return findKeys(call, readSlot(call), Number(most), (reply, keys) => {
+      reply.array(keys.length);
+      for (const key of keys) reply.latin1(key);
+    });
+  },
+);
+
+function readSlot({ args, inTransaction }: SessionCall): number {
+  if (inTransaction) {
+    throw new CommandError("ERR looking through all keys is not possible in a transaction");
+  }
+  const slot = readInteger(args, 2);
+  if (slot < 0n || slot >= BigInt(SLOTS)) throw invalid();
+  return Number(slot);
+}
+
+const invalid = (): CommandError => new CommandError("ERR Invalid slot or number of keys");
+
+async function findKeys(
+  call: SessionCall,
+  slot: number,
+  most: number,
+  write: (reply: RespWriter, keys: readonly string[]) => void,
+): LaterReply {
+  // A key may come twice.
+  const found = new Set<string>();
+  try {
+    for await (const keys of scannedKeys(call)) {
+      for (const key of keys) if (keySlot(key) === slot) found.add(latin1(key));
+      if (found.size >= most) break;
+    }
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    return (reply) => reply.error(error.message);
+  }
+  const keys = [...found].slice(0, most);
+  return (reply) => write(reply, keys);
+}

@@ -1,0 +1,93 @@
+/** CLUSTER NODES, REPLICAS, MYID and MYSHARDID: the members, one a line. */
+import { CommandError } from "../../../store/commands/command.ts";
+import type { ServingMember } from "../../clustering/serving-members.ts";
+import type { SessionCall, SessionCommand } from "../../session-command.ts";
+import { type ClusterFacts, ofMembers } from "./family.ts";
+
+export const nodes: SessionCommand = ofMembers(
+  {
+    name: "nodes",
+    arity: 2,
+    since: "3.0.0",
+    complexity: "O(N) where N is the number of members.",
+    summary: "Returns all members in the form of Redis Cluster, one in each line.",
+  },
+  (reply, all, call) => {
+    // StackExchange.Redis asks every server, and would then use no other database than 0.
+    const { serving, isEnabled } = call.host.clustering;
+    if (call.session.library.startsWith("SE.Redis") && !serving.isLed && !isEnabled) {
+      reply.error("ERR This instance has cluster support disabled");
+      return;
+    }
+    reply.verbatim("txt", linesOf(all, call).join(""));
+  },
+);
+
+const ofReplicas = (facts: ClusterFacts): SessionCommand =>
+  ofMembers({ syntax: "node-id:string", ...facts }, (reply, all, call) => {
+    const id = call.args.word(2);
+    if (!all.some((member) => member.id === id)) {
+      reply.error(`ERR Unknown node ${id}`);
+      return;
+    }
+    const lines = linesOf(all, call).filter((line) => line.split(" ")[3] === id);
+    reply.array(lines.length);
+    for (const line of lines) reply.bulk(line.trimEnd());
+  });
+
+export const replicas: SessionCommand = ofReplicas({
+  ...{ name: "replicas", arity: 3, since: "5.0.0" },
+  complexity: "O(N) where N is the number of members.",
+  summary: "Returns the members that follow the leader with this ID.",
+});
+
+export const slaves: SessionCommand = ofReplicas({
+  ...{ name: "slaves", arity: 3, since: "3.0.0" },
+  complexity: "O(N) where N is the number of members.",
+  summary: "The same as CLUSTER REPLICAS.",
+});
+
+export const myid: SessionCommand = ofMembers(
+  { name: "myid", arity: 2, since: "3.0.0", summary: "Returns the ID of this member." },
+  (reply, all) => reply.bulk(idOfSelf(all)),
+);
+
+export const myshardid: SessionCommand = ofMembers(
+  {
+    ...{ name: "myshardid", arity: 2, since: "7.2.0" },
+    summary: "Returns an ID that the members share that hold the same slots.",
+  },
+  (reply, all, { host }) =>
+    reply.bulk(
+      host.clustering.serving.isLed
+        ? (host.clustering.serving.master(all)?.id ?? "")
+        : idOfSelf(all),
+    ),
+);
+
+function idOfSelf(all: readonly ServingMember[]): string {
+  const self = all.find(({ isSelf }) => isSelf);
+  if (self !== undefined) return self.id;
+  throw new CommandError("ERR clients cannot connect to this node");
+}
+
+function linesOf(all: readonly ServingMember[], { host }: SessionCall): string[] {
+  const { serving } = host.clustering;
+  const shards = serving.shards(all);
+  const leader = serving.isLed ? serving.master(all) : undefined;
+  const epoch = host.strict?.group.status?.term ?? 0;
+  return all.map((member) => {
+    const { id, address, peerPort, isSelf, isUp, since } = member;
+    const isMaster = leader === undefined || member === leader;
+    const flags = [isSelf ? "myself" : "", isMaster ? "master" : "slave", isUp ? "" : "fail"];
+    const ranges = shards
+      .filter(({ members }) => members[0] === member)
+      .map(({ from, to }) => ` ${from}-${to}`);
+    const words = [
+      ...[id, `${address.host}:${address.port}@${peerPort}`, flags.filter(Boolean).join(",")],
+      ...[isMaster ? "-" : leader.id, 0, isSelf ? 0 : Math.floor(since), epoch],
+      isUp ? "connected" : "disconnected",
+    ];
+    return `${words.join(" ")}${ranges.join("")}\n`;
+  });
+}

@@ -1,0 +1,102 @@
+// COMMAND DOCS: what commands do, in a sentence each, and what their arguments are.
+
+import type { RespWriter } from "../../../codec/resp-writer.ts";
+import type { CatalogueRow } from "../../../engine/catalogue.ts";
+import type { KeyRange } from "../../../store/commands/command.ts";
+import { type Argument, parseSyntax } from "../../../store/commands/syntax.ts";
+import { type SessionCommand, subcommand } from "../../session-command.ts";
+import { COMMAND } from "./family.ts";
+
+export const docs: SessionCommand = subcommand(
+  COMMAND,
+  {
+    name: "docs",
+    isForAnyTicket: true,
+    arity: -2,
+    syntax: "[command-name [command-name ...]]",
+    since: "7.0.0",
+    complexity: "O(N) where N is the number of commands.",
+    summary: "Returns the documentation of commands: those named, or all.",
+  },
+  ({ host, args, reply }) => {
+    const rows: CatalogueRow[] = args.length === 2 ? [...host.table.rows()] : [];
+    for (let i = 2; i < args.length; i++) {
+      const row = host.table.get(args.word(i));
+      if (row !== undefined) rows.push(row);
+    }
+    writeDocs(rows, reply);
+  },
+);
+
+function writeDocs(rows: readonly CatalogueRow[], reply: RespWriter): void {
+  reply.map(rows.length);
+  for (const row of rows) {
+    reply.bulk(row.fullName);
+    writeOne(row, reply);
+  }
+}
+
+function writeOne({ facts, subcommands }: CatalogueRow, reply: RespWriter): void {
+  const { syntax = "" } = facts;
+  reply.map(4 + (syntax === "" ? 0 : 1) + (subcommands === undefined ? 0 : 1));
+  reply.bulk("summary");
+  reply.bulk(facts.summary);
+  reply.bulk("since");
+  reply.bulk(facts.since);
+  reply.bulk("group");
+  reply.bulk(facts.group);
+  reply.bulk("complexity");
+  reply.bulk(facts.complexity);
+  if (syntax !== "") {
+    reply.bulk("arguments");
+    writeArguments(parseSyntax(syntax), facts.keys, reply);
+  }
+  if (subcommands === undefined) return;
+  reply.bulk("subcommands");
+  writeDocs([...subcommands.values()], reply);
+}
+
+function writeArguments(all: readonly Argument[], keys: KeyRange, reply: RespWriter): void {
+  reply.array(all.length);
+  for (const argument of all) writeArgument(argument, keys, reply);
+}
+
+/** As Redis 7.2 has it. */
+function writeArgument(argument: Argument, keys: KeyRange, reply: RespWriter): void {
+  const { name, type, token, arguments: parts } = argument;
+  const flags = FLAGS.filter(([flag]) => argument[flag]);
+  // COMMAND INFO has one specification for all keys that it can say the places of.
+  const isSpecified = type === "key" && keys.first !== 0;
+  const given = [parts === undefined, isSpecified, token !== undefined, flags.length > 0];
+  reply.map(2 + given.filter(Boolean).length + (parts === undefined ? 0 : 1));
+  reply.bulk("name");
+  reply.bulk(name);
+  reply.bulk("type");
+  reply.bulk(type);
+  if (parts === undefined) {
+    reply.bulk("display_text");
+    reply.bulk(name);
+  }
+  if (isSpecified) {
+    reply.bulk("key_spec_index");
+    reply.integer(0);
+  }
+  if (token !== undefined) {
+    reply.bulk("token");
+    reply.bulk(token);
+  }
+  if (flags.length > 0) {
+    reply.bulk("flags");
+    reply.set(flags.length);
+    for (const [, flag] of flags) reply.simple(flag);
+  }
+  if (parts === undefined) return;
+  reply.bulk("arguments");
+  writeArguments(parts, keys, reply);
+}
+
+const FLAGS = [
+  ["optional", "optional"],
+  ["multiple", "multiple"],
+  ["repeatsToken", "multiple_token"],
+] as const;

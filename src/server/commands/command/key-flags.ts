@@ -1,0 +1,22 @@
+// What a command does with its keys, in the words of Redis's key specifications.
+
+import type { CatalogueRow } from "../../../engine/catalogue.ts";
+import type { KeyFlag } from "../../../store/commands/command.ts";
+
+/**
+ * The flags of a command's key at `position` among its keys (0 is the first). `options`: the arguments in lower case, where
+ * they are known.
+ */
+export function keyFlagsOf(
+  row: CatalogueRow,
+  position: number,
+  options: readonly string[] = [],
+): readonly string[] {
+  if (row.fullName === "set" && options.includes("get")) return READ_AND_UPDATE;
+  const flags = row.facts.keyFlags ?? [row.write ? UPDATE : READ];
+  return flags[Math.min(position, flags.length - 1)]!;
+}
+
+const READ: readonly KeyFlag[] = ["RO", "access"];
+const UPDATE: readonly KeyFlag[] = ["RW", "update"];
+const READ_AND_UPDATE: readonly KeyFlag[] = ["RW", "access", "update"];

@@ -1,0 +1,41 @@
+// CONFIG GET: the parameters whose names fit one of the patterns.
+
+import { fromLatin1 } from "../../../base/latin1.ts";
+import { Glob } from "../../../store/commands/glob.ts";
+import { type SessionCommand, subcommand } from "../../session-command.ts";
+import { allParameters, CONFIG, findParameter } from "./family.ts";
+
+export const get: SessionCommand = subcommand(
+  CONFIG,
+  {
+    name: "get",
+    dynomite: { isPassedOn: true },
+    arity: -3,
+    syntax: "parameter [parameter ...]",
+    since: "2.0.0",
+    complexity: "O(N) where N is the number of patterns.",
+    summary: "Returns the parameters that match the patterns.",
+  },
+  ({ host, args, reply }) => {
+    const found = new Map<string, string>();
+    for (let i = 2; i < args.length; i++) {
+      const name = args.text(i);
+      if (!/[*?[]/.test(name)) {
+        // Answered under the name as it was asked for.
+        const parameter = findParameter(host, name.toLowerCase());
+        if (parameter !== undefined) found.set(name, parameter.read(host.settings));
+        continue;
+      }
+      const pattern = new Glob(args.bytes(i), true);
+      for (const [each, parameter] of allParameters(host)) {
+        if (!pattern.matches(fromLatin1(each))) continue;
+        found.set(each, parameter.read(host.settings));
+      }
+    }
+    reply.map(found.size);
+    for (const [name, value] of found) {
+      reply.latin1(name);
+      reply.bulk(value);
+    }
+  },
+);

@@ -1,0 +1,99 @@
+// HELLO: chooses RESP 2 or 3, shows the password or a ticket and names the connection, all at once; what most clients send first.
+
+import type { RespWriter } from "../../codec/resp-writer.ts";
+import { REDIS_VERSION } from "../../engine/versions.ts";
+import { CommandError, NO_KEYS } from "../../store/commands/command.ts";
+import { readInteger } from "../../store/commands/parse.ts";
+import { checkClientName } from "../client-name.ts";
+import type { SessionCall, SessionCommand } from "../session-command.ts";
+
+export const hello: SessionCommand = {
+  name: "hello",
+  arity: -1,
+  syntax: "[protover [AUTH username password] [SETNAME clientname]]",
+  flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
+  keys: NO_KEYS,
+  group: "connection",
+  since: "6.0.0",
+  complexity: "O(1)",
+  summary:
+    "Chooses the protocol, 2 or 3; may show the password or a ticket and name the connection.",
+  ofConnection: true,
+  isForAnyTicket: true,
+  redisServer: { way: "local" },
+  run(call) {
+    const { host, session, args } = call;
+    const protocol = args.length > 1 ? readProtocol(call) : session.protocol;
+    const { password, name } = readOptions(call);
+    const welcome = (reply: RespWriter) => {
+      if (name !== undefined) session.name = name;
+      session.protocol = protocol;
+      reply.protocol = protocol;
+      describe(call, reply);
+    };
+    if (password !== 0) {
+      const shown = { user: args.text(password - 1), secret: args.view(password) };
+      return host.access.login(call, shown, welcome);
+    }
+    if (!session.authenticated) throw mustAuthenticate();
+    welcome(call.reply);
+    return undefined;
+  },
+};
+
+function readProtocol({ args }: SessionCall): 2 | 3 {
+  const version = readInteger(
+    args,
+    1,
+    () => new CommandError("ERR Protocol version is not an integer or out of range"),
+  );
+  if (version !== 2n && version !== 3n) {
+    throw new CommandError("NOPROTO unsupported protocol version");
+  }
+  return version === 2n ? 2 : 3;
+}
+
+/** `password`: the argument that is it, 0 for none. */
+function readOptions({ args }: SessionCall): { password: number; name: string | undefined } {
+  let password = 0;
+  let name: string | undefined;
+  for (let i = 2; i < args.length; i++) {
+    const option = args.word(i);
+    const more = args.length - i - 1;
+    if (option === "auth" && more >= 2) {
+      password = i + 2;
+      i += 2;
+    } else if (option === "setname" && more >= 1) {
+      name = args.text(++i);
+      checkClientName(name, "Client names");
+    } else {
+      throw new CommandError(`ERR Syntax error in HELLO option '${args.text(i)}'`);
+    }
+  }
+  return { password, name };
+}
+
+function describe({ host, session }: SessionCall, reply: RespWriter): void {
+  const { isEnabled, role } = host.clustering;
+  reply.map(7);
+  reply.bulk("server");
+  // What every client expects here; INFO says which server it is.
+  reply.bulk("redis");
+  reply.bulk("version");
+  reply.bulk(REDIS_VERSION);
+  reply.bulk("proto");
+  reply.integer(session.protocol);
+  reply.bulk("id");
+  reply.integer(session.facts.id);
+  reply.bulk("mode");
+  reply.bulk(isEnabled ? "cluster" : "standalone");
+  reply.bulk("role");
+  reply.bulk(isEnabled && role?.role === "slave" ? "replica" : "master");
+  reply.bulk("modules");
+  reply.array(0);
+}
+
+const mustAuthenticate = () =>
+  new CommandError(
+    "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time",
+  );

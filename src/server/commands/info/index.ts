@@ -1,0 +1,92 @@
+// INFO: what the node is and does, in sections of lines "name:value".
+
+import type { Arguments } from "../../../store/arguments.ts";
+import { NO_KEYS } from "../../../store/commands/command.ts";
+import type { Session } from "../../session.ts";
+import type { CommandHost, SessionCommand } from "../../session-command.ts";
+import { backend } from "./backend.ts";
+import { clients } from "./clients.ts";
+import { cluster } from "./cluster.ts";
+import { commandstats, errorstats } from "./commandstats.ts";
+import { cpu } from "./cpu.ts";
+import { keyspace } from "./keyspace.ts";
+import { memory } from "./memory.ts";
+import { modules } from "./modules.ts";
+import { persistence } from "./persistence.ts";
+import { replication } from "./replication.ts";
+import { ring } from "./ring.ts";
+import { ringlet } from "./ringlet.ts";
+import type { Section } from "./section.ts";
+import { server } from "./server.ts";
+import { stats } from "./stats.ts";
+
+export const info: SessionCommand = {
+  name: "info",
+  arity: -1,
+  syntax: "[section [section ...]]",
+  flags: ["loading", "stale"],
+  keys: NO_KEYS,
+  group: "server",
+  since: "1.0.0",
+  complexity: "O(N) where N is the number of clients and of commands.",
+  summary: "Returns facts and figures of the node: the sections that are named, or most of them.",
+  dangerous: true,
+  redisServer: { way: "info" },
+  dynomite: { isPassedOn: true },
+  tellsOfAll: (args) => sectionsIn(args).some((name) => OF_ALL_COMMANDS.has(name)),
+  run({ host, session, args, reply }) {
+    reply.verbatim("txt", infoText(host, sectionsIn(args), session));
+  },
+};
+
+const OF_ALL_COMMANDS: ReadonlySet<string> = new Set(["commandstats", "all", "everything"]);
+
+const sectionsIn = (args: Arguments): string[] =>
+  Array.from({ length: args.length - 1 }, (_, index) => args.word(index + 1));
+
+/** The text of the sections named, in the order of the table; none named: the default ones. */
+export function infoText(
+  host: CommandHost,
+  asked: readonly string[] = [],
+  session?: Session,
+): string {
+  const names = new Set(asked.length === 0 ? ["default"] : asked);
+  const all = names.has("all") || names.has("everything");
+  const byDefault = names.has("default");
+  return SECTIONS.filter(
+    (section) => all || (byDefault && section.byDefault) || names.has(section.title.toLowerCase()),
+  )
+    .map((section) => {
+      const lines = section.lines(host, session).map(([name, value]) => `${name}:${value}\r\n`);
+      return `# ${section.title}\r\n${lines.join("")}`;
+    })
+    .join("\r\n");
+}
+
+/** All sections as an object of objects, numbers as numbers: what /info serves as JSON. */
+export function infoSnapshot(host: CommandHost): Record<string, Record<string, string | number>> {
+  return Object.fromEntries(
+    SECTIONS.map((section) => [
+      section.title.toLowerCase(),
+      Object.fromEntries(section.lines(host)),
+    ]),
+  );
+}
+
+const SECTIONS: readonly Section[] = [
+  server,
+  clients,
+  memory,
+  persistence,
+  stats,
+  replication,
+  cpu,
+  modules,
+  commandstats,
+  errorstats,
+  cluster,
+  keyspace,
+  ring,
+  backend,
+  ringlet,
+];

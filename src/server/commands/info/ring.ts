@@ -1,0 +1,74 @@
+// INFO ring: the cluster as this node sees it.
+
+import { formatHostPort } from "../../../base/host-port.ts";
+import type { ClientsRing } from "../../ring-clients.ts";
+import type { Line, Section } from "./section.ts";
+
+export const ring: Section = {
+  title: "Ring",
+  byDefault: true,
+  lines: (host) =>
+    host.ring === undefined
+      ? [["ring_enabled", 0]]
+      : [["ring_enabled", 1], ...ringLines(host.ring.ring)],
+};
+
+/** What there is to say of a node in its cluster. */
+export function ringLines(driver: ClientsRing): readonly Line[] {
+  const { cluster, members, self, distribution, hash } = driver.topology;
+  const ofC = members.filter((member) => driver.version1(member) === "up");
+  const replicas = members.filter(({ datacenter }) => datacenter === self.datacenter);
+  return [
+    ["cluster", cluster],
+    ["datacenter", self.datacenter],
+    ["rack", self.rack],
+    ["tokens", self.tokens.length],
+    ["hash", hash],
+    ["distribution", distribution],
+    ["replicas_per_datacenter", new Set(replicas.map(({ rack }) => rack)).size],
+    ["members", members.length],
+    ["members_up", members.filter((member) => driver.isUp(member)).length + ofC.length],
+    ["members_of_c_engine", ofC.length],
+    ["members_readable", members.filter((member) => driver.isReadable(member)).length],
+    ["fenced", driver.isFenced ? 1 : 0],
+    ["coordinating", driver.refusal === undefined ? 1 : 0],
+    ["epoch", driver.epoch],
+    ...hintLines(driver),
+    ...capabilityLines(driver),
+  ];
+}
+
+/** What the link with each member has agreed on. */
+function capabilityLines(driver: ClientsRing): Line[] {
+  const { members, self } = driver.topology;
+  return members.flatMap((member): Line[] => {
+    if (member === self || !driver.isUp(member)) return [];
+    const agreed = driver.capabilities
+      .with(member)
+      .map(({ name, text }) => `${escaped(name)}=${escaped(text)}`);
+    const facts = [`member=${formatHostPort(member.address)}`, ...agreed];
+    return [[`capabilities_with_${member.index}`, facts.join(",")]];
+  });
+}
+
+/** What would end a name, a value or the line is written as in an address of the web. */
+const escaped = (text: string): string => text.replace(/[%,=\s\p{Cc}]/gu, encodeURIComponent);
+
+/** The writes that are kept for members that cannot take them: all, and a line for each member that some wait for. */
+function hintLines({ hints, topology }: ClientsRing): Line[] {
+  const { kept, delivered, dropped } = hints.counts;
+  const waiting = topology.members.map((member) => ({ member, ...hints.waiting(member.index) }));
+  const droppedAll = Object.values(dropped).reduce((sum, count) => sum + count, 0);
+  return [
+    ["hints_waiting", waiting.reduce((sum, each) => sum + each.hints, 0)],
+    ["hints_bytes", waiting.reduce((sum, { bytes }) => sum + bytes, 0)],
+    ["hints_kept", kept],
+    ["hints_delivered", delivered],
+    ["hints_dropped", droppedAll],
+    ...waiting.flatMap(({ member, hints, bytes, since }): Line[] => {
+      if (since === undefined) return [];
+      const facts = `member=${formatHostPort(member.address)},hints=${hints},bytes=${bytes}`;
+      return [[`hints_for_${member.index}`, `${facts},since=${Math.floor(since / 1000)}`]];
+    }),
+  ];
+}

@@ -1,0 +1,25 @@
+import type { RespWriter } from "../../../codec/resp-writer.ts";
+import type { SubscriptionKind } from "../../../ring/messages/audience.ts";
+import type { Subscriber } from "../../messages/subscriber.ts";
+
+/** Tells a client that it has subscribed to something, or does so no more, and how many such subscriptions it has now. */
+export function tellSubscription(
+  reply: RespWriter,
+  subscriber: Subscriber | undefined,
+  about: {
+    /** The command in lower case. */
+    readonly said: string;
+    readonly kind: SubscriptionKind;
+    /** Undefined: there was none. */
+    readonly name: Uint8Array | undefined;
+  },
+): void {
+  reply.push(3);
+  reply.latin1(about.said);
+  if (about.name === undefined) reply.null();
+  else reply.bulk(about.name);
+  const { channel, pattern, shard } = subscriber?.names ?? NOTHING;
+  reply.integer(about.kind === "shard" ? shard.size : channel.size + pattern.size);
+}
+
+const NOTHING = { channel: { size: 0 }, pattern: { size: 0 }, shard: { size: 0 } };

@@ -1,0 +1,92 @@
+// PUBSUB: what clients have subscribed to.
+
+import { fromLatin1 } from "../../../base/latin1.ts";
+import type { SubscriptionKind } from "../../../ring/messages/audience.ts";
+import { Glob } from "../../../store/commands/glob.ts";
+import {
+  container,
+  type SessionCall,
+  type SessionCommand,
+  subcommand,
+} from "../../session-command.ts";
+
+const FAMILY = { group: "pubsub", flags: ["pubsub", "loading", "stale"] } as const;
+
+export const pubsub: SessionCommand = container(
+  {
+    name: "pubsub",
+    group: "pubsub",
+    since: "2.8.0",
+    summary: "Tells what clients have subscribed to.",
+  },
+  [
+    namesOf("channel", {
+      name: "channels",
+      since: "2.8.0",
+      summary:
+        "Returns the channels that somebody has subscribed to: all, or those that fit a pattern.",
+    }),
+    subcommand(
+      FAMILY,
+      {
+        name: "numpat",
+        arity: 2,
+        since: "2.8.0",
+        summary: "Returns how many patterns clients have subscribed to.",
+      },
+      (call) => {
+        call.reply.integer(countsFor(call, "pattern").size);
+      },
+    ),
+    countsOf("channel", {
+      name: "numsub",
+      syntax: "[channel [channel ...]]",
+      since: "2.8.0",
+      summary: "Returns how many clients have subscribed to each of some channels.",
+    }),
+    namesOf("shard", {
+      name: "shardchannels",
+      since: "7.0.0",
+      summary: "The same as CHANNELS for channels of SSUBSCRIBE.",
+    }),
+    countsOf("shard", {
+      name: "shardnumsub",
+      syntax: "[shardchannel [shardchannel ...]]",
+      since: "7.0.0",
+      summary: "The same as NUMSUB for channels of SSUBSCRIBE.",
+    }),
+  ],
+);
+
+type Facts = Pick<SessionCommand, "name" | "syntax" | "since" | "summary">;
+
+const countsFor = ({ host, session }: SessionCall, kind: SubscriptionKind) =>
+  host.channels.counts(kind, host.clustering.shares.scopeOf(session));
+
+function namesOf(kind: SubscriptionKind, facts: Omit<Facts, "syntax">): SessionCommand {
+  const complexity = "O(N), N being the number of channels";
+  return subcommand(FAMILY, { ...facts, arity: -2, syntax: "[pattern]", complexity }, (call) => {
+    const { args, reply } = call;
+    const names = [...countsFor(call, kind).keys()].map(fromLatin1);
+    const pattern = args.length > 2 ? new Glob(args.bytes(2)) : undefined;
+    const found = pattern === undefined ? names : names.filter((name) => pattern.matches(name));
+    reply.array(found.length);
+    for (const name of found) reply.bulk(name);
+  });
+}
+
+function countsOf(kind: SubscriptionKind, facts: Facts): SessionCommand {
+  const complexity = "O(N), N being the number of channels that are asked about";
+  return subcommand(
+    FAMILY,
+    { ...facts, arity: -2, complexity },
+    ({ host, session, args, reply }) => {
+      const scope = host.clustering.shares.scopeOf(session);
+      reply.array((args.length - 2) * 2);
+      for (let i = 2; i < args.length; i++) {
+        reply.bulk(args.view(i));
+        reply.integer(host.channels.count(kind, args.text(i), scope));
+      }
+    },
+  );
+}

@@ -1,0 +1,55 @@
+// SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE: the client is sent what others publish from now on.
+
+import type { SubscriptionKind } from "../../../ring/messages/audience.ts";
+import { NO_KEYS } from "../../../store/commands/command.ts";
+import { mayHear, Subscriber } from "../../messages/subscriber.ts";
+import type { SessionCommand } from "../../session-command.ts";
+import { tellSubscription } from "./confirmation.ts";
+
+export const subscribe = subscribing("channel", {
+  name: "subscribe",
+  syntax: "channel [channel ...]",
+  since: "2.0.0",
+  summary: "Sends this connection the messages of channels.",
+});
+
+export const psubscribe = subscribing("pattern", {
+  name: "psubscribe",
+  syntax: "pattern [pattern ...]",
+  since: "2.0.0",
+  summary: "Sends this connection the messages of all channels whose names fit a pattern.",
+});
+
+export const ssubscribe = subscribing("shard", {
+  name: "ssubscribe",
+  syntax: "shardchannel [shardchannel ...]",
+  since: "7.0.0",
+  summary: "The same as SUBSCRIBE for channels of their own, which SPUBLISH publishes to.",
+});
+
+function subscribing(
+  kind: SubscriptionKind,
+  facts: Pick<SessionCommand, "name" | "syntax" | "since" | "summary">,
+): SessionCommand {
+  return {
+    ...facts,
+    arity: -2,
+    flags: ["pubsub", "noscript", "loading", "stale"],
+    keys: NO_KEYS,
+    group: "pubsub",
+    complexity: "O(N), N being the number of channels",
+    ofConnection: true,
+    isAllowed({ read }, args) {
+      const names = Array.from({ length: args.length - 1 }, (_, i) => args.text(i + 1));
+      return names.every((name) => mayHear(read, kind, name));
+    },
+    run({ host, session, args, reply }) {
+      session.subscriber ??= new Subscriber(host.clients.get(session.facts.id)!, host.channels);
+      for (let i = 1; i < args.length; i++) {
+        host.channels.subscribe(session.subscriber, kind, args.text(i));
+        tellSubscription(reply, session.subscriber, { said: facts.name, kind, name: args.view(i) });
+      }
+      session.noteSubscriptions();
+    },
+  };
+}

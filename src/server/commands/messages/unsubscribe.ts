@@ -1,0 +1,56 @@
+// UNSUBSCRIBE, PUNSUBSCRIBE, SUNSUBSCRIBE: the client hears no more of some channels or patterns, or of all.
+
+import { fromLatin1 } from "../../../base/latin1.ts";
+import type { SubscriptionKind } from "../../../ring/messages/audience.ts";
+import { NO_KEYS } from "../../../store/commands/command.ts";
+import type { SessionCommand } from "../../session-command.ts";
+import { tellSubscription } from "./confirmation.ts";
+
+export const unsubscribe = unsubscribing("channel", {
+  name: "unsubscribe",
+  syntax: "[channel [channel ...]]",
+  since: "2.0.0",
+  summary: "Ends SUBSCRIBE for some channels, or for all.",
+});
+
+export const punsubscribe = unsubscribing("pattern", {
+  name: "punsubscribe",
+  syntax: "[pattern [pattern ...]]",
+  since: "2.0.0",
+  summary: "Ends PSUBSCRIBE for some patterns, or for all.",
+});
+
+export const sunsubscribe = unsubscribing("shard", {
+  name: "sunsubscribe",
+  syntax: "[shardchannel [shardchannel ...]]",
+  since: "7.0.0",
+  summary: "Ends SSUBSCRIBE for some channels, or for all.",
+});
+
+function unsubscribing(
+  kind: SubscriptionKind,
+  facts: Pick<SessionCommand, "name" | "syntax" | "since" | "summary">,
+): SessionCommand {
+  const said = facts.name;
+  return {
+    ...facts,
+    arity: -1,
+    flags: ["pubsub", "noscript", "loading", "stale"],
+    keys: NO_KEYS,
+    group: "pubsub",
+    complexity: "O(N), N being the number of channels",
+    ofConnection: true,
+    isForAnyTicket: true,
+    run({ host, session, args, reply }) {
+      const { subscriber } = session;
+      const given = Array.from({ length: args.length - 1 }, (_, i) => args.text(i + 1));
+      const names = given.length === 0 ? [...(subscriber?.names[kind] ?? [])] : given;
+      for (const name of names) {
+        if (subscriber !== undefined) host.channels.unsubscribe(subscriber, kind, name);
+        tellSubscription(reply, subscriber, { said, kind, name: fromLatin1(name) });
+      }
+      if (names.length === 0) tellSubscription(reply, subscriber, { said, kind, name: undefined });
+      session.noteSubscriptions();
+    },
+  };
+}

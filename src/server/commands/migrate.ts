@@ -1,0 +1,85 @@
+// MIGRATE host port <key | ""> destination-db timeout [COPY] [REPLACE] [AUTH password | AUTH2 username password] [KEYS key [key …]]
+
+import type { LaterReply } from "../../engine/feeder.ts";
+import type { Arguments } from "../../store/arguments.ts";
+import { CommandError, syntaxError } from "../../store/commands/command.ts";
+import { readInteger } from "../../store/commands/parse.ts";
+import type { Migrate, Migration } from "../migration.ts";
+import type { SessionCommand } from "../session-command.ts";
+
+const DEFAULT_TIMEOUT_MS = 1000;
+const LONGEST_MS = 2 ** 31 - 1;
+
+export const migrate: SessionCommand = {
+  name: "migrate",
+  arity: -6,
+  syntax:
+    'host port <key | ""> destination-db timeout [COPY] [REPLACE] [AUTH password | AUTH2 username password] [KEYS key [key ...]]',
+  flags: ["write", "movablekeys"],
+  keys: { first: 3, last: 3, step: 1 },
+  group: "generic",
+  since: "2.6.0",
+  complexity: "O(N), N being the bytes of the values",
+  summary:
+    "Moves keys to another node or Redis server, which has them before they are removed here.",
+  dangerous: true,
+  redisServer: {
+    notInRing: {
+      because:
+        "it would take keys from one server, and the others would bring them back. Read keys with DUMP, write them with RESTORE, and delete them with DEL",
+    },
+  },
+  // It connects to any address, with the rights of the node.
+  isAllowed: () => false,
+  run({ host, session, args, inTransaction }) {
+    const migration = readMigration(args, session.database);
+    if (inTransaction) {
+      throw new CommandError("ERR MIGRATE cannot be part of a transaction; nothing was moved");
+    }
+    if (host.migrate === undefined) {
+      throw new CommandError(
+        "ERR this node cannot connect to others by itself: the runtime that it is in does without; nothing was moved",
+      );
+    }
+    return answer(host.migrate(migration));
+  },
+};
+
+async function answer(moved: ReturnType<Migrate>): LaterReply {
+  const text = await moved;
+  return (reply) => {
+    if (/^[A-Z]+ /.test(text)) reply.error(text);
+    else reply.simple(text);
+  };
+}
+
+function readMigration(args: Arguments, database: number): Migration {
+  let [copies, replaces] = [false, false];
+  let password: Uint8Array[] = [];
+  let keys = [args.bytes(3)];
+  for (let at = 6; at < args.length; at++) {
+    const word = args.word(at);
+    const left = args.length - 1 - at;
+    if (word === "copy") copies = true;
+    else if (word === "replace") replaces = true;
+    else if (word === "auth" && left >= 1) password = [args.bytes(++at)];
+    else if (word === "auth2" && left >= 2) password = [args.bytes(++at), args.bytes(++at)];
+    else if (word === "keys") {
+      if (args.size(3) !== 0) {
+        throw new CommandError(
+          "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string",
+        );
+      }
+      keys = Array.from({ length: left }, (_, index) => args.bytes(at + 1 + index));
+      break;
+    } else throw syntaxError();
+  }
+  const timeout = Number(readInteger(args, 5));
+  const toDatabase = Number(readInteger(args, 4));
+  const port = Number(readInteger(args, 2));
+  if (port < 1 || port > 65_535) throw new CommandError("ERR Invalid TCP port specified");
+  return {
+    ...{ to: { host: args.text(1), port }, toDatabase, database, keys, copies, replaces, password },
+    timeoutMs: timeout <= 0 ? DEFAULT_TIMEOUT_MS : Math.min(timeout, LONGEST_MS),
+  };
+}

@@ -1,0 +1,25 @@
+// MONITOR: the client sees every command that comes to the node, until it closes its connection or sends RESET.
+
+import { NO_KEYS } from "../../store/commands/command.ts";
+import { OF_SERVERS } from "../../store/commands/other-engines.ts";
+import type { SessionCommand } from "../session-command.ts";
+
+export const monitor: SessionCommand = {
+  name: "monitor",
+  arity: 1,
+  flags: ["admin", "noscript", "loading", "stale"],
+  keys: NO_KEYS,
+  group: "server",
+  since: "1.0.0",
+  complexity: "O(1)",
+  summary: "Shows every command that comes to the node.",
+  ofConnection: true,
+  redisServer: {
+    way: "stream",
+    notInRing: { because: `a server sees what the nodes make of commands. ${OF_SERVERS}` },
+  },
+  run({ host, session, reply }) {
+    reply.ok();
+    host.monitors.join(session);
+  },
+};

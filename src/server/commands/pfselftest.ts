@@ -1,0 +1,44 @@
+// PFSELFTEST: whether HyperLogLogs count right, sparse and dense ones.
+
+import { CommandError, NO_KEYS } from "../../store/commands/command.ts";
+import { countOf, Sketch } from "../../store/commands/hyperloglog/sketch.ts";
+import type { SessionCommand } from "../session-command.ts";
+
+/** Elements that are added: some milliseconds. */
+const ELEMENTS = 10_000;
+/** Six times the standard error, 1.04 / sqrt(16384). */
+const MOST_OFF = 0.049;
+const ALWAYS_SPARSE = Number.POSITIVE_INFINITY;
+
+export const pfselftest: SessionCommand = {
+  name: "pfselftest",
+  arity: 1,
+  flags: ["admin"],
+  keys: NO_KEYS,
+  group: "hyperloglog",
+  since: "2.8.9",
+  complexity: "O(1)",
+  summary: "Tests how this node estimates with HyperLogLogs.",
+  run({ host, reply }) {
+    const [sparse, dense] = [
+      new Sketch(undefined, ALWAYS_SPARSE),
+      new Sketch(undefined, ALWAYS_SPARSE),
+    ];
+    dense.makeDense();
+    const element = host.runtime.randomBytes(16);
+    const data = new DataView(element.buffer, element.byteOffset);
+    for (let i = 1; i <= ELEMENTS; i++) {
+      data.setUint32(0, i);
+      dense.add(element);
+      if (i <= ELEMENTS / 10) sparse.add(element);
+      if (i === ELEMENTS / 10 && countOf(sparse.registers()) !== countOf(dense.registers())) {
+        throw new CommandError("TESTFAILED a sparse and a dense one with the same elements differ");
+      }
+    }
+    const count = countOf(dense.registers());
+    if (Math.abs(count / ELEMENTS - 1) > MOST_OFF) {
+      throw new CommandError(`TESTFAILED ${ELEMENTS} elements are estimated as ${count}`);
+    }
+    reply.ok();
+  },
+};

@@ -1,0 +1,44 @@
+/** READONLY, READWRITE and ASKING: what clients of Redis Cluster say of their connections. */
+import { NO_KEYS } from "../../store/commands/command.ts";
+import type { ReadsFrom } from "../session.ts";
+import type { SessionCommand } from "../session-command.ts";
+import { requireCluster } from "./cluster/family.ts";
+
+const ofConnection = (name: string, summary: string, reads?: ReadsFrom): SessionCommand => ({
+  name,
+  arity: 1,
+  flags: ["loading", "stale", "fast"],
+  keys: NO_KEYS,
+  group: "server",
+  since: "3.0.0",
+  complexity: "O(1)",
+  summary,
+  ofConnection: true,
+  isForAnyTicket: true,
+  redisServer: { isLocalInRing: true },
+  run(call) {
+    requireCluster(call);
+    const { host, session, reply } = call;
+    if (reads !== undefined) session.reads = reads;
+    host.clustering.redirects?.note(session);
+    reply.ok();
+    return undefined;
+  },
+});
+
+export const readonly: SessionCommand = ofConnection(
+  "readonly",
+  "Has strict databases answer reads of this connection from the state of this member, which may be older.",
+  "here",
+);
+
+export const readwrite: SessionCommand = ofConnection(
+  "readwrite",
+  "Has reads of this connection return the newest value again.",
+  "newest",
+);
+
+export const asking: SessionCommand = ofConnection(
+  "asking",
+  "Does nothing: no key is ever on its way to another member.",
+);

@@ -1,0 +1,43 @@
+// RESET: the session as it was when the client connected, but for the library that CLIENT SETINFO told.
+
+import { NO_KEYS } from "../../store/commands/command.ts";
+import { defaultLevels } from "../default-levels.ts";
+import type { SessionCommand } from "../session-command.ts";
+import { setReplies } from "./client/reply.ts";
+import { setLevels } from "./ringlet/consistency.ts";
+
+export const reset: SessionCommand = {
+  name: "reset",
+  arity: 1,
+  flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
+  keys: NO_KEYS,
+  group: "connection",
+  since: "6.2.0",
+  complexity: "O(1)",
+  summary: "Resets the connection to its initial state.",
+  ofConnection: true,
+  isForAnyTicket: true,
+  isRunInMulti: true,
+  redisServer: { way: "local" },
+  run(call) {
+    const { host, session, reply } = call;
+    session.endTransaction();
+    session.subscriber?.keepOnly(undefined);
+    host.monitors.leave(session);
+    session.writeSeries = undefined;
+    session.strictSeries = undefined;
+    session.database = 0;
+    session.protocol = 2;
+    session.name = "";
+    session.noEvict = false;
+    session.noTouch = false;
+    session.reads = "newest";
+    session.knowsMoved = false;
+    session.isMoved = false;
+    setLevels(call, defaultLevels(host.settings));
+    setReplies(session, "on");
+    if (host.access.isOpen) session.admit(undefined);
+    else session.dismiss();
+    reply.simple("RESET");
+  },
+};

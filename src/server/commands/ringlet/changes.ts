@@ -1,0 +1,101 @@
+// RINGLET CHANGES: has this connection told what becomes of keys, as pushes of RESP 3.
+
+import { RingletError } from "../../../base/errors.ts";
+import { latin1 } from "../../../base/latin1.ts";
+import type { LaterReply } from "../../../engine/feeder.ts";
+import type { Cover } from "../../../ring/changes/relay.ts";
+import { CommandError } from "../../../store/commands/command.ts";
+import { type ChangesWish, endsFollowing, readWish } from "../../pushes/changes-wish.ts";
+import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
+import { RINGLET } from "./family.ts";
+
+export const changes: SessionCommand = subcommand(
+  RINGLET,
+  {
+    name: "changes",
+    ofConnection: true,
+    isAllowed: ({ read }, args) => {
+      if (endsFollowing(args)) return true;
+      const { keys, prefixes } = readWish(args, 0).followed;
+      return (
+        keys.every((key) => read.has(latin1(key))) &&
+        prefixes.every((prefix) => read.hasAllFrom(latin1(prefix)))
+      );
+    },
+    arity: -3,
+    syntax:
+      "<OFF | [FROM position] [VALUES] <PREFIX prefix | KEY key> [<PREFIX prefix | KEY key> ...]>",
+    since: "1.0.0",
+    flags: ["noscript", "loading", "stale"],
+    summary: "Tells this connection of changes of keys, and returns the position. OFF ends it.",
+  },
+  (call) => {
+    const { session, args, reply } = call;
+    if (endsFollowing(args)) {
+      session.follow(undefined);
+      reply.ok();
+      return undefined;
+    }
+    requireAbility(call);
+    const wish = readWish(args, session.database);
+    // Every member has all that is strict.
+    const cover = strictFor(call) === undefined ? call.host.changes.cover(wish) : undefined;
+    if (cover !== undefined) return beginWhenCovered(call, wish, cover);
+    reply.bulk(begin(call, wish));
+    return undefined;
+  },
+);
+
+type Asking = Pick<SessionCall, "host" | "session">;
+
+/** The changes of strict databases, where the client has selected one. */
+const strictFor = ({ host: { strict }, session }: Asking) =>
+  strict?.covers(session.database) === true ? strict.changes : undefined;
+
+/** Follows changes for the client; the position, behind which what has changed comes. */
+function begin(asking: Asking, wish: ChangesWish, cover?: Cover): string {
+  const { host, session } = asking;
+  const client = host.clients.get(session.facts.id)!;
+  const following = host.changes.begin(client, wish, { cover, strict: strictFor(asking) });
+  session.follow(following);
+  // Behind this reply.
+  host.runtime.endOfTurn(() => following.goOn());
+  return following.position;
+}
+
+/** The same where other members have to tell of some keys. */
+async function beginWhenCovered(
+  { host, session }: Asking,
+  wish: ChangesWish,
+  covered: Promise<Cover>,
+): LaterReply {
+  let cover: Cover;
+  try {
+    cover = await covered;
+  } catch (error) {
+    if (!(error instanceof RingletError)) throw error;
+    return (reply) => reply.error(`TRYAGAIN nothing is followed: ${error.message}`);
+  }
+  if (host.clients.get(session.facts.id) === undefined) {
+    cover.release();
+    return () => {};
+  }
+  return (reply) => reply.bulk(begin({ host, session }, wish, cover));
+}
+
+/** Throws where this connection, or this node, can tell nobody of changes. */
+function requireAbility({ host, session, inTransaction }: SessionCall): void {
+  if (inTransaction) {
+    throw new CommandError("ERR RINGLET CHANGES is not possible in a transaction");
+  }
+  if (host.backend !== undefined) {
+    throw new CommandError(
+      "NOCHANGES the data is in the server behind this node, which does not tell the node what changes: nothing is followed",
+    );
+  }
+  if (session.protocol !== 3) {
+    throw new CommandError(
+      "NOPROTO changes come as pushes of protocol 3: send HELLO 3 first; nothing is followed",
+    );
+  }
+}

@@ -1,0 +1,141 @@
+// RINGLET COLLECTION FOLLOW|READ|PROPOSE|LEAVE: a collection for a program that runs its machine itself (node/remote-group.ts).
+//
+//   FOLLOW name number kind type [origin index term] [GROUP group]
+//                                                      pushes of ringlet:group tell its state and all that is done; `number` is in front
+//   READ name id                                       a push tells how far all lies that was answered anywhere before
+//   PROPOSE name session since first command …         has commands done, each once however often it comes; a push tells their answers
+//   LEAVE name
+
+import { RingletError } from "../../../base/errors.ts";
+import { GroupDefinition } from "../../../group/definition.ts";
+import { GroupError } from "../../../group/error.ts";
+import type { Followed } from "../../../group/guests/guest.ts";
+import type { Arguments } from "../../../store/arguments.ts";
+import { CommandError, notAnInteger, syntaxError } from "../../../store/commands/command.ts";
+import { readInteger } from "../../../store/commands/parse.ts";
+import { FollowedMachines } from "../../pushes/followed-machines.ts";
+import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
+import { RINGLET, whenGroupsCome } from "./family.ts";
+
+/** `key`: the collection's name as a key, as tickets name it. */
+type Action = (call: SessionCall, key: string) => void;
+
+const ACTIONS: Readonly<Record<string, Action>> = { follow, read, propose, leave };
+
+export const collection: SessionCommand = subcommand(
+  RINGLET,
+  {
+    name: "collection",
+    ofConnection: true,
+    // A collection counts as a key of its name.
+    isAllowed: ({ read, write }, args) =>
+      (args.word(2) === "propose" ? write : read).has(args.text(3)),
+    arity: -4,
+    syntax:
+      "<FOLLOW name number kind type [origin index term] [GROUP group] | READ name id | PROPOSE name session since first command [command ...] | LEAVE name>",
+    since: "1.0.0",
+    summary: "Follows and changes a collection over this connection. Used by ringlet/web.",
+  },
+  (call) => {
+    const { args, reply, inTransaction } = call;
+    if (inTransaction) {
+      throw new CommandError("ERR RINGLET COLLECTION is not possible in a transaction");
+    }
+    const later = whenGroupsCome(call);
+    if (later !== undefined) return later;
+    const action = Object.hasOwn(ACTIONS, args.word(2)) ? ACTIONS[args.word(2)] : undefined;
+    if (action === undefined) throw syntaxError();
+    try {
+      action(call, args.text(3));
+    } catch (error) {
+      if (error instanceof RingletError) throw new CommandError(`${error.code} ${error.message}`);
+      throw error;
+    }
+    reply.ok();
+    return undefined;
+  },
+);
+
+function follow({ host, session, args }: SessionCall, key: string): void {
+  const hasGroup = args.length > 8 && args.word(args.length - 2) === "group";
+  const length = hasGroup ? args.length - 2 : args.length;
+  if (length !== 7 && length !== 10) throw syntaxError();
+  if (session.protocol !== 3) {
+    throw new CommandError("ERR collections come as pushes, which need HELLO 3 first");
+  }
+  const client = host.clients.get(session.facts.id);
+  if (host.groups === undefined || host.backend !== undefined || client === undefined) {
+    throw new CommandError("ERR this node has no collections for clients");
+  }
+  const number = countAt(args, 4);
+  const wanted = { name: textAt(args, 3), kind: textAt(args, 5), type: textAt(args, 6) };
+  // The group keeps what is made for ever: who may only read makes nothing.
+  const mayMake = session.ticket?.grant.write.has(key) ?? true;
+  const from = length === 7 ? undefined : followedAt(args, 7);
+  const group = hasGroup ? groupAt(args, args.length - 1) : undefined;
+  if (group !== undefined && !mayMake && host.groups.definitionOf(group.name) === undefined) {
+    throw new GroupError("GROUP_OFFLINE", "nobody who may write has opened the group yet");
+  }
+  const guests = host.groups.guestsOf(group);
+  session.followed ??= new FollowedMachines(client);
+  session.followed.follow(key, number, (sink) => guests.join({ wanted, mayMake, from, sink }));
+}
+
+function read({ session, args }: SessionCall, key: string): void {
+  if (args.length !== 5) throw syntaxError();
+  followedBy(session).guestOf(key).read(countAt(args, 4));
+}
+
+function propose({ session, args }: SessionCall, key: string): void {
+  if (args.length < 8) throw syntaxError();
+  const [writes, since, first] = [readInteger(args, 4), countAt(args, 5), countAt(args, 6)];
+  if (writes < 0n || first === 0 || first > MAX_FIRST) throw notAnInteger();
+  const commands = Array.from({ length: args.length - 7 }, (_, at) => args.bytes(7 + at));
+  followedBy(session).guestOf(key).propose(writes, since, first, commands);
+}
+
+function leave({ session, args }: SessionCall, key: string): void {
+  if (args.length !== 4) throw syntaxError();
+  session.followed?.leave(key);
+}
+
+/** Numbers of commands count on from here, and must stay exact: they are in the state of the group. */
+const MAX_FIRST = 2 ** 52;
+
+const followedBy = ({ followed }: SessionCall["session"]): FollowedMachines => {
+  if (followed !== undefined) return followed;
+  throw new CommandError("GROUP_CLOSED this client follows nothing; nothing was done");
+};
+
+const followedAt = (args: Arguments, at: number): Followed => ({
+  origin: textAt(args, at),
+  at: { index: countAt(args, at + 1), term: countAt(args, at + 2) },
+});
+
+/** A group by its full name. */
+function groupAt(args: Arguments, at: number): GroupDefinition {
+  const group = GroupDefinition.of(textAt(args, at));
+  if (group !== undefined) return group;
+  throw new CommandError("ERR this is no full name of a group; nothing was opened");
+}
+
+/** An integer from 0 on that a number holds exactly. */
+function countAt(args: Arguments, at: number): number {
+  const value = Number(readInteger(args, at));
+  if (!Number.isSafeInteger(value) || value < 0) throw notAnInteger();
+  return value;
+}
+
+/** Longest name, kind or type, in bytes. */
+const MAX_TEXT_BYTES = 1024;
+
+function textAt(args: Arguments, at: number): string {
+  if (args.size(at) > MAX_TEXT_BYTES) {
+    throw new CommandError(`ERR names and types have up to ${MAX_TEXT_BYTES} bytes`);
+  }
+  try {
+    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(args.bytes(at));
+  } catch {
+    throw new CommandError("ERR names and types are text in UTF-8");
+  }
+}

@@ -1,0 +1,77 @@
+// RINGLET CONSISTENCY: how many replicas the reads and writes of this connection hear.
+
+import { type ConsistencyLevel, LEVELS, parseLevel } from "../../../ring/quorum/levels.ts";
+import { CommandError, syntaxError } from "../../../store/commands/command.ts";
+import { defaultLevels } from "../../default-levels.ts";
+import type { ReadsFrom, SessionLevels } from "../../session.ts";
+import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
+import { RINGLET } from "./family.ts";
+
+export const consistency: SessionCommand = subcommand(
+  RINGLET,
+  {
+    name: "consistency",
+    isForAnyTicket: true,
+    arity: -2,
+    syntax: "[level [level] | READ level | WRITE level]",
+    since: "1.0.0",
+    summary: "Sets the levels of this connection for reads and writes, or returns them.",
+    ofConnection: true,
+  },
+  (call) => {
+    const { host, session, args, reply } = call;
+    const before = session.levels ?? defaultLevels(host.settings);
+    if (args.length > 2) {
+      const levels = readLevels(call, before);
+      setLevels(call, levels);
+      session.reads = READS[levels.read];
+      reply.ok();
+      return;
+    }
+    reply.map(2);
+    reply.bulk("read");
+    reply.bulk(before.read);
+    reply.bulk("write");
+    reply.bulk(before.write);
+  },
+);
+
+/** How strict databases read at each level. */
+const READS: Readonly<Record<ConsistencyLevel, ReadsFrom>> = {
+  DC_ONE: "here",
+  DC_QUORUM: "newest",
+  DC_SAFE_QUORUM: "logged",
+  DC_EACH_SAFE_QUORUM: "logged",
+};
+
+/** Has the client's reads and writes hear so many replicas; on a node that is alone, its own answer meets every level. */
+export function setLevels({ host, session }: SessionCall, levels: SessionLevels): void {
+  if (host.ring === undefined) session.levels = levels;
+  else session.setLevels(levels);
+}
+
+function readLevels(call: SessionCall, before: SessionLevels): SessionLevels {
+  const { args } = call;
+  if (args.length === 3) {
+    const level = readLevel(call, 2);
+    return { read: level, write: level };
+  }
+  if (args.length !== 4) throw syntaxError();
+  switch (args.word(2)) {
+    case "read":
+      return { ...before, read: readLevel(call, 3) };
+    case "write":
+      return { ...before, write: readLevel(call, 3) };
+    default:
+      return { read: readLevel(call, 2), write: readLevel(call, 3) };
+  }
+}
+
+/** An argument that names a level. */
+export function readLevel({ args }: SessionCall, index: number): ConsistencyLevel {
+  const level = parseLevel(args.word(index));
+  if (level !== undefined) return level;
+  throw new CommandError(
+    `ERR no consistency level has that name: use one of ${LEVELS.join(", ")}; nothing was changed`,
+  );
+}

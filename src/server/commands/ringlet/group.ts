@@ -1,0 +1,121 @@
+// RINGLET GROUP STATUS|ADD|REMOVE|LEAD|RECOVER: who decides in a group, and what an operator changes about it.
+
+import { RingletError } from "../../../base/errors.ts";
+import type { LaterReply } from "../../../engine/feeder.ts";
+import { DEFAULT_GROUP, STRICT_GROUP } from "../../../group/default-group.ts";
+import type { Management } from "../../../group/operator.ts";
+import type { GroupMember, GroupRole, Votes } from "../../../group/status.ts";
+import { CommandError, syntaxError } from "../../../store/commands/command.ts";
+import { type CommandHost, type SessionCommand, subcommand } from "../../session-command.ts";
+import type { StrictGroup } from "../../strict-group.ts";
+import { RINGLET, whenGroupsCome } from "./family.ts";
+
+type Agreeing = Pick<StrictGroup, "status" | "hindrance" | "manage" | "recover">;
+
+const ACTIONS: readonly string[] = ["add", "remove", "lead"] satisfies readonly Management[];
+
+export const group: SessionCommand = subcommand(
+  RINGLET,
+  {
+    name: "group",
+    arity: -3,
+    syntax:
+      "<STATUS [group] | RECOVER [group [ACCEPT-DATA-LOSS]] | ADD member [group] | REMOVE member [group] | LEAD member [group]>",
+    since: "1.0.0",
+    flags: ["admin", "noscript", "loading", "stale"],
+    summary:
+      "STATUS shows the voters and the leader. ADD, REMOVE and LEAD change them. RECOVER lets this node decide alone.",
+  },
+  (call) => {
+    const { host, args, reply, inTransaction } = call;
+    if (inTransaction) {
+      throw new CommandError("ERR RINGLET GROUP is not possible in a transaction");
+    }
+    const later = whenGroupsCome(call);
+    if (later !== undefined) return later;
+    const action = args.word(2);
+    const isChange = ACTIONS.includes(action);
+    const nameAt = isChange ? 4 : 3;
+    const most = nameAt + (action === "recover" ? 2 : 1);
+    if (args.length > most || args.length < nameAt) throw syntaxError();
+    const name = args.length > nameAt ? args.text(nameAt) : DEFAULT_GROUP;
+    // Where there are strict databases, no program has a group of their name.
+    const strict = name === STRICT_GROUP ? host.strict?.group : undefined;
+    const found = strict ?? host.groups?.all.get(name);
+    if (found === undefined) {
+      throw new CommandError(
+        `ERR there is no group ${name} on this node: it begins when a program first uses it`,
+      );
+    }
+    if (isChange) return manage(found, action as Management, args.text(3));
+    if (action === "recover") {
+      if (strict === undefined) found.recover();
+      else host.strict?.recover(args.length === most ? args.word(most - 1) : undefined);
+      reply.simple("OK");
+      return undefined;
+    }
+    if (action !== "status") throw syntaxError();
+    const lines = [...linesOf(found), ...(strict === undefined ? [] : logLines(host))];
+    reply.array(lines.length);
+    for (const line of lines) reply.bulk(line);
+    return undefined;
+  },
+);
+
+/** What there is to say of strict databases besides. */
+function logLines(host: CommandHost): readonly string[] {
+  const view = host.strict?.describe(host);
+  if (view === undefined) return [];
+  const { logEntries, logBytes, staleMs, copiedStates, differences } = view;
+  return [
+    `log: ${logEntries} entries, ${logBytes} bytes`,
+    `copied states: ${copiedStates}`,
+    `differences found: ${differences}`,
+    `reads here: ${staleMs === null ? "nobody knows how old" : `up to ${Math.ceil(staleMs)} ms old`}`,
+  ];
+}
+
+function linesOf({ status, hindrance }: Agreeing): readonly string[] {
+  if (status === undefined) return [hindrance ?? "the group has not started"];
+  const { leader, term, committed, applied, members, votes, knowsVoters } = status;
+  return [
+    `leader: ${leader ?? "none"}`,
+    ...(hindrance === undefined ? [] : [`waits: ${hindrance}`]),
+    `term: ${term}`,
+    `committed: ${committed}`,
+    `applied: ${applied}`,
+    ...members.map(({ node, role, matches }) => {
+      const lag = matches === undefined ? "" : `, lacks ${Math.max(0, committed - matches)}`;
+      return `${node}: ${ROLES[role]}${lag}`;
+    }),
+    `restart: ${knowsVoters ? restartOf(votes, members) : "ask another member: this one does not have the current log"}`,
+  ];
+}
+
+const ROLES: Readonly<Record<GroupRole, string>> = {
+  votes: "votes",
+  learns: "learns",
+  returns: "has lost its log, votes again when it has caught up",
+};
+
+/** Whether a node may be restarted now. */
+function restartOf({ all, present, needed }: Votes, members: readonly GroupMember[]): string {
+  if (present > needed) return "one node, then wait until this line says so again";
+  const there = `${present} of ${all} voters are connected, ${needed} are needed`;
+  if (present === needed) {
+    return `none now: ${there}; without --data, the next one would leave the group without a majority`;
+  }
+  const returned = members.filter(({ role }) => role === "returns").length;
+  return present + returned < all ? `those that are down: ${there}` : `none: ${there}`;
+}
+
+async function manage(found: Agreeing, action: Management, member: string): LaterReply {
+  try {
+    await found.manage(action, member);
+    return (reply) => reply.simple("OK");
+  } catch (error) {
+    if (!(error instanceof RingletError)) throw error;
+    const { code, message } = error;
+    return (reply) => reply.error(`${code} ${message}`);
+  }
+}

@@ -1,0 +1,30 @@
+// RINGLET MEMBERS: the members of the cluster, for programs.
+
+import { CommandError, syntaxError } from "../../../store/commands/command.ts";
+import { type SessionCommand, subcommand } from "../../session-command.ts";
+import { RINGLET } from "./family.ts";
+
+export const members: SessionCommand = subcommand(
+  RINGLET,
+  {
+    name: "members",
+    isForAnyTicket: true,
+    arity: -2,
+    syntax: "[FOLLOW]",
+    since: "1.0.0",
+    complexity: "O(N) with N being the number of members.",
+    summary:
+      "Returns a map for each member of the cluster, or none if the node is alone. With FOLLOW, each change follows as a push of ringlet:members.",
+  },
+  ({ host, session, args, reply }) => {
+    if (args.length > 2) {
+      if (args.length !== 3 || args.word(2) !== "follow") throw syntaxError();
+      const client = host.clients.get(session.facts.id);
+      if (session.protocol !== 3 || client === undefined) {
+        throw new CommandError("ERR changes come as pushes, which need HELLO 3 first");
+      }
+      host.membersNews.follow(client);
+    }
+    host.membersNews.write(reply);
+  },
+);

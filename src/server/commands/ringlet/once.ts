@@ -1,0 +1,88 @@
+// RINGLET ONCE: a command that is run once, however often it is sent.
+
+import { RingletError } from "../../../base/errors.ts";
+import type { CatalogueRow } from "../../../engine/catalogue.ts";
+import { laterBytes } from "../../../engine/feeder.ts";
+import { errorReply } from "../../../ring/commands/reply-parts.ts";
+import { errorText } from "../../../ring/commands/ring-error.ts";
+import { UNKNOWN } from "../../../ring/quorum/error-texts.ts";
+import { CommandError } from "../../../store/commands/command.ts";
+import { readInteger } from "../../../store/commands/parse.ts";
+import type { NumberedWrite, Session } from "../../session.ts";
+import { type CommandHost, type SessionCommand, subcommand } from "../../session-command.ts";
+import { RINGLET } from "./family.ts";
+
+export const once: SessionCommand = subcommand(
+  RINGLET,
+  {
+    name: "once",
+    isForAnyTicket: true,
+    ofConnection: true,
+    arity: -4,
+    syntax: "number command [arg [arg ...]]",
+    since: "1.0.0",
+    complexity: "That of the command.",
+    summary:
+      "Runs a command under a number that grows within the series of RINGLET RESUME. If the node has already run the command with this number, it returns the former reply.",
+  },
+  ({ host, session, args, inTransaction }) => {
+    const { writeSeries: series, strictSeries } = session;
+    if (series === undefined && strictSeries === undefined) {
+      throw new CommandError("ERR nothing was run: begin a series with RINGLET RESUME");
+    }
+    if (inTransaction || args.word(3) === "ringlet") {
+      throw new CommandError("ERR nothing was run: only a command by itself can have a number");
+    }
+    const number = readInteger(args, 2);
+    const command = Array.from({ length: args.length - 3 }, (_, index) => args.bytes(index + 3));
+    if (strictSeries !== undefined) {
+      const write = { series: strictSeries, number: Number(number) };
+      return laterBytes(runOnce(host, session, write, command, host.table.findFrom(args, 3)));
+    }
+    host.writeSeries.use(series!);
+    const reply = series!.once(number, async () => {
+      const answered = await host.runWithin(session, command);
+      if (answered.length === 0) throw lostWhileWaiting();
+      return answered;
+    });
+    return laterBytes(
+      reply.catch((error: unknown) => {
+        if (error instanceof RingletError) return errorReply(errorText(error));
+        throw error;
+      }),
+    );
+  },
+);
+
+/** In strict databases, the log has the number of a write, so every member knows it. */
+async function runOnce(
+  host: CommandHost,
+  session: Session,
+  write: NumberedWrite,
+  command: readonly Uint8Array[],
+  row: CatalogueRow | undefined,
+): Promise<Uint8Array> {
+  const isInLog = row?.write === true && !row.facts.flags.includes("blocking");
+  try {
+    // Of all else only whether it may have run is known to others.
+    if (!isInLog && !(await host.strict!.series!.claim(write))) {
+      return errorReply(`UNKNOWN the command was sent before${UNKNOWN}`);
+    }
+  } catch (error) {
+    if (error instanceof RingletError) return errorReply(error.message);
+    throw error;
+  }
+  session.numbered = isInLog ? write : undefined;
+  try {
+    return await host.runWithin(session, command);
+  } finally {
+    session.numbered = undefined;
+  }
+}
+
+/** A command that is blocked, or held back by CLIENT PAUSE, is dropped when its client disconnects. */
+const lostWhileWaiting = (): RingletError =>
+  new RingletError(
+    "NOT_RUN",
+    "the connection was lost while the command was blocked or paused, so nothing was run: send it again as a new command",
+  );

@@ -1,0 +1,25 @@
+/** What an operator must know before a member of strict databases decides alone (RINGLET GROUP RECOVER strict). */
+import { CommandError } from "../../../store/commands/command.ts";
+import type { StrictGroup } from "../../strict-group.ts";
+
+/** What says in the command that writes may be lost. */
+const ACCEPTS_LOSS = "accept-data-loss";
+
+/** Lets this member decide alone, if `word` accepts what may be lost. Throws CommandError, which says that, and changes nothing. */
+export function recoverStrict(group: StrictGroup, word: string | undefined): void {
+  const { status, leader } = group;
+  if (leader !== undefined || status === undefined) {
+    const why =
+      leader === undefined ? "this member has not joined the others yet" : `${leader} leads`;
+    throw new CommandError(`ERR there is nothing to recover: ${why}; nothing was changed`);
+  }
+  if (word === ACCEPTS_LOSS) {
+    group.recover();
+    return;
+  }
+  const { committed, votes, members, self } = status;
+  const others = members.map(({ node }) => node).filter((node) => node !== self);
+  throw new CommandError(
+    `MAYLOSE nothing was changed: ${votes.present} of ${votes.all} voters are connected, and ${votes.needed} are needed. This member would go on alone with its own log, which is known to be right up to entry ${committed}. Acknowledged writes that only ${others.join(" and ")} have would be lost, and these members must not go on with their data beside it. Start them if they still have it. If it is lost for good: ringlet group recover --group strict --accept-data-loss, at the member with the highest entry`,
+  );
+}

@@ -1,0 +1,56 @@
+// RINGLET REPAIR: makes this node and the other replicas of its ranges equal, now.
+
+import { formatHostPort } from "../../../base/host-port.ts";
+import type { LaterReply } from "../../../engine/feeder.ts";
+import type { AntiEntropy } from "../../../ring/anti-entropy/anti-entropy.ts";
+import { CommandError } from "../../../store/commands/command.ts";
+import { type SessionCommand, subcommand } from "../../session-command.ts";
+import { RINGLET, ringOf } from "./family.ts";
+
+export const repair: SessionCommand = subcommand(
+  RINGLET,
+  {
+    name: "repair",
+    arity: 2,
+    since: "1.0.0",
+    complexity:
+      "O(1) where replicas are equal, else O(N) with N being the number of entries of the node.",
+    flags: ["admin", "noscript", "loading", "stale"],
+    summary:
+      "Compares the data of this node with all other replicas, makes them equal, and returns what was done for each member.",
+  },
+  (call) => {
+    if (call.inTransaction) {
+      throw new CommandError("ERR RINGLET REPAIR is not possible in a transaction");
+    }
+    const { antiEntropy = "nothing here does" } = ringOf(call).ring;
+    if (typeof antiEntropy === "string") {
+      throw new CommandError(`ERR replicas are not compared: ${antiEntropy}`);
+    }
+    return run(antiEntropy);
+  },
+);
+
+async function run(antiEntropy: Pick<AntiEntropy, "repair">): LaterReply {
+  const outcomes = await antiEntropy.repair();
+  return (reply) => {
+    reply.array(outcomes.length);
+    for (const { member, ranges, repairedHere, repairedThere, failure } of outcomes) {
+      reply.map(5);
+      reply.bulk("member");
+      reply.bulk(formatHostPort(member.address));
+      for (const [name, value] of Object.entries({ ranges, repairedHere, repairedThere })) {
+        reply.bulk(NAMES[name as keyof typeof NAMES]);
+        reply.integer(value);
+      }
+      reply.bulk("failure");
+      reply.bulk(failure ?? "");
+    }
+  };
+}
+
+const NAMES = {
+  ranges: "ranges",
+  repairedHere: "repaired-here",
+  repairedThere: "repaired-there",
+} as const;

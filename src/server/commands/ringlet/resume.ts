@@ -1,0 +1,35 @@
+// RINGLET RESUME: the numbered writes of this connection, those of an earlier one among them.
+
+import { CommandError, syntaxError } from "../../../store/commands/command.ts";
+import { type SessionCommand, subcommand } from "../../session-command.ts";
+import { RINGLET } from "./family.ts";
+
+export const resume: SessionCommand = subcommand(
+  RINGLET,
+  {
+    name: "resume",
+    isForAnyTicket: true,
+    ofConnection: true,
+    arity: -2,
+    syntax: "[name]",
+    since: "1.0.0",
+    summary:
+      "Begins a series of numbered writes (RINGLET ONCE) and returns its name, or continues a series by its name. If the node does not know this name, it returns that of a new series.",
+  },
+  ({ host, session, args, reply, inTransaction }) => {
+    if (inTransaction)
+      throw new CommandError("ERR RINGLET RESUME is not possible in a transaction");
+    if (args.length > 3) throw syntaxError();
+    if (host.backend !== undefined) {
+      throw new CommandError(
+        "ERR writes cannot be numbered here: the server behind this node runs them",
+      );
+    }
+    const wanted = args.length === 3 ? args.text(2) : "";
+    const series = host.strict?.series;
+    if (series !== undefined) return series.resume(session, wanted);
+    session.writeSeries = host.writeSeries.resume(wanted);
+    reply.bulk(session.writeSeries.name);
+    return undefined;
+  },
+);

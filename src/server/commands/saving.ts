@@ -1,0 +1,101 @@
+// SAVE, BGSAVE, BGREWRITEAOF and LASTSAVE. A node with --data writes each change to its disk by itself, so that these say when that is done, or have
+// the files made anew. Without --data there is nothing that could be saved.
+
+import type { LaterReply } from "../../engine/feeder.ts";
+import { CommandError, NO_KEYS, syntaxError } from "../../store/commands/command.ts";
+import type { KeptTable } from "../../store/disk/kept-table.ts";
+import type { CommandHost, SessionCommand } from "../session-command.ts";
+
+const FAMILY = {
+  flags: ["admin", "noscript", "no_async_loading"],
+  keys: NO_KEYS,
+  group: "server",
+  since: "1.0.0",
+} as const;
+
+function keptBy({ kept }: CommandHost): KeptTable {
+  if (kept !== undefined) return kept;
+  throw new CommandError("ERR nothing can be saved: this node keeps no data on a disk (--data)");
+}
+
+export const save: SessionCommand = {
+  ...FAMILY,
+  name: "save",
+  arity: 1,
+  flags: [...FAMILY.flags, "no_multi"],
+  complexity: "O(N), N being the bytes that were written since the last save",
+  summary: "Waits until all that was written is on the disk (--data).",
+  run: ({ host }) => whenSaved(host, keptBy(host)),
+};
+
+/** Syncs the table and the log of the strict databases. Resolves to false if either has failed. */
+async function syncAll({ strict }: CommandHost, kept: KeptTable): Promise<boolean> {
+  try {
+    await strict?.disk?.sync();
+    return await kept.sync();
+  } catch {
+    // The cause is in the node's log.
+    return false;
+  }
+}
+
+async function whenSaved(host: CommandHost, kept: KeptTable): LaterReply {
+  const isSaved = await syncAll(host, kept);
+  return (reply) => {
+    if (isSaved) reply.ok();
+    else
+      reply.error(
+        "ERR the disk takes no writes; what was not saved before may not outlive a loss of power",
+      );
+  };
+}
+
+export const bgsave: SessionCommand = {
+  ...FAMILY,
+  name: "bgsave",
+  arity: -1,
+  syntax: "[SCHEDULE]",
+  complexity: "O(1)",
+  summary: "Has all that was written reach the disk (--data), and does not wait for it.",
+  run({ host, args, reply }) {
+    if (args.length > 2 || (args.length === 2 && args.word(1) !== "schedule")) throw syntaxError();
+    void syncAll(host, keptBy(host));
+    reply.simple("Background saving started");
+  },
+};
+
+export const bgrewriteaof: SessionCommand = {
+  ...FAMILY,
+  name: "bgrewriteaof",
+  arity: 1,
+  complexity: "O(1)",
+  summary:
+    "Has the files in --data made anew, without what has changed since, and does not wait for it.",
+  run({ host, reply }) {
+    // A failure is in the log and in INFO, and the old files stay.
+    keptBy(host)
+      .writeTable()
+      .catch(() => {});
+    reply.simple("Background append only file rewriting started");
+  },
+};
+
+export const lastsave: SessionCommand = {
+  name: "lastsave",
+  arity: 1,
+  flags: ["loading", "stale", "fast"],
+  keys: NO_KEYS,
+  group: "server",
+  since: "1.0.0",
+  complexity: "O(1)",
+  summary:
+    "Returns up to when all writes are on the disk (--data), in seconds since the Unix epoch; without --data, when the node began.",
+  run({ host, reply }) {
+    const { kept, runtime, startedAt } = host;
+    const now = runtime.now();
+    const begun = now - (runtime.monotonic() - startedAt);
+    const isSaved = kept?.isSaved === true;
+    const savedAt = isSaved ? now : kept?.figures.syncedAt || begun;
+    reply.integer(Math.floor(savedAt / 1000));
+  },
+};

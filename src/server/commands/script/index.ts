@@ -1,0 +1,126 @@
+// SCRIPT: what the node remembers of the scripts that clients have sent.
+
+import { CommandError } from "../../../store/commands/command.ts";
+import { container, type SessionCommand, subcommand } from "../../session-command.ts";
+import { SCRIPT_ACTIONS } from "./actions.ts";
+import { knownScripts, strictFor, strictToKill } from "./family.ts";
+import { withRingFlush } from "./ring-flush.ts";
+
+const FAMILY = { group: "scripting", flags: ["noscript"] } as const;
+
+/** Runs a subcommand on the scripts that the client means. */
+const on =
+  (name: keyof typeof SCRIPT_ACTIONS): SessionCommand["run"] =>
+  (call) => {
+    const { session, args, reply, inTransaction } = call;
+    const strict = strictFor(call);
+    if (strict === undefined) {
+      SCRIPT_ACTIONS[name](knownScripts(call), args, reply);
+      return undefined;
+    }
+    if (!inTransaction) return strict.manageScripts(session, args);
+    throw new CommandError(
+      `ERR SCRIPT ${name.toUpperCase()} works in transactions of strict databases only; nothing was done`,
+    );
+  };
+
+const load = subcommand(
+  FAMILY,
+  {
+    name: "load",
+    arity: 3,
+    syntax: "script",
+    since: "2.6.0",
+    complexity: "O(N) where N is the length of the script.",
+    summary: "Remembers a script without running it, and returns its SHA-1.",
+  },
+  on("load"),
+);
+
+const exists = subcommand(
+  FAMILY,
+  {
+    name: "exists",
+    arity: -3,
+    syntax: "sha1 [sha1 ...]",
+    since: "2.6.0",
+    complexity: "O(N) where N is the number of scripts.",
+    summary: "Tells of each SHA-1 whether the node remembers the script.",
+  },
+  on("exists"),
+);
+
+const flush = subcommand(
+  FAMILY,
+  {
+    name: "flush",
+    arity: -2,
+    syntax: "[ASYNC | SYNC]",
+    since: "2.6.0",
+    complexity: "O(N) where N is the number of scripts.",
+    summary: "Forgets all scripts.",
+  },
+  withRingFlush(on("flush")),
+);
+
+const kill = subcommand(
+  { group: "scripting", flags: ["noscript", "allow_busy"] },
+  {
+    name: "kill",
+    arity: 2,
+    since: "2.6.0",
+    summary: "Ends the script that takes long, unless it has written.",
+  },
+  (call) => {
+    const strict = strictToKill(call);
+    if (strict !== undefined) return strict.killScript(false);
+    knownScripts(call).kill(false);
+    call.reply.ok();
+    return undefined;
+  },
+);
+
+const show = subcommand(
+  FAMILY,
+  {
+    name: "show",
+    arity: 3,
+    syntax: "sha1",
+    since: "7.0.0",
+    summary: "Returns a script that the node remembers.",
+  },
+  on("show"),
+);
+
+const debug = subcommand(
+  FAMILY,
+  {
+    name: "debug",
+    arity: 3,
+    syntax: "<YES | SYNC | NO>",
+    since: "3.2.0",
+    summary: "Refuses YES and SYNC: there is no debugger for scripts.",
+  },
+  ({ args, reply }) => {
+    const mode = args.word(2);
+    if (mode !== "no" && mode !== "yes" && mode !== "sync") {
+      throw new CommandError("ERR Use SCRIPT DEBUG YES/SYNC/NO");
+    }
+    if (mode !== "no") {
+      throw new CommandError(
+        "ERR a node has no debugger for scripts; use redis.log(), which writes to the log of the node",
+      );
+    }
+    reply.ok();
+  },
+);
+
+export const script: SessionCommand = container(
+  {
+    name: "script",
+    group: "scripting",
+    since: "2.6.0",
+    summary: "Manages the scripts that the node remembers.",
+  },
+  [debug, exists, flush, kill, load, show],
+);

@@ -1,0 +1,58 @@
+/** What the subcommands of SENTINEL have in common. */
+import type { RespWriter } from "../../../codec/resp-writer.ts";
+import { CommandError } from "../../../store/commands/command.ts";
+import type { ServingMember } from "../../clustering/serving-members.ts";
+import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
+
+/** The cluster as a Sentinel sees it. */
+export interface Watched {
+  /** What the client calls the master: any name means this cluster. */
+  readonly name: string;
+  readonly all: readonly ServingMember[];
+  readonly master: ServingMember;
+}
+
+type Facts = Pick<SessionCommand, "name" | "arity" | "summary"> & Partial<SessionCommand>;
+
+/** A subcommand that tells of the cluster: it waits while a leader is elected. */
+export function ofSentinel(
+  facts: Facts,
+  write: (reply: RespWriter, watched: Watched, call: SessionCall) => void,
+): SessionCommand {
+  return subcommand(
+    { group: "server", flags: ["loading", "stale"] },
+    { isForAnyTicket: true, since: "2.8.4", ...facts },
+    (call) => {
+      const { host, session, args, inTransaction } = call;
+      const name = args.length > 2 ? args.text(2) : "";
+      if (name !== "") host.clustering.news.note(name);
+      const look = (): Watched | undefined => {
+        const all = host.clustering.serving.all(session);
+        const master = host.clustering.news.master(all);
+        return master && { name, all, master };
+      };
+      const led = inTransaction ? undefined : host.clustering.serving.whenLed();
+      if (led !== undefined) {
+        return led.then(() => (reply) => {
+          const later = look();
+          if (later === undefined) reply.error(NOWHERE);
+          else write(reply, later, call);
+        });
+      }
+      const watched = look();
+      if (watched === undefined) throw new CommandError(NOWHERE);
+      write(call.reply, watched, call);
+      return undefined;
+    },
+  );
+}
+
+const NOWHERE = "ERR Redis clients cannot connect to this node";
+
+/** What all entries begin with; `flags`: master, slave or sentinel. */
+export const factsOf = (name: string, flags: string, { id, address, isUp }: ServingMember) => ({
+  ...{ name, ip: address.host, port: address.port, runid: id },
+  flags: isUp ? flags : `s_down,${flags},disconnected`,
+  ...{ "link-pending-commands": 0, "link-refcount": 1, "last-ping-sent": 0 },
+  ...{ "last-ok-ping-reply": 0, "last-ping-reply": 0, "down-after-milliseconds": 1000 },
+});

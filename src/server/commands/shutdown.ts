@@ -1,0 +1,40 @@
+// SHUTDOWN: closes the node. A node that keeps its data has it on the disk then, whether SAVE was said or not; one that keeps none says so.
+
+import { CommandError, NO_KEYS, syntaxError } from "../../store/commands/command.ts";
+import type { SessionCommand } from "../session-command.ts";
+
+export const shutdown: SessionCommand = {
+  name: "shutdown",
+  arity: -1,
+  syntax: "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]",
+  flags: ["admin", "noscript", "loading", "stale", "no_multi", "allow_busy"],
+  keys: NO_KEYS,
+  group: "server",
+  since: "1.0.0",
+  complexity: "O(1)",
+  summary: "Stops the node after it has answered every client. Without --data, its data is gone.",
+  redisServer: { way: "local" },
+  run({ host, session, args }) {
+    const options = new Set<string>();
+    for (let i = 1; i < args.length; i++) options.add(args.word(i));
+    for (const option of options) if (!OPTIONS.has(option)) throw syntaxError();
+    if (options.has("abort")) {
+      throw options.size > 1 ? syntaxError() : new CommandError("ERR No shutdown in progress.");
+    }
+    if (options.has("save")) {
+      if (options.has("nosave")) throw syntaxError();
+      if (host.kept === undefined) throw new CommandError(NOT_KEPT);
+    }
+    if (host.shutdown === undefined) {
+      throw new CommandError("ERR clients may not close this node");
+    }
+    session.closing = true;
+    host.shutdown();
+  },
+};
+
+const NOT_KEPT =
+  "ERR nothing can be saved: this node keeps no data on a disk (--data); it goes on. SHUTDOWN NOSAVE closes it";
+
+/** NOW and FORCE change nothing: there are no replicas to wait for, and no save that could fail. */
+const OPTIONS: ReadonlySet<string> = new Set(["nosave", "save", "now", "force", "abort"]);

@@ -1,0 +1,35 @@
+// SYNC and PSYNC, with which redis-cli --rdb and replicas of Redis ask for a whole copy: refused, with what does it here.
+
+import { CommandError, NO_KEYS } from "../../store/commands/command.ts";
+import { EQUALS } from "../../store/commands/server-only/servers.ts";
+import type { SessionCommand } from "../session-command.ts";
+
+const FAMILY = {
+  flags: ["admin", "noscript", "no_async_loading", "no_multi"],
+  keys: NO_KEYS,
+  group: "server",
+  complexity: "O(1)",
+  redisServer: { way: "refused", isEndless: true, notInRing: EQUALS },
+  run() {
+    throw new CommandError(
+      "ERR a node has no replicas of Redis; an RDB file comes from: ringlet snapshot export dump.rdb --node host:port",
+    );
+  },
+} as const satisfies Partial<SessionCommand>;
+
+export const sync: SessionCommand = {
+  ...FAMILY,
+  name: "sync",
+  arity: 1,
+  since: "1.0.0",
+  summary: "Refused: `ringlet snapshot export` makes RDB files.",
+};
+
+export const psync: SessionCommand = {
+  ...FAMILY,
+  name: "psync",
+  arity: -3,
+  syntax: "replicationid offset",
+  since: "2.8.0",
+  summary: "Refused: `ringlet snapshot export` makes RDB files.",
+};

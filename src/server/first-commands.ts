@@ -1,0 +1,24 @@
+// The commands that a node can begin with: what clients send when they connect, and what tests do before they begin. The kernel runs the usual
+// ones on keys by itself. All others come together, with the first of them that a client sends (late-commands.ts).
+
+import { flushall } from "../store/commands/generic/flushall.ts";
+import { flushdb } from "../store/commands/generic/flushdb.ts";
+import type { CommandSet } from "./command-set.ts";
+import { auth } from "./commands/auth.ts";
+import { client } from "./commands/client/index.ts";
+import { hello } from "./commands/hello.ts";
+import { info } from "./commands/info/index.ts";
+import { publish } from "./commands/messages/publish.ts";
+import { psubscribe, subscribe } from "./commands/messages/subscribe.ts";
+import { punsubscribe, unsubscribe } from "./commands/messages/unsubscribe.ts";
+import { ping } from "./commands/ping.ts";
+import { quit } from "./commands/quit.ts";
+import { select } from "./commands/select.ts";
+
+export const firstCommands: CommandSet = {
+  keyspace: [flushall, flushdb],
+  session: [
+    ...[auth, client, hello, info, ping, quit, select],
+    ...[publish, psubscribe, subscribe, punsubscribe, unsubscribe],
+  ],
+};

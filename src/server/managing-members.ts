@@ -1,0 +1,103 @@
+/** What members do about RINGLET MEMBER. A node that is alone has none of this, nor has its bundle. */
+
+import { capitalised } from "../base/capitalised.ts";
+import { RingletError } from "../base/errors.ts";
+import type { RespWriter } from "../codec/resp-writer.ts";
+import type { LaterReply } from "../engine/feeder.ts";
+import { changeText } from "../ring/membership/edits.ts";
+import type { TopologyKeeper } from "../ring/membership/keeper.ts";
+import type { AcceptedLosses } from "../ring/membership/messages.ts";
+import type { Arguments } from "../store/arguments.ts";
+import { CommandError, syntaxError } from "../store/commands/command.ts";
+import { readComer } from "./member-address.ts";
+
+/** What they change, and look at. */
+export type ManagedMembers = Pick<TopologyKeeper, "wishes" | "document" | "underWay" | "decisions">;
+
+/** Runs the command; `keeper`: undefined where the members cannot change. Throws CommandError. */
+export function manageMembers(
+  { args, reply }: { readonly args: Arguments; readonly reply: RespWriter },
+  keeper: ManagedMembers | undefined,
+): LaterReply | undefined {
+  if (keeper === undefined) throw new CommandError("ERR the members of this ring cannot change");
+  const { wishes } = keeper;
+  const action = args.word(2);
+  switch (action) {
+    case "leave":
+    case "remove": {
+      if (args.length < 4) throw syntaxError();
+      const accepts = lossesIn(partsFrom(args, 4));
+      return told(() => wishes.part({ action, member: args.text(3), accepts }));
+    }
+    case "replace": {
+      if (args.length < 5) throw syntaxError();
+      const adds = [{ ...readComer(args.text(4)), instead: args.text(3) }];
+      const accepts = lossesIn(partsFrom(args, 5));
+      return told(() => wishes.change({ adds, removes: [], accepts }));
+    }
+    case "plan": {
+      const { add = [], remove = [], ...losses } = partsFrom(args, 3, ["add", "remove"]);
+      if (add.length + remove.length === 0) throw syntaxError();
+      const change = { adds: add.map(readComer), removes: remove, accepts: lossesIn(losses) };
+      return told(async () => wishes.plan(change));
+    }
+    case "commit":
+    case "cancel":
+      if (args.length !== 3) throw syntaxError();
+      return told(() => wishes[action]());
+    default:
+      if (action !== "status" || args.length !== 3) throw syntaxError();
+      reply.bulk(statusOf(keeper));
+      return undefined;
+  }
+}
+
+function statusOf({ document: { change }, underWay, decisions }: ManagedMembers): string {
+  if (change === undefined) {
+    return decisions.lacksVotes
+      ? "no change is under way. This node has started anew, and votes on the next one when it has heard from the others: start those that are down"
+      : "no change is under way";
+  }
+  const { waitsFor, leftMs } = underWay ?? {};
+  const left = leftMs && `members copy data for about ${Math.ceil(leftMs / 1000)} s more`;
+  const more = waitsFor ?? left;
+  return more ? `${changeText(change)}. ${capitalised(more)}` : changeText(change);
+}
+
+const LOSS_WORDS = ["lose-group", "lose-copy", "lose-writes"];
+
+/** Values by the word in front of them. */
+function partsFrom(
+  args: Arguments,
+  first: number,
+  words: readonly string[] = [],
+): { [word: string]: string[] } {
+  const parts: { [word: string]: string[] } = {};
+  let present: string[] | undefined;
+  for (let at = first; at < args.length; at++) {
+    const word = args.word(at);
+    if ([...words, ...LOSS_WORDS].includes(word)) {
+      present = parts[word] ??= [];
+    } else if (present === undefined) throw syntaxError();
+    else present.push(args.text(at));
+  }
+  if (Object.values(parts).some(({ length }) => length === 0)) throw syntaxError();
+  return parts;
+}
+
+const lossesIn = (parts: { [word: string]: string[] }): AcceptedLosses => ({
+  groups: parts["lose-group"] ?? [],
+  copies: parts["lose-copy"] ?? [],
+  writes: parts["lose-writes"] ?? [],
+});
+
+async function told(work: () => Promise<string>): LaterReply {
+  try {
+    const text = await work();
+    return (reply) => reply.bulk(text);
+  } catch (error) {
+    if (!(error instanceof RingletError)) throw error;
+    const { code, message } = error;
+    return (reply) => reply.error(`${code} ${message}`);
+  }
+}

@@ -1,0 +1,34 @@
+// Where a new member will be, as operators write it: host:port, and where they want it to stand: host:port:rack or host:port:rack:datacenter.
+
+import { RingletError } from "../base/errors.ts";
+import { parseHostPort } from "../base/host-port.ts";
+import type { JoinWish } from "../ring/membership/plans.ts";
+import { checkName } from "../ring/placement/topology.ts";
+import { CommandError } from "../store/commands/command.ts";
+
+const FORM = /^(\[[^\]]+\]|[^:]+):(\d+)(?::([^:]+))?(?::([^:]+))?$/;
+
+/** Throws CommandError for anything else. */
+export function readComer(text: string): JoinWish {
+  const [, host, port, rack, datacenter] = FORM.exec(text.trim()) ?? [];
+  const address = host === undefined ? undefined : parseHostPort(`${host}:${port}`);
+  if (address === undefined || address.port === 0) {
+    throw new CommandError(
+      `ERR ${JSON.stringify(text)} is no address of a new member: give host:port, host:port:rack or host:port:rack:datacenter`,
+    );
+  }
+  return {
+    address,
+    ...(rack !== undefined && { rack: named("rack", rack) }),
+    ...(datacenter !== undefined && { datacenter: named("datacenter", datacenter) }),
+  };
+}
+
+function named(what: string, name: string): string {
+  try {
+    return checkName(what, name);
+  } catch (error) {
+    if (!(error instanceof RingletError)) throw error;
+    throw new CommandError(`ERR ${error.message}`);
+  }
+}

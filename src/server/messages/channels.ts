@@ -1,0 +1,231 @@
+/**
+ * Who has subscribed to what, and the messages that they hear. Those of a turn leave at its end, in one write for each client. A client that
+ * publishes pays only for those who listen.
+ */
+import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import type { Runtime } from "../../base/runtime.ts";
+import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "../../ring/messages/audience.ts";
+import type { MessageLinks } from "../../ring/messages/message-links.ts";
+import { Glob } from "../../store/commands/glob.ts";
+import type { Subscriber } from "./subscriber.ts";
+import { Tape } from "./tape.ts";
+
+export interface ChannelsParts {
+  readonly runtime: Pick<Runtime, "endOfTurn" | "after" | "monotonic">;
+  /** The other members of the ring; undefined for a node that is alone. */
+  readonly elsewhere: MessageLinks | undefined;
+  /** Bytes that may wait for a subscriber. */
+  readonly limitBytes: () => number;
+}
+
+/** Whose subscribers are counted: those of this member, or those of all members. */
+type CountScope = "member" | "cluster";
+
+/** Something that clients have subscribed to. */
+interface Subscription {
+  readonly name: Uint8Array;
+  readonly subscribers: Set<Subscriber>;
+  /** The compiled name of a pattern subscription, from the first message on. */
+  glob?: Glob;
+}
+
+/** Bytes of messages that leave before the turn is over. */
+const MANY_BYTES = 256 * 1024;
+/**
+ * Writing to many clients takes time that commands wait for. When it has, the next messages are gathered for so many times as long: with fifty
+ * clients, that is one or two milliseconds.
+ */
+const REST = 4;
+/** To so few clients, messages always leave at once. */
+const FEW_CLIENTS = 8;
+/** Shorter times are not worth a timer. */
+const MIN_REST_MS = 0.3;
+/** What a message is called that comes by a subscription of each kind. */
+const HEARD_AS = { channel: "message", pattern: "pmessage", shard: "smessage" } as const;
+
+export class Channels {
+  readonly #parts: ChannelsParts;
+  readonly #all: Readonly<Record<SubscriptionKind, Map<string, Subscription>>> = {
+    channel: new Map(),
+    pattern: new Map(),
+    shard: new Map(),
+  };
+  /** Compiled patterns of other members' clients. Cleared when most of them are out of use. */
+  readonly #remoteGlobs = new Map<string, Glob>();
+  readonly #tapes = { 2: new Tape(2), 3: new Tape(3) };
+  /** Those who have heard something in this turn. */
+  #hearing: Subscriber[] = [];
+  #isScheduled = false;
+  /** Until when messages are gathered, on the monotonic clock. */
+  #restsUntil = 0;
+  readonly figures = { published: 0, delivered: 0, subscribers: 0 };
+
+  constructor(parts: ChannelsParts) {
+    this.#parts = parts;
+    parts.elsewhere?.serve({
+      told: (kind, channel, text) => this.tell(kind, channel, text),
+      tellAll: (each) => {
+        for (const kind of SUBSCRIPTION_KINDS) {
+          for (const { name, subscribers } of this.#all[kind].values()) {
+            each(kind, name, subscribers.size);
+          }
+        }
+      },
+    });
+  }
+
+  /** Has a client hear of something until it is gone. */
+  subscribe(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
+    const names = subscriber.names[kind];
+    if (names.has(name)) return;
+    if (!subscriber.isActive) {
+      this.figures.subscribers++;
+      const closed = () => subscriber.keepOnly(undefined);
+      subscriber.leave = subscriber.client.addPusher({ drained: () => {}, closed });
+    }
+    names.add(name);
+    const all = this.#all[kind];
+    let subscription = all.get(name);
+    if (subscription === undefined) {
+      subscription = { name: fromLatin1(name), subscribers: new Set() };
+      all.set(name, subscription);
+    }
+    subscription.subscribers.add(subscriber);
+    this.#note(kind, subscription);
+  }
+
+  unsubscribe(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
+    if (!subscriber.names[kind].delete(name)) return;
+    // What it has heard comes before the reply that says that it hears no more.
+    subscriber.flush(this.#parts.limitBytes());
+    const subscription = this.#all[kind].get(name)!;
+    subscription.subscribers.delete(subscriber);
+    if (subscription.subscribers.size === 0) this.#all[kind].delete(name);
+    this.#note(kind, subscription);
+    if (subscriber.isActive || subscriber.leave === undefined) return;
+    this.figures.subscribers--;
+    subscriber.leave();
+    subscriber.leave = undefined;
+  }
+
+  /** Sends a message to all who have subscribed to its channel; how many they are. Throws RingletError TOO_LONG. */
+  publish(kind: "channel" | "shard", channel: Uint8Array, text: Uint8Array): number {
+    this.#parts.elsewhere?.publish(kind, channel, text);
+    this.figures.published++;
+    return this.tell(kind, channel, text) + this.#countElsewhere(kind, channel);
+  }
+
+  /** What somebody has subscribed to, at this node or another one, with the number of subscribers. */
+  counts(kind: SubscriptionKind, scope: CountScope = "cluster"): ReadonlyMap<string, number> {
+    const own = [...this.#all[kind]].map(
+      ([name, { subscribers }]) => [name, subscribers.size] as const,
+    );
+    const counts = new Map<string, number>(own);
+    if (scope === "member") return counts;
+    for (const [name, count] of this.#parts.elsewhere?.audience.counts(kind) ?? []) {
+      counts.set(name, (counts.get(name) ?? 0) + count);
+    }
+    return counts;
+  }
+
+  /** How many have subscribed to one thing. */
+  count(kind: SubscriptionKind, name: string, scope: CountScope = "cluster"): number {
+    const own = this.#all[kind].get(name)?.subscribers.size ?? 0;
+    if (scope === "member") return own;
+    return own + (this.#parts.elsewhere?.audience.counts(kind).get(name) ?? 0);
+  }
+
+  /** Has those who listen at this node hear a message; how many they are. */
+  tell(kind: SubscriptionKind, channel: Uint8Array, text: Uint8Array): number {
+    const subscription = this.#all[kind].get(latin1(channel));
+    let count = 0;
+    if (subscription !== undefined) {
+      count += this.#write(kind, undefined, subscription.subscribers, channel, text);
+    }
+    if (kind !== "channel" || this.#all.pattern.size === 0) return count;
+    for (const pattern of this.#all.pattern.values()) {
+      const { name, subscribers } = pattern;
+      pattern.glob ??= new Glob(name);
+      if (pattern.glob.matches(channel)) {
+        count += this.#write("pattern", name, subscribers, channel, text);
+      }
+    }
+    return count;
+  }
+
+  #write(
+    kind: SubscriptionKind,
+    pattern: Uint8Array | undefined,
+    subscribers: ReadonlySet<Subscriber>,
+    channel: Uint8Array,
+    text: Uint8Array,
+  ): number {
+    // Where the message is on the tape of each protocol; -1: nobody needs it there yet.
+    let of2 = -1;
+    let of3 = -1;
+    for (const subscriber of subscribers) {
+      const { protocol } = subscriber.client;
+      const tape = this.#tapes[protocol];
+      let start = protocol === 2 ? of2 : of3;
+      if (start === -1) {
+        start = tape.length;
+        tape.write(HEARD_AS[kind], pattern, channel, text);
+        if (protocol === 2) of2 = start;
+        else of3 = start;
+      }
+      if (subscriber.hear(tape, start, tape.length)) this.#hearing.push(subscriber);
+    }
+    this.figures.delivered += subscribers.size;
+    this.#schedule();
+    return subscribers.size;
+  }
+
+  #schedule(): void {
+    if (this.#tapes[2].length + this.#tapes[3].length > MANY_BYTES) this.#flush();
+    if (this.#isScheduled || this.#hearing.length === 0) return;
+    this.#isScheduled = true;
+    const { runtime } = this.#parts;
+    const flush = () => {
+      this.#isScheduled = false;
+      this.#flush();
+    };
+    runtime.endOfTurn(() => {
+      const restMs = this.#restsUntil - runtime.monotonic();
+      if (this.#hearing.length <= FEW_CLIENTS || restMs < MIN_REST_MS) flush();
+      else runtime.after(restMs, flush);
+    });
+  }
+
+  #flush(): void {
+    const { runtime, limitBytes } = this.#parts;
+    const start = runtime.monotonic();
+    const hearing = this.#hearing;
+    this.#hearing = [];
+    const most = limitBytes();
+    for (const subscriber of hearing) subscriber.flush(most);
+    this.#tapes[2].clear();
+    this.#tapes[3].clear();
+    const end = runtime.monotonic();
+    this.#restsUntil = end + (end - start) * REST;
+  }
+
+  /** Clients of other members that hear a message, as far as these have told. */
+  #countElsewhere(kind: "channel" | "shard", channel: Uint8Array): number {
+    const audience = this.#parts.elsewhere?.audience;
+    if (audience === undefined) return 0;
+    let count = audience.counts(kind).get(latin1(channel)) ?? 0;
+    if (kind === "shard") return count;
+    const patterns = audience.counts("pattern");
+    const globs = this.#remoteGlobs;
+    if (globs.size > 2 * patterns.size) globs.clear();
+    for (const [pattern, subscribers] of patterns) {
+      if (!globs.has(pattern)) globs.set(pattern, new Glob(fromLatin1(pattern)));
+      if (globs.get(pattern)!.matches(channel)) count += subscribers;
+    }
+    return count;
+  }
+
+  #note(kind: SubscriptionKind, { name, subscribers }: Subscription): void {
+    this.#parts.elsewhere?.note(kind, name, subscribers.size);
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * Sends keyspace notifications for expired and evicted keys, and for expired hash fields. It follows
+ * the changes of this node, which are gathered only while notify-keyspace-events asks for them.
+ */
+import type { Logger } from "../../base/logger.ts";
+import type { Settings } from "../../base/settings/settings.ts";
+import { frameHead } from "../../link/frame.ts";
+import { isEviction, readChange } from "../../store/changes/change.ts";
+import { ChangeReader } from "../../store/changes/reader.ts";
+import type { ChangeStreams } from "../../store/changes/streams.ts";
+import { OutOfMemory } from "../../store/embedded-store.ts";
+import type { FieldEvent } from "../../store/field-events.ts";
+import { DATABASES } from "../../store/kernel/kernel.ts";
+import type { Channels } from "./channels.ts";
+import { type WantedEvents, wantedEvents } from "./event-classes.ts";
+import { tellOfKey } from "./key-channels.ts";
+
+export interface ExpiryEventsParts {
+  readonly settings: Settings;
+  readonly streams: ChangeStreams;
+  readonly channels: Pick<Channels, "tell">;
+  readonly log: Logger;
+}
+
+const ALL_KEYS = Array.from({ length: DATABASES }, (_, database) => ({
+  ...{ database, keys: [], prefixes: [new Uint8Array(0)] },
+}));
+
+export class ExpiryEvents {
+  readonly #parts: ExpiryEventsParts;
+  #reader: ChangeReader | undefined;
+
+  constructor(parts: ExpiryEventsParts) {
+    this.#parts = parts;
+    this.#follow();
+    parts.settings.onChange("keyspaceEvents", () => this.#follow());
+  }
+
+  #follow(): void {
+    const { settings, streams, log } = this.#parts;
+    const wanted = wantedEvents(settings.get("keyspaceEvents"));
+    const { classes } = wanted;
+    const wantsFields = classes.has("x") || classes.has("h") || classes.has("g");
+    streams.onFieldEvent(wantsFields ? (event) => this.#tellOfFields(wanted, event) : undefined);
+    const isWanted = classes.has("x") || classes.has("e");
+    if (isWanted === (this.#reader !== undefined)) return;
+    if (!isWanted) {
+      this.#reader!.stop();
+      this.#reader = undefined;
+      return;
+    }
+    try {
+      this.#reader = new ChangeReader(streams, ALL_KEYS, { from: undefined }, () => this.#tell());
+    } catch (error) {
+      if (!(error instanceof OutOfMemory)) throw error;
+      log.warn(
+        "Clients get no events of expired or evicted keys, because there is too little memory. Free some, then turn notify-keyspace-events off and on again.",
+      );
+    }
+  }
+
+  #tellOfFields(wanted: WantedEvents, event: FieldEvent): void {
+    const { channels } = this.#parts;
+    const { classes } = wanted;
+    // Valkey puts this event in the class of expiry events, and Redis in that of hash events.
+    if (classes.has("x") || classes.has("h")) tellOfKey(channels, wanted, event, "hexpired");
+    if (event.isDeleted && classes.has("g")) tellOfKey(channels, wanted, event, "del");
+  }
+
+  #tell(): void {
+    const { settings, channels } = this.#parts;
+    const wanted = wantedEvents(settings.get("keyspaceEvents"));
+    for (let frame = this.#reader?.next(); frame !== undefined; frame = this.#reader?.next()) {
+      if (frame === "gap") continue;
+      const change = readChange(frame);
+      const isEvicted = change.kind === "deleted" && isEviction(frame);
+      if (change.kind !== "expired" && !isEvicted) continue;
+      const [letter, event] = isEvicted ? ["e", "evicted"] : ["x", "expired"];
+      if (!wanted.classes.has(letter)) continue;
+      const { database } = frameHead(frame);
+      tellOfKey(channels, wanted, { database, key: change.key }, event);
+    }
+  }
+}

@@ -1,0 +1,160 @@
+/**
+ * Tells clients that listen to Redis's channels of keys what commands do to them, as notify-keyspace-events asks for it. The host runs all commands
+ * while somebody does, and looks at their keys before and afterwards: what has not changed has no event.
+ */
+import { SettingError, type Settings } from "../../base/settings/settings.ts";
+import { keyIndexes } from "../../ring/commands/command-keys.ts";
+import type { CommandWatch, WatchedCommand } from "../../store/command-watch.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import type { ClientRegistry } from "../clients.ts";
+import type { StrictDoor } from "../strict-door.ts";
+import type { Channels } from "./channels.ts";
+import { type WantedEvents, wantedEvents, wantsCommands } from "./event-classes.ts";
+import { eventsOf, LAST_FIRST, NEW_FIRST, ONLY_GONE, SAYS_GONE } from "./event-names.ts";
+import { tellOfKey } from "./key-channels.ts";
+import { hasConsumer, MAKE_CONSUMERS } from "./new-consumers.ts";
+
+export interface KeyspaceEventsParts {
+  readonly settings: Settings;
+  readonly store: EmbeddedStore;
+  readonly clients: ClientRegistry;
+  readonly channels: Pick<Channels, "tell">;
+  readonly strict: StrictDoor | undefined;
+}
+
+/** A key of a command: what it was before, undefined where it was missing. */
+interface Seen {
+  readonly database: number;
+  readonly key: Uint8Array;
+  readonly stamp: bigint | undefined;
+}
+
+/** Longest option of a command. */
+const MAX_WORD_BYTES = 16;
+
+/** Why a member of a ring cannot tell what is asked for. */
+export const RING_TELLS =
+  "a ring tells of expired keys only, with Kx, Ex or KEx, and with e of evicted ones; RINGLET CHANGES tells of all that changes, and strict databases have all events";
+
+export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
+  readonly #parts: KeyspaceEventsParts;
+  #wanted: WantedEvents = wantedEvents("");
+
+  /** Throws SettingError. */
+  constructor(parts: KeyspaceEventsParts) {
+    this.#parts = parts;
+    const { settings, store, strict, clients } = parts;
+    const setting = settings.get("keyspaceEvents");
+    if (store.replicated && strict === undefined && wantsCommands(setting)) {
+      throw new SettingError("keyspaceEvents", RING_TELLS);
+    }
+    this.#follow();
+    settings.onChange("keyspaceEvents", () => this.#follow());
+    clients.onAdd(({ session }) => {
+      if (store.watch !== undefined) session.setHostOnly("events", true);
+    });
+  }
+
+  #follow(): void {
+    const { settings, store, strict, clients } = this.#parts;
+    const setting = settings.get("keyspaceEvents");
+    this.#wanted = wantedEvents(setting);
+    const watch = wantsCommands(setting) ? this : undefined;
+    if (strict !== undefined) strict.keyWatch = watch;
+    if (store.replicated) return;
+    store.watch = watch;
+    for (const { session } of clients) session.setHostOnly("events", watch !== undefined);
+  }
+
+  around<T>(watched: WatchedCommand<EmbeddedStore>, run: () => T): T {
+    const { command, args, store } = watched;
+    if (MAKE_CONSUMERS.has(command.name)) return this.#aroundConsumer(watched, run);
+    const isMissing = this.#wanted.classes.has("m") && command.flags.includes("readonly");
+    const events = isMissing ? undefined : eventsOf(nameOf(watched));
+    if (events === undefined && !isMissing) return run();
+    const words = Array.from({ length: args.length }, (_, index) =>
+      args.size(index) > MAX_WORD_BYTES ? "" : args.word(index),
+    );
+    const seen = this.#look(watched, words);
+    // Looking at the keys has removed their expired fields, and those events come first.
+    store.fieldEvents.deliver();
+    const result = run();
+    if (events === undefined) {
+      for (const one of seen) if (one.stamp === undefined) this.#tell("mkeymiss", one);
+      return result;
+    }
+    const told = seen.map((one, position) => ({ one, names: events(words, position, store.now) }));
+    const name = words[0]!;
+    if (LAST_FIRST.has(name)) told.reverse();
+    if (NEW_FIRST.has(name)) for (const { one } of told) this.#tellNew(store, one);
+    for (const { one, names } of told) this.#compare(store, name, one, names);
+    return result;
+  }
+
+  #aroundConsumer<T>(watched: WatchedCommand<EmbeddedStore>, run: () => T): T {
+    const { args, store } = watched;
+    const without = this.#look(watched, []).filter((one) => !hasConsumer(store, one, args));
+    const result = run();
+    for (const one of without) {
+      if (hasConsumer(store, one, args)) this.#tell("txgroup-createconsumer", one);
+    }
+    return result;
+  }
+
+  #look(
+    { command, args, store, database }: WatchedCommand<EmbeddedStore>,
+    words: readonly string[],
+  ): Seen[] {
+    const views = Array.from({ length: args.length }, (_, index) => args.view(index));
+    const indexes = keyIndexes(command, views);
+    const [name] = words;
+    const target = name === "copy" ? numberBehind(words, "db") : undefined;
+    const keys = indexes.map((index, position) => ({
+      database: position === 1 ? (target ?? database) : database,
+      key: args.bytes(index),
+    }));
+    if (name === "move") keys.push({ database: Number(words[2]), key: keys[0]!.key });
+    return keys.map((one) => ({ ...one, stamp: stampOf(store, one) }));
+  }
+
+  /** Tells of what has become of a key. */
+  #compare(store: EmbeddedStore, command: string, before: Seen, names: readonly string[]): void {
+    const stamp = stampOf(store, before);
+    if (stamp === before.stamp) return;
+    if (!NEW_FIRST.has(command)) this.#tellNew(store, before);
+    const isGone = stamp === undefined;
+    if (!isGone || !ONLY_GONE.has(command)) for (const name of names) this.#tell(name, before);
+    if (isGone && !names.some((name) => SAYS_GONE.has(name))) this.#tell("gdel", before);
+  }
+
+  #tellNew(store: EmbeddedStore, before: Seen): void {
+    if (before.stamp === undefined && stampOf(store, before) !== undefined) {
+      this.#tell("nnew", before);
+    }
+  }
+
+  #tell(event: string, seen: Seen): void {
+    if (!this.#wanted.classes.has(event[0]!)) return;
+    tellOfKey(this.#parts.channels, this.#wanted, seen, event.slice(1));
+  }
+}
+
+/** The name of a command, of a subcommand behind its parent's. */
+function nameOf({ command, args }: WatchedCommand<EmbeddedStore>): string {
+  const parent = args.word(0);
+  return command.name === parent ? parent : `${parent}|${command.name}`;
+}
+
+function stampOf(
+  store: EmbeddedStore,
+  { database, key }: Pick<Seen, "database" | "key">,
+): bigint | undefined {
+  const table = store.databases[database];
+  const entry = table?.peek(store.place(key)) ?? 0;
+  return entry === 0 ? undefined : table!.stamp(entry);
+}
+
+function numberBehind(words: readonly string[], option: string): number | undefined {
+  const at = words.indexOf(option, 3);
+  return at < 0 ? undefined : Number(words[at + 1]);
+}

@@ -1,0 +1,182 @@
+// MIGRATE at work: keys leave this node when the other server has said that it has them. Clients go on meanwhile, so a key that one of them changes
+// on the way is sent again.
+
+import type { RingletError } from "../base/errors.ts";
+import type { HostPort } from "../base/host-port.ts";
+import type { Runtime } from "../base/runtime.ts";
+import type { NodeConnection } from "../client/pipelined-client.ts";
+import { StreamClient } from "../client/stream-client.ts";
+import type { ClientCodec } from "../codec/client-codec.ts";
+import type { RequestArgument } from "../codec/request-writer.ts";
+import type { RespValue } from "../codec/resp-value.ts";
+import { errorOf, numberOf } from "../entropy/commands/reply-values.ts";
+import type { Transport } from "../transport/transport.ts";
+
+export interface Migration {
+  readonly to: HostPort;
+  readonly toDatabase: number;
+  readonly timeoutMs: number;
+  /** The database of this node. */
+  readonly database: number;
+  readonly keys: readonly Uint8Array[];
+  readonly copies: boolean;
+  readonly replaces: boolean;
+  /** The arguments of AUTH; none: the server asks for no password. */
+  readonly password: readonly Uint8Array[];
+}
+
+/** Resolves to a reply: a simple string, or an error, which begins with its code. */
+export type Migrate = (migration: Migration) => Promise<string>;
+
+export interface MigrationParts {
+  readonly runtime: Pick<Runtime, "after">;
+  readonly codec: ClientCodec;
+  readonly dial: Transport["dial"];
+  /** Opens a connection of a client to this node. */
+  readonly connect: (database: number) => NodeConnection;
+}
+
+/** Keys that are on their way together, and how often those are sent that others change meanwhile. */
+const AT_ONCE = 32;
+const MOST_ROUNDS = 10;
+
+/** The other server has said no, or nothing. */
+class Refusal extends Error {}
+
+export async function migrate(parts: MigrationParts, migration: Migration): Promise<string> {
+  const { to, timeoutMs, toDatabase, password, keys } = migration;
+  const own = new Asker(parts.runtime, parts.connect(migration.database), Number.POSITIVE_INFINITY);
+  const stream = parts.dial(to, timeoutMs);
+  let isDialled = false;
+  stream.then(
+    () => {
+      isDialled = true;
+    },
+    () => {},
+  );
+  const target = new Asker(parts.runtime, new StreamClient(parts.codec, stream), timeoutMs);
+  try {
+    const there = await Promise.all(keys.map((key) => own.ask("EXISTS", key)));
+    const found = keys.filter((_, at) => numberOf(there[at]!) > 0);
+    if (found.length === 0) return "NOKEY";
+    if (password.length > 0) required(await target.ask("AUTH", ...password));
+    required(await target.ask("SELECT", toDatabase));
+    let refusal: string | undefined;
+    for (let at = 0; at < found.length; at += AT_ONCE) {
+      const told = await moveSome(own, target, found.slice(at, at + AT_ONCE), migration);
+      refusal ??= told;
+    }
+    return refusal === undefined ? "OK" : targetError(refusal);
+  } catch (error) {
+    if (error instanceof Refusal) return targetError(error.message);
+    return isDialled
+      ? "IOERR error or timeout reading to target instance"
+      : "IOERR error or timeout connecting to the client";
+  } finally {
+    own.close();
+    target.close();
+  }
+}
+
+const targetError = (text: string) => `ERR Target instance replied with error: ${text}`;
+
+/** Resolves to what the other server says against one of the keys, which stays here. */
+async function moveSome(
+  own: Asker,
+  target: Asker,
+  keys: readonly Uint8Array[],
+  { copies, replaces }: Migration,
+): Promise<string | undefined> {
+  let refusal: string | undefined;
+  // Each by itself: in a ring, keys have different owners.
+  await Promise.all(
+    keys.map(async (key) => {
+      const error = await own.alone(() => moveKey(own, target, key, copies, replaces));
+      refusal ??= error;
+    }),
+  );
+  return refusal;
+}
+
+async function moveKey(
+  own: Asker,
+  target: Asker,
+  key: Uint8Array,
+  copies: boolean,
+  replaces: boolean,
+): Promise<string | undefined> {
+  for (let round = 0; round < MOST_ROUNDS; round++) {
+    if (!copies) await own.ask("WATCH", key);
+    const [value, ttl] = await Promise.all([own.ask("DUMP", key), own.ask("PTTL", key)]);
+    // It has gone meanwhile.
+    if (value.type !== "bulk") {
+      await own.ask("UNWATCH");
+      return undefined;
+    }
+    const left = Math.max(0, numberOf(ttl));
+    const options = replaces || round > 0 ? ["REPLACE"] : [];
+    const error = errorOf(await target.ask("RESTORE", key, left, value.bytes, ...options));
+    if (error !== undefined || copies) {
+      if (!copies) await own.ask("UNWATCH");
+      return error;
+    }
+    const replies = await Promise.all([own.ask("MULTI"), own.ask("DEL", key), own.ask("EXEC")]);
+    const outcome = replies.at(-1)!;
+    if (errorOf(outcome) !== undefined) return errorOf(outcome);
+    if (outcome.type === "array") return undefined;
+  }
+  return `${JSON.stringify(new TextDecoder().decode(key))} is changed all the time: it is there, and still here`;
+}
+
+/** Asks over one connection. */
+class Asker {
+  readonly #runtime: Pick<Runtime, "after">;
+  readonly #connection: Pick<NodeConnection, "send" | "hangUp">;
+  readonly #timeoutMs: number;
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(
+    runtime: Pick<Runtime, "after">,
+    connection: Pick<NodeConnection, "send" | "hangUp">,
+    timeoutMs: number,
+  ) {
+    this.#runtime = runtime;
+    this.#connection = connection;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** Resolves to the reply, an error too. Rejects where none has come in time. */
+  ask(...command: readonly RequestArgument[]): Promise<RespValue> {
+    return new Promise((resolve, reject) => {
+      const isEndless = this.#timeoutMs === Number.POSITIVE_INFINITY;
+      const timer = isEndless
+        ? undefined
+        : this.#runtime.after(this.#timeoutMs, () => reject(new Error("timeout")));
+      const over = (settle: () => void) => {
+        timer?.cancel();
+        settle();
+      };
+      this.#connection.send(
+        command,
+        (reply) => over(() => resolve(reply)),
+        (error: RingletError) => over(() => reject(error)),
+      );
+    });
+  }
+
+  /** Has work with WATCH wait for all before it: a connection watches keys for one transaction. */
+  alone<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#last.then(work);
+    this.#last = done.catch(() => {});
+    return done;
+  }
+
+  close(): void {
+    this.#connection.hangUp();
+  }
+}
+
+function required(reply: RespValue): void {
+  const error = errorOf(reply);
+  if (error !== undefined) throw new Refusal(error);
+}

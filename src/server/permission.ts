@@ -1,0 +1,79 @@
+/**
+ * What a client with a ticket may run. What a command does with each of its keys decides whether the ticket must let it read the key,
+ * write it, or both. All other commands are for operators, unless their rows say something else (isForAnyTicket, isAllowed).
+ */
+
+import type { CommandRow } from "../engine/command-table.ts";
+import { keyIndexes } from "../ring/commands/command-keys.ts";
+import type { Arguments } from "../store/arguments.ts";
+import { CommandError } from "../store/commands/command.ts";
+import { categoriesOf } from "./categories.ts";
+import { keyFlagsOf } from "./commands/command/key-flags.ts";
+import type { Grant } from "./tickets/grant.ts";
+
+/** Throws CommandError NOPERM when a ticket does not allow a command. */
+export function requirePermission(grant: Grant, row: CommandRow, args: Arguments): void {
+  if (isAllowed(grant, row, args)) return;
+  throw new CommandError(
+    `NOPERM the ticket does not allow this '${row.fullName}', and it was not run; ${told(grant)}`,
+  );
+}
+
+function isAllowed(grant: Grant, row: CommandRow, args: Arguments): boolean {
+  const { facts, fullName, keyspace, session } = row;
+  if (facts.isForAnyTicket || fullName.endsWith("|help")) return true;
+  if (fullName === "config|get" && asksForLimits(args)) return true;
+  if (grant.commands !== undefined && !isNamed(grant.commands, row)) return false;
+  if (grant.isAdmin) return true;
+  if (session?.isAllowed !== undefined) return session.isAllowed(grant, args);
+  if (keyspace?.pattern !== undefined) return grant.read.hasAllThatFit(keyspace.pattern(args));
+  const others = keyspace?.patterns?.(args) ?? [];
+  if (!others.every((pattern) => grant.read.hasAllThatFit(pattern))) return false;
+  return (keyspace !== undefined || facts.keys.first !== 0) && hasKeys(grant, row, args);
+}
+
+/** What a client must know so that it sends no command that closes its connection. */
+const LIMITS: ReadonlySet<string> = new Set(["proto-max-bulk-len", "client-query-buffer-limit"]);
+
+const asksForLimits = (args: Arguments): boolean =>
+  textsFrom(args, 2).every((name) => LIMITS.has(name.toLowerCase()));
+
+function isNamed(commands: ReadonlySet<string>, row: CommandRow): boolean {
+  const parent = row.fullName.replace(/\|.*/, "");
+  if (commands.has(row.fullName) || commands.has(parent)) return true;
+  return categoriesOf(row).some((category) => commands.has(`@${category}`));
+}
+
+/** Whether a command may do what it does with all of its keys; one that names none, with all there are. */
+function hasKeys({ read, write }: Grant, row: CommandRow, args: Arguments): boolean {
+  const words = Array.from({ length: args.length }, (_, index) => args.view(index));
+  const indexes = keyIndexes(row.keyspace ?? row.facts, words);
+  if (indexes.length === 0) return (row.reads && read.isAll) || (row.write && write.isAll);
+  const options = textsFrom(args, FIRST_OPTION).map((option) => option.toLowerCase());
+  return indexes.every((index, position) => {
+    const flags = keyFlagsOf(row, position, options);
+    const key = args.text(index);
+    const isRead = flags.includes("RO") || flags.includes("access");
+    const isWritten = !flags.includes("RO");
+    return (!isRead || read.has(key)) && (!isWritten || write.has(key));
+  });
+}
+
+/** Behind the name of a command, a key and a value. */
+const FIRST_OPTION = 3;
+
+function textsFrom(args: Arguments, start: number): string[] {
+  return Array.from({ length: Math.max(0, args.length - start) }, (_, i) => args.text(start + i));
+}
+
+/** Names of a ticket that an error repeats. */
+const SHOWN_NAMES = 8;
+
+function told({ read, write, commands }: Grant): string {
+  const shown = (names: readonly string[]) =>
+    names.length === 0
+      ? "nothing"
+      : names.slice(0, SHOWN_NAMES).join(" ") + (names.length > SHOWN_NAMES ? " …" : "");
+  const only = commands === undefined ? "" : `, only with ${shown([...commands])}`;
+  return `it allows reading ${shown(read.written)} and writing ${shown(write.written)}${only}`;
+}

@@ -1,0 +1,140 @@
+/**
+ * Changes of keys as pushes of RESP 3, to each client as fast as it takes them: what it has not taken yet stays in the log of the node, and
+ * a client that is so slow that the log has let go of it is told to begin anew.
+ *
+ *   ringlet:changes   set                  position   key   value (only with values; null: it has to be read)
+ *                     deleted | expired    position   key
+ *                     flushed | resync     position
+ */
+
+import { CHANGES_TOPIC } from "../../client/changes.ts";
+import type { RespWriter } from "../../codec/resp-writer.ts";
+import type { ChangeRelay, Cover } from "../../ring/changes/relay.ts";
+import { readChange } from "../../store/changes/change.ts";
+import { ChangeReader } from "../../store/changes/reader.ts";
+import type { ChangeStreams } from "../../store/changes/streams.ts";
+import type { ChangesWish } from "./changes-wish.ts";
+import type { PushedClient } from "./pushes.ts";
+
+/** Bytes of pushes that leave at a time, and that may wait for a client before it is sent more. */
+const CHUNK_BYTES = 16 * 1024;
+const MAX_UNSENT_BYTES = 64 * 1024;
+
+/** What clients of a node follow. */
+export class ChangePushes {
+  readonly #streams: ChangeStreams;
+  readonly #relay: ChangeRelay | undefined;
+  readonly figures = { followers: 0, pushed: 0, resyncs: 0 };
+
+  /** `relay`: what brings the changes of keys that this member of a ring does not hold. */
+  constructor(streams: ChangeStreams, relay: ChangeRelay | undefined) {
+    this.#streams = streams;
+    this.#relay = relay;
+  }
+
+  /** Sees to it that changes come here; undefined: they do. Rejects with RingletError RANGE_UNREACHABLE. */
+  cover({ followed }: ChangesWish): Promise<Cover> | undefined {
+    return this.#relay?.cover(followed);
+  }
+
+  /** Follows changes for a client; goOn() tells them. `strict`: those of strict databases, if they are meant. Throws OutOfMemory. */
+  begin(
+    client: PushedClient,
+    wish: ChangesWish,
+    {
+      cover,
+      strict,
+    }: { readonly cover?: Cover | undefined; readonly strict?: ChangeStreams | undefined },
+  ): Following {
+    const { followed, from, withValues } = wish;
+    const start = { from, since: cover?.since ?? 0 };
+    const reader = new ChangeReader(strict ?? this.#streams, [followed], start, () =>
+      following.goOn(),
+    );
+    const following = new Following(client, reader, withValues, this.figures, cover);
+    return following;
+  }
+}
+
+export class Following {
+  readonly #client: PushedClient;
+  readonly #reader: ChangeReader;
+  readonly #withValues: boolean;
+  readonly #figures: ChangePushes["figures"];
+  readonly #cover: Cover | undefined;
+  readonly #leave: () => void;
+  #isStopped = false;
+
+  constructor(
+    client: PushedClient,
+    reader: ChangeReader,
+    withValues: boolean,
+    figures: ChangePushes["figures"],
+    cover: Cover | undefined,
+  ) {
+    this.#client = client;
+    this.#reader = reader;
+    this.#withValues = withValues;
+    this.#figures = figures;
+    this.#cover = cover;
+    this.#leave = client.addPusher({ drained: () => this.goOn(), closed: () => this.stop() });
+    figures.followers++;
+  }
+
+  /** Behind what the client has been told. */
+  get position(): string {
+    return this.#reader.position;
+  }
+
+  /** Tells the client what it has not heard yet, as far as it takes that. */
+  goOn(): void {
+    while (!this.#isStopped && this.#client.unsentBytes < MAX_UNSENT_BYTES) {
+      const first = this.#reader.next();
+      if (first === undefined) return;
+      this.#client.push((push) => {
+        this.#tell(push, first);
+        while (push.length < CHUNK_BYTES) {
+          const next = this.#reader.next();
+          if (next === undefined) return;
+          this.#tell(push, next);
+        }
+      });
+    }
+  }
+
+  stop(): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    this.#figures.followers--;
+    this.#leave();
+    this.#reader.stop();
+    this.#cover?.release();
+  }
+
+  #tell(push: RespWriter, next: Uint8Array | "gap"): void {
+    if (next === "gap") {
+      this.#figures.resyncs++;
+      this.#head(push, "resync", 3);
+      return;
+    }
+    const change = readChange(next);
+    this.#figures.pushed++;
+    if (change.kind === "flushed") {
+      this.#head(push, change.kind, 3);
+      return;
+    }
+    const tellsValue = change.kind === "set" && this.#withValues;
+    this.#head(push, change.kind, tellsValue ? 5 : 4);
+    push.bulk(change.key);
+    if (!tellsValue) return;
+    if (change.value === undefined) push.null();
+    else push.bulk(change.value);
+  }
+
+  #head(push: RespWriter, kind: string, items: number): void {
+    push.push(items);
+    push.bulk(CHANGES_TOPIC);
+    push.bulk(kind);
+    push.bulk(this.position);
+  }
+}

@@ -1,0 +1,78 @@
+// What the node tells clients of the members of its cluster: all of them once, and then each that changes.
+
+import { formatHostPort } from "../../base/host-port.ts";
+import type { RespWriter } from "../../codec/resp-writer.ts";
+import { MEMBERS_TOPIC } from "../../edge/protocol.ts";
+import type { MemberEvent } from "../../ring/peers/peers.ts";
+import type { MemberView } from "../../ring/report/view.ts";
+import type { PushedClient } from "./pushes.ts";
+
+/** The members as the node sees them. */
+export interface ClusterMembers {
+  /** In the order of their indexes. */
+  list(): readonly MemberView[];
+  /** Calls `listener` when one changes. */
+  onChange(listener: (event: MemberEvent) => void): void;
+}
+
+export class MembersNews {
+  readonly #members: ClusterMembers | undefined;
+  readonly #followers = new Set<PushedClient>();
+
+  /** `members`: undefined for a node that is alone. */
+  constructor(members: ClusterMembers | undefined) {
+    this.#members = members;
+    members?.onChange(({ kind, member }) => {
+      const view = members.list().find((each) => each.member.index === member.index);
+      if (view === undefined) return;
+      for (const client of this.#followers) client.push((push) => writeNews(push, kind, view));
+    });
+  }
+
+  /** Writes all members. */
+  write(reply: RespWriter): void {
+    const views = this.#members?.list() ?? [];
+    reply.array(views.length);
+    for (const view of views) writeMember(reply, view);
+  }
+
+  /** Has a client be told of each change from now on. */
+  follow(client: PushedClient): void {
+    if (this.#followers.has(client)) return;
+    this.#followers.add(client);
+    client.addPusher({ drained: () => {}, closed: () => this.#followers.delete(client) });
+  }
+}
+
+function writeNews(push: RespWriter, kind: MemberEvent["kind"], view: MemberView): void {
+  push.push(3);
+  push.bulk(MEMBERS_TOPIC);
+  push.bulk(kind);
+  writeMember(push, view);
+}
+
+/** A member as a map; what is not known is left out. */
+function writeMember(reply: RespWriter, view: MemberView): void {
+  const { member, state, since, life, finding, link } = view;
+  const facts = {
+    ...{ index: member.index, id: member.id, datacenter: member.datacenter, rack: member.rack },
+    ...{ address: formatHostPort(member.address), since },
+    // One that copies what it may have missed answers reads; only that member itself knows it, and it tells no end.
+    state: state === "catching-up" ? "up" : state,
+    ...{ life, health: finding?.health, "health-since": finding?.since },
+  };
+  const known = Object.entries(facts).filter(([, value]) => value !== undefined);
+  reply.map(known.length + (link === undefined ? 0 : 1));
+  for (const [name, value] of known) {
+    reply.bulk(name);
+    if (typeof value === "number") reply.integer(Math.floor(value));
+    else reply.bulk(value!);
+  }
+  if (link === undefined) return;
+  reply.bulk("capabilities");
+  reply.map(link.capabilities.length);
+  for (const { name, text } of link.capabilities) {
+    reply.bulk(name);
+    reply.bulk(text);
+  }
+}

@@ -1,0 +1,125 @@
+// The commands that scripts call, as the door knows them: what may run for whom, and those about the session and the node.
+
+import type { RespWriter } from "../codec/resp-writer.ts";
+import type { CommandRow, CommandTable } from "../engine/command-table.ts";
+import { REDIS_VERSION } from "../engine/versions.ts";
+import { ScriptReach } from "../ring/commands/script-reach.ts";
+import type { LuaModules } from "../scripts/lua-instance.ts";
+import type { ScriptConnection, ScriptHost } from "../scripts/script-host.ts";
+import { Scripts } from "../scripts/scripts.ts";
+import type { Arguments } from "../store/arguments.ts";
+import { CommandError } from "../store/commands/command.ts";
+import { serveFlushRequests } from "./commands/script/ring-flush.ts";
+import { requirePermission } from "./permission.ts";
+import type { ServingState } from "./serving-state.ts";
+import { Session } from "./session.ts";
+import type { CommandHost } from "./session-command.ts";
+
+/** What scripts need of the commander. */
+interface ScriptCommander extends CommandHost {
+  readonly table: CommandTable;
+  readonly state: ServingState;
+}
+
+/** Makes the scripts of a node. A runtime without Lua has none, and does not load their code. */
+export type MakeScripts = (commander: ScriptCommander) => Scripts;
+
+/** The scripts of a node, which its store runs from now on. `modules`: loads Lua when the first one comes. */
+export function makeScripts(commander: ScriptCommander, modules: () => LuaModules): Scripts {
+  const { store, runtime, log, settings, clients, state } = commander;
+  const scripts = new Scripts({
+    ...{ store, log, modules, host: new DoorCommands(commander), redisVersion: REDIS_VERSION },
+    monotonic: () => runtime.monotonic(),
+    nextTurn: () =>
+      new Promise((resolve) => {
+        if (runtime.nextTurn === undefined) runtime.after(0, resolve);
+        else runtime.nextTurn(resolve);
+      }),
+    busyAfterMs: () => settings.get("busyReplyMs"),
+    maxBytes: settings.get("scriptMemoryBytes"),
+    ofRing: store.replicated
+      ? { requestTimeoutMs: () => settings.get("requestTimeoutMs") }
+      : undefined,
+  });
+  store.scripts = scripts;
+  scripts.lua.rights.monitors = commander.monitors;
+  commander.strict?.showScriptsTo(commander.monitors);
+  serveFlushRequests(commander);
+  scripts.onBusy((isBusy) => {
+    state.busyText = scripts.busyText;
+    for (const { session } of clients) session.setHostOnly("busy", isBusy);
+  });
+  clients.onAdd(({ session }) => {
+    if (scripts.busyText !== undefined) session.setHostOnly("busy", true);
+  });
+  return scripts;
+}
+
+class DoorCommands implements ScriptHost {
+  readonly #host: ScriptCommander;
+  /** The connection that scripts have for commands about one. */
+  #session: Session | undefined;
+
+  constructor(host: ScriptCommander) {
+    this.#host = host;
+  }
+
+  find(args: Arguments): CommandRow | undefined {
+    return this.#host.table.findFrom(args, 0);
+  }
+
+  refusal(client: unknown, row: CommandRow, args: Arguments, database: number): string | undefined {
+    if (client instanceof ScriptReach && row.keyspace !== undefined) {
+      const beyond = client.refusal(row.keyspace, args, database);
+      if (beyond !== undefined) return beyond;
+    }
+    const ticket = client instanceof Session ? client.ticket : undefined;
+    const { strict } = this.#host;
+    if (ticket === undefined && strict === undefined) return undefined;
+    try {
+      if (ticket !== undefined) requirePermission(ticket.grant, row, args);
+      strict?.checkOfScript(database, row.fullName, args);
+      return undefined;
+    } catch (error) {
+      if (error instanceof CommandError) return error.message;
+      throw error;
+    }
+  }
+
+  isFree(client: unknown): boolean {
+    if (this.#host.strict !== undefined || client instanceof ScriptReach) return false;
+    return !(client instanceof Session) || client.ticket === undefined;
+  }
+
+  isAlwaysFree(): boolean {
+    return true;
+  }
+
+  run(
+    _client: unknown,
+    row: CommandRow,
+    args: Arguments,
+    reply: RespWriter,
+    connection: ScriptConnection,
+  ): void {
+    const session = this.#open();
+    session.database = connection.database;
+    session.protocol = connection.protocol;
+    const host = this.#host;
+    const later = row.session!.run({ host, session, args, reply, inTransaction: true });
+    connection.database = session.database;
+    if (later === undefined) return;
+    later.catch(() => {});
+    throw new CommandError("ERR This Redis command is not allowed from script");
+  }
+
+  #open(): Session {
+    if (this.#session !== undefined) return this.#session;
+    const { store, runtime } = this.#host;
+    const connection = store.kernel.connectionOpen() >>> 0;
+    if (connection === 0) throw store.outOfMemory();
+    const facts = { id: 0, remoteAddress: "", localAddress: "", connectedAt: runtime.now() };
+    this.#session = new Session(store, connection, facts, true);
+    return this.#session;
+  }
+}

@@ -1,0 +1,42 @@
+// A client of a cluster that waits until others hold what it has written: see write-holders.ts.
+
+import type { LaterReply, LateWrite } from "../engine/feeder.ts";
+import type { SessionCall } from "./session-command.ts";
+import { WaitingClient } from "./waiting.ts";
+import type { Asking } from "./write-holders.ts";
+
+export interface HeldWish {
+  readonly onDisk: boolean;
+  /** So many others are to hold it. */
+  readonly others: number;
+  /** 0: for ever. */
+  readonly timeoutMs: number;
+  /** Resolves when this node has what it is to have; left out: it has. */
+  readonly here?: Promise<void> | undefined;
+  /** Writes the answer. */
+  readonly write: (others: number) => LateWrite;
+}
+
+/** Has a client of a cluster wait until enough others hold what it has written last, or the time is over. */
+export function untilHeld(call: SessionCall, wish: HeldWish): LaterReply {
+  const { host, session } = call;
+  const { clients, runtime } = host;
+  let isHere = wish.here === undefined;
+  let waiting: WaitingClient | undefined;
+  const write: LateWrite = (reply) => wish.write(asking.others)(reply);
+  const look = () => {
+    const isEnough = asking.others >= wish.others && (wish.others !== 0 || asking.isHeard);
+    if (isHere && isEnough) waiting?.answer(write);
+  };
+  const asking: Asking = host.ring!.holders.ask(session, wish.onDisk, look);
+  waiting = new WaitingClient({
+    ...{ clients, runtime, id: session.facts.id, timeoutMs: wish.timeoutMs, timedOut: write },
+    ended: () => asking.end(),
+  });
+  void wish.here?.then(() => {
+    isHere = true;
+    look();
+  });
+  look();
+  return waiting.reply;
+}
