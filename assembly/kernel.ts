@@ -16,7 +16,7 @@ import { objectsInit } from "./kernel/types/objects";
 import { pagesInit } from "./kernel/memory/pages";
 import { randomSeed } from "./kernel/random";
 import { countersInit } from "./kernel/ring/coordinate/counters";
-import { figuresInit } from "./kernel/ring/figures";
+import { ringCountersInit } from "./kernel/ring/counters";
 import { limitsInit } from "./kernel/ring/limits";
 import { linksInit } from "./kernel/ring/links/links";
 import { ringInit } from "./kernel/ring/ring";
@@ -97,7 +97,7 @@ export { nextEvent } from "./kernel/ring/waiting/events";
 export { hintsAddress, hintsKeep, hintsLength, hintsTaken } from "./kernel/ring/links/hints";
 export { readAround, replicate } from "./kernel/ring/waiting/host-quorums";
 export { ringLatency } from "./kernel/ring/latency";
-export { ringFigure, ringInstall, ringReserve } from "./kernel/ring/ring";
+export { ringCounter, ringInstall, ringReserve } from "./kernel/ring/ring";
 export { ringRoute, ringTakeAll } from "./kernel/ring/coordinate/route";
 export { dropForeign, droppedForeign } from "./kernel/ring/replica/foreign";
 export { expireSlots } from "./kernel/ring/waiting/expire";
@@ -112,7 +112,7 @@ export {
   ringSetForgotten,
   ringSetLimits,
   ringSetMaxFrame,
-  ringSetPatience,
+  ringSetRetryDelay,
   ringSetSelf,
 } from "./kernel/ring/limits";
 export { linkDown, linkOpen } from "./kernel/ring/links/open-links";
@@ -120,9 +120,9 @@ export { linkAddress, linkFlushed, linkSetFlags, linkSettle } from "./kernel/rin
 export { linkSeal } from "./kernel/ring/links/outbox";
 export { peerFeed, peerResume } from "./kernel/ring/replica/peer-feed";
 export { hostApply, hostMint, lastStampSeen, linkRequest, peerAnswer } from "./kernel/ring/port";
-export { version1Answer, version1Answers } from "./kernel/ring/dynomite/version1-answers";
-export { version1Close, version1NextId, version1Open } from "./kernel/ring/dynomite/version1-links";
-export { version1Requests } from "./kernel/ring/dynomite/version1-requests";
+export { dnodeAnswer, dnodeAnswers } from "./kernel/ring/dynomite/dnode-answers";
+export { dnodeClose, dnodeNextId, dnodeOpen } from "./kernel/ring/dynomite/dnode-links";
+export { dnodeRequests } from "./kernel/ring/dynomite/dnode-requests";
 export { meanExpiry } from "./kernel/table/sweep";
 export {
   evictSome,
@@ -167,7 +167,7 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, tombstones
   callsInit();
   limitsInit();
   countersInit();
-  figuresInit();
+  ringCountersInit();
   linksInit();
   ringInit();
   resetClock();
@@ -183,7 +183,7 @@ export function setLimits(maxBulk: u32): void {
 }
 
 /** One figure by number: see src/store/kernel/kernel.ts. */
-export function figure(index: u32): f64 {
+export function counter(index: u32): f64 {
   switch (index) {
     case 0:
       return <f64>usedBytes();

@@ -155,7 +155,7 @@ export function readAnyLength(): void {
 }
 
 /** One figure by number: see src/store/kernel/kernel.ts. */
-export function figure(index: u32): f64 {
+export function counter(index: u32): f64 {
   switch (index) {
     case 0:
       return <f64>usedBytes();

@@ -77,7 +77,7 @@ export class CheckedLoad {
   take(): LoadFigures {
     const latencies = this.#latencies;
     const now = performance.now();
-    const figures = {
+    const counters = {
       perSecond: (latencies.length * 1000) / (now - this.#began),
       p50Ms: quantile(latencies, 0.5),
       p99Ms: quantile(latencies, 0.99),
@@ -87,7 +87,7 @@ export class CheckedLoad {
     this.#latencies = [];
     this.#errors = 0;
     this.#began = now;
-    return figures;
+    return counters;
   }
 
   async end(): Promise<void> {

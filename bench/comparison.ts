@@ -151,8 +151,8 @@ function rate({ perSecond }: Run): number {
   return perSecond;
 }
 
-function middle(runs: readonly Run[], figure: (run: Run) => number): number {
-  return median(runs.map(figure));
+function middle(runs: readonly Run[], counter: (run: Run) => number): number {
+  return median(runs.map(counter));
 }
 
 function orDash(value: number, format: (value: number) => string): string {

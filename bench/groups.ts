@@ -149,8 +149,8 @@ async function inMemory(
         },
         met: perSecond >= GOAL_PER_SECOND,
       });
-      const latencies = (["p50Ms", "p99Ms"] as const).map((figure) =>
-        median(runs.map((run) => run[figure])).toFixed(2),
+      const latencies = (["p50Ms", "p99Ms"] as const).map((counter) =>
+        median(runs.map((run) => run[counter])).toFixed(2),
       );
       rows.push([String(pipeline), (perSecond / 1000).toFixed(1), goalCell(goal), ...latencies]);
     }

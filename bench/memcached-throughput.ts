@@ -216,6 +216,6 @@ async function fill(port: number): Promise<void> {
   if (String(answer) !== "MN\r\n") throw new Error(`a set was answered with ${answer}`);
 }
 
-function middle(runs: readonly Run[], figure: keyof Run): number {
-  return median(runs.map((run) => run[figure]));
+function middle(runs: readonly Run[], counter: keyof Run): number {
+  return median(runs.map((run) => run[counter]));
 }

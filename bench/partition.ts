@@ -154,7 +154,7 @@ async function healOnce(seed: string): Promise<Healing> {
     const { antiEntropy, copiedRecords } = node.served!.node.ring!;
     if (typeof antiEntropy === "string") throw new Error(antiEntropy);
     copied += copiedRecords;
-    repaired += antiEntropy.figures.repairedHere + antiEntropy.figures.repairedThere;
+    repaired += antiEntropy.counters.repairedHere + antiEntropy.counters.repairedThere;
   }
   const healedMs = world.nowMs - from;
   cluster.end();

@@ -39,8 +39,8 @@ export async function redisBenchmark(
   for (const command of commands) {
     runs.push(await oneRun(processes, port, load, command, Math.ceil(count / commands.length)));
   }
-  const mean = (figure: (run: Measured) => number) =>
-    runs.reduce((sum, run) => sum + figure(run), 0) / runs.length;
+  const mean = (counter: (run: Measured) => number) =>
+    runs.reduce((sum, run) => sum + counter(run), 0) / runs.length;
   return {
     perSecond: 1 / mean(({ perSecond }) => 1 / perSecond),
     p50Ms: mean(({ p50Ms }) => p50Ms),

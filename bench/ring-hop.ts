@@ -123,31 +123,31 @@ class Hop {
 
 type Latency = keyof typeof LIMITS;
 
-function middle({ runs }: HopRuns, way: Way, figure: keyof Measured): number {
-  return median(runs[way].map((run) => run[figure]));
+function middle({ runs }: HopRuns, way: Way, counter: keyof Measured): number {
+  return median(runs[way].map((run) => run[counter]));
 }
 
 /** A latency of a way over that of the straight one. */
-function ratioOf(found: HopRuns, way: Way, figure: Latency): number {
-  return middle(found, way, figure) / middle(found, "straight", figure);
+function ratioOf(found: HopRuns, way: Way, counter: Latency): number {
+  return middle(found, way, counter) / middle(found, "straight", counter);
 }
 
-function goalOf(command: Command, figure: Latency, found: HopRuns): Goal {
-  const ratio = ratioOf(found, "hop", figure);
+function goalOf(command: Command, counter: Latency, found: HopRuns): Goal {
+  const ratio = ratioOf(found, "hop", counter);
   return {
-    what: `${command} over a node that does not own the key: ${figure.slice(0, 3)} over that of the straight way`,
+    what: `${command} over a node that does not own the key: ${counter.slice(0, 3)} over that of the straight way`,
     value: ratio.toFixed(2),
-    limit: `≤ ${LIMITS[figure]}`,
-    met: ratio <= LIMITS[figure],
+    limit: `≤ ${LIMITS[counter]}`,
+    met: ratio <= LIMITS[counter],
   };
 }
 
 function row(command: Command, found: HopRuns, p50: Goal, p99: Goal): string[] {
   const thousands = (way: Way) => (middle(found, way, "perSecond") / 1000).toFixed(1);
   const share = (middle(found, "straight", "perSecond") / found.mostPerSecond) * 100;
-  const latencies = (figure: Latency, goal: Goal) => {
-    const [straight, hop, relay] = WAYS.map((way) => middle(found, way, figure).toFixed(3));
-    const control = [relay!, ratioOf(found, "relay", figure).toFixed(2)];
+  const latencies = (counter: Latency, goal: Goal) => {
+    const [straight, hop, relay] = WAYS.map((way) => middle(found, way, counter).toFixed(3));
+    const control = [relay!, ratioOf(found, "relay", counter).toFixed(2)];
     return [straight!, hop!, goal.value, goalCell(goal), ...control];
   };
   return [

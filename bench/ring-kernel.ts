@@ -30,7 +30,7 @@ interface RingKernel {
   ringInstall(address: number): number;
   digestsOpen(ranges: number, bits: number): void;
   digestsBuild(slots: number): number;
-  ringFigure(index: number): number;
+  ringCounter(index: number): number;
   linkOpen(link: number): number;
   linkAddress(link: number): number;
   linkSetFlags(link: number, flags: number): void;
@@ -180,7 +180,7 @@ function bytesOfWaiting(node: RingNode, chunks: readonly Uint8Array[]): number {
     node.take(1);
     node.take(2);
   }
-  const waiting = node.kernel.ringFigure(PENDING);
+  const waiting = node.kernel.ringCounter(PENDING);
   const places = [1, 2].reduce((sum, link) => sum + node.pending(link), 0);
   return (waiting * SLOT_BYTES + places * PLACE_BYTES) / waiting;
 }

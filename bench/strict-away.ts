@@ -10,7 +10,7 @@ import { measuredBy, plainTable } from "./published.ts";
 import { areEqual, valuesDigest, withRing } from "./ring-servers.ts";
 import { type BenchSection, type Goal, goalCell } from "./section.ts";
 import { ask, type Server } from "./servers.ts";
-import { figureOf, leaderFirst, STRICT_RACKS } from "./strict-members.ts";
+import { counterOf, leaderFirst, STRICT_RACKS } from "./strict-members.ts";
 import { Writers } from "./writers.ts";
 
 const KEYS = 1_000_000;
@@ -93,8 +93,8 @@ export async function strictAwayBench(
         ...[rate.value, goalCell(rate)],
       ]);
       say(`strict-away: equal after ${equal.value}, clients had ${rates.join(" and ")} k/s`);
-      const figures = [equal.value, rates.join(" / "), `**${rate.value}**`];
-      publishedRows.push([one.name, `${one.valueBytes} B`, copied, ...figures]);
+      const counters = [equal.value, rates.join(" / "), `**${rate.value}**`];
+      publishedRows.push([one.name, `${one.valueBytes} B`, copied, ...counters]);
     } finally {
       rmSync(folder, { recursive: true, force: true });
     }
@@ -138,7 +138,7 @@ async function measure(
   const writers = await Writers.start(leader, { keys: KEYS, valueBytes });
   // All code is warm.
   await writers.more(missed);
-  const states = isPaused ? await figureOf(away, "copied_states") : 0;
+  const states = isPaused ? await counterOf(away, "copied_states") : 0;
   process.kill(away.pid, isPaused ? "SIGSTOP" : "SIGKILL");
   const before = await writers.more(missed);
   const [began, done] = [performance.now(), writers.done];
@@ -148,7 +148,7 @@ async function measure(
   const ms = await untilEqual(leader, back, began);
   const meanwhile = ((writers.done - done) * 1000) / ms;
   await writers.end();
-  return { ms, before, meanwhile, states: (await figureOf(back, "copied_states")) - states };
+  return { ms, before, meanwhile, states: (await counterOf(back, "copied_states")) - states };
 }
 
 /** How long it took since `began` until a member had all that the leader had; LONGEST_MS: it did not. */

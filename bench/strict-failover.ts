@@ -8,7 +8,7 @@ import { quantile } from "./quantile.ts";
 import { withRing } from "./ring-servers.ts";
 import { type BenchSection, type Goal, goalCell } from "./section.ts";
 import { open, type Server } from "./servers.ts";
-import { figureOf, leaderFirst, STRICT_RACKS } from "./strict-members.ts";
+import { counterOf, leaderFirst, STRICT_RACKS } from "./strict-members.ts";
 
 const FAULTS = [
   { name: "killed", signal: "SIGKILL", times: 100, limitMs: 1000 },
@@ -50,8 +50,8 @@ export async function strictFailoverBench(
         met: p99 <= limitMs,
       };
       goals.push(goal);
-      const figures = [at(0), at(0.5), at(0.9), at(0.99), at(1)];
-      rows.push([name, String(count), ...figures, goalCell(goal)]);
+      const counters = [at(0), at(0.5), at(0.9), at(0.99), at(1)];
+      rows.push([name, String(count), ...counters, goalCell(goal)]);
     }
   });
   const text = [
@@ -84,9 +84,9 @@ async function whole(nodes: readonly Server[]): Promise<void> {
   const all = async (what: (node: Server) => Promise<boolean>) =>
     (await Promise.all(nodes.map(what))).every(Boolean);
   for (;;) {
-    const leads = await Promise.all(nodes.map((node) => figureOf(node, "leads")));
+    const leads = await Promise.all(nodes.map((node) => counterOf(node, "leads")));
     const hasLeader = leads.reduce((sum, one) => sum + one, 0) === 1;
-    const isComplete = async (node: Server) => (await figureOf(node, "voters_missing")) === 0;
+    const isComplete = async (node: Server) => (await counterOf(node, "voters_missing")) === 0;
     if (hasLeader && (await all(isComplete)) && (await all(isReady))) return;
     await pause(LOOK_MS);
   }

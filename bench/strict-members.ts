@@ -24,7 +24,7 @@ export async function leaderFirst(nodes: readonly Server[]): Promise<readonly Se
 }
 
 /** A metric of a member by its name behind `ringlet_strict_`; NaN while it does not answer. */
-export async function figureOf({ statsPort }: Server, name: string): Promise<number> {
+export async function counterOf({ statsPort }: Server, name: string): Promise<number> {
   try {
     const page = await (await fetch(`http://127.0.0.1:${statsPort}/metrics`)).text();
     return Number(new RegExp(`^ringlet_strict_${name}\\{[^}]*\\} (\\S+)$`, "m").exec(page)?.[1]);

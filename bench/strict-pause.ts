@@ -12,7 +12,7 @@ import { measuredBy, plainTable } from "./published.ts";
 import { withRing } from "./ring-servers.ts";
 import { type BenchSection, type Goal, goalCell } from "./section.ts";
 import { type Server, startRinglet } from "./servers.ts";
-import { figureOf, leaderFirst, STRICT_RACKS } from "./strict-members.ts";
+import { counterOf, leaderFirst, STRICT_RACKS } from "./strict-members.ts";
 
 const VALUE_BYTES = 3;
 /** While keys are filled in, and while pauses are looked for. */
@@ -52,8 +52,8 @@ export async function strictPauseBench(
       };
       say(`strict-pause: ${found.each} ms; a write took ${found.write} ms`);
       goals.push(goal);
-      const figures = [found.each, found.write, found.seconds.toFixed(1)];
-      rows.push([how, found.longestMs.toFixed(1), goalCell(goal), ...figures]);
+      const counters = [found.each, found.write, found.seconds.toFixed(1)];
+      rows.push([how, found.longestMs.toFixed(1), goalCell(goal), ...counters]);
     } finally {
       rmSync(folder, { recursive: true, force: true });
     }
@@ -171,7 +171,7 @@ async function copied(
   const killed = nodes.at(-1)!;
   process.kill(killed.pid, "SIGKILL");
   const again = await startAgain(killed);
-  await until(async () => (await figureOf(again, "copied_states")) > 0);
+  await until(async () => (await counterOf(again, "copied_states")) > 0);
 }
 
 async function until(isSo: () => Promise<boolean>): Promise<void> {

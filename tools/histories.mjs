@@ -6,7 +6,7 @@ import { loadTypes } from "../dist/runtime/node/kernel.js";
 import { loadLua } from "../dist/runtime/node/lua.js";
 import { runGroup, runGroupInMemory } from "../dist/sim/sim.js";
 import { runStrict, SHORT_MS } from "../dist/sim/strict/strict-run.js";
-import { Border } from "../dist/strict/border.js";
+import { CrossDatabaseGuard } from "../dist/strict/border.js";
 import { addLogScripts } from "../dist/strict/scripts.js";
 
 const { values } = parseArgs({
@@ -21,7 +21,8 @@ const { values } = parseArgs({
 
 /** Members in memory and with disks, which are synced or not. Every second history has scripts; in every fifth, members join and leave. */
 const DISKS = [{ durable: false }, { durable: true }, { durable: true, fsync: "everysec" }];
-const addScripts = (store, log) => addLogScripts(store, log, new Border(new Set()), loadLua);
+const addScripts = (store, log) =>
+  addLogScripts(store, log, new CrossDatabaseGuard(new Set()), loadLua);
 async function strictHistory(seed) {
   const number = Number(seed);
   const scripts = number % 2 === 0 ? { addScripts } : {};

@@ -3,7 +3,7 @@
 import { formatHostPort, type HostPort } from "../base/host-port.ts";
 import type { RingDescription } from "../ring/report/view.ts";
 import { readTextFile, whyNot as whyNoFile } from "../runtime/node/named-file.ts";
-import { ANSWER_PATIENCE_MS, type HttpAnswer, type HttpsFiles, httpGet } from "./http-get.ts";
+import { ANSWER_TIMEOUT_MS, type HttpAnswer, type HttpsFiles, httpGet } from "./http-get.ts";
 import { CannotAskError } from "./refusals.ts";
 
 /** Which node is asked, and how. */
@@ -75,7 +75,7 @@ function whyNot(error: unknown, at: string, https: HttpsFiles | undefined): stri
     return `(${code}): where it serves HTTPS (--stats-tls), write --stats https://${at}`;
   }
   if (name === "TimeoutError") {
-    return `(nothing came for ${ANSWER_PATIENCE_MS / 1000} seconds): ${startOne(at)}`;
+    return `(nothing came for ${ANSWER_TIMEOUT_MS / 1000} seconds): ${startOne(at)}`;
   }
   if (code === "ECONNREFUSED") return `(nothing listens there): ${startOne(at)}`;
   if (https !== undefined && !code.startsWith("E")) {

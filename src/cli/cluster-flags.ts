@@ -11,7 +11,7 @@ import type {
   PeerConfiguration,
 } from "../conf/configuration.ts";
 import { SEED_PROVIDERS, type SeedSource, seedSourceOf } from "../conf/seed-source.ts";
-import type { Version1Options } from "../link/dnode/version1-options.ts";
+import type { DnodeOptions } from "../link/dnode/dnode-options.ts";
 import {
   type ClusterOptions,
   DISTRIBUTIONS,
@@ -99,7 +99,7 @@ export function readCluster(
     ...either("distribution", "distribution", member.distribution, readDistribution),
     slices: several("slices", member.slices, splitSlices),
     ...(secret === undefined ? {} : { secret: secret.value }),
-    ...(conf === undefined ? {} : { version1: version1Of(conf.peers) }),
+    ...(conf === undefined ? {} : { version1: dnodeOf(conf.peers) }),
   };
   return {
     options,
@@ -109,7 +109,7 @@ export function readCluster(
   };
 }
 
-function version1Of(peers: PeerConfiguration): Version1Options {
+function dnodeOf(peers: PeerConfiguration): DnodeOptions {
   const { gossip, gossipIntervalMs, mbufSize, messageRate } = peers;
   return {
     gossipIntervalMs: gossip ? gossipIntervalMs : undefined,

@@ -19,7 +19,7 @@ export interface HttpsFiles {
 }
 
 /** How long an answer may take, in ms. */
-export const ANSWER_PATIENCE_MS = 5000;
+export const ANSWER_TIMEOUT_MS = 5000;
 
 /** Resolves to the answer, over HTTPS with `https`; rejects with the error of the connection, or TimeoutError. */
 export function httpGet(
@@ -28,7 +28,7 @@ export function httpGet(
   https?: HttpsFiles,
 ): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
-    const signal = AbortSignal.timeout(ANSWER_PATIENCE_MS);
+    const signal = AbortSignal.timeout(ANSWER_TIMEOUT_MS);
     const options = { host, port, path, signal, agent: false } as const;
     const request = https === undefined ? get(options) : getSecurely({ ...options, ...https });
     request.on("response", (answer) => {

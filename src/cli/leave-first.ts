@@ -29,7 +29,7 @@ export async function leaveFirst(
   while (!hasLeft && performance.now() < until) {
     if (keeper.document.change?.goes.includes(index) !== true) {
       try {
-        await keeper.wishes.part({ action: "leave", member: place });
+        await keeper.memberRequests.part({ action: "leave", member: place });
       } catch (error) {
         if (!(error instanceof RingletError)) throw error;
         if (error.code === "RING_REFUSED") {

@@ -70,10 +70,10 @@ export class Scale {
 
   /** Ends the current key, and returns how many bytes it takes. */
   finishKey(): number {
-    const used = this.#store.figure("usedBytes");
+    const used = this.#store.counter("usedBytes");
     const bytes = used - this.#startBytes;
     if (used > FULL_BYTES) this.#store = this.#emptyStore();
-    this.#startBytes = this.#store.figure("usedBytes");
+    this.#startBytes = this.#store.counter("usedBytes");
     return Math.max(0, bytes);
   }
 

@@ -6,7 +6,7 @@ const SIGNALS = ["SIGINT", "SIGTERM"] as const;
  * A signal so soon after the first is the same wish: Ctrl-C and process managers signal a whole group of processes, and npm
  * passes on to us what we have received too.
  */
-const SAME_WISH_MS = 1000;
+const SAME_REQUEST_MS = 1000;
 
 /** Exit code of a process that was told twice. */
 const CUT_SHORT = 1;
@@ -24,7 +24,7 @@ export class StopRequest {
     });
     for (const signal of SIGNALS) {
       process.on(signal, () => {
-        if (this.#since !== undefined && performance.now() - this.#since > SAME_WISH_MS) {
+        if (this.#since !== undefined && performance.now() - this.#since > SAME_REQUEST_MS) {
           process.exit(CUT_SHORT);
         }
         this.request(signal);

@@ -44,11 +44,11 @@ export class CommandClient {
 
   /** Sets the value of a key, whatever was there. Throws as execute(). */
   async set(key: CommandArgument, value: CommandArgument, options?: SetOptions): Promise<void> {
-    const wishes = readOptions(options, SET_OPTIONS);
-    const { expiresInMs = Number.POSITIVE_INFINITY } = wishes;
+    const callOptions = readOptions(options, SET_OPTIONS);
+    const { expiresInMs = Number.POSITIVE_INFINITY } = callOptions;
     const command = ["SET", key, value];
     if (expiresInMs !== Number.POSITIVE_INFINITY) command.push("PX", Math.ceil(expiresInMs));
-    await this.#run(command, wishes);
+    await this.#run(command, callOptions);
   }
 
   /** Removes keys; how many were there. Throws as execute(). */
@@ -102,17 +102,17 @@ export class CommandClient {
   }
 
   /** The same with options that were read. */
-  #run(command: readonly CommandArgument[], wishes: ExecuteOptions): Promise<Reply> {
+  #run(command: readonly CommandArgument[], callOptions: ExecuteOptions): Promise<Reply> {
     return new Promise((resolve, reject) => {
-      const { signal, timeoutMs } = wishes;
-      this.check(wishes);
+      const { signal, timeoutMs } = callOptions;
+      this.check(callOptions);
       const way = wayOf(command);
-      const connection = this.connections.take(way, wishes);
+      const connection = this.connections.take(way, callOptions);
       let timer: Timer | undefined;
       const end = (isAnswered: boolean) => {
         timer?.cancel();
         signal?.removeEventListener("abort", abort);
-        if (way !== "shared") this.connections.giveBack(connection, wishes, isAnswered);
+        if (way !== "shared") this.connections.giveBack(connection, callOptions, isAnswered);
       };
       const stop = (error: RingletError) => {
         reject(error);

@@ -227,12 +227,12 @@ export class UnsupportedError extends CollectionError {
 /** The signal ended the waiting; its reason is the `cause`. COLLECTION_ABORTED */
 export class AbortError extends CollectionError {
   /** `hindrance`: what was missing, where that is known. */
-  constructor(outcome: Outcome, options: CollectionErrorOptions, hindrance?: string) {
+  constructor(outcome: Outcome, options: CollectionErrorOptions, unavailableReason?: string) {
     const fate =
       outcome === "none"
         ? "Nothing was changed."
         : "The change was already on its way: it may have been made, or may still be made, but never twice.";
-    const why = hindrance === undefined ? "" : `: ${hindrance}`;
+    const why = unavailableReason === undefined ? "" : `: ${unavailableReason}`;
     super("COLLECTION_ABORTED", `the signal ended the wait${why}. ${fate}`, outcome, options);
   }
 }

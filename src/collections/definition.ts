@@ -121,7 +121,7 @@ export function define<M extends CollectionMachine, Writer extends Collection<M,
     } catch (error) {
       if (error instanceof GroupError) throw collectionErrorOf(error, name);
       if (signal?.aborted) {
-        throw new AbortError("none", { cause: signal.reason }, host?.hindrance);
+        throw new AbortError("none", { cause: signal.reason }, host?.unavailableReason);
       }
       throw error;
     }

@@ -35,12 +35,12 @@ const MANY_REPLY_BYTES = 64 * 1024;
 /** Bytes that may come behind a command that waits, before reading stops until it has its reply. */
 const MAX_BEHIND_WAIT_BYTES = 64 * 1024;
 
-export abstract class ClientConnection<Session extends OpenConnection["session"]>
+export abstract class ClientConnection<ClientState extends OpenConnection["session"]>
   implements StreamHandler, OpenConnection
 {
-  readonly session: Session;
+  readonly session: ClientState;
   protected readonly stream: ByteStream;
-  readonly #door: ConnectionDoor<ClientConnection<Session>>;
+  readonly #door: ConnectionDoor<ClientConnection<ClientState>>;
   readonly #name: string;
   /** A command waits for its reply; nothing else of this client runs. */
   protected isWaiting = false;
@@ -73,9 +73,9 @@ export abstract class ClientConnection<Session extends OpenConnection["session"]
 
   /** `kind`: what the log calls a client of this door. */
   protected constructor(
-    door: ConnectionDoor<ClientConnection<Session>>,
+    door: ConnectionDoor<ClientConnection<ClientState>>,
     stream: ByteStream,
-    session: Session,
+    session: ClientState,
     kind: string,
   ) {
     this.#door = door;

@@ -24,7 +24,7 @@ export function describeStrict(
     group: 0,
     databases: numbers.length === DATABASES ? "all" : numbers.join(","),
     leader: group.leader ?? null,
-    ...{ self: status.self, term: status.term, waits: group.hindrance ?? "" },
+    ...{ self: status.self, term: status.term, waits: group.unavailableReason ?? "" },
     members: status.members.map(({ node, role, matches }) => ({
       ...{ place: node, address: addresses.get(node) ?? null, role },
       lacks: matches === undefined ? null : Math.max(0, status.committed - matches),

@@ -11,11 +11,11 @@ import type { ClientCodec } from "../codec/client-codec.ts";
 import type { RequestLimits } from "../codec/request-writer.ts";
 import { hostOf } from "../link/failure.ts";
 import { RepeatedLog } from "../link/repeated-log.ts";
+import type { ServerBehind } from "../node/backend.ts";
 import type { RingletNode } from "../node/node.ts";
-import type { ServerBehind } from "../node/server-behind.ts";
 import type { RingView } from "../ring/report/view.ts";
 import type { CommandSet } from "../server/command-set.ts";
-import { Commander } from "../server/commander.ts";
+import { Dispatcher } from "../server/dispatcher.ts";
 import { ExpiryEvents } from "../server/messages/expiry-events.ts";
 import { KeyspaceEvents } from "../server/messages/keyspace-events.ts";
 import type { Migrate } from "../server/migration.ts";
@@ -65,7 +65,7 @@ export interface ServedNodeParts {
 /** What serves clients from a server behind the node works with. */
 export interface BehindParts {
   readonly runtime: Runtime;
-  readonly commander: Commander;
+  readonly dispatcher: Dispatcher;
   readonly metrics: MetricRegistry;
   readonly limits: RespDoorLimits;
 }
@@ -93,7 +93,7 @@ export interface RefusingDoor extends Door {
 
 export class ServedNode {
   readonly node: RingletNode;
-  readonly commander: Commander;
+  readonly dispatcher: Dispatcher;
   readonly metrics = new MetricRegistry();
   /** What operators see of the ring; undefined for a node that is alone. */
   readonly ring: RingView | undefined;
@@ -118,7 +118,7 @@ export class ServedNode {
     this.node = node;
     this.ring = report;
     this.#said = new RepeatedLog(log);
-    this.commander = new Commander({
+    this.dispatcher = new Dispatcher({
       ...{ store, settings, runtime, log, tickets, strict },
       facts: { ...facts, port: () => this.clientPort },
       ring:
@@ -133,7 +133,7 @@ export class ServedNode {
       backend: node.backend,
       entropy: node.entropy,
       groups: node.groups,
-      kept: node.kept,
+      persisted: node.persisted,
       members: report && {
         list: () => report.members(),
         onChange: (listener) => ring?.onMembers(listener),
@@ -144,32 +144,32 @@ export class ServedNode {
       ...{ commands: parts.commands, migrate: parts.migrate },
       ...(shutdown === undefined ? {} : { shutdown }),
     });
-    const { commander, metrics } = this;
+    const { dispatcher, metrics } = this;
     const limits = new DoorLimits(settings, node.share);
     this.limits = limits;
     const serve =
       behind === undefined
         ? (stream: ByteStream) => stream
-        : needed(parts.behind, "behind")(behind, { runtime, commander, metrics, limits });
-    this.#door = new RespDoor({ node, commander, limits, serve });
+        : needed(parts.behind, "behind")(behind, { runtime, dispatcher, metrics, limits });
+    this.#door = new RespDoor({ node, dispatcher, limits, serve });
     this.#doors = [this.#door];
     const { share } = node;
     if (share !== undefined) node.onTick(() => share.holdForClients(this.#door.heldBytes));
-    node.onTick(() => commander.tick());
-    addNodeMetrics(metrics, commander, this.#door);
-    addChangeMetrics(metrics, node.changes, commander.changes);
+    node.onTick(() => dispatcher.tick());
+    addNodeMetrics(metrics, dispatcher, this.#door);
+    addChangeMetrics(metrics, node.changes, dispatcher.changes);
     for (const streams of [node.changes, ...(strict === undefined ? [] : [strict.changes])]) {
-      new ExpiryEvents({ settings, log, streams, channels: commander.channels });
+      new ExpiryEvents({ settings, log, streams, channels: dispatcher.channels });
     }
-    const { channels, clients } = commander;
+    const { channels, clients } = dispatcher;
     new KeyspaceEvents({ settings, store, strict, channels, clients });
-    addMessageMetrics(metrics, commander.channels, node.messages);
+    addMessageMetrics(metrics, dispatcher.channels, node.messages);
     addMapMetrics(metrics, node.map);
     if (node.groups !== undefined) addGroupMetrics(metrics, node.groups);
-    strict?.addMetrics(metrics, () => strict.describe(commander));
-    commander.state.onChange((state) => ring?.gossip?.pause(state !== "normal"));
+    strict?.addMetrics(metrics, () => strict.describe(dispatcher));
+    dispatcher.state.onChange((state) => ring?.gossip?.pause(state !== "normal"));
     if (report !== undefined) member!.addMetrics(metrics, report);
-    if (node.kept !== undefined) addDiskMetrics(metrics, node.kept, store);
+    if (node.persisted !== undefined) addDiskMetrics(metrics, node.persisted, store);
     if (node.entropy !== undefined) addEntropyMetrics(metrics, node.entropy);
     // The trap has been reported, and an error while closing adds nothing to it.
     node.traps.onTrap(() => void this.close().catch(() => {}));
@@ -213,11 +213,15 @@ export class ServedNode {
 
   /** The stream of a client whose replies leave when the disk has what they speak of. */
   held(stream: ByteStream): ByteStream {
-    const { kept, traps } = this.node;
+    const { persisted, traps } = this.node;
     const contained = new ContainedStream(stream, traps);
-    return kept === undefined
+    return persisted === undefined
       ? contained
-      : new HeldStream(contained, kept, this.node.ring === undefined ? "with the turn" : "at once");
+      : new HeldStream(
+          contained,
+          persisted,
+          this.node.ring === undefined ? "with the turn" : "at once",
+        );
   }
 
   /** A client could not be let in. */

@@ -43,7 +43,7 @@ export const PING_TIMEOUT_MS = 7000;
 /** How long it may take to open one, in ms. */
 const OPEN_TIMEOUT_MS = 15_000;
 /** How long a command without `timeoutMs` waits for a connection, in ms. */
-export const OFFLINE_PATIENCE_MS = 30_000;
+export const OFFLINE_TIMEOUT_MS = 30_000;
 /** Commands that may wait at once, and their bytes, unless one of them has more. */
 const MAX_WAITING = { commands: 10_000, bytes: 16 * 1024 * 1024 } as const;
 
@@ -96,8 +96,8 @@ export class ResumedConnection implements NodeConnection {
       failed(notSent(error));
       return;
     }
-    const patienceMs = hasTimeout ? Number.POSITIVE_INFINITY : OFFLINE_PATIENCE_MS;
-    const deadline = this.#parts.runtime.monotonic() + patienceMs;
+    const waitLimitMs = hasTimeout ? Number.POSITIVE_INFINITY : OFFLINE_TIMEOUT_MS;
+    const deadline = this.#parts.runtime.monotonic() + waitLimitMs;
     const request = new EdgeRequest(String(command[0]), written, waiter, deadline);
     const bytes = this.#waitingBytes + written.length;
     const isFull = this.#waiting.size === MAX_WAITING.commands || bytes > MAX_WAITING.bytes;

@@ -1,13 +1,13 @@
 // What the keyspace's commands get, one object for all: they do not run each other.
 
 import type { RespWriter } from "../codec/resp-writer.ts";
-import type { Session } from "../server/session.ts";
+import type { ClientState } from "../server/client-state.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { Call, Command } from "../store/commands/command.ts";
 import type { Database, Key } from "../store/database.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { LongWork } from "../store/slices/steps.ts";
-import type { KeyWish } from "../store/waits/key-wish.ts";
+import type { WaitRequest } from "../store/waits/wait-request.ts";
 
 export class KeyspaceCall implements Call {
   readonly store: EmbeddedStore;
@@ -16,20 +16,20 @@ export class KeyspaceCall implements Call {
   reply!: RespWriter;
   client: unknown;
   #work: LongWork | undefined;
-  #wish: KeyWish | undefined;
+  #waitRequest: WaitRequest | undefined;
 
   constructor(store: EmbeddedStore) {
     this.store = store;
     this.database = store.databases[0]!;
   }
 
-  of(session: Pick<Session, "database">, args: Arguments, reply: RespWriter): this {
+  of(session: Pick<ClientState, "database">, args: Arguments, reply: RespWriter): this {
     this.database = this.store.databases[session.database]!;
     this.args = args;
     this.reply = reply;
     this.client = session;
     this.#work = undefined;
-    this.#wish = undefined;
+    this.#waitRequest = undefined;
     return this;
   }
 
@@ -49,13 +49,13 @@ export class KeyspaceCall implements Call {
     this.#work = work;
   }
 
-  waitFor(wish: KeyWish): void {
-    this.#wish = wish;
+  waitFor(waitRequest: WaitRequest): void {
+    this.#waitRequest = waitRequest;
   }
 
   /** What the command waits for; undefined: it does not. */
-  get wish(): KeyWish | undefined {
-    return this.#wish;
+  get waitRequest(): WaitRequest | undefined {
+    return this.#waitRequest;
   }
 
   /** What the command has left to be done; undefined: nothing. */

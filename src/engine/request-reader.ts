@@ -3,14 +3,14 @@
 import type { Arguments } from "../store/arguments.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { CONNECTION } from "../store/kernel/kernel.ts";
-import { Feeder } from "./feeder.ts";
+import { KernelDriver } from "./kernel-driver.ts";
 
 /** A request that was read. */
 export type ReadRequest<T> = T & { readonly args: readonly Uint8Array[] };
 
 export class RequestReader {
   readonly #store: EmbeddedStore;
-  #feeder: Feeder | undefined;
+  #driver: KernelDriver | undefined;
   #connection = 0;
 
   constructor(store: EmbeddedStore) {
@@ -19,7 +19,7 @@ export class RequestReader {
 
   /** The arguments of the one request in `bytes`, and what `look` says about it. Throws where it is none. */
   read<T>(bytes: Uint8Array, look: (args: Arguments) => T): ReadRequest<T> {
-    const feeder = this.#open();
+    const driver = this.#open();
     let read: ReadRequest<T> | undefined;
     const client = {
       kernelConnection: this.#connection,
@@ -34,18 +34,18 @@ export class RequestReader {
       },
       send: () => {},
     } as const;
-    feeder.feed(client, [bytes], bytes.length);
+    driver.feed(client, [bytes], bytes.length);
     if (read === undefined) throw new Error("a request that was read before cannot be read");
     return read;
   }
 
   /** A connection of which the kernel runs nothing itself. */
-  #open(): Feeder {
-    if (this.#feeder !== undefined) return this.#feeder;
+  #open(): KernelDriver {
+    if (this.#driver !== undefined) return this.#driver;
     this.#connection = this.#store.kernel.connectionOpen() >>> 0;
     if (this.#connection === 0) throw this.#store.outOfMemory();
     this.#store.memory.words[this.#connection >>> 2] = CONNECTION.host;
-    this.#feeder = new Feeder(this.#store);
-    return this.#feeder;
+    this.#driver = new KernelDriver(this.#store);
+    return this.#driver;
   }
 }

@@ -2,7 +2,7 @@
 import { RespWriter } from "../codec/resp-writer.ts";
 import type { Slicer } from "../store/slices/slicer.ts";
 import type { LongWork, Steps } from "../store/slices/steps.ts";
-import type { LaterReply, LateWrite, RestOfReply } from "./feeder.ts";
+import type { LaterReply, LateWrite, RestOfReply } from "./kernel-driver.ts";
 
 /** Bytes of a part from which on it is sent. */
 const PART_BYTES = 192 * 1024;

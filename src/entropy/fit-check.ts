@@ -60,7 +60,7 @@ export class FitCheck implements StreamSink {
     for (const [store, growth] of await this.#growthOfStores(stream)) {
       const free = () =>
         freeMemory({
-          usedBytes: store.figure("usedBytes"),
+          usedBytes: store.counter("usedBytes"),
           maxMemoryBytes: settings.get("maxMemoryBytes"),
           ceilingBytes: settings.get("ceilingBytes"),
           evicts: settings.get("maxMemoryPolicy") !== "noeviction",

@@ -124,10 +124,10 @@ export async function* readTable(
 ): AsyncGenerator<Uint8Array> {
   const pages = new TablePages(store, TURN_BYTES);
   const pageBytes = Math.min(TURN_BYTES, maxBytes);
-  const wishes = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes };
+  const pageOptions = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes };
   try {
     for (let place: PagePlace = { database: 0, cursor: 0 }; place.database < DATABASES; ) {
-      const { parts, next } = pages.read(place, wishes);
+      const { parts, next } = pages.read(place, pageOptions);
       yield* parts;
       place = next;
       await nextTurn(runtime);

@@ -24,7 +24,7 @@ import {
 } from "./packets.ts";
 
 /** What a member finds again. */
-export interface KeptGroup {
+export interface PersistedGroup {
   readonly id: NodeId;
   /** As the group began. */
   readonly founders: Configuration;
@@ -37,7 +37,7 @@ export interface KeptGroup {
 }
 
 /** A state with what it stands for. */
-export interface KeptState {
+export interface PersistedState {
   readonly snapshot: Snapshot;
   readonly parts: Iterable<Uint8Array>;
 }
@@ -76,21 +76,21 @@ export class GroupStore {
   }
 
   /** Undefined: this node was never a member. Throws DataDamage where something is missing, or not as it was written. */
-  async load(): Promise<KeptGroup | undefined> {
+  async load(): Promise<PersistedGroup | undefined> {
     const identity = await this.#get(KEY.identity);
     if (identity === undefined) {
       if (await this.#isEmpty()) return undefined;
       throw this.#damage("who it is");
     }
     try {
-      const { last, ...kept } = await this.#loadLog(identity);
+      const { last, ...persisted } = await this.#loadLog(identity);
       const state = await this.#get(KEY.state);
-      const wasKept = kept.entries.length > 0 || isSealed(identity);
+      const wasKept = persisted.entries.length > 0 || isSealed(identity);
       if (state === undefined && wasKept) throw this.#damage("its vote");
       const { noted = last, ...hardState } = readState(state);
       if (noted !== last) throw this.#damage(`entry ${last + 1} of its log`);
       this.#last = last;
-      return { ...kept, state: hardState };
+      return { ...persisted, state: hardState };
     } catch (cause) {
       if (cause instanceof DataDamage || !(cause instanceof RingletError)) throw cause;
       throw this.#damage("what cannot be read");
@@ -101,12 +101,12 @@ export class GroupStore {
    * What can be had of a damaged group that no other node has: its log ends before the first entry that cannot be read. Undefined: not even
    * what it begins with can; nothing is left of it then.
    */
-  async salvage(): Promise<KeptGroup | undefined> {
+  async salvage(): Promise<PersistedGroup | undefined> {
     try {
-      const { last, ...kept } = await this.#loadLog((await this.#get(KEY.identity))!, true);
+      const { last, ...persisted } = await this.#loadLog((await this.#get(KEY.identity))!, true);
       const before = await this.#get(KEY.state).then(readState, () => readState(undefined));
       const state = {
-        term: Math.max(before.term, kept.entries.at(-1)?.term ?? kept.snapshot.at.term),
+        term: Math.max(before.term, persisted.entries.at(-1)?.term ?? persisted.snapshot.at.term),
         vote: before.vote,
         committed: Math.min(before.committed, last),
       };
@@ -116,7 +116,7 @@ export class GroupStore {
         this.#put(KEY.state, encodeState(state, last)),
       ];
       await this.#persistence.write(changes, true);
-      return { ...kept, state };
+      return { ...persisted, state };
     } catch {
       await this.forget();
       return undefined;
@@ -127,10 +127,10 @@ export class GroupStore {
   async #loadLog(identity: Uint8Array, takesPart = false) {
     const reader = new FieldReader(identity);
     const who = { id: reader.text(), founders: readConfiguration(reader) };
-    const kept = await this.#loadSnapshot(await this.#get(KEY.snapshot), who.founders);
-    const entries = await this.#loadEntries(kept.snapshot.at.index, takesPart);
-    const last = entries.at(-1)?.index ?? kept.snapshot.at.index;
-    return { ...who, ...kept, entries, last };
+    const persisted = await this.#loadSnapshot(await this.#get(KEY.snapshot), who.founders);
+    const entries = await this.#loadEntries(persisted.snapshot.at.index, takesPart);
+    const last = entries.at(-1)?.index ?? persisted.snapshot.at.index;
+    return { ...who, ...persisted, entries, last };
   }
 
   /** Whether something is kept of a group, and not who this node is in it. */
@@ -168,7 +168,7 @@ export class GroupStore {
   }
 
   /** Keeps who this member is, and `state` where its log does not begin at START. Nothing else may be kept before. */
-  async begin(id: NodeId, founders: Configuration, state?: KeptState): Promise<void> {
+  async begin(id: NodeId, founders: Configuration, state?: PersistedState): Promise<void> {
     const writer = new FieldWriter().text(id);
     writeConfiguration(writer, founders);
     this.#last = state?.snapshot.at.index ?? START.index;
@@ -182,7 +182,7 @@ export class GroupStore {
   }
 
   /** `state`: the one that `persist.snapshot` stands for. */
-  async persist(persist: Persist, state: KeptState | undefined): Promise<void> {
+  async persist(persist: Persist, state: PersistedState | undefined): Promise<void> {
     if (state !== undefined) this.#last = state.snapshot.at.index;
     this.#last = persist.entries.at(-1)?.index ?? this.#last;
     const changes: Change[] = [this.#put(KEY.state, encodeState(persist.state, this.#last))];
@@ -200,7 +200,7 @@ export class GroupStore {
   }
 
   /** Keeps a state in place of the entries before `from`. */
-  async compact(state: KeptState, from: LogIndex): Promise<void> {
+  async compact(state: PersistedState, from: LogIndex): Promise<void> {
     const changes = await this.#writeParts(state);
     changes.push(this.#clear(KEY.entry, 0, from));
     await this.#persistence.write(changes, true);
@@ -247,7 +247,7 @@ export class GroupStore {
   }
 
   /** Writes the parts of a state; what makes them the ones that count. */
-  async #writeParts({ snapshot, parts }: KeptState): Promise<Change[]> {
+  async #writeParts({ snapshot, parts }: PersistedState): Promise<Change[]> {
     const before = this.#generation;
     const generation = before + 1;
     const sums: number[] = [];

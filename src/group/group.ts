@@ -218,8 +218,8 @@ export class Group {
   // ---- For operators -------------------------------------------------------------------------------------------------
 
   /** What is missing while the group decides nothing, and what can be done; undefined: it has a leader. */
-  get hindrance(): string | undefined {
-    return this.own.hindrance;
+  get unavailableReason(): string | undefined {
+    return this.own.unavailableReason;
   }
 
   /** Whether this node has anything of the log. */
@@ -266,7 +266,7 @@ export class Group {
         install: (installed) => this.#install(installed),
         apply: (committed) => this.#apply(committed),
         state: () => this.state.parts(),
-        keptState: ({ at }, parts) => this.#transfer.offer(at, parts),
+        persistedState: ({ at }, parts) => this.#transfer.offer(at, parts),
         answerReads: (reads) => this.#requests.answerReads(reads, this.version),
         flush: () => links.flush(),
         failed: (error) => this.fail(error),

@@ -9,13 +9,13 @@ import { type GroupChoice, GroupDefinition } from "./definition.ts";
 import { GroupError } from "./error.ts";
 import { Group, type GroupParts } from "./group.ts";
 import { GroupStore } from "./group-store.ts";
-import { Guests } from "./guests/guests.ts";
 import type { MachineHost } from "./hosted.ts";
-import { findGroup, isAlone } from "./kept-group.ts";
 import type { NodesLeaving } from "./leaving.ts";
+import { Observers } from "./observers/observers.ts";
 import { GroupMachines } from "./open-machine.ts";
 import { OwnLinks } from "./own-links.ts";
 import { withOwn } from "./own-settings.ts";
+import { findGroup, isAlone } from "./persisted-group.ts";
 import { type MemberTickets, TicketedLinks } from "./ticketed-links.ts";
 import { type GroupPlaces, requireVoters, whoIsIn, whoNow } from "./who.ts";
 
@@ -45,7 +45,7 @@ export class Groups {
   readonly #parts: GroupsParts;
   readonly #begun = new Map<string, Begun>();
   readonly #all = new Map<string, Group>();
-  readonly #guests = new Map<string, Guests>();
+  readonly #observers = new Map<string, Observers>();
   readonly #said: RepeatedLog;
   #isClosed = false;
 
@@ -94,14 +94,14 @@ export class Groups {
   }
 
   /** Those who use the machines of a group through this node and are no members. Throws as machinesOf(). */
-  guestsOf(choice?: GroupChoice | GroupDefinition): Guests {
+  observersOf(choice?: GroupChoice | GroupDefinition): Observers {
     const group = this.group(choice);
-    let guests = this.#guests.get(group.name);
-    if (guests === undefined) {
-      guests = new Guests({ ...this.#parts, settings: group.settings, group });
-      this.#guests.set(group.name, guests);
+    let observers = this.#observers.get(group.name);
+    if (observers === undefined) {
+      observers = new Observers({ ...this.#parts, settings: group.settings, group });
+      this.#observers.set(group.name, observers);
     }
-    return guests;
+    return observers;
   }
 
   /** Throws as machinesOf(). */

@@ -6,7 +6,7 @@ import type { Version } from "./version.ts";
 /** What a group does for those who use its machines. */
 export interface MachineHost {
   /** What is missing while the group decides nothing, as far as this node knows. */
-  readonly hindrance?: string | undefined;
+  readonly unavailableReason?: string | undefined;
   /**
    * The machine of that name, which is made where there is none. Resolves when this node has it, at once after the first time. Rejects
    * with GroupError GROUP_TYPE_MISMATCH where the machine of that name is another one, GROUP_UNKNOWN_KIND, GROUP_CLOSED, or the signal's

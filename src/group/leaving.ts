@@ -2,8 +2,8 @@
 import { majority, votersOf } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/position.ts";
 import type { Raft } from "../raft/raft.ts";
-import { commandNameOf } from "./hindrance.ts";
 import { nodeOf } from "./member-id.ts";
+import { commandNameOf } from "./unavailable-reason.ts";
 import { haveMajority, nextVoters } from "./voters.ts";
 import type { GroupWho } from "./who.ts";
 
@@ -20,7 +20,7 @@ export interface LeavingView {
   readonly present: readonly NodeId[];
   readonly who: GroupWho;
   /** What is missing while nobody leads. */
-  readonly hindrance: string | undefined;
+  readonly unavailableReason: string | undefined;
 }
 
 /** Whether a node votes, or may still: a change of the voters that is not over may yet be undone. */
@@ -34,7 +34,7 @@ export function countsOn({ configuration, log }: Raft, node: string): boolean {
 /** Why nodes cannot leave, with what would be lost; undefined: others can vote in their place, or are enough without them. */
 export function objectionTo(
   { goes, comes }: NodesLeaving,
-  { name, raft, present, who, hindrance }: LeavingView,
+  { name, raft, present, who, unavailableReason }: LeavingView,
 ): string | undefined {
   const stays = (id: NodeId): boolean => !goes.includes(nodeOf(id));
   const voters = votersOf(raft.configuration);
@@ -51,7 +51,7 @@ export function objectionTo(
     return `nobody else can vote in the group ${name}, and its collections would be lost. To lose them, add --lose-group ${commandNameOf(name)}`;
   }
   if (raft.leader === undefined) {
-    return `nobody can take over votes in the group ${name}: ${hindrance ?? "it has no leader"}`;
+    return `nobody can take over votes in the group ${name}: ${unavailableReason ?? "it has no leader"}`;
   }
   if (next.length === 0 || haveMajority(next, others)) return undefined;
   const there = next.filter((id) => others.includes(id)).length;

@@ -20,7 +20,7 @@ export interface LostLogParts {
 }
 
 /** For how long all members are there without a leader before one of them asks for votes, in ms. */
-const PATIENCE_MS = 3000;
+const TIMEOUT_MS = 3000;
 /** How much later each of the others does, in ms. */
 const TURN_MS = 1000;
 
@@ -48,7 +48,7 @@ export class LostLog {
       return undefined;
     }
     const turns = [...new Set([...founders, ...members])];
-    this.#askAt ??= monotonic() + PATIENCE_MS + turns.indexOf(self) * TURN_MS;
+    this.#askAt ??= monotonic() + TIMEOUT_MS + turns.indexOf(self) * TURN_MS;
     if (monotonic() < this.#askAt) return undefined;
     // Again where a vote got lost; never when it is the turn of somebody else.
     this.#askAt += turns.length * TURN_MS;

@@ -22,7 +22,7 @@ export interface MemberHostParts {
   /** The state as it is now. */
   state(): Iterable<Uint8Array>;
   /** The state at a position lies here for others. */
-  keptState(snapshot: Snapshot, parts: () => readonly Uint8Array[]): void;
+  persistedState(snapshot: Snapshot, parts: () => readonly Uint8Array[]): void;
   answerReads(reads: readonly ReadyRead[]): void;
   /** What was sent shall leave now. */
   flush(): void;
@@ -148,7 +148,7 @@ export class MemberHost {
     if (index <= raft.snapshot.at.index) return;
     const taken = (): void => {
       raft.snapshotTaken(snapshot, this.#trailingEntries);
-      this.#parts.keptState(snapshot, parts);
+      this.#parts.persistedState(snapshot, parts);
     };
     if (store === undefined) {
       taken();

@@ -13,8 +13,8 @@ export class GroupMachines implements MachineHost {
     this.#group = group;
   }
 
-  get hindrance(): string | undefined {
-    return this.#group.refusal ?? this.#group.hindrance;
+  get unavailableReason(): string | undefined {
+    return this.#group.refusal ?? this.#group.unavailableReason;
   }
 
   async open<M extends Machine>(
@@ -44,12 +44,12 @@ export class GroupMachines implements MachineHost {
         `${name} was not created: the group has ${state.machines.length} collections, and this node creates no more than ${maxMachines} (groupMaxCollections)`,
       );
     }
-    const { answer } = await this.#proposePatiently(encodeOpen(wanted), options);
+    const { answer } = await this.#proposeWithRetries(encodeOpen(wanted), options);
     return numberIn(decodeOpened(answer), wanted);
   }
 
   /** Opening twice does no harm, so it waits for a leader as long as its caller does. */
-  async #proposePatiently(command: Uint8Array, options: WaitOptions): Promise<Done> {
+  async #proposeWithRetries(command: Uint8Array, options: WaitOptions): Promise<Done> {
     for (;;) {
       try {
         return await this.#group.propose({ machine: DIRECTORY, command }, options);

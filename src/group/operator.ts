@@ -24,7 +24,7 @@ export type Management = Extract<Packet, { type: "manage" }>["action"];
 /** How often the leader is told, in ms. */
 const RETRY_MS = 200;
 /** How long a wish waits that cannot be now, in ms: a node may only just have started. */
-const PATIENCE_MS = 1000;
+const TIMEOUT_MS = 1000;
 /** A leader that is not told again for so long begins anew, in ms. */
 const FORGET_MS = 5 * RETRY_MS;
 
@@ -40,26 +40,28 @@ export interface OperatorParts {
   touch(): void;
 }
 
-type Wish = Omit<Extract<Packet, { type: "manage" }>, "type">;
+type OperatorRequest = Omit<Extract<Packet, { type: "manage" }>, "type">;
 
 export class Operator {
   readonly #parts: OperatorParts;
   /** What this leader was told last, when, and how often each node had answered it then. */
-  #asked: { readonly wish: string; at: number; readonly answers: Map<NodeId, number> } | undefined;
+  #asked:
+    | { readonly request: string; at: number; readonly answers: Map<NodeId, number> }
+    | undefined;
 
   constructor(parts: OperatorParts) {
     this.#parts = parts;
   }
 
   /** Resolves when it is so. Rejects with GroupError GROUP_OFFLINE where the group has not begun, GROUP_OUTCOME_UNKNOWN after `timeoutMs`, GROUP_READER, GROUP_STANDSTILL. */
-  async manage(wish: Wish, timeoutMs: number): Promise<void> {
+  async manage(request: OperatorRequest, timeoutMs: number): Promise<void> {
     const { runtime, send, touch } = this.#parts;
     const deadline = runtime.monotonic() + timeoutMs;
-    const patient = runtime.monotonic() + Math.min(PATIENCE_MS, timeoutMs);
-    if (wish.action !== "remove" && this.#parts.who().readers.includes(wish.node)) {
+    const patient = runtime.monotonic() + Math.min(TIMEOUT_MS, timeoutMs);
+    if (request.action !== "remove" && this.#parts.who().readers.includes(request.node)) {
       throw new GroupError(
         "GROUP_READER",
-        `${wish.node} only reads in this group (--group-readers, or readers of the group); nothing was changed`,
+        `${request.node} only reads in this group (--group-readers, or readers of the group); nothing was changed`,
       );
     }
     for (;;) {
@@ -68,8 +70,8 @@ export class Operator {
         const message = "the group has not started, as far as this node knows; nothing was changed";
         throw new GroupError("GROUP_OFFLINE", message);
       }
-      if (isSo(raft, wish)) return;
-      const change = this.#changeFor(raft, wish);
+      if (isSo(raft, request)) return;
+      const change = this.#changeFor(raft, request);
       if (typeof change === "string" && runtime.monotonic() > patient) {
         throw new GroupError("GROUP_STANDSTILL", `${change}; nothing was changed`);
       }
@@ -78,19 +80,19 @@ export class Operator {
           "the change was not finished in time, but may still happen: see the status of the group. The group needs a leader, and a new voter must be connected";
         throw new GroupError("GROUP_OUTCOME_UNKNOWN", message, "unknown");
       }
-      if (raft.role === "leader") this.told(wish);
-      else if (raft.leader !== undefined) send(nodeOf(raft.leader), { type: "manage", ...wish });
+      if (raft.role === "leader") this.told(request);
+      else if (raft.leader !== undefined) send(nodeOf(raft.leader), { type: "manage", ...request });
       touch();
       await new Promise<void>((resolve) => runtime.after(RETRY_MS, resolve));
     }
   }
 
   /** Does what is wanted, where this member leads and can do it now: once it has heard all that it would count on since it was told. */
-  told(wish: Wish): void {
-    const { action, node } = wish;
+  told(request: OperatorRequest): void {
+    const { action, node } = request;
     const raft = this.#parts.raft();
     if (raft?.role !== "leader") return;
-    const present = this.#heardSince(wish, raft);
+    const present = this.#heardSince(request, raft);
     const { configuration } = raft;
     const id = idOf(configuration, node);
     if (id === undefined) return;
@@ -100,18 +102,18 @@ export class Operator {
       const heir = configuration.voters.find((other) => other !== id && present.includes(other));
       if (heir !== undefined) raft.transfer(heir);
     } else {
-      const change = this.#changeFor(raft, wish, present);
+      const change = this.#changeFor(raft, request, present);
       if (typeof change === "object") raft.change(change);
     }
   }
 
   /** Those that have answered since the leader was told of a wish first: the link of one that died a moment ago may still be open. */
-  #heardSince({ action, node }: Wish, raft: Raft): readonly NodeId[] {
+  #heardSince({ action, node }: OperatorRequest, raft: Raft): readonly NodeId[] {
     const now = this.#parts.runtime.monotonic();
     const present = this.#parts.present();
-    const wish = `${action} ${node}`;
-    if (this.#asked?.wish !== wish || now - this.#asked.at > FORGET_MS) {
-      this.#asked = { wish, at: now, answers: new Map() };
+    const request = `${action} ${node}`;
+    if (this.#asked?.request !== request || now - this.#asked.at > FORGET_MS) {
+      this.#asked = { request, at: now, answers: new Map() };
       for (const id of present) this.#asked.answers.set(id, raft.answersOf(id) ?? 0);
     }
     const { answers } = this.#asked;
@@ -124,7 +126,7 @@ export class Operator {
   /** Who shall be the members then; a text: why that cannot be; undefined: nothing is to be changed. */
   #changeFor(
     { configuration }: Raft,
-    { action, node }: Wish,
+    { action, node }: OperatorRequest,
     present: readonly NodeId[] = this.#parts.present(),
   ): Membership | string | undefined {
     const id = idOf(configuration, node);
@@ -186,7 +188,7 @@ function standstillOf(voters: readonly NodeId[], present: readonly NodeId[]): st
   return `the group would come to a standstill, since ${there} of ${voters.length} voters would be connected, and ${majority(voters.length)} are needed`;
 }
 
-function isSo({ configuration, leader, log }: Raft, { action, node }: Wish): boolean {
+function isSo({ configuration, leader, log }: Raft, { action, node }: OperatorRequest): boolean {
   if (action === "lead") return leader !== undefined && nodeOf(leader) === node;
   if (isJoint(configuration) || log.configurationIndex > log.committed) return false;
   return configuration.voters.some((id) => nodeOf(id) === node) === (action === "add");

@@ -13,15 +13,15 @@ import { type LogIndex, type NodeId, START } from "../raft/position.ts";
 import { Raft } from "../raft/raft.ts";
 import { beginningOf } from "./beginning.ts";
 import { Founding } from "./founding.ts";
-import type { KeptGroup } from "./group-store.ts";
+import type { PersistedGroup } from "./group-store.ts";
 import { membershipFor } from "./keeper.ts";
-import { findGroup, type MemberStore } from "./kept-group.ts";
 import { countsOn, type NodesLeaving, objectionTo } from "./leaving.ts";
 import type { GroupLinks } from "./links.ts";
 import { LIFE_BYTES, memberId, nodeOf } from "./member-id.ts";
 import { type Management, Operator } from "./operator.ts";
 import type { GroupSettings } from "./own-settings.ts";
 import { encodePacket, type Packet, writePacket } from "./packets.ts";
+import { findGroup, type MemberStore } from "./persisted-group.ts";
 import { Received, type States } from "./received.ts";
 import { Standstill } from "./standstill.ts";
 import type { GroupStatus } from "./status.ts";
@@ -59,7 +59,7 @@ export interface MemberOwner {
   /** The state of a group in which nothing was done yet. */
   emptyState(): readonly Uint8Array[];
   /** Takes the state that was kept, or the one that the group begins with; no parts: nothing was done up to there. */
-  resume(kept: KeptGroup): void;
+  resume(persisted: PersistedGroup): void;
   /** The member is there now. */
   joined(raft: Raft): void;
   /** Puts a batch of another member into the log, where this one leads. */
@@ -140,8 +140,8 @@ export class OwnMember {
   /** Joins the others; resolves to whether it has found a log that it had kept. Throws RingletError DISK_FAILED, and as findGroup(). */
   async start(): Promise<boolean> {
     const { linkName, links, runtime, settings, store, memory } = this.#parts;
-    const kept = store && (await findGroup(store, this.#parts));
-    if (kept !== undefined) this.#resume(kept);
+    const persisted = store && (await findGroup(store, this.#parts));
+    if (persisted !== undefined) this.#resume(persisted);
     const take = (from: string, packet: Uint8Array): void => {
       if (!this.#isClosed) this.#owner.guard(() => this.#received.packet(from, packet));
     };
@@ -154,7 +154,7 @@ export class OwnMember {
       this.#owner.guard(() => this.#tick()),
     );
     await this.#begin();
-    return kept !== undefined;
+    return persisted !== undefined;
   }
 
   /** Leaves the group after an error and notifies the others. Returns the text for operators. */
@@ -187,8 +187,8 @@ export class OwnMember {
   // ---- For operators -------------------------------------------------------------------------------------------------
 
   /** What is missing while the group decides nothing, and what can be done; undefined: it has a leader. */
-  get hindrance(): string | undefined {
-    return this.#standstill.hindrance;
+  get unavailableReason(): string | undefined {
+    return this.#standstill.unavailableReason;
   }
 
   /** `applied`: the last entry that is applied here. Undefined: the group has not begun, as far as this node knows. */
@@ -204,9 +204,10 @@ export class OwnMember {
   /** Why nodes cannot leave the cluster, with what would be lost; undefined: they can, as far as this group goes. */
   objectionTo(leaving: NodesLeaving): string | undefined {
     const { name, who } = this.#parts;
-    const { present, hindrance } = this;
+    const { present, unavailableReason } = this;
     return (
-      this.#raft && objectionTo(leaving, { name, raft: this.#raft, present, hindrance, who: who() })
+      this.#raft &&
+      objectionTo(leaving, { name, raft: this.#raft, present, unavailableReason, who: who() })
     );
   }
 
@@ -219,7 +220,7 @@ export class OwnMember {
   waitsFor(node: string): string | undefined {
     if (!this.countsOn(node)) return undefined;
     return (
-      this.hindrance ??
+      this.unavailableReason ??
       `the group ${this.#parts.name} needs the vote of ${node} until another member can take it over, which takes a moment. If it stays so, see ringlet group status`
     );
   }
@@ -282,12 +283,12 @@ export class OwnMember {
     this.#begin().catch((error: unknown) => this.#owner.failed(error));
   }
 
-  #resume(kept: KeptGroup): void {
+  #resume(persisted: PersistedGroup): void {
     const { lease, memory, runtime, settings, store } = this.#parts;
-    const { id, founders, state, snapshot, entries } = kept;
+    const { id, founders, state, snapshot, entries } = persisted;
     this.#founding.id = id;
     this.#founding.founders = founders;
-    this.#owner.resume(kept);
+    this.#owner.resume(persisted);
     const random = runtime.randomBytes(8);
     const seed = new DataView(random.buffer, random.byteOffset).getUint32(4);
     const limits = { ...limitsOf(settings), ...this.#parts.limits };

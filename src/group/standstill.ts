@@ -6,10 +6,10 @@ import type { Message } from "../raft/message.ts";
 import type { LogIndex } from "../raft/position.ts";
 import type { Raft } from "../raft/raft.ts";
 import type { Founding } from "./founding.ts";
-import { failureOf, hindranceOf } from "./hindrance.ts";
 import { LogHolders } from "./log-holders.ts";
 import { LostLog, type LostLogParts } from "./lost-log.ts";
 import { type GroupStatus, statusOf } from "./status.ts";
+import { failureOf, unavailableReasonOf } from "./unavailable-reason.ts";
 
 export interface StandstillParts extends LostLogParts {
   readonly name: string;
@@ -43,12 +43,12 @@ export class Standstill {
   }
 
   /** What is missing, and what can be done; undefined: the group has a leader. */
-  get hindrance(): string | undefined {
+  get unavailableReason(): string | undefined {
     if (this.#failure !== undefined) return this.#failure;
     const { name, who, founding } = this.#parts;
     const raft = this.#parts.raft();
     const { present, presentNames } = founding;
-    return hindranceOf({
+    return unavailableReasonOf({
       ...{ name, awaited: founding.missing, present: presentNames },
       absent: who().members.filter((member) => !presentNames.includes(member)),
       status: raft && statusOf(raft, raft.log.applied, present),
@@ -106,9 +106,9 @@ export class Standstill {
 
   /** Says what is missing, and again when that has changed. */
   #say(): void {
-    const { hindrance } = this;
-    if (hindrance === this.#said || hindrance === undefined) return;
-    this.#said = hindrance;
-    this.#parts.log.warn(`${capitalised(hindrance)}.`);
+    const { unavailableReason } = this;
+    if (unavailableReason === this.#said || unavailableReason === undefined) return;
+    this.#said = unavailableReason;
+    this.#parts.log.warn(`${capitalised(unavailableReason)}.`);
   }
 }

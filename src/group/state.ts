@@ -7,9 +7,9 @@ import { FieldReader, FieldWriter } from "../base/fields.ts";
 import type { LogIndex } from "../raft/position.ts";
 import { type Batch, type BatchedCommand, decodeBatch } from "./batch.ts";
 import { type CommandCount, CommandCounts } from "./command-counts.ts";
+import { DedupTable } from "./dedup-table.ts";
 import { GroupError } from "./error.ts";
 import { type Machine, type MachineIdentity, type MachineKind, stepsOf } from "./machine.ts";
-import { Sessions } from "./sessions.ts";
 import type { Step } from "./version.ts";
 
 export const DIRECTORY = 0;
@@ -47,7 +47,7 @@ export class GroupState {
   readonly #machines: CountedMachine[] = [];
   readonly #numbers = new Map<string, number>();
   readonly counts: CommandCounts;
-  #sessions = new Sessions(MAX_SESSIONS);
+  #sessions = new DedupTable(MAX_SESSIONS);
   /** Index in front of the first entry that is done here. */
   readonly #after: LogIndex;
 
@@ -129,7 +129,7 @@ export class GroupState {
     const first = iterator.next();
     if (first.done === true) throw badState("it is empty");
     const head = new FieldReader(first.value);
-    state.#sessions = Sessions.decode(new FieldReader(head.bytes()), MAX_SESSIONS);
+    state.#sessions = DedupTable.decode(new FieldReader(head.bytes()), MAX_SESSIONS);
     const identities: MachineIdentity[] = [];
     for (let left = head.u32(); left > 0; left--) identities.push(readIdentity(head));
     let next = iterator.next();

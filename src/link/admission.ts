@@ -8,7 +8,7 @@ import { type Boot, type Hello, isSameBoot } from "./hello.ts";
 import type { KnownPeer, KnownPeers, PendingConnection } from "./known-peers.ts";
 import type { LinkEvents } from "./link.ts";
 import { takesPlace } from "./precedence.ts";
-import type { Session } from "./session.ts";
+import type { OpenLinkSession } from "./session.ts";
 
 export interface AdmissionParts {
   readonly runtime: Runtime;
@@ -67,7 +67,7 @@ export class Admission {
 
   /** Whether a connection takes the place of the session that is present. */
   replaces(
-    present: Session,
+    present: OpenLinkSession,
     hello: Hello,
     dialled: KnownPeer | undefined,
     attempt: number,

@@ -3,8 +3,8 @@ import type { Runtime, Timer } from "../base/runtime.ts";
 import type { ByteStream, StreamHandler } from "../transport/stream.ts";
 import type { Handshake, HandshakeEnd } from "./handshake.ts";
 import type { LinkLimits } from "./limits.ts";
-import { afterTurns } from "./patience.ts";
-import type { Session } from "./session.ts";
+import type { OpenLinkSession } from "./session.ts";
+import { afterTurns } from "./timeout-factor.ts";
 
 /** How a connection ended before it was a session. */
 export type ConnectionFailure =
@@ -22,16 +22,16 @@ export interface ConnectionOptions {
   readonly runtime: Runtime;
   readonly limits: LinkLimits;
   /** How many times as long as the limits say the peer may take. */
-  readonly patience?: number;
+  readonly timeoutFactor?: number;
   /** Takes the peer for one of version 1 from the first byte on, and says nothing of version 2 to it. */
-  readonly onlyVersion1?: boolean;
+  readonly onlyDnode?: boolean;
   /** The handshake has succeeded: the session that takes what comes now; undefined where there shall be none. */
-  proven(connection: Connection, end: ProvenHandshake): Session | undefined;
+  proven(connection: Connection, end: ProvenHandshake): OpenLinkSession | undefined;
   /**
    * The peer speaks no more than version 1, or has said nothing yet: who takes the stream over, which reads already; undefined: nobody,
    * and the handshake has failed.
    */
-  version1?(connection: Connection): StreamHandler | undefined;
+  dnode?(connection: Connection): StreamHandler | undefined;
   /** The handshake has failed; called once, and not after proven() or where version1() has given a handler. */
   failed(connection: Connection, failure: ConnectionFailure): void;
 }
@@ -41,19 +41,19 @@ export class Connection implements StreamHandler {
   readonly #options: ConnectionOptions;
   readonly #timers: Timer[];
   #isDone = false;
-  #session: Session | undefined;
-  #version1: StreamHandler | undefined;
+  #session: OpenLinkSession | undefined;
+  #dnode: StreamHandler | undefined;
   #grace: Timer | undefined;
 
   constructor(options: ConnectionOptions) {
-    const { stream, handshake, runtime, limits, patience = 1 } = options;
+    const { stream, handshake, runtime, limits, timeoutFactor = 1 } = options;
     this.#options = options;
     this.stream = stream;
     this.#timers = [
-      afterTurns(runtime, patience * limits.advertisementTimeoutMs, () => {
-        if (!handshake.hasAdvertisement) this.#end({ kind: "version1" });
+      afterTurns(runtime, timeoutFactor * limits.advertisementTimeoutMs, () => {
+        if (!handshake.hasAdvertisement) this.#end({ kind: "dnode" });
       }),
-      afterTurns(runtime, patience * limits.handshakeTimeoutMs, () =>
+      afterTurns(runtime, timeoutFactor * limits.handshakeTimeoutMs, () =>
         this.#fail({ kind: "timeout" }),
       ),
     ];
@@ -62,8 +62,8 @@ export class Connection implements StreamHandler {
   /** Begins to read, and sends what comes first. */
   start(): void {
     this.stream.start(this);
-    if (this.#options.onlyVersion1 === true) {
-      this.#end({ kind: "version1" });
+    if (this.#options.onlyDnode === true) {
+      this.#end({ kind: "dnode" });
       return;
     }
     const first = this.#options.handshake.start();
@@ -82,8 +82,8 @@ export class Connection implements StreamHandler {
       this.#session.receivedBytes(bytes);
       return;
     }
-    if (this.#version1 !== undefined) {
-      this.#version1.received(bytes);
+    if (this.#dnode !== undefined) {
+      this.#dnode.received(bytes);
       return;
     }
     if (this.#isDone) return;
@@ -101,31 +101,31 @@ export class Connection implements StreamHandler {
 
   ended(): void {
     if (this.#session !== undefined) this.#session.lost();
-    else if (this.#version1 !== undefined) this.#version1.ended();
+    else if (this.#dnode !== undefined) this.#dnode.ended();
     else this.#fail({ kind: "lost", error: undefined });
   }
 
   drained(): void {
     this.#session?.drained();
-    this.#version1?.drained();
+    this.#dnode?.drained();
   }
 
   closed(error?: Error): void {
     this.#grace?.cancel();
     if (this.#session !== undefined) this.#session.streamClosed();
-    else if (this.#version1 !== undefined) this.#version1.closed(error);
+    else if (this.#dnode !== undefined) this.#dnode.closed(error);
     else this.#fail({ kind: "lost", error });
   }
 
   #end(end: Exclude<ConnectionFailure, { kind: "timeout" | "lost" }>): void {
     if (this.#isDone) return;
-    if (end.kind === "version1") this.#version1 = this.#options.version1?.(this);
-    if (this.#version1 === undefined) {
+    if (end.kind === "dnode") this.#dnode = this.#options.dnode?.(this);
+    if (this.#dnode === undefined) {
       this.#fail(end);
       return;
     }
     this.#finish();
-    this.#version1.received(this.#options.handshake.unread);
+    this.#dnode.received(this.#options.handshake.unread);
   }
 
   #fail(failure: ConnectionFailure): void {

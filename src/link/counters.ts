@@ -25,7 +25,7 @@ export interface LinkCounters {
   framesRejected: number;
   decryptFailures: number;
   /** Connections of framing version 1. */
-  readonly version1: DnodeCounters;
+  readonly dnode: DnodeCounters;
 }
 
 export function newLinkCounters(): LinkCounters {
@@ -43,7 +43,7 @@ export function newLinkCounters(): LinkCounters {
     bytesOut: 0,
     framesRejected: 0,
     decryptFailures: 0,
-    version1: newDnodeCounters(),
+    dnode: newDnodeCounters(),
   };
 }
 

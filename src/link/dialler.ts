@@ -8,7 +8,7 @@ import type { LinkCounters } from "./counters.ts";
 import type { FailureWords } from "./failure.ts";
 import type { KnownPeer, KnownPeers, PendingConnection } from "./known-peers.ts";
 import type { LinkLimits } from "./limits.ts";
-import { afterTurns } from "./patience.ts";
+import { afterTurns } from "./timeout-factor.ts";
 
 export interface DiallerParts {
   readonly runtime: Runtime;
@@ -58,7 +58,7 @@ export class Dialler {
     peer.wait = undefined;
     if (!this.#isDialling || peer.isDialling || peer.isHeld) return;
     if (peer.address === undefined || peer.session !== undefined) return;
-    if (peer.version1 !== undefined) return;
+    if (peer.dnode !== undefined) return;
     // Where both sides would dial at once, the one whose connection would not stay lets the other go first.
     const yieldMs = peer.isFresh && self > peer.link ? limits.yieldMs : 0;
     const restMs = peer.restsUntil - runtime.monotonic();

@@ -24,7 +24,7 @@ export function countFailure(counters: LinkCounters, failure: LinkFailure): void
     case "refused":
       countOne(counters.refusalsByPeers, failure.refusal.code);
       return;
-    case "version1":
+    case "dnode":
       countOne(counters.handshakeFailures, "PEER_VERSION_1");
       return;
     case "silent":
@@ -70,7 +70,7 @@ export function describeFailure(
       const reason = isDialled ? `by it: ${code} ${text}` : `by it: ${code}`;
       return words(reason, `The peer at ${at} refused this node (${code}): ${text}.`);
     }
-    case "version1":
+    case "dnode":
       return words(
         "PEER_VERSION_1",
         `Closed the connection with ${at} (PEER_VERSION_1): it speaks only framing version 1, or is not a node, and this build needs version 2.`,

@@ -67,7 +67,7 @@ export interface HandshakeOptions {
   readonly requireEncryption: boolean;
   readonly limits: LinkLimits;
   /** A peer that speaks no more than version 1 is served: what is no opening is its traffic. */
-  readonly servesVersion1?: boolean;
+  readonly servesDnode?: boolean;
   /** What this node says of itself; called once, when it says it. */
   hello(): Hello;
   /** Which link the peer gets, or why none. The dialler asks before the peer has proven the secret, the acceptor afterwards. */
@@ -91,7 +91,7 @@ export type HandshakeEnd =
   /** The peer refuses. */
   | { readonly kind: "refused"; readonly refusal: Refusal }
   /** The peer speaks framing version 1 only. */
-  | { readonly kind: "version1" }
+  | { readonly kind: "dnode" }
   /** What came is no handshake. */
   | { readonly kind: "broken"; readonly reason: string };
 
@@ -125,7 +125,7 @@ export class Handshake {
   constructor(options: HandshakeOptions) {
     const { codec, limits, registry } = options;
     this.#options = options;
-    this.#opening = new OpeningReader(codec, limits.maxOpeningBytes, options.servesVersion1);
+    this.#opening = new OpeningReader(codec, limits.maxOpeningBytes, options.servesDnode);
     this.#splitter = new FrameSplitter(
       Math.max(limits.maxHelloBytes, FRAME_BYTES.header + MAX_MORE_BYTES),
     );
@@ -137,7 +137,7 @@ export class Handshake {
     return this.#peerAdvertisement !== undefined;
   }
 
-  /** What has come and is no part of a handshake, when it has ended with "version1" or no byte has come. */
+  /** What has come and is no part of a handshake, when it has ended with "dnode" or no byte has come. */
   get unread(): Uint8Array {
     return this.#opening.unread;
   }
@@ -177,7 +177,7 @@ export class Handshake {
         this.#framing = 2;
         this.#receivedFrames(event.rest);
         return;
-      case "version1":
+      case "dnode":
         this.#end = event;
         return;
       case "broken":
@@ -199,7 +199,7 @@ export class Handshake {
       this.#send.push(this.#advertisement.frame);
       if (speaksTwo) this.#sendHello();
     }
-    if (!speaksTwo) this.#end = { kind: "version1" };
+    if (!speaksTwo) this.#end = { kind: "dnode" };
   }
 
   #receivedFrames(bytes: Uint8Array): void {

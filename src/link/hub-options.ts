@@ -4,7 +4,7 @@ import type { Runtime } from "../base/runtime.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { Capability, CapabilityRegistry } from "./capability.ts";
 import type { LinkCrypto } from "./crypto.ts";
-import type { Version1Peers } from "./dnode/dialled-connections.ts";
+import type { DnodePeers } from "./dnode/dialled-connections.ts";
 import type { MakeHubConnections } from "./dnode/hub-connections.ts";
 import type { ServedConnectionsOptions } from "./dnode/served-connections.ts";
 import type { LinkLimits } from "./limits.ts";
@@ -26,17 +26,17 @@ export interface LinkHubOptions {
   readonly secret?: string;
   /** Refuses peers with which a session could not be encrypted; without it, such a session is open, with a warning. */
   readonly requireEncryption?: boolean;
-  /** Speaks version 1 alone with every peer; both of version1Peers and version1 are needed then. */
-  readonly onlyVersion1?: boolean;
+  /** Speaks version 1 alone with every peer; both of dnodePeers and version1 are needed then. */
+  readonly onlyDnode?: boolean;
   /** What this node advertises; by default all that this build has, and what its program has registered. */
   readonly capabilities?: CapabilityRegistry;
   /** What the program has registered. */
   readonly program?: readonly Capability<unknown>[] | undefined;
   readonly limits?: Partial<LinkLimits>;
-  /** What version1Peers and version1 need; left out: this program has no code for such peers. */
-  readonly version1Connections?: MakeHubConnections | undefined;
+  /** What dnodePeers and version1 need; left out: this program has no code for such peers. */
+  readonly dnodeConnections?: MakeHubConnections | undefined;
   /** Dials peers that speak no more than version 1, too; left out: it gives such connections up. */
-  readonly version1Peers?: Version1Peers | undefined;
+  readonly dnodePeers?: DnodePeers | undefined;
   /** Serves peers that dial this node and speak no more than version 1; left out: nobody does. */
-  readonly version1?: ServedConnectionsOptions | undefined;
+  readonly dnode?: ServedConnectionsOptions | undefined;
 }

@@ -27,11 +27,11 @@ import {
 import { LINK_LIMITS, type LinkLimits } from "./limits.ts";
 import type { LinkPeer, LinkSession } from "./link.ts";
 import { advertisementOf } from "./opening.ts";
-import { morePatience } from "./patience.ts";
 import { RecordOpener, RecordSealer } from "./records.ts";
 import { RepeatedLog } from "./repeated-log.ts";
 import { ringletCapabilities } from "./ringlet-capabilities.ts";
-import { Session } from "./session.ts";
+import { OpenLinkSession } from "./session.ts";
+import { longerTimeoutFactor } from "./timeout-factor.ts";
 
 export class LinkHub {
   readonly counters: LinkCounters = newLinkCounters();
@@ -46,7 +46,7 @@ export class LinkHub {
   readonly #dialler: Dialler;
   readonly #admission: Admission;
   readonly #listeners: Listener[] = [];
-  readonly #version1: HubConnections | undefined;
+  readonly #dnode: HubConnections | undefined;
   readonly #ticks: Timer;
   #isClosed = false;
 
@@ -70,12 +70,12 @@ export class LinkHub {
       id: toHex(runtime.randomBytes(BOOT_ID_BYTES)),
     };
     this.#said = new RepeatedLog(log);
-    this.#version1 = options.version1Connections?.(options, {
+    this.#dnode = options.dnodeConnections?.(options, {
       ...{ limits: this.limits, counters: this.counters, said: this.#said },
       isClosed: () => this.#isClosed,
       dialLater: (peer) => this.#dialler.dialLater(peer),
       failed: (peer, why) => {
-        peer.patience = morePatience(peer.patience);
+        peer.timeoutFactor = longerTimeoutFactor(peer.timeoutFactor);
         this.#failed(peer, why);
       },
     });
@@ -141,7 +141,7 @@ export class LinkHub {
   rest(link: number, ms: number): void {
     const peer = this.#peers.at(link);
     peer.restsUntil = this.#options.runtime.monotonic() + ms;
-    peer.version1?.close("it is shutting down");
+    peer.dnode?.close("it is shutting down");
     this.#dialler.dialLater(peer);
   }
 
@@ -198,14 +198,14 @@ export class LinkHub {
     this.#isClosed = true;
     this.#ticks.cancel();
     for (const connection of this.#peers.pending.keys()) connection.abandon();
-    this.#version1?.close();
+    this.#dnode?.close();
     this.#peers.pending.clear();
     this.#dialler.stop();
     for (const peer of this.#peers.all()) {
       despiteTrap(() => peer.session?.close("stopped"));
       // After a trap, a node with a disk cannot send its last frame.
       peer.session?.abort("stopped");
-      despiteTrap(() => peer.version1?.close("stopped"));
+      despiteTrap(() => peer.dnode?.close("stopped"));
     }
     await Promise.all(this.#listeners.map((listener) => listener.close()));
   }
@@ -239,7 +239,7 @@ export class LinkHub {
     const { runtime, codec, crypto } = this.#options;
     const { dialled, attempt } = pending;
     const role = dialled === undefined ? "acceptor" : "dialler";
-    const servesVersion1 = dialled === undefined && this.#version1?.isServing === true;
+    const servesDnode = dialled === undefined && this.#dnode?.isServing === true;
     const handshake = new Handshake({
       role,
       codec,
@@ -248,7 +248,7 @@ export class LinkHub {
       secret: this.#secret,
       requireEncryption: this.#options.requireEncryption === true && stream.isEncrypted !== true,
       limits: this.limits,
-      servesVersion1,
+      servesDnode,
       hello: () => ({
         who: role,
         nonce: runtime.randomBytes(HELLO_NONCE_BYTES),
@@ -264,15 +264,15 @@ export class LinkHub {
       handshake,
       runtime,
       limits: this.limits,
-      patience: dialled?.patience ?? this.#peers.mostPatience,
-      onlyVersion1: this.#options.onlyVersion1 === true,
+      timeoutFactor: dialled?.timeoutFactor ?? this.#peers.maxTimeoutFactor,
+      onlyDnode: this.#options.onlyDnode === true,
       proven: (one, end) => this.#proven(one, pending, end),
-      version1: (one) => {
+      dnode: (one) => {
         const handler =
           dialled !== undefined
-            ? this.#version1?.dial(one.stream, dialled)
-            : servesVersion1
-              ? this.#version1?.serve(one.stream)
+            ? this.#dnode?.dial(one.stream, dialled)
+            : servesDnode
+              ? this.#dnode?.serve(one.stream)
               : undefined;
         if (handler !== undefined) this.#peers.pending.delete(one);
         return handler;
@@ -287,7 +287,7 @@ export class LinkHub {
     connection: Connection,
     pending: PendingConnection,
     end: ProvenHandshake,
-  ): Session | undefined {
+  ): OpenLinkSession | undefined {
     const { runtime, crypto, log, events } = this.#options;
     const { dialled, attempt } = pending;
     const { link, hello, agreed, records } = end;
@@ -295,7 +295,7 @@ export class LinkHub {
     if (dialled !== undefined) dialled.isDialling = false;
     const peer = this.#peers.at(link);
     const rekeyAfter = this.limits.rekeyAfterRecords;
-    const session = new Session({
+    const session = new OpenLinkSession({
       link,
       hello,
       agreed,
@@ -330,9 +330,9 @@ export class LinkHub {
     }
     peer.wait?.cancel();
     peer.wait = undefined;
-    peer.patience = 1;
+    peer.timeoutFactor = 1;
     peer.session = session;
-    peer.version1?.close("replaced");
+    peer.dnode?.close("replaced");
     peer.failure = undefined;
     this.counters.sessionsOpened++;
     this.#said.forget(`link ${link}`);
@@ -349,7 +349,7 @@ export class LinkHub {
     return session;
   }
 
-  #closed(peer: KnownPeer, session: Session, reason: string): void {
+  #closed(peer: KnownPeer, session: OpenLinkSession, reason: string): void {
     const { runtime, events, log } = this.#options;
     if (peer.session !== session) return;
     peer.session = undefined;
@@ -376,8 +376,8 @@ export class LinkHub {
     if (dialled !== undefined) {
       dialled.isDialling = false;
       // Who has said nothing yet looks like a peer of version 1.
-      if (failure.kind === "timeout" || failure.kind === "version1") {
-        dialled.patience = morePatience(dialled.patience);
+      if (failure.kind === "timeout" || failure.kind === "dnode") {
+        dialled.timeoutFactor = longerTimeoutFactor(dialled.timeoutFactor);
       }
       this.#failed(dialled, describeFailure(failure, remoteAddress, true));
       return;

@@ -9,17 +9,17 @@ import type { DialledConnection } from "./dnode/dialled-connection.ts";
 import type { Boot } from "./hello.ts";
 import type { LinkLimits } from "./limits.ts";
 import type { LinkSession } from "./link.ts";
-import type { Session } from "./session.ts";
+import type { OpenLinkSession } from "./session.ts";
 
 export interface KnownPeer {
   readonly link: number;
   address: PeerAddress | undefined;
-  session: Session | undefined;
+  session: OpenLinkSession | undefined;
   /** A connection that it is to prove itself on as a version 1 peer, or has. */
-  version1: DialledConnection | undefined;
+  dnode: DialledConnection | undefined;
   readonly backoff: Backoff;
   /** How many times as long as the limits say its next connection may take to become a session. */
-  patience: number;
+  timeoutFactor: number;
   /** Before the first dial, and before the first after a session that lived. */
   isFresh: boolean;
   isDialling: boolean;
@@ -75,9 +75,9 @@ export class KnownPeers {
         link,
         address: undefined,
         session: undefined,
-        version1: undefined,
+        dnode: undefined,
         backoff: new Backoff(this.#limits),
-        patience: 1,
+        timeoutFactor: 1,
         isFresh: true,
         isDialling: false,
         wait: undefined,
@@ -95,28 +95,28 @@ export class KnownPeers {
   }
 
   /** All open sessions. */
-  sessions(): Session[] {
-    const sessions: Session[] = [];
+  sessions(): OpenLinkSession[] {
+    const sessions: OpenLinkSession[] = [];
     for (const { session } of this.all()) if (session !== undefined) sessions.push(session);
     return sessions;
   }
 
   /** The longest patience with any of them: one that dials this node does not say at first who it is. */
-  get mostPatience(): number {
+  get maxTimeoutFactor(): number {
     let most = 1;
-    for (const { patience } of this.all()) if (patience > most) most = patience;
+    for (const { timeoutFactor } of this.all()) if (timeoutFactor > most) most = timeoutFactor;
     return most;
   }
 
   /** Whether every peer that is to be dialled has a connection that is in use, or a dial of it has failed. */
   get hasTriedAll(): boolean {
     return [...this.all()].every(
-      ({ address, session, version1, isDialling, isHeld, failure }) =>
+      ({ address, session, dnode, isDialling, isHeld, failure }) =>
         address === undefined ||
         isHeld ||
         session !== undefined ||
         failure !== undefined ||
-        (version1 !== undefined && !isDialling),
+        (dnode !== undefined && !isDialling),
     );
   }
 

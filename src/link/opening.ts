@@ -120,7 +120,7 @@ export type OpeningEvent =
   /** Framing version 2 begins; `rest` are its first bytes. */
   | { readonly kind: "marker"; readonly rest: Uint8Array }
   /** Traffic of version 1. */
-  | { readonly kind: "version1" }
+  | { readonly kind: "dnode" }
   /** No node at all. */
   | { readonly kind: "broken"; readonly reason: string };
 
@@ -139,12 +139,12 @@ export class OpeningReader {
     this.#skipsJunk = skipsJunk;
   }
 
-  /** What has come and is no part of the opening: with "version1", the first bytes of that traffic. */
+  /** What has come and is no part of the opening: with "dnode", the first bytes of that traffic. */
   get unread(): Uint8Array {
     return this.#kept;
   }
 
-  /** What came with these bytes, in order. Nothing may be pushed after a marker, "version1" or "broken". */
+  /** What came with these bytes, in order. Nothing may be pushed after a marker, "dnode" or "broken". */
   push(bytes: Uint8Array): OpeningEvent[] {
     const input = this.#kept.length === 0 ? bytes : concat([this.#kept, bytes]);
     const events: OpeningEvent[] = [];
@@ -156,7 +156,7 @@ export class OpeningReader {
       const isJunk = result.status === "error" || result.skipped > 0;
       const isLong = result.status === "incomplete" && input.length - at >= this.#maxBytes;
       if (isJunk && input[0] === TLS_HANDSHAKE) return [...events, broken(SPEAKS_TLS)];
-      if ((isJunk || isLong) && this.#skipsJunk) return [...events, this.#version1(input, at)];
+      if ((isJunk || isLong) && this.#skipsJunk) return [...events, this.#dnode(input, at)];
       if (isJunk) return [...events, broken(NO_FRAME)];
       if (isLong) {
         return [...events, broken(`its opening has more than ${this.#maxBytes} bytes`)];
@@ -166,10 +166,10 @@ export class OpeningReader {
       if (frame.type !== DNODE_TYPE.cryptoHandshake || frame.flags !== 0) {
         const isOfProbe = frame.id === 0n && frame.flags === 0;
         if (isOfProbe && frame.type === DNODE_TYPE.response) {
-          return [...events, this.#version1(input, end)];
+          return [...events, this.#dnode(input, end)];
         }
         if (!isOfProbe || frame.type !== DNODE_TYPE.request || !this.#hasAdvertisement) {
-          return [...events, this.#version1(input, at)];
+          return [...events, this.#dnode(input, at)];
         }
         at = end;
         continue;
@@ -192,9 +192,9 @@ export class OpeningReader {
     return events;
   }
 
-  #version1(input: Uint8Array, at: number): OpeningEvent {
+  #dnode(input: Uint8Array, at: number): OpeningEvent {
     this.#kept = input.slice(at);
-    return { kind: "version1" };
+    return { kind: "dnode" };
   }
 }
 

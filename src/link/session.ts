@@ -32,12 +32,12 @@ export interface SessionOptions {
   readonly log: Logger;
   readonly counters: LinkCounters;
   /** Frames came. */
-  received(session: Session, bytes: Uint8Array): void;
+  received(session: OpenLinkSession, bytes: Uint8Array): void;
   /** The session is over; called once. */
-  closed(session: Session, reason: string): void;
+  closed(session: OpenLinkSession, reason: string): void;
 }
 
-export class Session implements LinkSession {
+export class OpenLinkSession implements LinkSession {
   readonly link: number;
   readonly peer: HelloFacts;
   readonly hello: Hello;

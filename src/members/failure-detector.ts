@@ -308,7 +308,7 @@ export class FailureDetector {
       const heardMs = now - (watched.heardAt ?? Number.NEGATIVE_INFINITY);
       const { id, number: its } = probe.for;
       this.#options.send(id, { kind: "silent", number: its, heardMs });
-    } else if (waited >= this.health.patience) {
+    } else if (waited >= this.health.timeoutFactor) {
       this.#probes.delete(number);
       // Where not even one of the others has answered, it may be this node that nobody hears.
       if (helpers > 0 && heardOf === 0) this.health.worse();

@@ -15,7 +15,7 @@ export class LocalHealth {
   }
 
   /** How many times as long as usual this node waits. */
-  get patience(): number {
+  get timeoutFactor(): number {
     return 1 + this.#score / 2;
   }
 

@@ -49,7 +49,7 @@ export interface ClusterParts {
   /** What the program can do besides, and links agree on, too. */
   readonly capabilities?: readonly Capability<unknown>[] | undefined;
   /** Who the members are as the last process knew it, or a member has told; undefined: those in `options`. */
-  readonly kept?: RingParts["kept"];
+  readonly persisted?: RingParts["persisted"];
 }
 
 /** The node before it has anything but its settings. */
@@ -134,10 +134,10 @@ export class Membership {
       listen: options.listen,
       secret: options.secret,
       security: options.security,
-      ...{ dynomite, version1: options.version1 },
+      ...{ dynomite, dnode: options.version1 },
       program: capabilities,
       memory: keeper?.memory,
-      kept: this.#parts.kept,
+      persisted: this.#parts.persisted,
     });
   }
 
@@ -169,9 +169,9 @@ export class Membership {
   }
 }
 
-function topologyOf({ kept, options }: ClusterParts): Topology {
-  if (kept?.topology === undefined) return buildTopology(options);
-  const { document, self } = kept.topology;
+function topologyOf({ persisted, options }: ClusterParts): Topology {
+  if (persisted?.topology === undefined) return buildTopology(options);
+  const { document, self } = persisted.topology;
   const topology = topologyFrom(document, self);
   // It may be another one than when it was last a member.
   const address = options.advertise ?? options.listen;

@@ -4,25 +4,25 @@ import type { SettingValues } from "../base/settings/setting-table.ts";
 import { Settings } from "../base/settings/settings.ts";
 import type { MemoryShare } from "../base/shared-memory.ts";
 import type { EntropyChannel } from "../entropy/channel.ts";
-import { NO_LINKS } from "../group/alone.ts";
 import type { GroupsOfNode, GroupsParts } from "../group/groups.ts";
 import type { GroupLinks } from "../group/links.ts";
+import { NO_LINKS } from "../group/standalone-links.ts";
 import type { GroupPlaces } from "../group/who.ts";
 import type { ChangeRelay } from "../ring/changes/relay.ts";
 import type { MessageLinks } from "../ring/messages/message-links.ts";
 import type { Ring } from "../ring/ring.ts";
 import type { Backend } from "../store/backend/backend.ts";
 import { ChangeStreams } from "../store/changes/streams.ts";
-import type { KeptTable } from "../store/disk/kept-table.ts";
+import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import { EmbeddedStore } from "../store/embedded-store.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import { TrapGuard } from "../store/kernel/trap-guard.ts";
 import type { Persistence } from "../store/persistence.ts";
+import type { NodeBefore, ServerBehind } from "./backend.ts";
 import { requireUseOfCounters } from "./counter-rule.ts";
 import type { Membership, NodeConfig } from "./membership.ts";
 import { NodeMap, type NodeMapParts } from "./node-map.ts";
-import type { Keeping, KeptStore } from "./open-disk-table.ts";
-import type { NodeBefore, ServerBehind } from "./server-behind.ts";
+import type { Keeping, PersistedStore } from "./open-disk-table.ts";
 
 /**
  * What a runtime gives a node. What not every node has comes as a function that makes it: a runtime that cannot have it does not load its
@@ -55,7 +55,7 @@ export interface NodeParts {
   /** Memory that it has together with other nodes. */
   readonly share?: MemoryShare | undefined;
   /** Has it keep its table on a disk, which is its own, as keptOn() says; without it the data is gone with the process. */
-  readonly table?: ((node: Keeping) => KeptStore) | undefined;
+  readonly table?: ((node: Keeping) => PersistedStore) | undefined;
 }
 
 /** Period of a node's housekeeping (expiry, compaction, limits), in ms. */
@@ -89,7 +89,7 @@ export class RingletNode {
   /** What brings messages to clients of other members; undefined where there are none, or servers behind the nodes do it. */
   readonly messages: MessageLinks | undefined;
   /** What keeps the table on a disk; undefined where nothing does. */
-  readonly kept: KeptTable | undefined;
+  readonly persisted: PersistedTable | undefined;
   /** Memory that it has together with other nodes; undefined where it has its own. */
   readonly share: MemoryShare | undefined;
   /** Stops the node when one of its kernels traps. */
@@ -127,13 +127,20 @@ export class RingletNode {
         share: parts.share,
         tombstones: member !== undefined,
       });
-    const kept = parts.table?.({ runtime, log, settings, member, makeStore, share: parts.share });
-    const { store, keeper } = kept ?? { store: makeStore(), keeper: undefined };
+    const persisted = parts.table?.({
+      runtime,
+      log,
+      settings,
+      member,
+      makeStore,
+      share: parts.share,
+    });
+    const { store, keeper } = persisted ?? { store: makeStore(), keeper: undefined };
     this.store = store;
     traps.arm();
     this.updateClock();
     const node = { runtime, log, settings, store, traps, topology: member?.topology };
-    this.kept = keeper?.table;
+    this.persisted = keeper?.table;
     const changes = new ChangeStreams({
       ...{ store, runtime },
       maxBytes: () => settings.get("changesBufferBytes"),
@@ -144,7 +151,7 @@ export class RingletNode {
     this.ring = member?.join({
       ...{ store, persistence, keeper, traps },
       server: redis ?? memcached,
-      keptBy: KEPT_BY[backend?.options.kind ?? "embedded"],
+      keptBy: STORAGE_KINDS[backend?.options.kind ?? "embedded"],
     });
     const { ring } = this;
     if (ring !== undefined && backend === undefined) {
@@ -184,7 +191,7 @@ export class RingletNode {
 
   /** Listens for the other nodes and dials them, and dials the server that keeps the data, once. Throws ListenError. */
   async start(): Promise<void> {
-    await this.kept?.begin();
+    await this.persisted?.begin();
     await this.ring?.start();
     await this.groups?.start();
     await this.behind?.backend.start();
@@ -203,7 +210,7 @@ export class RingletNode {
       () => this.entropy?.close(),
       () => this.groups?.close(),
       () => this.ring?.close(),
-      () => this.kept?.close(),
+      () => this.persisted?.close(),
       () => this.share?.leave(),
     ]);
   }
@@ -227,7 +234,7 @@ export class RingletNode {
   }
 }
 
-const KEPT_BY = { embedded: "node", redis: "server", memcached: "memcached" } as const;
+const STORAGE_KINDS = { embedded: "node", redis: "server", memcached: "memcached" } as const;
 
 interface Agreeing {
   readonly links: GroupLinks;

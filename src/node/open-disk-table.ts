@@ -9,7 +9,7 @@ import type { RingMemory } from "../ring/ring-parts.ts";
 import type { Disk } from "../store/disk/disk.ts";
 import type { LoadLimits } from "../store/disk/entry-taker.ts";
 import type { Owner } from "../store/disk/files.ts";
-import { KeptTable } from "../store/disk/kept-table.ts";
+import { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { Restored } from "../store/disk/restore.ts";
 import type { MemberFacts } from "../store/disk/table-files.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
@@ -30,23 +30,23 @@ export interface Keeping {
 
 /** What keeps the table, and what a member of a ring remembers with it. */
 export interface Keeper {
-  readonly table: KeptTable;
+  readonly table: PersistedTable;
   readonly memory: RingMemory;
 }
 
 /** The store with what the disk held, and what keeps it there. */
-export interface KeptStore {
+export interface PersistedStore {
   readonly store: EmbeddedStore;
   readonly keeper: Keeper;
 }
 
-/** Has a node keep its table on a disk: see `NodeParts`. What it returns throws as restoreTable() and KeptTable do. */
+/** Has a node keep its table on a disk: see `NodeParts`. What it returns throws as restoreTable() and PersistedTable do. */
 export const keptOn =
   (disk: Disk) =>
-  (node: Keeping): KeptStore =>
+  (node: Keeping): PersistedStore =>
     openTable(disk, node);
 
-function openTable(disk: Disk, parts: Keeping): KeptStore {
+function openTable(disk: Disk, parts: Keeping): PersistedStore {
   const { runtime, log, settings, makeStore } = parts;
   const { topology, isBackedUp = false } = parts.member ?? {};
   const owner = ownerOf(topology);
@@ -62,7 +62,7 @@ function openTable(disk: Disk, parts: Keeping): KeptStore {
   if (bytes !== 0) log.info("The data was read from the disk.", { records, bytes, ms });
   const ranges = topology?.origin ?? topology?.digest;
   const member = memberFacts(restored, ranges);
-  const table = new KeptTable(
+  const table = new PersistedTable(
     {
       ...{ store, disk, runtime, log, owner },
       fsync: () => settings.get("fsync"),
@@ -97,7 +97,7 @@ function memberFacts({ facts, isWhole }: Restored, ranges: string | undefined): 
 const NOTHING: MemberFacts = { epoch: undefined, since: undefined, ranges: undefined };
 
 function memoryIn(
-  table: KeptTable,
+  table: PersistedTable,
   { epoch, since }: MemberFacts,
   ranges: string | undefined,
 ): RingMemory {

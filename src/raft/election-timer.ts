@@ -5,7 +5,7 @@ export class ElectionTimer {
   readonly #limits: RaftLimits;
   #random: number;
   #ticks = 0;
-  #patience = 0;
+  #timeout = 0;
 
   /** `seed`: any number. */
   constructor(limits: RaftLimits, seed: number) {
@@ -17,7 +17,7 @@ export class ElectionTimer {
   /** Begins anew, with another patience. */
   rest(): void {
     this.#ticks = 0;
-    this.#patience = this.#limits.electionTicks + this.#draw(this.#limits.electionTicks);
+    this.#timeout = this.#limits.electionTicks + this.#draw(this.#limits.electionTicks);
   }
 
   /** The leader was heard. */
@@ -28,13 +28,13 @@ export class ElectionTimer {
   /** A tick has passed; whether that was the last. */
   tick(): boolean {
     this.#ticks++;
-    return this.#ticks >= this.#patience;
+    return this.#ticks >= this.#timeout;
   }
 
   /** The leader is gone: there is nothing to wait for but that the others find out. */
   hurry(): void {
     const left = 1 + this.#draw(this.#limits.heartbeatTicks + 1);
-    this.#ticks = Math.max(this.#ticks, this.#patience - left);
+    this.#ticks = Math.max(this.#ticks, this.#timeout - left);
   }
 
   get hasJustBegun(): boolean {

@@ -6,7 +6,7 @@ import type { Peers } from "./peers/peers.ts";
 import { placeName } from "./placement/member.ts";
 import type { Placement } from "./placement/placement.ts";
 import { writeRingTables } from "./placement/tables.ts";
-import { patienceMs } from "./quorum/speculative-retry.ts";
+import { waitMs } from "./quorum/speculative-retry.ts";
 
 /** Before the first command: number and limits; the tables are written by writeTables(). */
 export function setUpKernel(store: EmbeddedStore, settings: Settings, placement: Placement): void {
@@ -41,7 +41,7 @@ function setKernelLimits({ kernel }: EmbeddedStore, settings: Settings): void {
     settings.get("maxPendingRequests"),
     settings.get("maxLinkPendingRequests"),
   );
-  kernel.ringSetPatience(patienceMs(settings));
+  kernel.ringSetRetryDelay(waitMs(settings));
 }
 
 /** Writes the tables of a placement, with a node of each other datacenter that is up. Throws OutOfMemory. */

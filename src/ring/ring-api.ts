@@ -130,17 +130,17 @@ export interface RingPort {
    */
   holdingOf(member: Member): string;
   /** Whether a member has shown itself to be a Dynomite node, and whether it is connected; undefined: it has not. */
-  version1(member: Member): "up" | "down" | undefined;
+  dnode(member: Member): "up" | "down" | undefined;
   /** Whether such a member gives nothing that it is sent to other racks. Left out where there is none of them. */
   spreadsNothing?(member: Member): boolean;
   /** Longest key that such members take, in bytes. */
-  readonly version1KeyBytes: number;
+  readonly dnodeKeyBytes: number;
   /**
    * Sends such a member a command, REQ or REQ_FORWARD; resolves to its reply in RESP 2. Rejects with RingletError LINK_DOWN (it was not
    * sent), LINK_LOST or DEADLINE (whether it ran is unknown). `writes`, which it is by default: it has more time before the connection
    * is given up.
    */
-  sendVersion1(
+  sendDnode(
     member: Member,
     args: readonly Uint8Array[],
     isForwarded: boolean,
@@ -171,7 +171,7 @@ export interface RingPort {
     database: number,
     key: Key,
     need: number,
-    wishes?: QuorumOptions,
+    quorumOptions?: QuorumOptions,
   ): Promise<QuorumOutcome>;
   /**
    * Has `need` other replicas tell whether they hold something newer, which is merged into the table before it resolves. All that
@@ -181,7 +181,7 @@ export interface RingPort {
     database: number,
     key: Key,
     need: number,
-    wishes?: QuorumOptions,
+    quorumOptions?: QuorumOptions,
   ): Promise<QuorumOutcome>;
   /**
    * Sends one data request (a whole frame, see link/frame.ts) to each of `members`; resolves when `need` have acknowledged it, which
@@ -191,6 +191,6 @@ export interface RingPort {
     members: readonly Member[],
     frame: Uint8Array,
     need: number,
-    wishes?: Pick<QuorumOptions, "deadline">,
+    quorumOptions?: Pick<QuorumOptions, "deadline">,
   ): Promise<QuorumOutcome>;
 }

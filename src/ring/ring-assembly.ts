@@ -8,13 +8,13 @@ import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { MemoryPersistence } from "../store/memory-persistence.ts";
 import { strictNameOf } from "../store/strict-setting.ts";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.ts";
-import { antiEntropyOf, compareAnew } from "./anti-entropy/set-up.ts";
+import { antiEntropyOf, compareAgain } from "./anti-entropy/set-up.ts";
 import { CatchingUp, PATIENT_MS } from "./catch-up/catch-up-driver.ts";
 import { encodeMissed } from "./catch-up/missed-message.ts";
+import { DnodeKernel } from "./dynomite/dnode-kernel.ts";
+import type { PeerRequestHandlers } from "./dynomite/dnode-peers.ts";
 import type { DynomitePeers } from "./dynomite/dynomite-peers.ts";
 import { Heartbeats } from "./dynomite/heartbeats.ts";
-import { Version1Kernel } from "./dynomite/version1-kernel.ts";
-import type { PeerRequestHandlers } from "./dynomite/version1-peers.ts";
 import { Hints } from "./hints/hints.ts";
 import { TakenHints } from "./hints/taken-hints.ts";
 import { setUpKernel, writeTables } from "./kernel-setup.ts";
@@ -23,7 +23,7 @@ import { ForeignRecords } from "./membership/foreign.ts";
 import { Installation } from "./membership/install.ts";
 import { TopologyKeeper } from "./membership/keeper.ts";
 import { MovingCopies } from "./membership/moving.ts";
-import type { JoinWish } from "./membership/plans.ts";
+import type { JoinOptions } from "./membership/plans.ts";
 import { ClockWatch } from "./peers/clock-watch.ts";
 import { ringLinks } from "./peers/links.ts";
 import { MemberCapabilities } from "./peers/member-capabilities.ts";
@@ -41,8 +41,8 @@ import { QuorumRequests } from "./quorum/quorum-requests.ts";
 import { ReplyGates } from "./quorum/reply-gate.ts";
 import { REQUEST_KIND, type RingPort } from "./ring-api.ts";
 import type { RingParts } from "./ring-parts.ts";
+import { PeerEvents } from "./sessions/peer-events.ts";
 import { Readiness } from "./sessions/readiness.ts";
-import { Sessions } from "./sessions/sessions.ts";
 import { Status } from "./sessions/status.ts";
 import { type RetryHandler, Turns } from "./turns.ts";
 
@@ -86,7 +86,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     pages: parts.server?.pages(ring),
     isOff: parts.server?.catchUpOff !== undefined,
     takesRecords: () => parts.server?.takesRecords ?? true,
-    keptSince: parts.memory?.state?.since,
+    hintsSince: parts.memory?.state?.since,
     brought: (oldest) => status.noteBrought(oldest),
     changed: ring.fenceChanged,
   });
@@ -149,7 +149,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     hasLeft: () => keeper.isOut,
   });
   const gossiping = dynomite?.gossipOf({ ...parts, codec: dynomite.codec }, peers, () => hub);
-  const sessions = new Sessions({
+  const sessions = new PeerEvents({
     ...{ ring, runtime, clock: parts.clock, store, settings, log, peers, heldBack },
     ...{ hints, frames },
     ...{ outboxes, catchingUp, readiness },
@@ -158,18 +158,18 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     members: () => members,
     keeper: () => keeper.messenger,
   });
-  const version1 = new Version1Kernel({ runtime, clock: parts.clock, store, settings, touch });
+  const dnode = new DnodeKernel({ runtime, clock: parts.clock, store, settings, touch });
   const hub = ringLinks(topology, {
     ...{ ...parts, events: sessions },
-    version1Connections: dynomite?.connections,
-    version1: dynomite?.servedVersion1({
-      ...{ ...parts, codec: dynomite.codec, gossip: gossiping?.gossip, kernel: version1 },
+    dnodeConnections: dynomite?.connections,
+    dnode: dynomite?.servedDnode({
+      ...{ ...parts, codec: dynomite.codec, gossip: gossiping?.gossip, kernel: dnode },
       heartbeats: () => heartbeats,
       handlers: ring,
     }),
-    version1Peers: dynomite?.dialledVersion1({
+    dnodePeers: dynomite?.dialledDnode({
       ...{ ...parts, codec: dynomite.codec, ring, peers, catchingUp, readiness },
-      kernel: version1,
+      kernel: dnode,
     }),
   });
   const heartbeats = new Heartbeats({
@@ -206,17 +206,21 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     hub: () => hub,
     copies: () => copies,
     now: () => runtime.now(),
-    compareAnew: () => {
-      if (typeof antiEntropy !== "string") compareAnew(antiEntropy, compared);
+    compareAgain: () => {
+      if (typeof antiEntropy !== "string") compareAgain(antiEntropy, compared);
     },
     lose: (reason) => ring.lose(reason),
   });
   const keeper: TopologyKeeper = new TopologyKeeper({
     ...{ ring, runtime, log, peers, requests, outboxes, foreign },
-    ...{ kept: parts.kept?.topology, votes: parts.kept?.votes, persistence: parts.persistence },
+    ...{
+      persisted: parts.persisted?.topology,
+      votes: parts.persisted?.votes,
+      persistence: parts.persistence,
+    },
     copies: () => copies,
-    hindrance: () => hindranceIn(parts),
-    refusalOf: (wish) => otherStrict(parts, wish),
+    unavailableReason: () => unavailableReasonIn(parts),
+    refusalOf: (joining) => otherStrict(parts, joining),
     requiresAuth: () => requiresAuth(settings),
     left: () => {
       hub.setPeers([]);
@@ -234,7 +238,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
         { reason },
       );
       // It may be too late for that, or somebody else was faster.
-      keeper.wishes.cancel().catch((error: unknown) => {
+      keeper.memberRequests.cancel().catch((error: unknown) => {
         if (!(error instanceof RingletError)) throw error;
       });
     },
@@ -249,15 +253,15 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   });
   // Others may know of a change before this node does.
   if (parts.server === undefined) store.kernel.ringTakeAll(1);
-  if (parts.kept?.topology !== undefined) {
+  if (parts.persisted?.topology !== undefined) {
     foreign.expect();
-    installation.begin(parts.kept.topology.document);
+    installation.begin(parts.persisted.topology.document);
   }
   const hostRequests = new HostRequests({
     ...{ peers, requests, heldBack, outboxes, codec: parts.codec },
   });
   const turns = new Turns({
-    ...{ runtime, store, outboxes, hints, version1, quorums, replies },
+    ...{ runtime, store, outboxes, hints, dnode, quorums, replies },
     retryHandler: ring.retryHandler,
     isClosed: () => ring.isClosed,
   });
@@ -284,20 +288,20 @@ function heldBy(store: EmbeddedStore, placement: Placement): HeldData {
   const { self } = placement.topology;
   return {
     keys: store.databases.reduce((sum, { size }) => sum + size, 0),
-    bytes: store.figure("liveBytes"),
+    bytes: store.counter("liveBytes"),
     share: sharesOf(placement).get(self)!,
   };
 }
 
 /** Why a node cannot join whose strict databases are others; undefined: they are the same. */
-function otherStrict({ settings }: RingParts, { strict = "" }: JoinWish): string | undefined {
+function otherStrict({ settings }: RingParts, { strict = "" }: JoinOptions): string | undefined {
   const here = strictNameOf(settings.get("strictDatabases"));
   if (strict === here) return undefined;
   return `the new node was started with --strict ${strict || "off"}, and the members with --strict ${here || "off"} (numbers of databases): all need the same`;
 }
 
 /** Why members cannot join or leave while such a cluster runs; undefined: they can. */
-function hindranceIn({ server, placement }: RingParts): string | undefined {
+function unavailableReasonIn({ server, placement }: RingParts): string | undefined {
   if (server !== undefined) return "the data is in servers behind the members";
   const { distribution } = placement.topology;
   return distribution === "vnode" ? undefined : `its distribution is ${distribution}`;

@@ -15,7 +15,7 @@ export interface RingCommandsParts {
   /** How long a request may take, in ms. */
   readonly requestTimeoutMs: () => number;
   /** After how many ms the next replica is asked beside those that have not answered a read. */
-  readonly patienceMs: () => number;
+  readonly waitMs: () => number;
   /** Longest frame between members, in bytes. */
   readonly maxFrameBytes: () => number;
   /** How many writes of other nodes are remembered, so that none is run twice. */

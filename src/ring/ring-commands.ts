@@ -30,13 +30,13 @@ import {
   noAnswer,
   notCoordinating,
   notInTransaction,
-  notWithVersion1,
+  notWithDnode,
   outcomeUnknown,
 } from "./commands/ring-error.ts";
 import { RingScripts } from "./commands/ring-scripts.ts";
 import { decodeReplies, joinSets, runTransaction, watchedFor } from "./commands/transactions.ts";
+import { DnodeReplicas } from "./dynomite/dnode-replicas.ts";
 import { PeerCommands } from "./dynomite/peer-commands.ts";
-import { Version1Replicas } from "./dynomite/version1-replicas.ts";
 import { StartGate } from "./peers/start-gate.ts";
 import { indexesIn, type ReplicaSet } from "./placement/topology.ts";
 import { HALF_WRITTEN, internalError } from "./quorum/error-texts.ts";
@@ -71,16 +71,16 @@ export class RingCommands {
     this.#context = { ...shared, local, embedded, own, commands };
     const { port, runtime, requestTimeoutMs } = parts;
     const isReady = () => !port.isStarting;
-    this.#start = new StartGate({ runtime, isReady, patienceMs: requestTimeoutMs });
-    const version1 = new Version1Replicas(this.#context, own);
-    this.#executor = new Executor(this.#context, own, version1);
+    this.#start = new StartGate({ runtime, isReady, waitMs: requestTimeoutMs });
+    const dnode = new DnodeReplicas(this.#context, own);
+    this.#executor = new Executor(this.#context, own, dnode);
     const runner = items?.runner ?? this.#executor;
     this.#forwarding = new Forwarding(this.#context);
     this.#parts = new PartRunner(port, {
       ...{ runner, executor: this.#executor, forwarding: this.#forwarding },
     });
     this.#scripts = new RingScripts(this.#context, {
-      ...{ codeOf, parts: this.#parts, version1 },
+      ...{ codeOf, parts: this.#parts, dnode },
     });
     const remembered = new RememberedWrites(rememberedWrites);
     new ExecuteServer(this.#context, runner, this.#executor, remembered);
@@ -187,7 +187,7 @@ export class RingCommands {
       if (after !== undefined) await after;
       const set = this.joinKeys(undefined, keys);
       if (set === undefined) return [];
-      this.#requireNoVersion1(set);
+      this.#requireNoDnode(set);
       const here = async () => {
         await this.#executor.readNewest(placed, { set, level: options.level, deadline });
         return own.versions(placed);
@@ -216,7 +216,7 @@ export class RingCommands {
     const options = { ...optionsOf(client), level: client.writeLevel };
     const transaction = { options, commands, watched };
     return this.#inTime(true, async (deadline) => {
-      this.#requireNoVersion1(set);
+      this.#requireNoDnode(set);
       if (after !== undefined) await after;
       let replies: TransactionReplies;
       let ranHere = false;
@@ -283,8 +283,8 @@ export class RingCommands {
     deadline: number,
   ): Promise<Uint8Array> {
     const { local, port } = this.#context;
-    if (found.writes && port.topology.members.some((member) => port.version1(member))) {
-      throw notWithVersion1(`it does not know '${found.name}'`);
+    if (found.writes && port.topology.members.some((member) => port.dnode(member))) {
+      throw notWithDnode(`it does not know '${found.name}'`);
     }
     if (after !== undefined) await after;
     const options = this.#optionsOf(found, client);
@@ -326,9 +326,9 @@ export class RingCommands {
   }
 
   /** Transactions, and WATCH before them, need stamps at every replica. */
-  #requireNoVersion1(set: ReplicaSet): void {
-    if (!this.#executor.version1.concerns(set, true)) return;
-    throw notWithVersion1("it knows neither transactions nor WATCH");
+  #requireNoDnode(set: ReplicaSet): void {
+    if (!this.#executor.dnode.concerns(set, true)) return;
+    throw notWithDnode("it knows neither transactions nor WATCH");
   }
 
   #requireCoordinating(): void {

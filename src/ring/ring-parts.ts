@@ -5,17 +5,17 @@ import type { Settings } from "../base/settings/settings.ts";
 import type { RingCodec } from "../codec/ring-codec.ts";
 import type { Capability } from "../link/capability.ts";
 import type { LinkCrypto } from "../link/crypto.ts";
+import type { DnodeOptions } from "../link/dnode/dnode-options.ts";
 import type { PeerSecurity } from "../link/dnode/peer-security.ts";
-import type { Version1Options } from "../link/dnode/version1-options.ts";
 import type { ServerTrouble } from "../store/backend/server-health.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { Persistence } from "../store/persistence.ts";
 import type { PeerAddress, Transport } from "../transport/transport.ts";
 import type { RecordPages } from "./catch-up/copies.ts";
 import type { Votes } from "./membership/ballots.ts";
-import type { KeptTopology } from "./membership/kept.ts";
+import type { PersistedTopology } from "./membership/persisted.ts";
 import type { GuardedClock } from "./peers/guarded-clock.ts";
-import type { KeptBy } from "./peers/peer-admission.ts";
+import type { StorageKind } from "./peers/peer-admission.ts";
 import type { Placement } from "./placement/placement.ts";
 import type { RingPort } from "./ring-api.ts";
 
@@ -41,16 +41,16 @@ export interface RingParts {
   /** The capabilities of the program, which links agree on besides their own. */
   readonly program?: readonly Capability<unknown>[] | undefined;
   /** How Dynomite members are spoken to; its defaults where it says nothing. */
-  readonly version1?: Version1Options | undefined;
+  readonly dnode?: DnodeOptions | undefined;
   /** What it remembers of itself from one process to the next; undefined: nothing. */
   readonly memory?: RingMemory | undefined;
   /** Where this node keeps the data. A server is of use to other members only as KeyServer. */
-  readonly keptBy: KeptBy;
+  readonly keptBy: StorageKind;
   /** Where what is to outlive the process is kept; undefined: nowhere. */
   readonly persistence?: Persistence | undefined;
   /** Who the members are, and what this one has voted, as its last process knew it; undefined: they are those that were configured. */
-  readonly kept?:
-    | { readonly topology: KeptTopology | undefined; readonly votes: Votes | undefined }
+  readonly persisted?:
+    | { readonly topology: PersistedTopology | undefined; readonly votes: Votes | undefined }
     | undefined;
   /** The server that holds the keys in place of the store. */
   readonly server?: KeyServer | undefined;

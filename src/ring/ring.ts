@@ -13,14 +13,14 @@ import type { Key } from "../store/database.ts";
 import type { Listener } from "../transport/stream.ts";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.ts";
 import { PATIENT_MS } from "./catch-up/catch-up-driver.ts";
-import type { Gossip } from "./dynomite/gossip.ts";
-import type { Heartbeats } from "./dynomite/heartbeats.ts";
-import { maxVersion1KeyBytes } from "./dynomite/version1-commands.ts";
+import { maxDnodeKeyBytes } from "./dynomite/dnode-commands.ts";
 import type {
   PeerCommandHandler,
   PeerItemHandler,
   PeerRequestHandlers,
-} from "./dynomite/version1-peers.ts";
+} from "./dynomite/dnode-peers.ts";
+import type { Gossip } from "./dynomite/gossip.ts";
+import type { Heartbeats } from "./dynomite/heartbeats.ts";
 import type { Hints } from "./hints/hints.ts";
 import type { TopologyKeeper } from "./membership/keeper.ts";
 import type { MemberCapabilities } from "./peers/member-capabilities.ts";
@@ -281,8 +281,8 @@ export class Ring implements RingDriver {
     return this.#own.members.isDoubted(member) || this.heartbeats.isDoubted(member);
   }
 
-  version1(member: Member): "up" | "down" | undefined {
-    return this.#states.version1(member);
+  dnode(member: Member): "up" | "down" | undefined {
+    return this.#states.dnode(member);
   }
 
   spreadsNothing(member: Member): boolean {
@@ -293,18 +293,18 @@ export class Ring implements RingDriver {
     return maxRelayedBytes(this.#parts.security);
   }
 
-  get version1KeyBytes(): number {
-    return maxVersion1KeyBytes(this.#parts.version1?.mbufBytes ?? DEFAULT_MBUF_BYTES);
+  get dnodeKeyBytes(): number {
+    return maxDnodeKeyBytes(this.#parts.dnode?.mbufBytes ?? DEFAULT_MBUF_BYTES);
   }
 
-  sendVersion1(
+  sendDnode(
     member: Member,
     args: readonly Uint8Array[],
     isForwarded: boolean,
     deadlineMs: number,
     writes = true,
   ): Promise<Uint8Array> {
-    return this.#own.hostRequests.sendVersion1(member, args, isForwarded, deadlineMs, writes);
+    return this.#own.hostRequests.sendDnode(member, args, isForwarded, deadlineMs, writes);
   }
 
   runIdOf(member: Member): string | undefined {
@@ -364,11 +364,11 @@ export class Ring implements RingDriver {
     database: number,
     key: Key,
     need: number,
-    wishes: QuorumOptions = {},
+    quorumOptions: QuorumOptions = {},
   ): Promise<QuorumOutcome> {
     return (
-      this.#own.quorums.byKernel("replicate", database, key, need, wishes) ??
-      this.#own.frames.replicate(database, key, need, wishes)
+      this.#own.quorums.byKernel("replicate", database, key, need, quorumOptions) ??
+      this.#own.frames.replicate(database, key, need, quorumOptions)
     );
   }
 
@@ -376,11 +376,11 @@ export class Ring implements RingDriver {
     database: number,
     key: Key,
     need: number,
-    wishes: QuorumOptions = {},
+    quorumOptions: QuorumOptions = {},
   ): Promise<QuorumOutcome> {
     return (
-      this.#own.quorums.byKernel("readAround", database, key, need, wishes) ??
-      this.#own.frames.readAround(database, key, need, wishes)
+      this.#own.quorums.byKernel("readAround", database, key, need, quorumOptions) ??
+      this.#own.frames.readAround(database, key, need, quorumOptions)
     );
   }
 
@@ -388,8 +388,8 @@ export class Ring implements RingDriver {
     members: readonly Member[],
     frame: Uint8Array,
     need: number,
-    wishes?: Pick<QuorumOptions, "deadline">,
+    quorumOptions?: Pick<QuorumOptions, "deadline">,
   ): Promise<QuorumOutcome> {
-    return this.#own.quorums.send(members, frame, need, wishes);
+    return this.#own.quorums.send(members, frame, need, quorumOptions);
   }
 }

@@ -31,6 +31,6 @@ export interface ServerKeys {
   runWide(
     name: string,
     args: readonly Uint8Array[],
-    wishes: { readonly protocol: 2 | 3; readonly deadline: number },
+    options: { readonly protocol: 2 | 3; readonly deadline: number },
   ): Promise<Uint8Array>;
 }

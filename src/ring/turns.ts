@@ -1,7 +1,7 @@
 /** What waits for other nodes leaves once per turn of the event loop, and the replies of clients behind it. */
 import type { Runtime } from "../base/runtime.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
-import type { Version1Kernel } from "./dynomite/version1-kernel.ts";
+import type { DnodeKernel } from "./dynomite/dnode-kernel.ts";
 import type { Hints } from "./hints/hints.ts";
 import type { Retry } from "./quorum/host-quorums.ts";
 import type { Outboxes } from "./quorum/outboxes.ts";
@@ -16,7 +16,7 @@ export interface TurnsParts {
   readonly store: EmbeddedStore;
   readonly outboxes: Outboxes;
   readonly hints: Hints;
-  readonly version1: Version1Kernel;
+  readonly dnode: DnodeKernel;
   readonly quorums: QuorumRequests;
   readonly replies: ReplyGates;
   /** Undefined until there is something that runs the host's commands. */
@@ -43,10 +43,10 @@ export class Turns {
 
   /** Sends what waits for other nodes now. */
   flush(): void {
-    const { outboxes, hints, version1 } = this.#parts;
+    const { outboxes, hints, dnode } = this.#parts;
     outboxes.flushAll();
     hints.take();
-    version1.flushAll();
+    dnode.flushAll();
   }
 
   #end(): void {

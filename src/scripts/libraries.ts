@@ -35,7 +35,7 @@ export class Libraries {
   #remembered: readonly Uint8Array[] = [];
   #keep: ((codes: readonly Uint8Array[]) => Promise<void>) | undefined;
   /** Resolves when the last change is where keptBy() says; undefined: nothing was kept yet. */
-  kept: Promise<void> | undefined;
+  persisted: Promise<void> | undefined;
 
   constructor(lua: LuaRunner) {
     this.#lua = lua;
@@ -104,10 +104,10 @@ export class Libraries {
     this.#recall();
     const added = codes.map((code) => this.#read(code));
     const names = new Set(added.map(({ name }) => name));
-    const kept = policy === "flush" ? [] : [...this.#libraries.values()];
-    const twice = policy === "append" ? kept.find(({ name }) => names.has(name)) : undefined;
+    const persisted = policy === "flush" ? [] : [...this.#libraries.values()];
+    const twice = policy === "append" ? persisted.find(({ name }) => names.has(name)) : undefined;
     if (twice !== undefined) throw new CommandError(`ERR Library ${twice.name} already exists`);
-    this.#replaceAll([...kept.filter(({ name }) => !names.has(name)), ...added]);
+    this.#replaceAll([...persisted.filter(({ name }) => !names.has(name)), ...added]);
   }
 
   delete(name: string): void {
@@ -146,9 +146,9 @@ export class Libraries {
 
   #replaceAll(libraries: readonly Library[]): void {
     this.#setAll(libraries);
-    this.kept = this.#keep?.(this.codes);
+    this.persisted = this.#keep?.(this.codes);
     // Who has made the change hears of it.
-    this.kept?.catch(() => {});
+    this.persisted?.catch(() => {});
   }
 
   #setAll(libraries: readonly Library[]): void {

@@ -317,7 +317,7 @@ export class NestedCommands {
     if (!store.makeRoom(0) && !mayGoOn) return false;
     this.#isOverLimit = true;
     const excess = Math.max(store.maxMemoryBytes, this.#scriptBytes);
-    const from = Math.max(store.maxMemoryBytes, store.figure("usedBytes"));
+    const from = Math.max(store.maxMemoryBytes, store.counter("usedBytes"));
     store.kernel.setMaxMemory(from + excess, POLICIES.noeviction);
     return true;
   }

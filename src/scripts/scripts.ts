@@ -70,7 +70,7 @@ export class Scripts implements ScriptRunner {
   // ---- SCRIPT ---------------------------------------------------------------------------------------------------------
 
   /** Scripts that are known; their bytes; bytes that Lua uses. */
-  get figures(): { readonly count: number; readonly bytes: number; readonly usedBytes: number } {
+  get counters(): { readonly count: number; readonly bytes: number; readonly usedBytes: number } {
     return { count: this.#cache.size, bytes: this.#cache.bytes, usedBytes: this.lua.usedBytes };
   }
 

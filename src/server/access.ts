@@ -7,12 +7,12 @@ import type { Runtime } from "../base/runtime.ts";
 import { sameBytes } from "../base/same-bytes.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
-import type { LaterReply } from "../engine/feeder.ts";
+import type { LaterReply } from "../engine/kernel-driver.ts";
 import { hostOf } from "../link/failure.ts";
 import { RepeatedLog } from "../link/repeated-log.ts";
 import { CommandError } from "../store/commands/command.ts";
+import type { ClientState } from "./client-state.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";
-import type { Session } from "./session.ts";
 import { looksLikeTicket, type Ticket, type Tickets } from "./tickets/tickets.ts";
 
 /** The only user. */
@@ -34,7 +34,7 @@ export interface AccessParts {
 
 /** The command that shows a secret: a SessionCall. */
 interface LoginCall {
-  readonly session: Session;
+  readonly session: ClientState;
   readonly reply: RespWriter;
   readonly inTransaction: boolean;
 }
@@ -83,7 +83,7 @@ export class Access {
   }
 
   async #loginWithTicket(
-    session: Session,
+    session: ClientState,
     reading: Promise<Ticket>,
     welcome: (reply: RespWriter) => void,
   ): LaterReply {
@@ -100,7 +100,7 @@ export class Access {
     return welcome;
   }
 
-  #refuse(session: Session, { code, message }: RingletError): void {
+  #refuse(session: ClientState, { code, message }: RingletError): void {
     this.tickets.refused++;
     const host = hostOf(session.facts.remoteAddress);
     this.#said.say(`host ${host}`, code, `Refused a client at ${host}: ${message}.`);

@@ -7,11 +7,11 @@ import type { Scripts } from "../scripts/scripts.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError, runsScripts } from "../store/commands/command.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import type { ClientState } from "./client-state.ts";
 import type { Clustering } from "./clustering/clustering.ts";
 import { requirePermission } from "./permission.ts";
 import type { RingClients } from "./ring-clients.ts";
 import type { ServingState } from "./serving-state.ts";
-import type { Session } from "./session.ts";
 import type { StrictDoor } from "./strict-door.ts";
 import { isOfAllKeys } from "./tickets/grant.ts";
 
@@ -34,7 +34,7 @@ const RECORD_BYTES = 64;
 /** Throws CommandError or OutOfMemory where a client may not run a command, or queue it. */
 export function requireAdmission(
   node: AdmittingNode,
-  session: Session,
+  session: ClientState,
   row: CommandRow,
   args: Arguments,
 ): void {
@@ -69,7 +69,7 @@ export function requireAdmission(
 /** Throws where a script would run at a member that does not know what its client may do. */
 function requireScriptOf(
   { ring, store }: AdmittingNode,
-  { ticket }: Session,
+  { ticket }: ClientState,
   { facts }: CommandRow,
 ): void {
   if (ticket === undefined || ring === undefined || !runsScripts(facts)) return;
@@ -93,7 +93,7 @@ const onlyListens = (name: string): CommandError =>
 /** Throws where the node's state allows no such command. */
 function requireState(
   { state, scripts }: AdmittingNode,
-  { transaction }: Session,
+  { transaction }: ClientState,
   row: CommandRow,
 ): void {
   const busyText = scripts?.busyText;
@@ -107,7 +107,11 @@ function requireState(
 }
 
 /** Throws where nothing may be written because it could not be kept. */
-function requireDisk({ store }: AdmittingNode, { transaction }: Session, row: CommandRow): void {
+function requireDisk(
+  { store }: AdmittingNode,
+  { transaction }: ClientState,
+  row: CommandRow,
+): void {
   const { refusal } = store;
   if (refusal === undefined) return;
   const writes = row.fullName === "exec" ? transaction?.writes : row.write;
@@ -116,7 +120,7 @@ function requireDisk({ store }: AdmittingNode, { transaction }: Session, row: Co
 
 function requireRoom(
   { store, ring }: AdmittingNode,
-  { transaction }: Session,
+  { transaction }: ClientState,
   row: CommandRow,
   args: Arguments,
 ): void {

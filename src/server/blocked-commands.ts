@@ -2,21 +2,21 @@
 
 import type { Runtime } from "../base/runtime.ts";
 import { RespWriter } from "../codec/resp-writer.ts";
-import type { LaterReply } from "../engine/feeder.ts";
+import type { LaterReply } from "../engine/kernel-driver.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { KeyWait } from "../store/waits/key-waits.ts";
-import type { KeyWish } from "../store/waits/key-wish.ts";
+import type { WaitRequest } from "../store/waits/wait-request.ts";
+import type { ClientState } from "./client-state.ts";
 import type { ClientRegistry } from "./clients.ts";
-import type { KeptCommands } from "./kept-commands.ts";
-import type { Session } from "./session.ts";
+import type { QueuedCommands } from "./queued-commands.ts";
 import { WaitingClient } from "./waiting.ts";
 
 export interface BlockedCommandsParts {
   readonly store: EmbeddedStore;
   readonly clients: ClientRegistry;
   readonly runtime: Runtime;
-  readonly kept: KeptCommands;
+  readonly queued: QueuedCommands;
 }
 
 /** Runs a command once more; whether it has to wait on. Never throws. */
@@ -30,15 +30,20 @@ export class BlockedCommands {
   }
 
   /** Has a client wait for what its command wishes. `args`: those with which it came. */
-  begin(session: Session, args: Arguments, wish: KeyWish, runAgain: RunAgain): LaterReply {
-    const { store, clients, runtime, kept } = this.#parts;
+  begin(
+    session: ClientState,
+    args: Arguments,
+    waitRequest: WaitRequest,
+    runAgain: RunAgain,
+  ): LaterReply {
+    const { store, clients, runtime, queued } = this.#parts;
     const command =
-      wish.args ?? Array.from({ length: args.length }, (_, index) => args.bytes(index));
+      waitRequest.args ?? Array.from({ length: args.length }, (_, index) => args.bytes(index));
     const retry = () => {
       const reply = new RespWriter();
       reply.protocol = session.protocol;
       let waits = false;
-      kept.run(session, command, reply, (again, writer) => {
+      queued.run(session, command, reply, (again, writer) => {
         waits = runAgain(again, writer);
         return undefined;
       });
@@ -57,14 +62,14 @@ export class BlockedCommands {
     };
     const wait: KeyWait = {
       database: session.database,
-      keys: wish.keys.map((index) => args.bytes(index)),
-      type: wish.type,
-      mindsRemoval: wish.mindsRemoval === true,
+      keys: waitRequest.keys.map((index) => args.bytes(index)),
+      type: waitRequest.type,
+      mindsRemoval: waitRequest.mindsRemoval === true,
       retry,
       defer: probePeer && probeFirst,
     };
     const waiting: WaitingClient = new WaitingClient({
-      ...{ clients, runtime, id: session.facts.id, timeoutMs: wish.timeoutMs },
+      ...{ clients, runtime, id: session.facts.id, timeoutMs: waitRequest.timeoutMs },
       timedOut: (reply) => reply.nullArray(),
       ended: store.waits.begin(wait),
     });

@@ -1,12 +1,12 @@
 // The clients of a node: who is connected, for CLIENT LIST and KILL, INFO and the metrics. The door fills it.
 
 import type { ClosingReason } from "../transport/closing.ts";
+import type { ClientState } from "./client-state.ts";
 import type { SubscribedClient } from "./messages/subscriber.ts";
-import type { Session } from "./session.ts";
 
 /** One connected client, as the door has it. */
 export interface ClientHandle extends SubscribedClient {
-  readonly session: Session;
+  readonly session: ClientState;
   /** Bytes received and sent since the client connected. */
   readonly inputBytes: number;
   readonly outputBytes: number;

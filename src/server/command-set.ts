@@ -12,11 +12,11 @@ export interface CommandSet {
   /** Makes what runs scripts; undefined: there are none. */
   readonly scripts?: MakeScripts | undefined;
   /** Has the others come when they are needed: lateCommands(). Undefined: there are no others. */
-  readonly late?: ((commander: CommanderWithout) => CommandsToCome) | undefined;
+  readonly late?: ((dispatcher: DispatcherWithout) => CommandsToCome) | undefined;
 }
 
 /** The commander that gets them. */
-export type CommanderWithout = Parameters<MakeScripts>[0] & { scripts: Scripts | undefined };
+export type DispatcherWithout = Parameters<MakeScripts>[0] & { scripts: Scripts | undefined };
 
 export interface CommandsToCome {
   /** What a command has to wait for before it can run: it never rejects. Undefined: nothing. */

@@ -2,36 +2,36 @@
 
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/commands/command.ts";
-import type { CommanderWithout, CommandSet, CommandsToCome } from "./command-set.ts";
+import type { CommandSet, CommandsToCome, DispatcherWithout } from "./command-set.ts";
 
 /** For a `CommandSet` that lacks commands: `loadAll` resolves to one that has all. */
 export const lateCommands =
   (loadAll: () => Promise<CommandSet>) =>
-  (commander: CommanderWithout): CommandsToCome =>
-    new LateCommands(commander, loadAll);
+  (dispatcher: DispatcherWithout): CommandsToCome =>
+    new LateCommands(dispatcher, loadAll);
 
 class LateCommands implements CommandsToCome {
-  readonly #commander: CommanderWithout;
+  readonly #dispatcher: DispatcherWithout;
   /** Undefined: all are there, or cannot be. */
   #loadAll: (() => Promise<CommandSet>) | undefined;
   #loading: Promise<void> | undefined;
 
-  constructor(commander: CommanderWithout, loadAll: () => Promise<CommandSet>) {
-    this.#commander = commander;
+  constructor(dispatcher: DispatcherWithout, loadAll: () => Promise<CommandSet>) {
+    this.#dispatcher = dispatcher;
     this.#loadAll = loadAll;
   }
 
   awaits(args: Arguments): Promise<void> | undefined {
     if (this.#loadAll === undefined) return undefined;
-    const commander = this.#commander;
-    const { table, log } = commander;
+    const dispatcher = this.#dispatcher;
+    const { table, log } = dispatcher;
     const row = table.commandOf(args);
     if (row !== undefined && row.session?.tellsOfAll?.(args) !== true) return undefined;
     this.#loading ??= this.#loadAll().then(
       (all) => {
         this.#loadAll = undefined;
         table.take(all.keyspace, all.session);
-        commander.scripts = all.scripts?.(commander);
+        dispatcher.scripts = all.scripts?.(dispatcher);
       },
       (error: unknown) => {
         this.#loadAll = undefined;

@@ -3,7 +3,7 @@
 import { capitalised } from "../base/capitalised.ts";
 import { RingletError } from "../base/errors.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
-import type { LaterReply } from "../engine/feeder.ts";
+import type { LaterReply } from "../engine/kernel-driver.ts";
 import { changeText } from "../ring/membership/edits.ts";
 import type { TopologyKeeper } from "../ring/membership/keeper.ts";
 import type { AcceptedLosses } from "../ring/membership/messages.ts";
@@ -12,7 +12,10 @@ import { CommandError, syntaxError } from "../store/commands/command.ts";
 import { readComer } from "./member-address.ts";
 
 /** What they change, and look at. */
-export type ManagedMembers = Pick<TopologyKeeper, "wishes" | "document" | "underWay" | "decisions">;
+export type ManagedMembers = Pick<
+  TopologyKeeper,
+  "memberRequests" | "document" | "underWay" | "decisions"
+>;
 
 /** Runs the command; `keeper`: undefined where the members cannot change. Throws CommandError. */
 export function manageMembers(
@@ -20,31 +23,31 @@ export function manageMembers(
   keeper: ManagedMembers | undefined,
 ): LaterReply | undefined {
   if (keeper === undefined) throw new CommandError("ERR the members of this ring cannot change");
-  const { wishes } = keeper;
+  const { memberRequests } = keeper;
   const action = args.word(2);
   switch (action) {
     case "leave":
     case "remove": {
       if (args.length < 4) throw syntaxError();
       const accepts = lossesIn(partsFrom(args, 4));
-      return told(() => wishes.part({ action, member: args.text(3), accepts }));
+      return told(() => memberRequests.part({ action, member: args.text(3), accepts }));
     }
     case "replace": {
       if (args.length < 5) throw syntaxError();
       const adds = [{ ...readComer(args.text(4)), instead: args.text(3) }];
       const accepts = lossesIn(partsFrom(args, 5));
-      return told(() => wishes.change({ adds, removes: [], accepts }));
+      return told(() => memberRequests.change({ adds, removes: [], accepts }));
     }
     case "plan": {
       const { add = [], remove = [], ...losses } = partsFrom(args, 3, ["add", "remove"]);
       if (add.length + remove.length === 0) throw syntaxError();
       const change = { adds: add.map(readComer), removes: remove, accepts: lossesIn(losses) };
-      return told(async () => wishes.plan(change));
+      return told(async () => memberRequests.plan(change));
     }
     case "commit":
     case "cancel":
       if (args.length !== 3) throw syntaxError();
-      return told(() => wishes[action]());
+      return told(() => memberRequests[action]());
     default:
       if (action !== "status" || args.length !== 3) throw syntaxError();
       reply.bulk(statusOf(keeper));

@@ -2,14 +2,14 @@
 
 import { RingletError } from "../base/errors.ts";
 import { parseHostPort } from "../base/host-port.ts";
-import type { JoinWish } from "../ring/membership/plans.ts";
+import type { JoinOptions } from "../ring/membership/plans.ts";
 import { checkName } from "../ring/placement/topology.ts";
 import { CommandError } from "../store/commands/command.ts";
 
 const FORM = /^(\[[^\]]+\]|[^:]+):(\d+)(?::([^:]+))?(?::([^:]+))?$/;
 
 /** Throws CommandError for anything else. */
-export function readComer(text: string): JoinWish {
+export function readComer(text: string): JoinOptions {
   const [, host, port, rack, datacenter] = FORM.exec(text.trim()) ?? [];
   const address = host === undefined ? undefined : parseHostPort(`${host}:${port}`);
   if (address === undefined || address.port === 0) {

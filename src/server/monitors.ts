@@ -4,8 +4,8 @@ import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { CatalogueRow } from "../engine/catalogue.ts";
 import type { Arguments } from "../store/arguments.ts";
+import type { ClientState } from "./client-state.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";
-import type { Session } from "./session.ts";
 
 /** From which argument on commands have secrets, by their names. */
 const SECRET_FROM: Readonly<Record<string, number>> = { auth: 1, hello: 2 };
@@ -33,7 +33,7 @@ export class Monitors {
   }
 
   /** Has a client see all commands from now on. */
-  join(session: Session): void {
+  join(session: ClientState): void {
     const client = this.#clients.get(session.facts.id);
     if (client === undefined || this.#all.has(client)) return;
     const closed = () => this.#leave(client);
@@ -41,7 +41,7 @@ export class Monitors {
     if (this.#all.size === 1) this.#note();
   }
 
-  leave(session: Session): void {
+  leave(session: ClientState): void {
     const client = this.#clients.get(session.facts.id);
     const release = client && this.#all.get(client);
     if (release === undefined) return;
@@ -60,7 +60,7 @@ export class Monitors {
   }
 
   /** Shows a command that a client has sent. */
-  tell(session: Session, row: CatalogueRow, args: Arguments): void {
+  tell(session: ClientState, row: CatalogueRow, args: Arguments): void {
     this.#show(`${session.database} ${session.facts.remoteAddress}`, row, args, session);
   }
 
@@ -70,7 +70,7 @@ export class Monitors {
   }
 
   /** Like Redis, leaves out administrative commands. */
-  #show(source: string, row: ShownRow, args: Arguments, session: Session | undefined): void {
+  #show(source: string, row: ShownRow, args: Arguments, session: ClientState | undefined): void {
     if (row.facts.flags.includes("admin")) return;
     const secretFrom = SECRET_FROM[row.fullName] ?? args.length;
     const words = Array.from({ length: args.length }, (_, index) =>

@@ -3,9 +3,9 @@
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { CatalogueRow } from "../engine/catalogue.ts";
 import type { Arguments } from "../store/arguments.ts";
+import type { ClientState } from "./client-state.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";
 import { type PausedNode, waitsInWritePause } from "./paused-writes.ts";
-import type { Session } from "./session.ts";
 
 export type PauseMode = "all" | "write";
 
@@ -35,7 +35,7 @@ export class Pause {
   }
 
   /** Whether a command of a session must wait. */
-  holds(session: Session, row: CatalogueRow, args: Arguments, node: PausedNode): boolean {
+  holds(session: ClientState, row: CatalogueRow, args: Arguments, node: PausedNode): boolean {
     if (this.#mode === undefined) return false;
     return this.#mode === "all" || waitsInWritePause(node, session, row, args);
   }

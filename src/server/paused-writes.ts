@@ -5,7 +5,7 @@ import { readScriptHead } from "../scripts/script-code.ts";
 import type { Scripts } from "../scripts/scripts.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError, runsScripts } from "../store/commands/command.ts";
-import type { Session } from "./session.ts";
+import type { ClientState } from "./client-state.ts";
 import type { StrictDoor } from "./strict-door.ts";
 
 /** Where commands, scripts and functions are looked up. */
@@ -21,7 +21,7 @@ const REPLICATED: ReadonlySet<string> = new Set(["publish", "spublish", "pfcount
 /** Returns true if a command may write. EXEC may write if one of the queued commands may. */
 export function waitsInWritePause(
   node: PausedNode,
-  { database, transaction }: Session,
+  { database, transaction }: ClientState,
   row: CatalogueRow,
   args: Arguments,
 ): boolean {

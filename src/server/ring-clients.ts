@@ -7,34 +7,34 @@ import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
 import type { CatalogueRow } from "../engine/catalogue.ts";
-import type { LaterReply } from "../engine/feeder.ts";
+import type { LaterReply } from "../engine/kernel-driver.ts";
 import type { Transaction } from "../engine/transaction.ts";
 import type { AntiEntropy } from "../ring/anti-entropy/anti-entropy.ts";
 import type { ClientOptions } from "../ring/commands/client-command.ts";
 import type { QueuedCommand, WatchedKey } from "../ring/commands/execute-request.ts";
 import type { ReplicaTransaction, TransactionReplies } from "../ring/commands/own-copy.ts";
 import { errorText } from "../ring/commands/ring-error.ts";
-import type { PeerCommandHandler } from "../ring/dynomite/version1-peers.ts";
+import type { PeerCommandHandler } from "../ring/dynomite/dnode-peers.ts";
 import type { HintsView } from "../ring/hints/hints-view.ts";
 import type { MemberCapabilities } from "../ring/peers/member-capabilities.ts";
 import type { ReplicaSet } from "../ring/placement/topology.ts";
 import type { Retry } from "../ring/quorum/host-quorums.ts";
 import type { ReplyGates } from "../ring/quorum/reply-gate.ts";
-import { patienceMs } from "../ring/quorum/speculative-retry.ts";
+import { waitMs } from "../ring/quorum/speculative-retry.ts";
 import type { RingPort } from "../ring/ring-api.ts";
 import { RingCommands } from "../ring/ring-commands.ts";
 import type { RingCommandsParts } from "../ring/ring-commands-parts.ts";
 import type { RetryHandler } from "../ring/turns.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/commands/command.ts";
-import type { KeptTable } from "../store/disk/kept-table.ts";
+import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { Slicer } from "../store/slices/slicer.ts";
+import type { ClientState, SessionLevels } from "./client-state.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";
 import type { Shares } from "./clustering/shares.ts";
 import { defaultLevels } from "./default-levels.ts";
 import { type ManagedMembers, manageMembers } from "./managing-members.ts";
-import type { Session, SessionLevels } from "./session.ts";
 import type { StrictDoor } from "./strict-door.ts";
 import { WriteHolders } from "./write-holders.ts";
 
@@ -54,7 +54,7 @@ export interface ClientsRing extends RingPort {
 }
 
 /** What commands on keys depend on of a client's session. */
-export type SessionOptions = Pick<Session, "database" | "protocol" | "noTouch" | "levels">;
+export type SessionOptions = Pick<ClientState, "database" | "protocol" | "noTouch" | "levels">;
 
 /** What is there with and without a ring. */
 export interface ClientsParts {
@@ -65,7 +65,7 @@ export interface ClientsParts {
   readonly clients: ClientRegistry;
   readonly slicer: Slicer;
   readonly strict: StrictDoor | undefined;
-  readonly kept: KeptTable | undefined;
+  readonly persisted: PersistedTable | undefined;
   readonly codeOf: RingCommandsParts["codeOf"];
   /** Reads a command that the kernel began, and its name in lower case. */
   readonly parse: (request: Uint8Array) => {
@@ -105,7 +105,7 @@ export class RingClients {
       slicer: parts.slicer,
       codeOf: parts.codeOf,
       requestTimeoutMs: () => settings.get("requestTimeoutMs"),
-      patienceMs: () => patienceMs(settings),
+      waitMs: () => waitMs(settings),
       rememberedWrites: () => settings.get("rememberedWrites"),
       maxFrameBytes: () => settings.get("maxFrameBytes"),
       server: parts.server,
@@ -128,7 +128,7 @@ export class RingClients {
 
   /** Runs a command on keys. Undefined: it has none, and runs as on a single node. */
   run(
-    session: Session,
+    session: ClientState,
     row: CatalogueRow,
     args: Arguments,
     shares: Pick<Shares, "keysOf">,
@@ -146,7 +146,7 @@ export class RingClients {
   }
 
   /** Notes where WAIT is to look. */
-  #noteWritten(session: Session, key: Uint8Array | undefined): void {
+  #noteWritten(session: ClientState, key: Uint8Array | undefined): void {
     const { ring } = this;
     session.writtenSet = key === undefined ? -1 : ring.sets.indexOf(ring.replicasOf(key));
   }
@@ -184,7 +184,7 @@ export class RingClients {
   }
 
   /** Checks that a command can be part of the transaction that is open, and notes its keys. Throws CommandError. */
-  join(session: Session, transaction: Transaction, name: string, args: Arguments): void {
+  join(session: ClientState, transaction: Transaction, name: string, args: Arguments): void {
     try {
       const before = transaction.set ?? session.watched.set;
       transaction.set = this.commands.join(before, { name, args: copied(args) });
@@ -195,7 +195,7 @@ export class RingClients {
   }
 
   /** WATCH: notes the versions of keys as their executor's level has them. */
-  async watch(session: Session, args: Arguments): LaterReply {
+  async watch(session: ClientState, args: Arguments): LaterReply {
     const keys = copied(args).slice(1);
     try {
       const set = this.commands.joinKeys(session.watched.set, keys);
@@ -215,7 +215,7 @@ export class RingClients {
    */
   async exec(
     runHere: (command: readonly Uint8Array[], reply: RespWriter) => void,
-    session: Session,
+    session: ClientState,
     { commands, names }: Transaction,
     keys: { readonly watched: readonly WatchedKey[]; readonly set: ReplicaSet | undefined },
   ): LaterReply {
@@ -264,12 +264,12 @@ export class RingClients {
   }
 
   /** Resolves when the commands of a client that the kernel has run have their replies; undefined: they have. */
-  #earlier({ kernelConnection }: Session): Promise<void> | undefined {
+  #earlier({ kernelConnection }: ClientState): Promise<void> | undefined {
     const { replies } = this.ring;
     return replies.isGated(kernelConnection) ? replies.settled(kernelConnection) : undefined;
   }
 
-  #sessionOf(kernelConnection: number): Session | undefined {
+  #sessionOf(kernelConnection: number): ClientState | undefined {
     for (const { session } of this.#clients as Iterable<ClientHandle>) {
       if (session.kernelConnection === kernelConnection) return session;
     }

@@ -9,26 +9,26 @@ import type { ScriptConnection, ScriptHost } from "../scripts/script-host.ts";
 import { Scripts } from "../scripts/scripts.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/commands/command.ts";
+import { ClientState } from "./client-state.ts";
 import { serveFlushRequests } from "./commands/script/ring-flush.ts";
 import { requirePermission } from "./permission.ts";
 import type { ServingState } from "./serving-state.ts";
-import { Session } from "./session.ts";
 import type { CommandHost } from "./session-command.ts";
 
 /** What scripts need of the commander. */
-interface ScriptCommander extends CommandHost {
+interface ScriptDispatcher extends CommandHost {
   readonly table: CommandTable;
   readonly state: ServingState;
 }
 
 /** Makes the scripts of a node. A runtime without Lua has none, and does not load their code. */
-export type MakeScripts = (commander: ScriptCommander) => Scripts;
+export type MakeScripts = (dispatcher: ScriptDispatcher) => Scripts;
 
 /** The scripts of a node, which its store runs from now on. `modules`: loads Lua when the first one comes. */
-export function makeScripts(commander: ScriptCommander, modules: () => LuaModules): Scripts {
-  const { store, runtime, log, settings, clients, state } = commander;
+export function makeScripts(dispatcher: ScriptDispatcher, modules: () => LuaModules): Scripts {
+  const { store, runtime, log, settings, clients, state } = dispatcher;
   const scripts = new Scripts({
-    ...{ store, log, modules, host: new DoorCommands(commander), redisVersion: REDIS_VERSION },
+    ...{ store, log, modules, host: new DoorCommands(dispatcher), redisVersion: REDIS_VERSION },
     monotonic: () => runtime.monotonic(),
     nextTurn: () =>
       new Promise((resolve) => {
@@ -42,9 +42,9 @@ export function makeScripts(commander: ScriptCommander, modules: () => LuaModule
       : undefined,
   });
   store.scripts = scripts;
-  scripts.lua.rights.monitors = commander.monitors;
-  commander.strict?.showScriptsTo(commander.monitors);
-  serveFlushRequests(commander);
+  scripts.lua.rights.monitors = dispatcher.monitors;
+  dispatcher.strict?.showScriptsTo(dispatcher.monitors);
+  serveFlushRequests(dispatcher);
   scripts.onBusy((isBusy) => {
     state.busyText = scripts.busyText;
     for (const { session } of clients) session.setHostOnly("busy", isBusy);
@@ -56,11 +56,11 @@ export function makeScripts(commander: ScriptCommander, modules: () => LuaModule
 }
 
 class DoorCommands implements ScriptHost {
-  readonly #host: ScriptCommander;
+  readonly #host: ScriptDispatcher;
   /** The connection that scripts have for commands about one. */
-  #session: Session | undefined;
+  #session: ClientState | undefined;
 
-  constructor(host: ScriptCommander) {
+  constructor(host: ScriptDispatcher) {
     this.#host = host;
   }
 
@@ -73,7 +73,7 @@ class DoorCommands implements ScriptHost {
       const beyond = client.refusal(row.keyspace, args, database);
       if (beyond !== undefined) return beyond;
     }
-    const ticket = client instanceof Session ? client.ticket : undefined;
+    const ticket = client instanceof ClientState ? client.ticket : undefined;
     const { strict } = this.#host;
     if (ticket === undefined && strict === undefined) return undefined;
     try {
@@ -88,7 +88,7 @@ class DoorCommands implements ScriptHost {
 
   isFree(client: unknown): boolean {
     if (this.#host.strict !== undefined || client instanceof ScriptReach) return false;
-    return !(client instanceof Session) || client.ticket === undefined;
+    return !(client instanceof ClientState) || client.ticket === undefined;
   }
 
   isAlwaysFree(): boolean {
@@ -113,13 +113,13 @@ class DoorCommands implements ScriptHost {
     throw new CommandError("ERR This Redis command is not allowed from script");
   }
 
-  #open(): Session {
+  #open(): ClientState {
     if (this.#session !== undefined) return this.#session;
     const { store, runtime } = this.#host;
     const connection = store.kernel.connectionOpen() >>> 0;
     if (connection === 0) throw store.outOfMemory();
     const facts = { id: 0, remoteAddress: "", localAddress: "", connectedAt: runtime.now() };
-    this.#session = new Session(store, connection, facts, true);
+    this.#session = new ClientState(store, connection, facts, true);
     return this.#session;
   }
 }

@@ -6,7 +6,7 @@ import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
 import type { Catalogue } from "../engine/catalogue.ts";
-import type { LaterReply } from "../engine/feeder.ts";
+import type { LaterReply } from "../engine/kernel-driver.ts";
 import type { EntropyChannel } from "../entropy/channel.ts";
 import type { GroupsOfNode } from "../group/groups.ts";
 import type { Scripts } from "../scripts/scripts.ts";
@@ -15,9 +15,10 @@ import type { Backend } from "../store/backend/backend.ts";
 import type { CommandFacts, CommandFlag } from "../store/commands/command.ts";
 import { NO_KEYS, unknownSubcommand } from "../store/commands/command.ts";
 import { usageOf } from "../store/commands/syntax.ts";
-import type { KeptTable } from "../store/disk/kept-table.ts";
+import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { Access } from "./access.ts";
+import type { ClientState } from "./client-state.ts";
 import type { ClientRegistry } from "./clients.ts";
 import type { Clustering } from "./clustering/clustering.ts";
 import type { Channels } from "./messages/channels.ts";
@@ -27,7 +28,6 @@ import type { Pause } from "./pause.ts";
 import type { ChangePushes } from "./pushes/change-pushes.ts";
 import type { MembersNews } from "./pushes/members-news.ts";
 import type { RingClients } from "./ring-clients.ts";
-import type { Session } from "./session.ts";
 import type { Statistics } from "./statistics.ts";
 import type { StrictDoor } from "./strict-door.ts";
 import type { Grant } from "./tickets/grant.ts";
@@ -77,7 +77,7 @@ export interface CommandHost {
   /** For clients that know several members. */
   readonly clustering: Clustering;
   /** What keeps the data on a disk; undefined where nothing does. */
-  readonly kept: KeptTable | undefined;
+  readonly persisted: PersistedTable | undefined;
   /** Scripts and functions in Lua; undefined where the runtime has none. */
   readonly scripts: Scripts | undefined;
   /** Moves keys to other servers; undefined where the runtime does without. */
@@ -99,16 +99,16 @@ export interface CommandHost {
   /** Begins to close the node; undefined where a client may not. */
   readonly shutdown: (() => void) | undefined;
   /** Runs the commands of a transaction one after the other, each writing its reply. */
-  runTransaction(session: Session, commands: readonly Uint8Array[][], reply: RespWriter): void;
+  runTransaction(session: ClientState, commands: readonly Uint8Array[][], reply: RespWriter): void;
   /** Runs one that works on the session or this node. */
-  runQueued(session: Session, command: readonly Uint8Array[], reply: RespWriter): void;
+  runQueued(session: ClientState, command: readonly Uint8Array[], reply: RespWriter): void;
   /** Runs a command that stands within another one; resolves to its reply. */
-  runWithin(session: Session, command: readonly Uint8Array[]): Promise<Uint8Array>;
+  runWithin(session: ClientState, command: readonly Uint8Array[]): Promise<Uint8Array>;
 }
 
 export interface SessionCall {
   readonly host: CommandHost;
-  readonly session: Session;
+  readonly session: ClientState;
   readonly args: Arguments;
   readonly reply: RespWriter;
   /** Whether EXEC runs it: it must not wait. */

@@ -1,12 +1,12 @@
 // CLIENT REPLY OFF and SKIP: commands run, and their replies are dropped.
 
 import type { RespWriter } from "../codec/resp-writer.ts";
-import type { LaterReply } from "../engine/feeder.ts";
-import type { Session } from "./session.ts";
+import type { LaterReply } from "../engine/kernel-driver.ts";
+import type { ClientState } from "./client-state.ts";
 
 /** Runs a command of a session that has asked for no reply. `perform` runs it, and writes to `reply`. */
 export function silently(
-  session: Session,
+  session: ClientState,
   reply: RespWriter,
   perform: () => LaterReply | undefined,
 ): LaterReply | undefined {

@@ -4,7 +4,7 @@
 import { KERNEL_COMMANDS } from "../base/generated/commands.ts";
 import { latin1 } from "../base/latin1.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
-import type { FIGURE } from "../store/kernel/kernel.ts";
+import type { COUNTER } from "../store/kernel/kernel.ts";
 import type { AwaitedCounts } from "../store/waits/key-waits.ts";
 import type { ClientRegistry } from "./clients.ts";
 
@@ -57,7 +57,7 @@ const KERNEL_ERRORS = [
 ] as const;
 
 /** Figures of the kernel that begin at zero again with CONFIG RESETSTAT. */
-const GROWING_FIGURES: readonly (keyof typeof FIGURE)[] = [
+const GROWING_COUNTERS: readonly (keyof typeof COUNTER)[] = [
   "expired",
   "expiredFields",
   "evicted",
@@ -77,12 +77,12 @@ const MAX_ERROR_KINDS = 128;
 const MAX_ERROR_CODE = 32;
 
 /** What strict databases add to the figures of the node's own table. */
-export interface AddedFigures {
+export interface AddedCounters {
   /** Commands of this node's clients that have gone there as they came, by their names. */
   readonly calls: ReadonlyMap<string, Counter>;
   /** Of all commands of this node's clients there, those that have failed since the last reset(). */
   failedOf(command: string): number;
-  of(name: keyof typeof FIGURE): number;
+  of(name: keyof typeof COUNTER): number;
   /** Keys there at which clients of this node wait. */
   awaited(): AwaitedCounts;
   reset(): void;
@@ -92,7 +92,7 @@ export interface AddedFigures {
 
 export class Statistics {
   readonly #store: EmbeddedStore;
-  readonly #added: AddedFigures | undefined;
+  readonly #added: AddedCounters | undefined;
   readonly #clients: ClientRegistry;
   /** Commands that the host ran. */
   readonly hostCommands = new Counter();
@@ -100,7 +100,7 @@ export class Statistics {
   readonly #hostErrors = new Map<string, Counter>();
   /** What the kernel counted of each of its commands at the last reset. */
   #kernelAtReset: readonly KernelCounts[] = KERNEL_COMMANDS.map(() => NO_CALLS);
-  readonly #figuresAtReset = new Map<string, number>();
+  readonly #countersAtReset = new Map<string, number>();
   readonly #opsPerSecond = new Rate();
   readonly #inputPerSecond = new Rate();
   readonly #outputPerSecond = new Rate();
@@ -110,7 +110,7 @@ export class Statistics {
   #rejectedAtReset = 0;
   #peakBytes = 0;
 
-  constructor(store: EmbeddedStore, clients: ClientRegistry, added?: AddedFigures) {
+  constructor(store: EmbeddedStore, clients: ClientRegistry, added?: AddedCounters) {
     this.#store = store;
     this.#added = added;
     this.#clients = clients;
@@ -179,13 +179,13 @@ export class Statistics {
   }
 
   /** A figure of the kernel, of all databases together. */
-  figure(name: keyof typeof FIGURE): number {
-    return this.#store.figure(name) + (this.#added?.of(name) ?? 0);
+  counter(name: keyof typeof COUNTER): number {
+    return this.#store.counter(name) + (this.#added?.of(name) ?? 0);
   }
 
   /** The same of one that only grows, since the last reset. */
-  figureSinceReset(name: keyof typeof FIGURE): number {
-    return this.figure(name) - (this.#figuresAtReset.get(name) ?? 0);
+  counterSinceReset(name: keyof typeof COUNTER): number {
+    return this.counter(name) - (this.#countersAtReset.get(name) ?? 0);
   }
 
   get inputBytes(): number {
@@ -216,8 +216,8 @@ export class Statistics {
     for (const [code, counter] of this.#hostErrors) {
       counts.set(code, since === "ever" ? counter.total : counter.sinceReset);
     }
-    for (const [code, figure] of KERNEL_ERRORS) {
-      const count = since === "ever" ? this.figure(figure) : this.figureSinceReset(figure);
+    for (const [code, counter] of KERNEL_ERRORS) {
+      const count = since === "ever" ? this.counter(counter) : this.counterSinceReset(counter);
       counts.set(code, (counts.get(code) ?? 0) + count);
     }
     for (const [code, count] of counts) if (count === 0) counts.delete(code);
@@ -236,7 +236,7 @@ export class Statistics {
   }
 
   notePeak(): void {
-    const used = this.figure("usedBytes");
+    const used = this.counter("usedBytes");
     if (used > this.#peakBytes) this.#peakBytes = used;
   }
 
@@ -260,7 +260,7 @@ export class Statistics {
     this.#added?.reset();
     for (const counter of this.#hostErrors.values()) counter.reset();
     this.#kernelAtReset = KERNEL_COMMANDS.map((_, number) => this.#kernelCountsEver(number));
-    for (const name of GROWING_FIGURES) this.#figuresAtReset.set(name, this.figure(name));
+    for (const name of GROWING_COUNTERS) this.#countersAtReset.set(name, this.counter(name));
     this.#inputAtReset = this.#clients.inputBytes;
     this.#outputAtReset = this.#clients.outputBytes;
     this.#acceptedAtReset = this.#clients.accepted;

@@ -4,7 +4,7 @@ import type { MetricRegistry } from "../base/metrics.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
 import type { CatalogueRow } from "../engine/catalogue.ts";
-import type { FeedClient, Feeder, LaterReply } from "../engine/feeder.ts";
+import type { FeedClient, KernelDriver, LaterReply } from "../engine/kernel-driver.ts";
 import type { Transaction } from "../engine/transaction.ts";
 import type { DescribedGroup } from "../group/described-group.ts";
 import type { WatchedKey } from "../ring/commands/execute-request.ts";
@@ -13,11 +13,11 @@ import type { Arguments } from "../store/arguments.ts";
 import type { ChangeStreams } from "../store/changes/streams.ts";
 import type { CommandWatch } from "../store/command-watch.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import type { ClientState, NumberedWrite } from "./client-state.ts";
 import type { ClientRegistry } from "./clients.ts";
 import type { Redirects, RedirectsParts } from "./clustering/redirects.ts";
 import type { Replication, ReplicationParts } from "./clustering/replication.ts";
-import type { NumberedWrite, Session } from "./session.ts";
-import type { AddedFigures } from "./statistics.ts";
+import type { AddedCounters } from "./statistics.ts";
 import type { AgreedDatabases } from "./strict-group.ts";
 
 /** The error of a transaction that has or watches keys of strict databases and of others. */
@@ -26,7 +26,7 @@ export const MIXED_KINDS =
 
 /** A client of the door with what it has chosen. */
 export interface SessionClient extends FeedClient {
-  readonly session: Session;
+  readonly session: ClientState;
   /** Nothing more of it runs before answer(). */
   awaitAnswer(): void;
   /** Sends the replies that awaitAnswer() has announced, which are there until this returns, and runs what has come since. */
@@ -34,12 +34,12 @@ export interface SessionClient extends FeedClient {
 }
 
 /** What takes the requests of clients. */
-export interface DoorFeeder extends Pick<Feeder, "scan" | "hostCommands"> {
+export interface RequestDriver extends Pick<KernelDriver, "scan" | "hostCommands"> {
   feed(
     client: SessionClient,
     parts: readonly Uint8Array[],
     total: number,
-  ): ReturnType<Feeder["feed"]>;
+  ): ReturnType<KernelDriver["feed"]>;
 }
 
 /** A command as these databases look at it. */
@@ -51,7 +51,7 @@ export interface StrictRow extends CatalogueRow {
 
 export interface StrictSeries {
   /** Has a client go on with a series, or with a new one where nobody remembers it. The reply is its name, or the error. */
-  resume(session: Session, name: string): LaterReply;
+  resume(session: ClientState, name: string): LaterReply;
   /** Notes that a command with a number is about to run; false: it was noted before, and may have run. Rejects with RingletError. */
   claim(write: NumberedWrite): Promise<boolean>;
 }
@@ -78,7 +78,7 @@ export interface StrictDoor extends AgreedDatabases {
   recover(word: string | undefined): void;
   /** `view`: what describe() returns. */
   addMetrics(metrics: MetricRegistry, view: () => DescribedGroup | undefined): void;
-  readonly figures: AddedFigures;
+  readonly counters: AddedCounters;
   /** What clients of Redis Cluster and of Sentinel need of them. They make it, so that a node without them does not load it. */
   redirects(parts: Omit<RedirectsParts, "strict">): Redirects;
   replication(parts: Omit<ReplicationParts, "group">): Replication;
@@ -87,14 +87,14 @@ export interface StrictDoor extends AgreedDatabases {
   /** The table of a database as this member has it; undefined: it is none of them, or not there yet. */
   storeOf(index: number): EmbeddedStore | undefined;
   /** Stands in front of a feeder: takes the requests that go to these databases as they are. */
-  inFrontOf(feeder: Feeder): DoorFeeder;
+  inFrontOf(driver: KernelDriver): RequestDriver;
   /** Throws CommandError where these databases do not have a command, or one would pass over them. */
-  check(session: Session, row: StrictRow, args: Arguments): void;
+  check(session: ClientState, row: StrictRow, args: Arguments): void;
   /** The same for a command that a script of the node calls in a database, by its name in lower case. */
   checkOfScript(database: number, fullName: string, args: Arguments): void;
   /** Runs a command on keys of a client whose database is one of them. `clients`: where it is noted that it waits for data. */
   run(
-    session: Session,
+    session: ClientState,
     row: StrictRow,
     args: Arguments,
     clients: Pick<ClientRegistry, "setWaiting" | "get">,
@@ -103,12 +103,12 @@ export interface StrictDoor extends AgreedDatabases {
   readonly series: StrictSeries | undefined;
   /** Runs one command for who is no client of this door; what goes wrong is the reply. */
   runFor(
-    client: Pick<Session, "database" | "protocol" | "noTouch" | "reads">,
+    client: Pick<ClientState, "database" | "protocol" | "noTouch" | "reads">,
     words: readonly Uint8Array[],
     isRead: boolean,
   ): Promise<Uint8Array>;
   /** SCRIPT EXISTS, FLUSH, LOAD and SHOW, which are about the scripts that all members know. */
-  manageScripts(session: Session, args: Arguments): LaterReply;
+  manageScripts(session: ClientState, args: Arguments): LaterReply;
   /** SCRIPT KILL or FUNCTION KILL. Replies when the script has ended on this member. */
   killScript(isFunction: boolean): LaterReply;
   /** Who wants to know what commands do to the keys of these databases; undefined: nobody. */
@@ -120,13 +120,13 @@ export interface StrictDoor extends AgreedDatabases {
   /** A script that these members know, by its digest in lower case. */
   codeOf(digest: string): Uint8Array | undefined;
   /** WATCH for such a client. */
-  watch(session: Session, args: Arguments): LaterReply;
+  watch(session: ClientState, args: Arguments): LaterReply;
   /** Whether a transaction has a command on one of them, or depends on a key there. */
-  concerns(session: Session, transaction: Transaction, watched: readonly WatchedKey[]): boolean;
+  concerns(session: ClientState, transaction: Transaction, watched: readonly WatchedKey[]): boolean;
   /** EXEC of such a transaction; `runHere` runs what has no keys. */
   exec(
     runHere: (command: readonly Uint8Array[], reply: RespWriter) => void,
-    session: Session,
+    session: ClientState,
     transaction: Transaction,
     watched: readonly WatchedKey[],
   ): LaterReply;

@@ -2,7 +2,7 @@
 import type { GroupStatus } from "../group/status.ts";
 
 /** A log, and when it was shortened last because the state stands for its beginning. */
-export interface LogFigures {
+export interface LogCounters {
   readonly entries: number;
   readonly bytes: number;
   /** So many ms ago; undefined: never. */
@@ -26,14 +26,14 @@ export interface StrictGroup {
   /** Whether this member does. */
   readonly leads: boolean;
   /** Why nothing can be done for a while; undefined: it can, or somebody will lead in a moment. */
-  readonly hopeless: string | undefined;
+  readonly outageReason: string | undefined;
   /** Calls `listener` when somebody else leads than before, or nobody; returns what ends that. */
   onLeader(listener: () => void): () => void;
   readonly status: GroupStatus | undefined;
-  readonly hindrance: string | undefined;
+  readonly unavailableReason: string | undefined;
   readonly isReady: boolean;
   /** What lies in the log of this member; undefined: it has none yet. */
-  readonly log: LogFigures | undefined;
+  readonly log: LogCounters | undefined;
   /** States that it has copied from others. */
   readonly takenStates: number;
   /** Undefined: the group has not begun. */

@@ -1,11 +1,11 @@
 // A client of a cluster that waits until others hold what it has written: see write-holders.ts.
 
-import type { LaterReply, LateWrite } from "../engine/feeder.ts";
+import type { LaterReply, LateWrite } from "../engine/kernel-driver.ts";
 import type { SessionCall } from "./session-command.ts";
 import { WaitingClient } from "./waiting.ts";
 import type { Asking } from "./write-holders.ts";
 
-export interface HeldWish {
+export interface ReplicationTarget {
   readonly onDisk: boolean;
   /** So many others are to hold it. */
   readonly others: number;
@@ -18,22 +18,22 @@ export interface HeldWish {
 }
 
 /** Has a client of a cluster wait until enough others hold what it has written last, or the time is over. */
-export function untilHeld(call: SessionCall, wish: HeldWish): LaterReply {
+export function untilHeld(call: SessionCall, request: ReplicationTarget): LaterReply {
   const { host, session } = call;
   const { clients, runtime } = host;
-  let isHere = wish.here === undefined;
+  let isHere = request.here === undefined;
   let waiting: WaitingClient | undefined;
-  const write: LateWrite = (reply) => wish.write(asking.others)(reply);
+  const write: LateWrite = (reply) => request.write(asking.others)(reply);
   const look = () => {
-    const isEnough = asking.others >= wish.others && (wish.others !== 0 || asking.isHeard);
+    const isEnough = asking.others >= request.others && (request.others !== 0 || asking.isHeard);
     if (isHere && isEnough) waiting?.answer(write);
   };
-  const asking: Asking = host.ring!.holders.ask(session, wish.onDisk, look);
+  const asking: Asking = host.ring!.holders.ask(session, request.onDisk, look);
   waiting = new WaitingClient({
-    ...{ clients, runtime, id: session.facts.id, timeoutMs: wish.timeoutMs, timedOut: write },
+    ...{ clients, runtime, id: session.facts.id, timeoutMs: request.timeoutMs, timedOut: write },
     ended: () => asking.end(),
   });
-  void wish.here?.then(() => {
+  void request.here?.then(() => {
     isHere = true;
     look();
   });

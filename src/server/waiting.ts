@@ -2,7 +2,7 @@
 
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
-import type { LaterReply, LateWrite } from "../engine/feeder.ts";
+import type { LaterReply, LateWrite } from "../engine/kernel-driver.ts";
 import type { ClientRegistry } from "./clients.ts";
 import type { SessionCall } from "./session-command.ts";
 

@@ -11,20 +11,20 @@ import type { Runtime } from "../base/runtime.ts";
 import type { HintsView } from "../ring/hints/hints-view.ts";
 import type { Member, ReplicaSet } from "../ring/placement/topology.ts";
 import { REQUEST_KIND, type RequestHandler, type RingPort } from "../ring/ring-api.ts";
-import type { KeptTable } from "../store/disk/kept-table.ts";
-import type { Session } from "./session.ts";
+import type { PersistedTable } from "../store/disk/persisted-table.ts";
+import type { ClientState } from "./client-state.ts";
 import type { StrictDoor } from "./strict-door.ts";
 
 export interface WriteHoldersParts {
   readonly runtime: Runtime;
   readonly ring: RingPort & { readonly hints: HintsView };
   readonly strict: StrictDoor | undefined;
-  readonly kept: KeptTable | undefined;
+  readonly persisted: PersistedTable | undefined;
 }
 
 /** How long a member may take to answer, in ms. While the client waits it is asked again, and may take twice as long each time. */
-const PATIENCE_MS = 500;
-const MOST_PATIENCE_MS = 30_000;
+const TIMEOUT_MS = 500;
+const MAX_TIMEOUT_MS = 30_000;
 /** Between two questions to a member that does not have it yet, in ms: the first time, and at most. */
 const PAUSE_MS = 5;
 const LONGEST_PAUSE_MS = 250;
@@ -39,23 +39,23 @@ export class WriteHolders {
   }
 
   /** So many others hold it for certain, without asking them. */
-  known({ database }: Session): number {
+  known({ database }: ClientState): number {
     const { strict } = this.#parts;
     return strict?.covers(database) === true ? (strict.group.status?.votes.needed ?? 1) - 1 : 0;
   }
 
   /** Begins to ask the others; `changed` is called after each answer. */
-  ask(session: Session, onDisk: boolean, changed: () => void): Asking {
+  ask(session: ClientState, onDisk: boolean, changed: () => void): Asking {
     const { ring, strict, runtime } = this.#parts;
     const { self, members } = ring.topology;
     if (strict?.covers(session.database) === true) {
       const entry = strict.group.status?.applied ?? 0;
-      const holds: Holds = (member, patienceMs) => this.#holds(member, onDisk, entry, patienceMs);
+      const holds: Holds = (member, waitLimitMs) => this.#holds(member, onDisk, entry, waitLimitMs);
       return new Asking([members], self, runtime, holds).begin(changed);
     }
     const written = ring.sets[session.writtenSet];
     const sets = (written === undefined ? ring.sets : [written]).map(membersOf);
-    const holds: Holds = (member, patienceMs) => this.#holds(member, onDisk, 0, patienceMs);
+    const holds: Holds = (member, waitLimitMs) => this.#holds(member, onDisk, 0, waitLimitMs);
     return new Asking(sets, self, runtime, holds).begin(changed);
   }
 
@@ -63,25 +63,25 @@ export class WriteHolders {
     member: Member,
     onDisk: boolean,
     entry: number,
-    patienceMs: number,
+    waitLimitMs: number,
   ): Promise<boolean> {
     const { ring } = this.#parts;
-    if (!ring.isUp(member) || ring.version1(member) !== undefined) return false;
+    if (!ring.isUp(member) || ring.dnode(member) !== undefined) return false;
     const isOfRing = entry === 0;
     if (isOfRing && (!ring.isReadable(member) || ring.hints.waiting(member.index).hints !== 0)) {
       return false;
     }
     try {
-      if (isOfRing) await this.#passOn(member, patienceMs);
+      if (isOfRing) await this.#passOn(member, waitLimitMs);
       if (isOfRing && !onDisk) {
-        await ring.request(member, REQUEST_KIND.newestStamp, NOTHING, patienceMs);
+        await ring.request(member, REQUEST_KIND.newestStamp, NOTHING, waitLimitMs);
         return true;
       }
       const body = new FieldWriter()
         .u8(onDisk ? 1 : 0)
         .u64(BigInt(entry))
         .done();
-      const answer = await ring.request(member, REQUEST_KIND.holds, body, patienceMs);
+      const answer = await ring.request(member, REQUEST_KIND.holds, body, waitLimitMs);
       return new FieldReader(answer).u8() === 1;
     } catch (error) {
       if (error instanceof RingletError) return false;
@@ -90,23 +90,23 @@ export class WriteHolders {
   }
 
   /** Another datacenter gets a write once, and passes it on: whoever may have got it has done so when it answers. */
-  async #passOn({ datacenter }: Member, patienceMs: number): Promise<void> {
+  async #passOn({ datacenter }: Member, waitLimitMs: number): Promise<void> {
     const { ring } = this.#parts;
     const { self, members } = ring.topology;
     if (datacenter === self.datacenter) return;
     const near = members.filter((one) => one.datacenter === datacenter && ring.isUp(one));
     await Promise.allSettled(
-      near.map((one) => ring.request(one, REQUEST_KIND.newestStamp, NOTHING, patienceMs)),
+      near.map((one) => ring.request(one, REQUEST_KIND.newestStamp, NOTHING, waitLimitMs)),
     );
   }
 
   /** Another member asks whether this one holds what its client has written. */
   readonly #answer: RequestHandler = async ({ body, deadline }) => {
-    const { strict, kept, runtime } = this.#parts;
+    const { strict, persisted, runtime } = this.#parts;
     const reader = new FieldReader(body);
     const [onDisk, entry] = [reader.u8() === 1, Number(reader.u64())];
     const answer = (holds: boolean) => new FieldWriter().u8(holds ? 1 : 0).done();
-    if (entry === 0) return answer(!onDisk || (await kept?.sync()) === true);
+    if (entry === 0) return answer(!onDisk || (await persisted?.sync()) === true);
     while ((strict?.group.status?.applied ?? 0) < entry) {
       if (runtime.monotonic() > deadline) return answer(false);
       await new Promise<void>((resolve) => runtime.after(PAUSE_MS, resolve));
@@ -117,7 +117,7 @@ export class WriteHolders {
 }
 
 /** Asks a member whether it does. */
-type Holds = (member: Member, patienceMs: number) => Promise<boolean>;
+type Holds = (member: Member, waitLimitMs: number) => Promise<boolean>;
 
 /** Who holds what a client has written, as others tell one by one. */
 export class Asking {
@@ -166,10 +166,10 @@ export class Asking {
   }
 
   async #follow(member: Member, changed: () => void): Promise<void> {
-    let patience = PATIENCE_MS;
+    let patience = TIMEOUT_MS;
     for (let pause = PAUSE_MS; !this.#isEnded; pause = Math.min(pause * 2, LONGEST_PAUSE_MS)) {
       const holds = await this.#holds(member, patience);
-      patience = Math.min(patience * 2, MOST_PATIENCE_MS);
+      patience = Math.min(patience * 2, MAX_TIMEOUT_MS);
       if (holds) this.#holders.add(member);
       this.#unheard.delete(member);
       if (this.#isEnded) return;

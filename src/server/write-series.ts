@@ -10,7 +10,7 @@ const MAX_SERIES_BYTES = 16 * 1024;
 /** Series of a node; beyond them the one that was used least recently is forgotten. */
 export const MAX_SERIES = 4096;
 /** How long a series is remembered that nobody uses, in ms. */
-export const SERIES_KEPT_MS = 5 * 60_000;
+export const SERIES_RETENTION_MS = 5 * 60_000;
 
 /** The numbered writes of one client. */
 export class WriteSeries {
@@ -61,7 +61,7 @@ export class WriteSeriesTable {
   }
 
   #forgetUnused(): void {
-    const before = this.#runtime.monotonic() - SERIES_KEPT_MS;
+    const before = this.#runtime.monotonic() - SERIES_RETENTION_MS;
     for (const [name, { usedAt }] of this.#byName) {
       if (usedAt > before) return;
       this.#byName.delete(name);

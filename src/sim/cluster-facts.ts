@@ -5,7 +5,7 @@ import type { Codec } from "../codec/codec.ts";
 import type { LinkCrypto } from "../link/crypto.ts";
 import type { ClusterOptions } from "../ring/placement/cluster-options.ts";
 import type { Ring } from "../ring/ring.ts";
-import type { KeptTable } from "../store/disk/kept-table.ts";
+import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { NodePlace } from "./places.ts";
@@ -24,7 +24,7 @@ export interface NodeSabotage {
   readonly kernel?: (kernel: KernelExports) => KernelExports;
   readonly transport?: (transport: Transport) => Transport;
   /** Called with what keeps the table of each node that has a disk. */
-  readonly kept?: (kept: KeptTable) => void;
+  readonly kept?: (kept: PersistedTable) => void;
   /** Called with the ring of each node before it starts. */
   readonly ring?: (ring: Ring) => void;
 }

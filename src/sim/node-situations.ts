@@ -1,5 +1,5 @@
 /** Which of the situations that runs must meet a node has been in. */
-import { RING_FIGURE } from "../store/kernel/kernel-ring.ts";
+import { RING_COUNTER } from "../store/kernel/kernel-ring.ts";
 import type { SimNode } from "./cluster.ts";
 import type { Sometimes } from "./sometimes.ts";
 
@@ -9,15 +9,15 @@ export function countSituations(node: SimNode, sometimes: Sometimes): void {
   if (served?.node.ring === undefined) return;
   const { kernel } = served.node.store;
   for (const [name, what] of Object.entries(SITUATIONS)) {
-    sometimes.hit(what, kernel.ringFigure(RING_FIGURE[name as keyof typeof SITUATIONS]));
+    sometimes.hit(what, kernel.ringCounter(RING_COUNTER[name as keyof typeof SITUATIONS]));
   }
   const { kept, delivered } = served.node.ring.hints.counts;
   sometimes.hit("a write was kept for a member that could not take it", kept);
   sometimes.hit("a member got the writes that were kept for it", delivered);
   const { antiEntropy } = served.node.ring;
   if (typeof antiEntropy !== "string") {
-    const { figures, collectedTombstones } = antiEntropy;
-    const repaired = figures.repairedHere + figures.repairedThere;
+    const { counters, collectedTombstones } = antiEntropy;
+    const repaired = counters.repairedHere + counters.repairedThere;
     sometimes.hit("comparing found what a replica lacked", repaired);
     sometimes.hit("a tombstone went that all replicas held", collectedTombstones);
   }
@@ -41,4 +41,4 @@ const SITUATIONS = {
   requestsRetried: "a request was run again by the host",
   commandsCoordinated: "the kernel coordinated a command",
   commandsLeft: "the kernel left a command to the host",
-} as const satisfies { readonly [N in keyof typeof RING_FIGURE]?: string };
+} as const satisfies { readonly [N in keyof typeof RING_COUNTER]?: string };

@@ -16,7 +16,7 @@ import { RingletNode } from "../node/node.ts";
 import { keptOn } from "../node/open-disk-table.ts";
 import { dynomitePeers } from "../ring/dynomite/dynomite-peers.ts";
 import type { TopologyDocument } from "../ring/membership/document.ts";
-import { keepTopology, readTopology, readVotes } from "../ring/membership/kept.ts";
+import { keepTopology, readTopology, readVotes } from "../ring/membership/persisted.ts";
 import { Ring } from "../ring/ring.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import { MemoryPersistence } from "../store/memory-persistence.ts";
@@ -152,10 +152,10 @@ export class SimNode {
       return;
     }
     const attempt = ++this.#attempt;
-    void this.#kept(this.#records).then((kept) => {
+    void this.#persisted(this.#records).then((persisted) => {
       if (attempt !== this.#attempt || this.isRunning || this.hasLeft) return;
-      if (this.#joins && kept.topology === undefined) this.#askToJoin();
-      else this.#begin(kept);
+      if (this.#joins && persisted.topology === undefined) this.#askToJoin();
+      else this.#begin(persisted);
     });
   }
 
@@ -173,7 +173,7 @@ export class SimNode {
   }
 
   /** What it knows of the members from its last process. */
-  async #kept(records: Persistence): Promise<NonNullable<ClusterParts["kept"]>> {
+  async #persisted(records: Persistence): Promise<NonNullable<ClusterParts["persisted"]>> {
     return { topology: await readTopology(records), votes: await readVotes(records) };
   }
 
@@ -186,7 +186,7 @@ export class SimNode {
     const members = nodes.filter((node) => node !== this && node.served?.node.ring !== undefined);
     const asked = members[world.random.below(Math.max(1, members.length))];
     const address = { host, port: PEER_PORT };
-    asked?.served?.node.ring?.keeper.wishes.join({ address, datacenter, rack }).then(
+    asked?.served?.node.ring?.keeper.memberRequests.join({ address, datacenter, rack }).then(
       async (topology) => {
         if (!isCurrent()) return;
         // As a node does: its files are those of this member from now on.
@@ -201,7 +201,7 @@ export class SimNode {
   }
   #attempt = 0;
 
-  #begin(kept: ClusterParts["kept"]): void {
+  #begin(persisted: ClusterParts["persisted"]): void {
     const { world, network, platform, facts } = this.#cluster;
     const { host } = this.place;
     network.powerUp(host);
@@ -222,12 +222,12 @@ export class SimNode {
         kernel,
         log: this.#logger(),
         settings: { protectedMode: false, ...facts.settings },
-        cluster: this.#membership(links, kept),
+        cluster: this.#membership(links, persisted),
         ...{ table: disk && keptOn(disk), groups: collections },
         persistence: this.#records && new DiskInTime(this.#records, process),
       });
       if (node.ring !== undefined) sabotage?.ring?.(node.ring);
-      if (node.kept !== undefined) sabotage?.kept?.(node.kept);
+      if (node.persisted !== undefined) sabotage?.kept?.(node.persisted);
       const served = new ServedNode({ node, ...SERVED, member: memberDoors });
       this.#served = served;
       await node.start();
@@ -306,7 +306,7 @@ export class SimNode {
 
   #membership(
     transport: Transport,
-    kept: ClusterParts["kept"],
+    persisted: ClusterParts["persisted"],
   ): ((node: NodeConfig) => Membership) | undefined {
     const { facts, platform } = this.#cluster;
     const { host, datacenter, rack, tokens } = this.place;
@@ -317,7 +317,14 @@ export class SimNode {
     const listen: PeerAddress = { host, port: PEER_PORT };
     const options = { name: "sim", datacenter, rack, tokens, listen, seeds, ...facts.cluster };
     const { crypto, codec } = platform;
-    return membership({ options, transport, crypto, codec, dynomite: dynomitePeers(codec), kept });
+    return membership({
+      options,
+      transport,
+      crypto,
+      codec,
+      dynomite: dynomitePeers(codec),
+      persisted,
+    });
   }
 
   #logger(): Logger {

@@ -5,7 +5,7 @@
 import { fromLatin1 } from "../base/latin1.ts";
 import type { ServedNode } from "../doors/served-node.ts";
 import { beatOf } from "../link/beat.ts";
-import { RING_FIGURE } from "../store/kernel/kernel-ring.ts";
+import { RING_COUNTER } from "../store/kernel/kernel-ring.ts";
 import { askNode } from "./audit.ts";
 import { checkDeadlines } from "./checkers/deadlines.ts";
 import { checkDeparted, HEARING_MS } from "./checkers/departed.ts";
@@ -149,8 +149,8 @@ class Run {
     await world.advance(AFTER_MS + (cluster.departed.size > 0 ? HEARING_MS : 0));
     for (const client of this.#clients) client.stop();
     const isQuiet = () => this.#clients.every((client) => client.pending.length === 0);
-    const patienceMs = this.#patienceMs;
-    await this.#eventually(isQuiet, patienceMs + LOOK_MS);
+    const waitLimitMs = this.#waitLimitMs;
+    await this.#eventually(isQuiet, waitLimitMs + LOOK_MS);
     if (isWhole) {
       const mostPending = this.#plan.settings.maxPendingRequests ?? Number.POSITIVE_INFINITY;
       const atMembers = this.#history.operations.filter(({ node }) => !this.#departed.has(node));
@@ -201,7 +201,7 @@ class Run {
   #isCalm = false;
 
   /** How long clients wait: longer than any deadline and any pause, so that a missed deadline shows. */
-  get #patienceMs(): number {
+  get #waitLimitMs(): number {
     return this.#requestTimeoutMs * 4 + 10_000;
   }
 
@@ -238,7 +238,7 @@ class Run {
       behaviour: {
         ...behaviour,
         targets: targets.map((host) => targetAt(this.#places.get(host)!)),
-        patienceMs: this.#patienceMs,
+        waitLimitMs: this.#waitLimitMs,
       },
       nextCommand: (random, id) => nextCommand(this.#plan.workload, random, id),
     });
@@ -379,7 +379,7 @@ class Run {
 
 /** Requests that wait for other nodes. */
 function pendingOf({ node }: ServedNode): number {
-  return node.store.kernel.ringFigure(RING_FIGURE.pendingSlots);
+  return node.store.kernel.ringCounter(RING_COUNTER.pendingSlots);
 }
 
 /** A path without what may take longer than a request. */

@@ -4,7 +4,7 @@
  */
 import type { Ring } from "../ring/ring.ts";
 import { REQUEST_KIND } from "../ring/ring-api.ts";
-import type { KeptTable } from "../store/disk/kept-table.ts";
+import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import {
   acknowledgeStale,
   countNextOwners,
@@ -225,7 +225,7 @@ function askNobody(ring: Ring): void {
 const STAMP_BYTES = 8;
 
 /** What is written leaves, whether it is synced or not. */
-function settleUnsynced(kept: KeptTable): void {
+function settleUnsynced(kept: PersistedTable): void {
   Object.defineProperty(kept, "isSettled", { get: () => kept.flush() });
 }
 

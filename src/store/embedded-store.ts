@@ -7,13 +7,13 @@ import type { CounterKeys } from "./counter-keys.ts";
 import { Database, type Key, type Table } from "./database.ts";
 import { FieldEvents } from "./field-events.ts";
 import {
-  ASIDE,
+  COUNTER,
   DATABASES,
-  FIGURE,
   type KernelExports,
   type MaxMemoryPolicy,
   POLICIES,
   RECORD,
+  STAGING,
 } from "./kernel/kernel.ts";
 import { KIND, type TypesKernelExports } from "./kernel/kernel-types.ts";
 import { KernelMemory } from "./kernel/memory.ts";
@@ -95,9 +95,9 @@ export class EmbeddedStore implements Table {
   hostMisses = 0;
   readonly databases: readonly Database[];
   /** What nobody sees yet, or any more: see slices/aside.ts. Only a node that is alone has it. */
-  readonly aside: Database;
+  readonly staging: Database;
   /** Keys that there have been in it. */
-  asides = 0;
+  stagingKeys = 0;
   /** Who waits until a key has something. */
   readonly waits = new KeyWaits(this);
   /** The listing of keys that is under way in the kernel, which has one at a time. */
@@ -146,7 +146,7 @@ export class EmbeddedStore implements Table {
     this.setMaxBulk(options.maxBulkBytes ?? DEFAULT_MAX_BULK_BYTES);
     this.walkArea = kernel.takePages(1, 1) >>> 0;
     this.databases = Array.from({ length: DATABASES }, (_, index) => new Database(this, index));
-    this.aside = new Database(this, ASIDE);
+    this.staging = new Database(this, STAGING);
   }
 
   /** The rules that commands follow, one of LOG_VERSION. Strict databases set it from their log. */
@@ -203,7 +203,7 @@ export class EmbeddedStore implements Table {
   /** Takes no more than the others leave. */
   #takeShare(share: MemoryShare): void {
     const valueBytes =
-      this.figure("usedBytes") - this.figure("liveBytes") - this.figure("indexBytes");
+      this.counter("usedBytes") - this.counter("liveBytes") - this.counter("indexBytes");
     // The kernel has a page more than it takes.
     const room = share.linearRoom(valueBytes) - PAGE_BYTES;
     this.kernel.setCeiling(
@@ -254,11 +254,11 @@ export class EmbeddedStore implements Table {
   }
 
   /** One figure of the kernel; hits and misses are those of the host too. */
-  figure(name: keyof typeof FIGURE): number {
+  counter(name: keyof typeof COUNTER): number {
     if (name === "expiredFields" && this.types === undefined) return 0;
-    const figure = this.kernel.figure(FIGURE[name]);
-    if (name === "hits") return figure + this.hostHits;
-    return name === "misses" ? figure + this.hostMisses : figure;
+    const counter = this.kernel.counter(COUNTER[name]);
+    if (name === "hits") return counter + this.hostHits;
+    return name === "misses" ? counter + this.hostMisses : counter;
   }
 
   /** Makes sure that `bytes` more can be written, evicting as the policy says; false: the write must be refused. */

@@ -3,20 +3,20 @@
  * WaitingLines), so it finds what is there then, and what it takes nobody else gets.
  */
 import type { Runtime } from "../base/runtime.ts";
-import type { LaterReply, LateWrite } from "../engine/feeder.ts";
+import type { LaterReply, LateWrite } from "../engine/kernel-driver.ts";
 import type { ClientRegistry } from "../server/clients.ts";
 import { UNBLOCKED } from "../server/waiting.ts";
-import type { KeyWish } from "../store/waits/key-wish.ts";
+import type { WaitRequest } from "../store/waits/wait-request.ts";
 import type { StrictMember } from "./member.ts";
-import type { Done, Units } from "./units.ts";
+import type { Done, Proposals } from "./proposals.ts";
 import type { WaiterId, WaitingLines } from "./waiting-lines.ts";
 
 export interface BlockedParts {
   readonly lines: WaitingLines;
-  readonly units: Pick<Units, "errorReplies">;
+  readonly proposals: Pick<Proposals, "errorReplies">;
   readonly runtime: Pick<Runtime, "after">;
   readonly clients: Pick<ClientRegistry, "setWaiting" | "get">;
-  readonly member: Pick<StrictMember, "hopeless">;
+  readonly member: Pick<StrictMember, "outageReason">;
   /** The client gets an error that the log has not made. */
   failed(line: Uint8Array): void;
   /** Has the command run by the log, with these arguments; without any, the others only hear that it waits no more. Rejects with StrictError. */
@@ -53,17 +53,17 @@ export class BlockedClient {
         // An element that is taken for a client that has disconnected would be lost.
         if (clients.get(id)?.isFinishing !== false) return (reply) => reply.nullArray();
       }
-      const { replies, wish } = await this.#attempt(words);
-      if (wish === undefined) return raw(replies);
-      const found = await this.#wait(id, wish.args ?? words, wish);
+      const { replies, waitRequest } = await this.#attempt(words);
+      if (waitRequest === undefined) return raw(replies);
+      const found = await this.#wait(id, waitRequest.args ?? words, waitRequest);
       if (found !== undefined) return raw(found);
       if (this.#end !== "error") return (reply) => reply.nullArray();
       this.#parts.failed(UNBLOCKED_REPLY);
       return raw(UNBLOCKED_REPLY);
     } catch (error) {
       // Without a majority, the attempts of all other blocked clients fail too, and report that.
-      if (member.hopeless !== undefined) lines.callAll();
-      return raw(this.#parts.units.errorReplies(error, 1));
+      if (member.outageReason !== undefined) lines.callAll();
+      return raw(this.#parts.proposals.errorReplies(error, 1));
     } finally {
       lines.window.release(this.#waiter.number);
       if (lines.leave(this.#waiter)) void this.#announceLeaving();
@@ -90,7 +90,7 @@ export class BlockedClient {
   async #wait(
     id: number,
     words: readonly Uint8Array[],
-    { timeoutMs }: KeyWish,
+    { timeoutMs }: WaitRequest,
   ): Promise<Uint8Array | undefined> {
     const { clients, lines, runtime } = this.#parts;
     const end = (reason: "timeout" | "error" = "timeout"): boolean => {
@@ -107,8 +107,8 @@ export class BlockedClient {
         if (queued !== undefined) await queued;
         if (this.#end !== undefined) break;
         this.#isCalled = false;
-        const { replies, wish } = await this.#attempt(words);
-        if (wish === undefined) return replies;
+        const { replies, waitRequest } = await this.#attempt(words);
+        if (waitRequest === undefined) return replies;
       }
       return undefined;
     } finally {

@@ -1,24 +1,24 @@
 /** WATCH and EXEC of the clients of this member, and all else that comes into the log as a transaction. */
 import { latin1 } from "../base/latin1.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
-import { encodeRequest, type LaterReply } from "../engine/feeder.ts";
+import { encodeRequest, type LaterReply } from "../engine/kernel-driver.ts";
 import type { Transaction } from "../engine/transaction.ts";
 import type { WatchedKey } from "../ring/commands/execute-request.ts";
-import type { Session } from "../server/session.ts";
+import type { ClientState } from "../server/client-state.ts";
 import { MIXED_KINDS } from "../server/strict-door.ts";
 import { commands } from "../store/commands/commands.ts";
-import { type UnitClient, unitOf } from "./feeder.ts";
 import type { StrictMachine } from "./machine.ts";
 import type { StrictMember } from "./member.ts";
+import type { Done, Proposals } from "./proposals.ts";
 import { SCRIPTS_IN_LOG } from "./scripts.ts";
+import { type ProposalClient, proposalOf } from "./strict-driver.ts";
 import { decodeReplies, encodeTransaction, type StrictTransaction } from "./transaction.ts";
-import type { Done, Units } from "./units.ts";
 import type { PlacedKey } from "./watches.ts";
 
 export interface TransactionsParts {
   readonly member: StrictMember;
   readonly machine: StrictMachine;
-  readonly units: Units;
+  readonly proposals: Proposals;
   /** Which databases are strict. */
   readonly databases: ReadonlySet<number>;
 }
@@ -30,7 +30,7 @@ export class ClientTransactions {
     this.#parts = parts;
   }
 
-  async watch(session: Session, names: readonly Uint8Array[]): LaterReply {
+  async watch(session: ClientState, names: readonly Uint8Array[]): LaterReply {
     const { member, machine } = this.#parts;
     const { database } = session;
     const keys = names.map((key) => ({ database, key }));
@@ -38,7 +38,7 @@ export class ClientTransactions {
     try {
       let watched = versions();
       if (!member.wasNewest) {
-        await this.#parts.units.catchUp();
+        await this.#parts.proposals.catchUp();
         watched = versions();
       }
       const missing = watched.filter(({ version }) => !isThere(version));
@@ -53,12 +53,12 @@ export class ClientTransactions {
       session.watched.addInRing(watched, undefined);
       return (reply) => reply.ok();
     } catch (error) {
-      return (reply) => reply.raw(this.#parts.units.errorReplies(error, 1));
+      return (reply) => reply.raw(this.#parts.proposals.errorReplies(error, 1));
     }
   }
 
   concerns(
-    { database }: Session,
+    { database }: ClientState,
     { commands: queued, names }: Transaction,
     watched: readonly WatchedKey[],
   ): boolean {
@@ -71,7 +71,7 @@ export class ClientTransactions {
 
   async exec(
     runHere: (command: readonly Uint8Array[], reply: RespWriter) => void,
-    session: Session,
+    session: ClientState,
     { commands: queued, names }: Transaction,
     watched: readonly WatchedKey[],
   ): LaterReply {
@@ -99,12 +99,12 @@ export class ClientTransactions {
         }
       };
     } catch (error) {
-      return (reply) => reply.raw(this.#parts.units.errorReplies(error, 1));
+      return (reply) => reply.raw(this.#parts.proposals.errorReplies(error, 1));
     }
   }
 
   /** Nobody waits for that; it comes behind the transaction that the keys were watched for. */
-  #release(session: Session, release: readonly PlacedKey[]): void {
+  #release(session: ClientState, release: readonly PlacedKey[]): void {
     Promise.resolve()
       .then(() => this.run(session, { release }))
       .catch(() => undefined);
@@ -112,15 +112,18 @@ export class ClientTransactions {
 
   /** Undefined: a watched key has changed. Rejects with StrictError. */
   async run(
-    session: UnitClient,
+    session: ProposalClient,
     transaction: Partial<StrictTransaction>,
   ): Promise<readonly Uint8Array[] | undefined> {
     return decodeReplies((await this.propose(session, transaction)).replies);
   }
 
-  propose(session: UnitClient, transaction: Partial<StrictTransaction>): Promise<Done> {
+  propose(session: ProposalClient, transaction: Partial<StrictTransaction>): Promise<Done> {
     const bytes = encodeTransaction(transaction);
-    return this.#parts.units.propose({ ...unitOf(session, bytes, false), isTransaction: true });
+    return this.#parts.proposals.propose({
+      ...proposalOf(session, bytes, false),
+      isTransaction: true,
+    });
   }
 }
 
@@ -131,7 +134,7 @@ const KEYSPACE: ReadonlySet<string> = new Set(commands.map(({ name }) => name));
 const isOnKeys = (fullName: string): boolean => KEYSPACE.has(fullName.replace(/\|.*/, ""));
 
 /** The database that the next command of a client works on, which a transaction may have queued. */
-export function databaseOf({ database, transaction }: Session): number {
+export function databaseOf({ database, transaction }: ClientState): number {
   const at = transaction?.names.lastIndexOf("select") ?? -1;
   return at < 0 ? database : selected(transaction!.commands[at]!, database);
 }

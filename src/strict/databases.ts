@@ -5,19 +5,24 @@ import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import { describeStrict } from "../doors/described-strict.ts";
 import { addStrictMetrics } from "../doors/metrics/strict-metrics.ts";
-import { encodeRequest, type Feeder, type LaterReply, laterBytes } from "../engine/feeder.ts";
+import {
+  encodeRequest,
+  type KernelDriver,
+  type LaterReply,
+  laterBytes,
+} from "../engine/kernel-driver.ts";
 import { followReplyLimit } from "../engine/store-settings.ts";
 import { EntropyError } from "../entropy/entropy-error.ts";
 import type { ScriptMonitors } from "../scripts/script-host.ts";
 import { sizeOf } from "../server/admission.ts";
+import type { ClientState, NumberedWrite } from "../server/client-state.ts";
 import type { ClientRegistry } from "../server/clients.ts";
 import { Redirects } from "../server/clustering/redirects.ts";
 import { Replication } from "../server/clustering/replication.ts";
 import { recoverStrict } from "../server/commands/ringlet/recovery.ts";
-import type { NumberedWrite, Session } from "../server/session.ts";
 import type {
   DescribingHost,
-  DoorFeeder,
+  RequestDriver,
   StrictDoor,
   StrictRow,
   StrictSeries,
@@ -32,22 +37,22 @@ import type { CodeOf } from "../store/commands/scripting/by-digest.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { BlockedClient } from "./blocked-client.ts";
-import { Border } from "./border.ts";
 import { ClientTransactions, databaseOf } from "./client-transactions.ts";
 import { requireLogVersion } from "./command-version.ts";
-import type { Unit } from "./entry.ts";
-import { StrictFeeder, type UnitClient, unitOf } from "./feeder.ts";
+import { CrossDatabaseGuard } from "./cross-database-guard.ts";
+import type { Proposal } from "./entry.ts";
 import type { Freshness } from "./freshness.ts";
 import { LUA_COMMANDS } from "./lua-commands.ts";
 import type { StrictMachine } from "./machine.ts";
 import type { StrictMember } from "./member.ts";
+import { joined } from "./proposal-runner.ts";
+import { type Done, Proposals } from "./proposals.ts";
 import { TAKE_RECORDS } from "./records.ts";
 import { RequestScanner } from "./request-scanner.ts";
 import { type LogScripts, SCRIPT_READS, type TellMessage } from "./scripts.ts";
-import { TableFigures } from "./table-figures.ts";
+import { type ProposalClient, proposalOf, StrictDriver } from "./strict-driver.ts";
+import { TableCounters } from "./table-counters.ts";
 import { decodeReplies } from "./transaction.ts";
-import { joined } from "./unit-runner.ts";
-import { type Done, Units } from "./units.ts";
 import { type WaiterId, WaitingLines } from "./waiting-lines.ts";
 
 export interface DatabasesParts {
@@ -69,14 +74,14 @@ export interface DatabasesParts {
 const OWN_WAY: ReadonlySet<string> = new Set(["migrate", "watch"]);
 /** Those that look at the table of the node, though no argument of theirs counts as a key. */
 const ON_OWN_TABLE: ReadonlySet<string> = new Set(["debug object", "debug populate"]);
-const NOBODY: UnitClient = { database: 0, protocol: 2, noTouch: true, reads: "newest" };
+const NOBODY: ProposalClient = { database: 0, protocol: 2, noTouch: true, reads: "newest" };
 const NEEDS_ALL_KEYS =
   "NOPERM scripts in strict databases need a ticket for all keys and commands; nothing was run";
 
 export class StrictDatabases implements StrictDoor {
   readonly group: StrictMember;
   readonly changes: ChangeStreams;
-  readonly figures = new TableFigures(() => this.#lines.counts);
+  readonly counters = new TableCounters(() => this.#lines.counts);
   readonly describe = (host: DescribingHost) => describeStrict(this, host);
   readonly recover = (word: string | undefined) => recoverStrict(this.group, word);
   readonly addMetrics = addStrictMetrics;
@@ -84,15 +89,15 @@ export class StrictDatabases implements StrictDoor {
     new Redirects({ ...parts, strict: this });
   readonly replication: StrictDoor["replication"] = (parts) =>
     new Replication({ ...parts, group: this.group });
-  readonly order = (unit: Unit) => this.#units.propose(unit);
+  readonly order = (proposal: Proposal) => this.#proposals.propose(proposal);
   readonly watch: StrictDoor["watch"] = (session, args) =>
     this.#transactions.watch(session, wordsOf(args).slice(1));
   readonly concerns: StrictDoor["concerns"] = (...all) => this.#transactions.concerns(...all);
   readonly exec: StrictDoor["exec"] = (...all) => this.#transactions.exec(...all);
   readonly #parts: DatabasesParts;
-  readonly #border: Border;
+  readonly #guard: CrossDatabaseGuard;
   readonly #scanner: RequestScanner;
-  readonly #units: Units;
+  readonly #proposals: Proposals;
   readonly #transactions: ClientTransactions;
   readonly #lines: WaitingLines;
   #hear: TellMessage = () => {};
@@ -107,7 +112,7 @@ export class StrictDatabases implements StrictDoor {
         session.strictSeries = series;
         return (reply) => reply.bulk(series);
       } catch (error) {
-        return (reply) => reply.raw(this.#units.errorReplies(error, 1));
+        return (reply) => reply.raw(this.#proposals.errorReplies(error, 1));
       }
     },
     claim: async (once) => (await this.#transactions.run(NOBODY, { once }))!.length === 0,
@@ -116,9 +121,9 @@ export class StrictDatabases implements StrictDoor {
   constructor(parts: DatabasesParts) {
     this.#parts = parts;
     this.group = parts.member;
-    this.#border = new Border(parts.databases);
-    this.#units = new Units(parts);
-    this.#transactions = new ClientTransactions({ ...parts, units: this.#units });
+    this.#guard = new CrossDatabaseGuard(parts.databases);
+    this.#proposals = new Proposals(parts);
+    this.#transactions = new ClientTransactions({ ...parts, proposals: this.#proposals });
     const { machine, member, runtime, settings } = parts;
     this.changes = new ChangeStreams({
       ...{ store: machine.store, runtime },
@@ -130,13 +135,13 @@ export class StrictDatabases implements StrictDoor {
       hurry: member.hurry,
     });
     machine.waiting = this.#lines;
-    machine.onError = this.figures.countError;
+    machine.onError = this.counters.countError;
     const setReplyLimit = followReplyLimit(settings, () => machine.store);
     machine.onStore((store) => {
       setReplyLimit();
       this.#lines.moveTo(store);
       this.changes.moveTo(store);
-      this.figures.moveTo(store);
+      this.counters.moveTo(store);
       store.watch = this.#watch;
       this.#showScripts();
     });
@@ -145,7 +150,7 @@ export class StrictDatabases implements StrictDoor {
         subcommands === undefined &&
         logVersion === undefined &&
         !flags.includes("blocking") &&
-        !this.#border.concerns(name),
+        !this.#guard.concerns(name),
     );
     this.#scanner = new RequestScanner(
       plain.map((command) => ({
@@ -153,7 +158,7 @@ export class StrictDatabases implements StrictDoor {
         writes: command.flags.includes("write") || keepsResults(command),
         readsClock: command.readsClock === true,
         runsLua: LUA_COMMANDS.has(command.name),
-        calls: this.figures.counterFor(command.name),
+        calls: this.counters.counterFor(command.name),
       })),
     );
   }
@@ -171,11 +176,11 @@ export class StrictDatabases implements StrictDoor {
   }
 
   async runFor(
-    client: UnitClient,
+    client: ProposalClient,
     words: readonly Uint8Array[],
     isRead: boolean,
   ): Promise<Uint8Array> {
-    return this.#units.perform(unitOf(client, encodeRequest(words), isRead));
+    return this.#proposals.perform(proposalOf(client, encodeRequest(words), isRead));
   }
 
   get series(): StrictSeries | undefined {
@@ -183,7 +188,7 @@ export class StrictDatabases implements StrictDoor {
   }
 
   catchUp(): Promise<void> {
-    return this.#units.catchUp().catch(() => undefined);
+    return this.#proposals.catchUp().catch(() => undefined);
   }
 
   /** See RecordsLog. */
@@ -191,7 +196,7 @@ export class StrictDatabases implements StrictDoor {
     const [database] = this.#parts.databases;
     const client = { ...NOBODY, database: database! };
     const words = [new TextEncoder().encode(TAKE_RECORDS), frames];
-    const reply = this.#units.hasRoom(frames.length)
+    const reply = this.#proposals.hasRoom(frames.length)
       ? latin1(await this.runFor(client, words, false))
       : "-OOM used memory > 'maxmemory'";
     const counts = /^\*2\r\n:(\d+)\r\n:(\d+)/.exec(reply);
@@ -206,13 +211,13 @@ export class StrictDatabases implements StrictDoor {
     return this.covers(index) ? this.#parts.machine.store : undefined;
   }
 
-  inFrontOf(feeder: Feeder): DoorFeeder {
-    return new StrictFeeder(this.#units, feeder, this.#scanner);
+  inFrontOf(driver: KernelDriver): RequestDriver {
+    return new StrictDriver(this.#proposals, driver, this.#scanner);
   }
 
-  check(session: Session, row: StrictRow, args: Arguments): void {
+  check(session: ClientState, row: StrictRow, args: Arguments): void {
     const { fullName, facts, session: ofSession } = row;
-    if (this.#border.concerns(fullName)) this.#border.check(databaseOf(session), fullName, args);
+    if (this.#guard.concerns(fullName)) this.#guard.check(databaseOf(session), fullName, args);
     if (!this.covers(session.database)) return;
     requireLogVersion(row, this.#parts.machine.logVersion);
     if (facts.group === "scripting" && session.ticket !== undefined) {
@@ -226,26 +231,31 @@ export class StrictDatabases implements StrictDoor {
       );
     }
     const queued = fullName === "exec" ? session.transaction : undefined;
-    if ((queued ?? row).denyOom && !this.#units.hasRoom(queued?.bytes ?? sizeOf(args))) {
+    if ((queued ?? row).denyOom && !this.#proposals.hasRoom(queued?.bytes ?? sizeOf(args))) {
       throw new CommandError("OOM command not allowed when used memory > 'maxmemory'.");
     }
   }
 
   checkOfScript(database: number, fullName: string, args: Arguments): void {
-    this.#border.checkOfScript(database, fullName, args);
+    this.#guard.checkOfScript(database, fullName, args);
   }
 
   run(
-    session: Session,
+    session: ClientState,
     row: StrictRow,
     args: Arguments,
     clients: Pick<ClientRegistry, "setWaiting" | "get">,
   ): LaterReply {
     if (row.facts.flags.includes("blocking")) {
       const parts = {
-        ...{ lines: this.#lines, runtime: this.#parts.runtime, clients, units: this.#units },
+        ...{
+          lines: this.#lines,
+          runtime: this.#parts.runtime,
+          clients,
+          proposals: this.#proposals,
+        },
         member: this.group,
-        failed: (line: Uint8Array) => this.figures.countError(line, row.fullName),
+        failed: (line: Uint8Array) => this.counters.countError(line, row.fullName),
       };
       const attempt = this.#attempt.bind(this, session);
       return new BlockedClient({ ...parts, attempt }, session.facts.id, wordsOf(args)).reply;
@@ -260,13 +270,17 @@ export class StrictDatabases implements StrictDoor {
   }
 
   /** See BlockedParts. */
-  async #attempt(session: Session, waiter: WaiterId, words?: readonly Uint8Array[]): Promise<Done> {
+  async #attempt(
+    session: ClientState,
+    waiter: WaiterId,
+    words?: readonly Uint8Array[],
+  ): Promise<Done> {
     const commands = words && [{ database: session.database, request: encodeRequest(words) }];
-    const { replies, wish } = await this.#transactions.propose(session, {
+    const { replies, waitRequest } = await this.#transactions.propose(session, {
       waiter,
       commands: commands ?? [],
     });
-    return { replies: joined(decodeReplies(replies)!), wish };
+    return { replies: joined(decodeReplies(replies)!), waitRequest };
   }
 
   get keyWatch(): CommandWatch<EmbeddedStore> | undefined {
@@ -301,7 +315,7 @@ export class StrictDatabases implements StrictDoor {
     return this.#parts.codeOf?.(digest);
   }
 
-  manageScripts(session: Session, args: Arguments): LaterReply {
+  manageScripts(session: ClientState, args: Arguments): LaterReply {
     const isRead = SCRIPT_READS.has(args.word(1));
     return this.#runWords(session, wordsOf(args), isRead);
   }
@@ -309,29 +323,33 @@ export class StrictDatabases implements StrictDoor {
   killScript(isFunction: boolean): LaterReply {
     return this.group.killScript(isFunction).then(
       () => (reply) => reply.ok(),
-      (error: unknown) => (reply) => reply.raw(this.#units.errorReplies(error, 1)),
+      (error: unknown) => (reply) => reply.raw(this.#proposals.errorReplies(error, 1)),
     );
   }
 
   #runWords(
-    session: Session,
+    session: ClientState,
     words: readonly Uint8Array[],
     isRead: boolean,
     readsClock = false,
   ): LaterReply {
-    const unit = unitOf(session, encodeRequest(words), isRead, readsClock);
-    return laterBytes(Promise.resolve(this.#units.perform(unit)));
+    const proposal = proposalOf(session, encodeRequest(words), isRead, readsClock);
+    return laterBytes(Promise.resolve(this.#proposals.perform(proposal)));
   }
 
   /** A write that is run if it was not before, and has the same reply then. */
-  async #runOnce(session: Session, words: readonly Uint8Array[], once: NumberedWrite): LaterReply {
+  async #runOnce(
+    session: ClientState,
+    words: readonly Uint8Array[],
+    once: NumberedWrite,
+  ): LaterReply {
     try {
       const { database } = session;
       const commands = [{ database, request: encodeRequest(words) }];
       const [answer] = (await this.#transactions.run(session, { once, commands }))!;
       return (reply) => reply.raw(answer!);
     } catch (error) {
-      return (reply) => reply.raw(this.#units.errorReplies(error, 1));
+      return (reply) => reply.raw(this.#proposals.errorReplies(error, 1));
     }
   }
 }

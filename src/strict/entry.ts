@@ -16,11 +16,11 @@
 import { RingletError } from "../base/errors.ts";
 import { setU32, u32At } from "../base/little-endian.ts";
 import { LATEST_LOG_VERSION, LOG_VERSION } from "../base/log-version.ts";
-import type { ReadsFrom } from "../server/session.ts";
+import type { ReadsFrom } from "../server/client-state.ts";
 import { MOST_ENDS } from "./reply-marks.ts";
 
 /** What clients of one connection want done in one go. */
-export interface Unit {
+export interface Proposal {
   readonly database: number;
   readonly protocol: 2 | 3;
   /** Look-ups leave the access clock alone. */
@@ -45,7 +45,7 @@ export interface Unit {
 }
 
 /** How the units of a batch are wanted: each by itself; those that write as one where they can be, with their ends; the same without ends and reads. */
-export type UnitsAs = "each" | "joined" | "writes";
+export type ProposalsAs = "each" | "joined" | "writes";
 
 /** The state of a member at an index: members compare them. */
 export interface StateDigest {
@@ -64,7 +64,7 @@ export interface BatchPlace {
 }
 
 export interface Batch extends BatchPlace {
-  units(as: UnitsAs): readonly Unit[];
+  proposals(as: ProposalsAs): readonly Proposal[];
 }
 
 export type StrictEntry = { readonly time: number; readonly of: StateDigest } & (
@@ -83,7 +83,7 @@ const KINDS = ["begin", "time", "spread", "batch", "version", "batch2"] as const
 export const OUTCOMES_KIND = 6;
 const HEAD_BYTES = 21;
 const PLACE_BYTES = 32;
-const UNIT_HEAD_BYTES = 6;
+const PROPOSAL_HEAD_BYTES = 6;
 export const SECRET_BYTES = 16;
 const START = HEAD_BYTES + PLACE_BYTES;
 const COUNT_BYTES = 4;
@@ -117,25 +117,25 @@ export class BatchWriter {
     return this.#length;
   }
 
-  add(unit: Unit): void {
-    const { bytes } = unit;
+  add(proposal: Proposal): void {
+    const { bytes } = proposal;
     if (this.#length === 0) this.#take(START);
     const at = this.#take(bytes.length);
     this.#bytes.set(bytes, at);
-    this.#heads.push(flagsOf(unit) | (unit.database << 8), bytes.length);
+    this.#heads.push(flagsOf(proposal) | (proposal.database << 8), bytes.length);
   }
 
   /** The batch, which is the caller's, who has to place it; the next one begins. */
   seal(): Uint8Array<ArrayBuffer> {
     const heads = this.#heads;
     const count = heads.length / 2;
-    let at = this.#take(count * UNIT_HEAD_BYTES + COUNT_BYTES);
+    let at = this.#take(count * PROPOSAL_HEAD_BYTES + COUNT_BYTES);
     const bytes = this.#bytes;
     for (let index = 0; index < heads.length; index += 2) {
       bytes[at] = heads[index]!;
       bytes[at + 1] = heads[index]! >>> 8;
       setU32(bytes, at + 2, heads[index + 1]!);
-      at += UNIT_HEAD_BYTES;
+      at += PROPOSAL_HEAD_BYTES;
     }
     setU32(bytes, at, count);
     const batch = bytes.subarray(0, this.#length);
@@ -241,8 +241,8 @@ export function hasScripts(entry: Uint8Array): boolean {
   const kind = KINDS[entry[0]!];
   if ((kind !== "batch" && kind !== "batch2") || entry.length < START + COUNT_BYTES) return false;
   const end = entry.length - COUNT_BYTES;
-  const heads = Math.max(START, end - u32At(entry, end) * UNIT_HEAD_BYTES);
-  for (let at = heads; at < end; at += UNIT_HEAD_BYTES) {
+  const heads = Math.max(START, end - u32At(entry, end) * PROPOSAL_HEAD_BYTES);
+  for (let at = heads; at < end; at += PROPOSAL_HEAD_BYTES) {
     if ((entry[at]! & (FLAG.lua | FLAG.read)) === FLAG.lua) return true;
   }
   return false;
@@ -255,21 +255,21 @@ function decodeBatch(entry: Uint8Array, view: DataView, isSpread: boolean): Batc
     since: view.getFloat64(HEAD_BYTES + 8, true),
     number: view.getFloat64(HEAD_BYTES + 16, true),
     floor: view.getFloat64(HEAD_BYTES + 24, true),
-    units: (as) => (isSpread ? spreadUnits(entry, view, as) : unitsOf(entry, view, as)),
+    proposals: (as) => (isSpread ? spreadUnits(entry, view, as) : proposalsOf(entry, view, as)),
   };
 }
 
-function unitsOf(entry: Uint8Array, view: DataView, as: UnitsAs): readonly Unit[] {
+function proposalsOf(entry: Uint8Array, view: DataView, as: ProposalsAs): readonly Proposal[] {
   const end = entry.length - COUNT_BYTES;
-  const heads = end - view.getUint32(end, true) * UNIT_HEAD_BYTES;
+  const heads = end - view.getUint32(end, true) * PROPOSAL_HEAD_BYTES;
   if (heads < START) throw badEntry();
-  const units: Unit[] = [];
+  const proposals: Proposal[] = [];
   let from = START;
   for (let at = heads; at < end; ) {
     const flags = entry[at]!;
     const database = entry[at + 1]!;
     let to = from + view.getUint32(at + 2, true);
-    at += UNIT_HEAD_BYTES;
+    at += PROPOSAL_HEAD_BYTES;
     const mayJoin = as !== "each" && (flags & (FLAG.transaction | FLAG.read)) === 0;
     let ends: number[] | undefined;
     while (mayJoin && at < end && entry[at] === flags && entry[at + 1] === database) {
@@ -279,32 +279,37 @@ function unitsOf(entry: Uint8Array, view: DataView, as: UnitsAs): readonly Unit[
       }
       to += view.getUint32(at + 2, true);
       ends?.push(to - from);
-      at += UNIT_HEAD_BYTES;
+      at += PROPOSAL_HEAD_BYTES;
     }
     if (to > heads) throw badEntry();
     if (as !== "writes" || (flags & FLAG.read) === 0) {
-      units.push(unitAt(flags, database, entry.subarray(from, to), ends));
+      proposals.push(proposalAt(flags, database, entry.subarray(from, to), ends));
     }
     from = to;
   }
   if (from !== heads) throw badEntry();
-  return units;
+  return proposals;
 }
 
-function spreadUnits(entry: Uint8Array, view: DataView, as: UnitsAs): readonly Unit[] {
-  const units: Unit[] = [];
+function spreadUnits(entry: Uint8Array, view: DataView, as: ProposalsAs): readonly Proposal[] {
+  const proposals: Proposal[] = [];
   for (let at = START; at < entry.length; ) {
-    const start = at + UNIT_HEAD_BYTES;
+    const start = at + PROPOSAL_HEAD_BYTES;
     const end = start + (start > entry.length ? 0 : view.getUint32(at + 2, true));
     if (end > entry.length) throw badEntry();
-    const unit = unitAt(entry[at]!, entry[at + 1]!, entry.subarray(start, end));
-    if (as !== "writes" || !unit.isRead) units.push(unit);
+    const proposal = proposalAt(entry[at]!, entry[at + 1]!, entry.subarray(start, end));
+    if (as !== "writes" || !proposal.isRead) proposals.push(proposal);
     at = end;
   }
-  return units;
+  return proposals;
 }
 
-const unitAt = (flags: number, database: number, bytes: Uint8Array, ends?: number[]): Unit => ({
+const proposalAt = (
+  flags: number,
+  database: number,
+  bytes: Uint8Array,
+  ends?: number[],
+): Proposal => ({
   database,
   protocol: (flags & FLAG.resp3) !== 0 ? 3 : 2,
   noTouch: (flags & FLAG.noTouch) !== 0,
@@ -330,14 +335,14 @@ function writeHead(
   view.setUint32(17, digest, true);
 }
 
-const flagsOf = (unit: Unit): number =>
-  (unit.protocol === 3 ? FLAG.resp3 : 0) |
-  (unit.noTouch ? FLAG.noTouch : 0) |
-  (unit.isRead ? FLAG.read : 0) |
-  (unit.isTransaction ? FLAG.transaction : 0) |
-  (unit.isEviction === true ? FLAG.eviction : 0) |
-  (unit.isFull === true ? FLAG.full : 0) |
-  (unit.runsLua === true ? FLAG.lua : 0);
+const flagsOf = (proposal: Proposal): number =>
+  (proposal.protocol === 3 ? FLAG.resp3 : 0) |
+  (proposal.noTouch ? FLAG.noTouch : 0) |
+  (proposal.isRead ? FLAG.read : 0) |
+  (proposal.isTransaction ? FLAG.transaction : 0) |
+  (proposal.isEviction === true ? FLAG.eviction : 0) |
+  (proposal.isFull === true ? FLAG.full : 0) |
+  (proposal.runsLua === true ? FLAG.lua : 0);
 
 const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

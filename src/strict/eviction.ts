@@ -3,18 +3,18 @@
  * little below the limit, since it takes a moment.
  */
 import type { Settings } from "../base/settings/settings.ts";
-import { encodeRequest } from "../engine/feeder.ts";
+import { encodeRequest } from "../engine/kernel-driver.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { type MaxMemoryPolicy, POLICIES, RECORD } from "../store/kernel/kernel.ts";
 import { flagsOf } from "../store/records.ts";
-import type { Unit } from "./entry.ts";
+import type { Proposal } from "./entry.ts";
 
 export interface EvictionParts {
   readonly settings: Settings;
   readonly member: { readonly leads: boolean };
   readonly store: () => EmbeddedStore | undefined;
   /** Has the log run a unit. */
-  order(unit: Unit): Promise<unknown>;
+  order(proposal: Proposal): Promise<unknown>;
 }
 
 /** Share of the limit from which on keys are deleted. */
@@ -24,7 +24,7 @@ const MORE_KEYS = 1000;
 /** Keys that are chosen at once in all. */
 const MAX_KEYS = 100_000;
 const DELETE = new TextEncoder().encode("DEL");
-const EVICTION: Omit<Unit, "database" | "bytes"> = {
+const EVICTION: Omit<Proposal, "database" | "bytes"> = {
   protocol: 2,
   noTouch: true,
   isRead: false,
@@ -42,7 +42,7 @@ export function mayEvict({ databases }: EmbeddedStore, policy: MaxMemoryPolicy):
 /** Bytes that the data takes. What was flushed counts until it is freed, which is done now as far as the data is over `limit`. */
 export function usedAfterFreeing(store: EmbeddedStore, limit: number): number {
   for (let isMore = true; ; isMore = store.free()) {
-    const used = store.figure("usedBytes");
+    const used = store.counter("usedBytes");
     if (used <= limit || !isMore) return used;
   }
 }
@@ -79,7 +79,7 @@ export class Eviction {
   #choose(store: EmbeddedStore, policy: MaxMemoryPolicy, limit: number): Map<number, Uint8Array[]> {
     const byDatabase = new Map<number, Uint8Array[]>();
     const chosen = new Set<number>();
-    let left = store.figure("usedBytes");
+    let left = store.counter("usedBytes");
     for (let count = 0, more = 0; left > limit && count < MAX_KEYS && more < MORE_KEYS; count++) {
       if (left <= this.#leftBytes) more++;
       const entry = store.types!.leastLikedRecord(POLICIES[policy]) >>> 0;

@@ -15,7 +15,7 @@ export interface FreshnessParts {
 
 /** How often it asks, and how long it waits for the answer, in ms. */
 const ASK_MS = 250;
-const PATIENCE_MS = 1000;
+const TIMEOUT_MS = 1000;
 
 export class Freshness {
   readonly #parts: FreshnessParts;
@@ -43,7 +43,7 @@ export class Freshness {
     this.#askedAt = now;
     this.#isAsking = true;
     member
-      .catchUp(PATIENCE_MS)
+      .catchUp(TIMEOUT_MS)
       .then(
         () => {
           this.#newestAt = now;

@@ -6,7 +6,7 @@ import type { LogIndex, NodeId } from "../raft/position.ts";
 import type { Raft } from "../raft/raft.ts";
 
 /** How long no leader may be known until clients are told at once that there is no majority, in ms: an election takes less. */
-const HOPELESS_MS = 2000;
+const OUTAGE_MS = 2000;
 
 export class KnownLeader {
   readonly #listeners = new Set<() => void>();
@@ -44,8 +44,8 @@ export class KnownLeader {
   }
 
   /** Why nobody will lead in a moment; undefined: somebody may, or does. `statusOf`: what the group says of itself. */
-  hopeless(now: number, statusOf: () => GroupStatus | undefined): string | undefined {
-    if (this.#id !== undefined || now - this.#since < HOPELESS_MS) return undefined;
+  outageReason(now: number, statusOf: () => GroupStatus | undefined): string | undefined {
+    if (this.#id !== undefined || now - this.#since < OUTAGE_MS) return undefined;
     const status = statusOf();
     if (status === undefined || status.votes.present >= status.votes.needed) return undefined;
     if (!status.knowsVoters) {

@@ -9,7 +9,7 @@ import type { Message } from "../raft/message.ts";
 import type { LogIndex, Term } from "../raft/position.ts";
 import type { Raft } from "../raft/raft.ts";
 import type { Ready, ReadyRead } from "../raft/ready.ts";
-import type { LogFigures } from "../server/strict-group.ts";
+import type { LogCounters } from "../server/strict-group.ts";
 import { OutOfMemory } from "../store/embedded-store.ts";
 import type { StrictStore } from "./disk/strict-store.ts";
 import type { StrictMachine } from "./machine.ts";
@@ -120,7 +120,7 @@ export class LogHost {
     return this.#parts.raft.term;
   }
 
-  get figures(): LogFigures {
+  get counters(): LogCounters {
     const { raft, runtime } = this.#parts;
     return {
       entries: raft.log.last.index - raft.log.start.index,
@@ -354,10 +354,10 @@ export class LogHost {
         if (!(error instanceof OutOfMemory)) failed(error);
         return undefined;
       })
-      .then((kept) => {
+      .then((persisted) => {
         this.#compacting = undefined;
-        if (kept === undefined) this.#notBefore = runtime.monotonic() + RETRY_MS;
-        else this.#isKept(kept);
+        if (persisted === undefined) this.#notBefore = runtime.monotonic() + RETRY_MS;
+        else this.#isKept(persisted);
       });
   }
 

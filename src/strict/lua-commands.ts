@@ -1,7 +1,7 @@
 /** Which requests run Lua, and which commands give a script the same reply on every member. */
 import { latin1 } from "../base/latin1.ts";
 import type { CommandFacts } from "../store/commands/command.ts";
-import type { Unit } from "./entry.ts";
+import type { Proposal } from "./entry.ts";
 import { decodeTransaction } from "./transaction.ts";
 
 /** FUNCTION is among them because loading a library runs its code. */
@@ -13,7 +13,7 @@ export const LUA_COMMANDS: ReadonlySet<string> = new Set([
 const HEAD_BYTES = 32;
 
 /** For a transaction, or a unit that is one request as encodeRequest() writes it. */
-export function hasLuaCommand({ isTransaction, bytes }: Unit): boolean {
+export function hasLuaCommand({ isTransaction, bytes }: Proposal): boolean {
   if (!isTransaction) return isLuaRequest(bytes);
   return decodeTransaction(bytes).commands.some(({ request }) => isLuaRequest(request));
 }

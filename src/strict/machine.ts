@@ -7,8 +7,8 @@ import { FieldReader, FieldWriter } from "../base/fields.ts";
 import { LOG_VERSION } from "../base/log-version.ts";
 import type { Logger } from "../base/logger.ts";
 import type { CommandTable } from "../engine/command-table.ts";
-import type { FeedOutcome } from "../engine/feeder.ts";
-import { Sessions, type Turn } from "../group/sessions.ts";
+import type { FeedOutcome } from "../engine/kernel-driver.ts";
+import { DedupTable, type Turn } from "../group/dedup-table.ts";
 import type { LogIndex } from "../raft/position.ts";
 import type { Database } from "../store/database.ts";
 import { EmbeddedStore } from "../store/embedded-store.ts";
@@ -21,10 +21,11 @@ import {
   type BatchPlace,
   decodeEntry,
   knownLogVersion,
+  type Proposal,
   type StateDigest,
-  type Unit,
 } from "./entry.ts";
 import { MovingState } from "./moving-state.ts";
+import { ProposalRunner, type TakeReply } from "./proposal-runner.ts";
 import type { Replies } from "./replies.ts";
 import { keysIn, makeRoomFor } from "./room-for-keys.ts";
 import type { RunSteps } from "./script-run.ts";
@@ -32,7 +33,6 @@ import { NeedsLog, ScriptTimeLimit } from "./script-time-limit.ts";
 import type { EntryScripts } from "./script-writes.ts";
 import type { LogScripts } from "./scripts.ts";
 import { type StateTaker, takeFrames } from "./state-taker.ts";
-import { type TakeReply, UnitRunner } from "./unit-runner.ts";
 import { UnloggedOutcomes } from "./unlogged-outcomes.ts";
 import type { Waiting } from "./waiting-lines.ts";
 import type { PlacedKey } from "./watches.ts";
@@ -78,7 +78,7 @@ const NOTHING = new Uint8Array(0);
 interface Live {
   readonly secret: Uint8Array;
   readonly store: EmbeddedStore;
-  readonly runner: UnitRunner;
+  readonly runner: ProposalRunner;
   isMoving: boolean;
 }
 
@@ -88,13 +88,13 @@ export class StrictMachine {
   #onStore: (store: EmbeddedStore) => void = () => {};
   /** Hears of the clients of all members that wait at keys. */
   waiting: Waiting | undefined;
-  /** See UnitRunner. */
-  onError: UnitRunner["onError"] = () => {};
+  /** See ProposalRunner. */
+  onError: ProposalRunner["onError"] = () => {};
   readonly timeLimit = new ScriptTimeLimit();
   readonly unlogged = new UnloggedOutcomes();
   #isSettled = true;
   #awaited: { readonly promise: Promise<void>; resolve(): void } | undefined;
-  #sessions = new Sessions(MAX_SESSIONS);
+  #sessions = new DedupTable(MAX_SESSIONS);
   #index: LogIndex = 0;
   #time = 0;
   #digest = 0;
@@ -174,7 +174,7 @@ export class StrictMachine {
   /** Nothing was done up to there. */
   beginAt(index: LogIndex): void {
     this.#live = undefined;
-    this.#sessions = new Sessions(MAX_SESSIONS);
+    this.#sessions = new DedupTable(MAX_SESSIONS);
     this.#time = 0;
     this.#digest = 0;
     this.unlogged.restore([]);
@@ -256,19 +256,19 @@ export class StrictMachine {
   }
 
   /**
-   * Runs what changes nothing; the machine must be settled. `slicer`: see UnitRunner.read(); left
+   * Runs what changes nothing; the machine must be settled. `slicer`: see ProposalRunner.read(); left
    * out: all of it at once. Throws NeedsLog.
    */
-  read(unit: Unit, take: TakeReply, slicer?: Slicer): FeedOutcome | undefined {
+  read(proposal: Proposal, take: TakeReply, slicer?: Slicer): FeedOutcome | undefined {
     const mayUseLog = this.logVersion !== LOG_VERSION.initial;
     this.timeLimit.begin(mayUseLog ? "local" : "read");
-    const outcome = this.#live?.runner.read(unit, take, slicer);
+    const outcome = this.#live?.runner.read(proposal, take, slicer);
     if (!mayUseLog || !this.timeLimit.isExceeded) return outcome;
     outcome?.later?.then((write) => write.rest?.abandon());
     throw new NeedsLog();
   }
 
-  /** See UnitRunner. */
+  /** See ProposalRunner. */
   versionOf(placed: PlacedKey): string {
     return this.#live?.runner.versionOf(placed) ?? "";
   }
@@ -282,10 +282,10 @@ export class StrictMachine {
     if (live === undefined) return;
     const { store } = live;
     const pages = new TablePages(store, PART_BYTES);
-    const wishes = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: PART_BYTES };
+    const pageOptions = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: PART_BYTES };
     try {
       for (let place = { database: 0, cursor: 0 }; place.database < DATABASES; ) {
-        const page = pages.read(place, { ...wishes, isForDisk: true });
+        const page = pages.read(place, { ...pageOptions, isForDisk: true });
         place = page.next;
         for (const part of page.parts) if (part.length !== 0) yield part;
       }
@@ -348,7 +348,7 @@ export class StrictMachine {
     let live: Live | undefined;
     let time = 0;
     let digest = 0;
-    let sessions = new Sessions(MAX_SESSIONS);
+    let sessions = new DedupTable(MAX_SESSIONS);
     let stamp = 0n;
     let watches = NOTHING;
     let unlogged: Uint8Array[] = [];
@@ -358,7 +358,7 @@ export class StrictMachine {
       const head = new FieldReader(part.slice());
       time = head.integer();
       digest = head.u32();
-      sessions = Sessions.decode(new FieldReader(head.bytes()), MAX_SESSIONS);
+      sessions = DedupTable.decode(new FieldReader(head.bytes()), MAX_SESSIONS);
       const secret = head.bytes().slice();
       if (secret.length === 0) return;
       live ??= this.#begin(secret, keysIn(parts.slice(1)));
@@ -433,7 +433,7 @@ export class StrictMachine {
     addScripts?.(store);
     const scripts = scriptsOf(store);
     if (scripts !== undefined) scripts.supervisor.limit = this.timeLimit;
-    const runner = new UnitRunner(store, table, log);
+    const runner = new ProposalRunner(store, table, log);
     runner.onAttempt = (waiter, wanted) => this.waiting?.hear(waiter, wanted);
     runner.onError = (line, command) => this.onError(line, command);
     return { secret, store, runner, isMoving: false };
@@ -463,13 +463,13 @@ export class StrictMachine {
     if (replies !== undefined) this.waiting?.forgetWrites();
     // Replies wait for the clients that their unit serves.
     const form = replies === undefined ? "writes" : store.waits.isEmpty ? "joined" : "each";
-    for (const unit of batch.units(form)) {
+    for (const proposal of batch.proposals(form)) {
       // The others do not run what only reads, so what that draws must not change what comes next.
-      const drawn = unit.isRead ? store.types!.randomState() : undefined;
-      timeLimit.begin(unit.isRead ? "read" : "entry");
-      const wish = yield* runner.steps(unit, replies?.take);
-      if (timeLimit.isExceeded && !unit.isRead) throw timeLimit.error;
-      replies?.end(wish, this.waiting?.whenServed(), unit.ends);
+      const drawn = proposal.isRead ? store.types!.randomState() : undefined;
+      timeLimit.begin(proposal.isRead ? "read" : "entry");
+      const waitRequest = yield* runner.steps(proposal, replies?.take);
+      if (timeLimit.isExceeded && !proposal.isRead) throw timeLimit.error;
+      replies?.end(waitRequest, this.waiting?.whenServed(), proposal.ends);
       if (drawn !== undefined) store.types!.randomSeed(drawn);
     }
     runner.setScripts(undefined);

@@ -7,17 +7,17 @@
 import { capitalised } from "../base/capitalised.ts";
 import { RingletError } from "../base/errors.ts";
 import { LOG_VERSION } from "../base/log-version.ts";
-import type { KeptGroup } from "../group/group-store.ts";
+import type { PersistedGroup } from "../group/group-store.ts";
 import type { Management } from "../group/operator.ts";
 import { OwnMember } from "../group/own-member.ts";
 import { ReadRequests } from "../group/reads.ts";
 import type { GroupStatus } from "../group/status.ts";
 import type { Entry, Snapshot } from "../raft/entry.ts";
 import type { Raft } from "../raft/raft.ts";
-import type { LogFigures } from "../server/strict-group.ts";
+import type { LogCounters } from "../server/strict-group.ts";
 import { DataChecks } from "./checks/data-checks.ts";
 import type { StrictStore } from "./disk/strict-store.ts";
-import { decodeEntry, hasScripts, OUTCOMES_KIND, type Unit } from "./entry.ts";
+import { decodeEntry, hasScripts, OUTCOMES_KIND, type Proposal } from "./entry.ts";
 import { busy, notRun, type StrictError } from "./error.ts";
 import { KnownLeader } from "./known-leader.ts";
 import { LogClock } from "./log-clock.ts";
@@ -71,7 +71,7 @@ export class StrictMember {
   /** Up to where the log was kept: when that was made is not known. */
   #keptUntil = 0;
   /** The state from the disk, while --accept-data-loss may have to replay the log without an entry. */
-  #keptState: Pick<KeptGroup, "snapshot" | "parts"> | undefined;
+  #persistedState: Pick<PersistedGroup, "snapshot" | "parts"> | undefined;
   /** Where the log begins again because nobody has kept it. */
   #emptyAfter: number | undefined;
 
@@ -133,7 +133,7 @@ export class StrictMember {
       },
       {
         emptyState: () => [],
-        resume: (kept) => this.#resume(kept),
+        resume: (persisted) => this.#resume(persisted),
         joined: (raft) => this.#joined(raft),
         append: (batch, from) => {
           // Who has sent it waits until it is committed.
@@ -188,21 +188,21 @@ export class StrictMember {
   // ---- For clients ---------------------------------------------------------------------------------------------------
 
   /** Has all members run a unit, and tells `asker` within `timeoutMs` or soon after; why not, where that is clear at once. */
-  order(unit: Unit, asker: Asker, timeoutMs: number): StrictError | undefined {
+  order(proposal: Proposal, asker: Asker, timeoutMs: number): StrictError | undefined {
     const refusal =
-      this.busy ?? this.#requests.add(this.#forLog(unit), asker, this.#requestClock, timeoutMs);
+      this.busy ?? this.#requests.add(this.#forLog(proposal), asker, this.#requestClock, timeoutMs);
     if (this.#requests.becomesDue) this.#host?.touchNow();
     else if (this.#requests.isReady) this.#touch();
     return refusal;
   }
 
   /** A script that only reads is run like any other in the log: it may have to be suspended. */
-  #forLog(unit: Unit): Unit {
-    if (!(unit.runsLua ?? hasLuaCommand(unit))) return unit;
-    const isRead = unit.isRead && this.#parts.machine.logVersion === LOG_VERSION.initial;
-    return unit.runsLua === true && unit.isRead === isRead
-      ? unit
-      : { ...unit, isRead, runsLua: true };
+  #forLog(proposal: Proposal): Proposal {
+    if (!(proposal.runsLua ?? hasLuaCommand(proposal))) return proposal;
+    const isRead = proposal.isRead && this.#parts.machine.logVersion === LOG_VERSION.initial;
+    return proposal.runsLua === true && proposal.isRead === isRead
+      ? proposal
+      : { ...proposal, isRead, runsLua: true };
   }
 
   /** The error for all commands while a script exceeds busy-reply-threshold. */
@@ -221,7 +221,7 @@ export class StrictMember {
     const { machine } = this.#parts;
     const deadline = this.#requestClock.monotonic() + timeoutMs;
     while (!machine.isSettled) {
-      const isOver = this.#requestClock.monotonic() >= deadline || this.hopeless !== undefined;
+      const isOver = this.#requestClock.monotonic() >= deadline || this.outageReason !== undefined;
       const error = this.busy ?? (isOver ? notRun(this.reason) : undefined);
       if (error !== undefined) throw error;
       await machine.nextChance();
@@ -262,17 +262,19 @@ export class StrictMember {
   }
 
   /** Why nothing can be done now, and will not be in a moment; undefined: it may be. */
-  get hopeless(): string | undefined {
+  get outageReason(): string | undefined {
     if (this.#isClosed) return this.#failure ?? "this node is shutting down";
     if (this.#checks?.isWrong === true) return HAS_WRONG_DATA;
     if (this.#leader.id !== undefined) return undefined;
     const status = () => (this.#stream.isTaking ? undefined : this.status);
-    return this.#leader.hopeless(this.#now(), status);
+    return this.#leader.outageReason(this.#now(), status);
   }
 
   /** The same, or what there is to say when the time is over. */
   get reason(): string {
-    return this.hopeless ?? this.hindrance ?? "the strict databases did not answer in time";
+    return (
+      this.outageReason ?? this.unavailableReason ?? "the strict databases did not answer in time"
+    );
   }
 
   /** The work of a quiet moment, see EmbeddedStore. */
@@ -293,8 +295,8 @@ export class StrictMember {
 
   readonly onLeader = (listener: () => void): (() => void) => this.#leader.onChange(listener);
 
-  get hindrance(): string | undefined {
-    return this.#failure ?? (this.#stream.isTaking ? undefined : this.own.hindrance);
+  get unavailableReason(): string | undefined {
+    return this.#failure ?? (this.#stream.isTaking ? undefined : this.own.unavailableReason);
   }
 
   get status(): GroupStatus | undefined {
@@ -308,8 +310,8 @@ export class StrictMember {
     return this.#parts.machine.store !== undefined && this.status?.role !== "returns";
   }
 
-  get log(): LogFigures | undefined {
-    return this.#host?.figures;
+  get log(): LogCounters | undefined {
+    return this.#host?.counters;
   }
 
   /** States that were taken over from other members since the start. */
@@ -329,11 +331,11 @@ export class StrictMember {
 
   // ---- Beginning -----------------------------------------------------------------------------------------------------
 
-  #resume({ snapshot, parts, entries }: KeptGroup): void {
+  #resume({ snapshot, parts, entries }: PersistedGroup): void {
     const { index } = snapshot.at;
     this.#parts.machine.resume(parts, index);
     this.#keptUntil = entries.at(-1)?.index ?? index;
-    if (this.#parts.settings.get("acceptDataLoss")) this.#keptState = { snapshot, parts };
+    if (this.#parts.settings.get("acceptDataLoss")) this.#persistedState = { snapshot, parts };
   }
 
   #joined(raft: Raft): void {
@@ -369,7 +371,7 @@ export class StrictMember {
   // ---- What is done --------------------------------------------------------------------------------------------------
 
   #ticks(): void {
-    const { hopeless } = this;
+    const { outageReason } = this;
     const { machine } = this.#parts;
     const { longEntry } = this.#scriptEntries;
     const isHeldUp = longEntry !== undefined && this.#leader.id !== undefined;
@@ -377,15 +379,15 @@ export class StrictMember {
     this.#tickedAt = this.#now();
     const now = this.#requestClock.monotonic();
     const refusal = this.busy;
-    this.#reads.expire((hopeless ?? refusal) === undefined ? now : Number.POSITIVE_INFINITY);
+    this.#reads.expire((outageReason ?? refusal) === undefined ? now : Number.POSITIVE_INFINITY);
     this.#requests.tick(now, () => this.reason);
-    if (hopeless !== undefined) this.#requests.giveUpAll(hopeless);
+    if (outageReason !== undefined) this.#requests.giveUpAll(outageReason);
     else if (refusal !== undefined) {
       const running = decodeEntry(longEntry!.command);
       if (running.kind === "batch") this.#requests.refuseAll(refusal, running.batch);
     }
     machine.wake();
-    if (machine.index >= this.#keptUntil) this.#keptState = undefined;
+    if (machine.index >= this.#keptUntil) this.#persistedState = undefined;
     this.#stream.tick();
     this.#versions.tick();
   }
@@ -486,10 +488,12 @@ export class StrictMember {
       );
       throw error;
     }
-    const kept = this.#keptState;
-    if (store !== undefined && kept !== undefined) {
+    const persisted = this.#persistedState;
+    if (store !== undefined && persisted !== undefined) {
       store.failedEntries.load(true);
-      this.#host!.repair(kept.snapshot, () => machine.resume(kept.parts, kept.snapshot.at.index));
+      this.#host!.repair(persisted.snapshot, () =>
+        machine.resume(persisted.parts, persisted.snapshot.at.index),
+      );
       return;
     }
     const failure = new RingletError(

@@ -41,11 +41,11 @@ export class MovingState {
   /** Pages, and what changes meanwhile. Throws OutOfMemory. */
   *parts(): Generator<StatePart, void, void> {
     const pages = new TablePages(this.#store, PAGE_BYTES);
-    const wishes = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: PAGE_BYTES };
+    const pageOptions = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: PAGE_BYTES };
     try {
       let bytesSince = 0;
       for (let place: PagePlace = { database: 0, cursor: 0 }; place.database < DATABASES; ) {
-        const page = pages.read(place, { ...wishes, isForDisk: true, isBrief: true });
+        const page = pages.read(place, { ...pageOptions, isForDisk: true, isBrief: true });
         place = page.next;
         for (const bytes of page.parts) {
           if (bytes.length === 0) continue;

@@ -3,8 +3,8 @@ import { RingletError } from "../base/errors.ts";
 import { CommandTable } from "../engine/command-table.ts";
 import { STRICT_GROUP } from "../group/default-group.ts";
 import { GroupDefinition } from "../group/definition.ts";
-import { isAlone } from "../group/kept-group.ts";
 import { OwnLinks } from "../group/own-links.ts";
+import { isAlone } from "../group/persisted-group.ts";
 import { requireVoters, whoNow } from "../group/who.ts";
 import type { RingletNode } from "../node/node.ts";
 import type { LuaModules } from "../scripts/lua-instance.ts";
@@ -12,11 +12,11 @@ import type { Scripts } from "../scripts/scripts.ts";
 import { commands } from "../store/commands/commands.ts";
 import { memcachedCommands } from "../store/commands/memcached/index.ts";
 import type { Disk } from "../store/disk/disk.ts";
-import type { FsyncMode } from "../store/disk/kept-table.ts";
+import type { FsyncMode } from "../store/disk/persisted-table.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import type { Persistence } from "../store/persistence.ts";
 import { strictDatabasesIn } from "../store/strict-setting.ts";
-import { Border } from "./border.ts";
+import { CrossDatabaseGuard } from "./cross-database-guard.ts";
 import { StrictDatabases } from "./databases.ts";
 import { StrictStore } from "./disk/strict-store.ts";
 import { Eviction } from "./eviction.ts";
@@ -72,13 +72,13 @@ export function openStrict(parts: OpeningParts): StrictDatabases | undefined {
   );
   const ceilingBytes = kernelLimit(settings.get("ceilingBytes"));
   const maxBulkBytes = settings.get("maxBulkBytes");
-  const border = new Border(databases);
+  const guard = new CrossDatabaseGuard(databases);
   let opened: StrictDatabases | undefined;
   const machine = new StrictMachine({
     ...{ makeKernel, table, log, ceilingBytes, maxBulkBytes },
     addScripts: (store) => {
       store.valueFormat = node.store.valueFormat;
-      addLogScripts(store, log, border, parts.lua, (...message) => {
+      addLogScripts(store, log, guard, parts.lua, (...message) => {
         messages.note();
         opened?.tell(...message);
       });

@@ -5,7 +5,7 @@
 import type { Runtime } from "../base/runtime.ts";
 import type { LogIndex } from "../raft/position.ts";
 import { Crowd } from "./crowd.ts";
-import { type BatchPlace, BatchWriter, placeBatch, type Unit } from "./entry.ts";
+import { type BatchPlace, BatchWriter, type Proposal, placeBatch } from "./entry.ts";
 import { notAnswered, notRun, queuedAfterScript, replyLost, type StrictError } from "./error.ts";
 import type { Applied, RepliesWanted } from "./machine.ts";
 import { type Asker, Replies } from "./replies.ts";
@@ -100,12 +100,12 @@ export class StrictRequests implements RepliesWanted, Arrivals {
 
   /** Has a unit done, and tells `asker`; why not, where that is clear at once. */
   add(
-    unit: Unit,
+    proposal: Proposal,
     asker: Asker,
     clock: Pick<Runtime, "monotonic">,
     timeoutMs: number,
   ): StrictError | undefined {
-    const { length } = unit.bytes;
+    const { length } = proposal.bytes;
     if (this.isEmpty) {
       this.#waitingBytes = 0;
       this.#progressAt = clock.monotonic();
@@ -116,7 +116,7 @@ export class StrictRequests implements RepliesWanted, Arrivals {
     }
     if (this.#writer.length !== 0 && this.#writer.length + length > MAX_BATCH_BYTES) this.#seal();
     if (this.#askers.length === 0) this.#deadline = clock.monotonic() + timeoutMs;
-    this.#writer.add(unit);
+    this.#writer.add(proposal);
     this.#waitingBytes += length;
     this.#askers.push(asker);
     this.#crowd.comes();

@@ -383,7 +383,7 @@ export class ScriptRun implements ScriptRecorder {
     if (this.#writtenBytes > MAX_WRITTEN_BYTES) {
       return `ERR the script was aborted after ${MAX_WRITTEN_BYTES} bytes of write commands, the most that a strict database allows; ${STAYS}`;
     }
-    const used = this.#store.figure("usedBytes");
+    const used = this.#store.counter("usedBytes");
     this.#usedAtStart ??= used;
     if (used <= ceilingBytes() || used <= this.#usedAtStart) return undefined;
     return `OOM the script was aborted because the data has reached --memory-ceiling; ${STAYS}`;

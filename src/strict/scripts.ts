@@ -8,7 +8,7 @@ import { LOG_VERSION } from "../base/log-version.ts";
 import type { Logger } from "../base/logger.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
 import { type CommandRow, CommandTable } from "../engine/command-table.ts";
-import { encodeRequest } from "../engine/feeder.ts";
+import { encodeRequest } from "../engine/kernel-driver.ts";
 import { REDIS_VERSION } from "../engine/versions.ts";
 import type { LuaModules } from "../scripts/lua-instance.ts";
 import type { ScriptConnection, ScriptHost } from "../scripts/script-host.ts";
@@ -29,8 +29,8 @@ import type { Arguments } from "../store/arguments.ts";
 import { type Command, CommandError, NO_KEYS } from "../store/commands/command.ts";
 import { commands } from "../store/commands/commands.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
-import type { Border } from "./border.ts";
 import { requireLogVersion } from "./command-version.ts";
+import type { CrossDatabaseGuard } from "./cross-database-guard.ts";
 import { isRepeatable, LISTS_HASH } from "./lua-commands.ts";
 
 /** Instructions of a script in log version 1: about a second. The same on all members. */
@@ -114,14 +114,14 @@ export class LogScripts extends Scripts {
   constructor(
     store: EmbeddedStore,
     log: Logger,
-    border: Border,
+    guard: CrossDatabaseGuard,
     modules: () => LuaModules,
     tell: TellMessage,
   ) {
     const supervisor = new Supervisor(store);
     super({
       ...{ store, log, modules, redisVersion: REDIS_VERSION },
-      host: new LogCommands(store, border, tell, supervisor),
+      host: new LogCommands(store, guard, tell, supervisor),
       maxBytes: MAX_BYTES,
       ofLog: supervisor,
       monotonic: () => supervisor.limit?.now() ?? store.now,
@@ -166,11 +166,11 @@ export class LogScripts extends Scripts {
 export function addLogScripts(
   store: EmbeddedStore,
   log: Logger,
-  border: Border,
+  guard: CrossDatabaseGuard,
   modules: () => LuaModules,
   tell: TellMessage = () => {},
 ): LogScripts {
-  const scripts = new LogScripts(store, log, border, modules, tell);
+  const scripts = new LogScripts(store, log, guard, modules, tell);
   store.scripts = scripts;
   return scripts;
 }
@@ -221,15 +221,20 @@ export const SCRIPT_READS: ReadonlySet<string> = new Set(["exists", "show", ...F
 
 class LogCommands implements ScriptHost {
   readonly #table = new CommandTable(commands, [echo, ping, publish, select, spublish, time]);
-  readonly #border: Border;
+  readonly #guard: CrossDatabaseGuard;
   readonly #tell: TellMessage;
   readonly #store: EmbeddedStore;
   readonly #supervisor: Supervisor;
 
-  constructor(store: EmbeddedStore, border: Border, tell: TellMessage, supervisor: Supervisor) {
+  constructor(
+    store: EmbeddedStore,
+    guard: CrossDatabaseGuard,
+    tell: TellMessage,
+    supervisor: Supervisor,
+  ) {
     this.#store = store;
     this.#supervisor = supervisor;
-    this.#border = border;
+    this.#guard = guard;
     this.#tell = tell;
   }
 
@@ -253,7 +258,7 @@ class LogCommands implements ScriptHost {
     }
     try {
       requireLogVersion({ fullName, facts }, this.#store.logVersion);
-      this.#border.checkOfScript(database, fullName, args);
+      this.#guard.checkOfScript(database, fullName, args);
       return undefined;
     } catch (error) {
       if (error instanceof CommandError) return error.message;
@@ -274,7 +279,7 @@ class LogCommands implements ScriptHost {
 
   /** All other commands pass through refusal() at each call. */
   isAlwaysFree({ fullName, facts }: CommandRow): boolean {
-    if (facts.logVersion !== undefined || this.#border.concerns(fullName)) return false;
+    if (facts.logVersion !== undefined || this.#guard.concerns(fullName)) return false;
     return isRepeatable(fullName, facts);
   }
 

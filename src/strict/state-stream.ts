@@ -48,7 +48,7 @@ const SILENT_MS = 10_000;
 /** When a member asks again where nobody can give a state now, in ms. */
 const AGAIN_MS = 1000;
 /** For how long a member waits for another one than the leader to be there, in ms: links open one after the other. */
-const PATIENCE_MS = 500;
+const TIMEOUT_MS = 500;
 const KINDS = ["page", "change", "head", "end"] as const;
 
 interface Giving {
@@ -275,7 +275,7 @@ export class StateStream implements States {
     };
     if (mayBetterWait && hasThird(message)) {
       asked.add(NOBODY);
-      this.#taking = { ...taking, from: NOBODY, heardAt: this.#now - SILENT_MS + PATIENCE_MS };
+      this.#taking = { ...taking, from: NOBODY, heardAt: this.#now - SILENT_MS + TIMEOUT_MS };
       return;
     }
     asked.add(from);

@@ -12,7 +12,7 @@
  */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import type { WatchedKey } from "../ring/commands/execute-request.ts";
-import type { NumberedWrite } from "../server/session.ts";
+import type { NumberedWrite } from "../server/client-state.ts";
 import type { WaiterId } from "./waiting-lines.ts";
 import type { PlacedKey } from "./watches.ts";
 

@@ -13,7 +13,7 @@ import { StreamValue } from "../store/commands/stream/stream-value.ts";
 import { Elements } from "../store/elements.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { AwaitedCounts } from "../store/waits/key-waits.ts";
-import type { AwaitedType } from "../store/waits/key-wish.ts";
+import type { AwaitedType } from "../store/waits/wait-request.ts";
 import { AttemptWindow } from "./attempt-window.ts";
 
 /** A client that waits: at which member, in this life of it, and which one there. */
@@ -27,7 +27,7 @@ export interface Wanted {
   readonly database: number;
   readonly keys: readonly Uint8Array[];
   readonly type: AwaitedType;
-  /** See KeyWish. */
+  /** See WaitRequest. */
   readonly group: string | undefined;
 }
 

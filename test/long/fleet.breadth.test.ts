@@ -8,7 +8,7 @@ const RACKS = 3;
 /** RINGLET_FLEET: how many members there are, where a machine bears more. */
 const MEMBERS_PER_RACK = Math.ceil(Number(process.env.RINGLET_FLEET ?? 12) / RACKS);
 /** How long a machine may take for all of them, in ms. */
-const PATIENCE_MS = 200_000;
+const TIMEOUT_MS = 200_000;
 
 /** Resolves when `holds` does; the test ends it otherwise. */
 async function untilAll(members: readonly ClusterMember[], holds: (one: ClusterMember) => unknown) {
@@ -55,5 +55,5 @@ it(
     const read = await joined.send(...keys.map((key) => ["GET", key]));
     expect(read).toEqual(keys.map((key) => `$${key.length}\r\n${key}\r\n`));
   },
-  PATIENCE_MS,
+  TIMEOUT_MS,
 );

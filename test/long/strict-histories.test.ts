@@ -11,7 +11,7 @@ import { Random } from "../../src/sim/random.ts";
 import { runStrict, SHORT_MS } from "../../src/sim/strict/strict-run.ts";
 import type { EmbeddedStore } from "../../src/store/embedded-store.ts";
 import { MemoryPersistence } from "../../src/store/memory-persistence.ts";
-import { Border } from "../../src/strict/border.ts";
+import { CrossDatabaseGuard } from "../../src/strict/cross-database-guard.ts";
 import { StrictStore } from "../../src/strict/disk/strict-store.ts";
 import { addLogScripts } from "../../src/strict/scripts.ts";
 import { breadth } from "../breadth.ts";
@@ -22,7 +22,7 @@ const SEEDS = 30;
 const RUNS = breadth(8, SEEDS);
 
 const addScripts = (store: EmbeddedStore, log: Logger): void =>
-  void addLogScripts(store, log, new Border(new Set()), loadLua);
+  void addLogScripts(store, log, new CrossDatabaseGuard(new Set()), loadLua);
 
 const LEDGER = { addScripts, hasLedger: true, durationMs: 2000 };
 

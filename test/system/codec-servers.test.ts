@@ -13,7 +13,7 @@ import { requireProgram } from "./programs.ts";
 
 const codec = loadCodec();
 const ascii = (text: string) => Buffer.from(text, "latin1");
-const PATIENCE_MS = 20_000;
+const TIMEOUT_MS = 20_000;
 
 async function startRedis(context: TestContext): Promise<number> {
   const port = await freePort();
@@ -43,7 +43,7 @@ function talk(port: number, bytes: Uint8Array, enough: (got: Buffer) => boolean)
           `no answer that is enough: ${JSON.stringify(got.toString("latin1").slice(-200))}`,
         ),
       );
-    }, PATIENCE_MS);
+    }, TIMEOUT_MS);
     const finish = () => {
       clearTimeout(timer);
       socket.destroy();

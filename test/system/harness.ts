@@ -6,7 +6,7 @@ import { onTestFailed, onTestFinished } from "vitest";
 const MAIN = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
 
 /** How long a node may take to be ready, or a command to end, before the test fails. */
-const PATIENCE_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 
 export interface RunOptions {
   /** Environment variables besides those of the test run, in which no RINGLET_ one is passed on. */
@@ -71,7 +71,7 @@ export function startRinglet(args: readonly string[], options: RunOptions = {}):
 /** Runs `ringlet` to its end. */
 export async function runRinglet(args: readonly string[], options?: RunOptions): Promise<Ending> {
   const started = startRinglet(args, options);
-  const timer = setTimeout(() => started.process.kill("SIGKILL"), PATIENCE_MS);
+  const timer = setTimeout(() => started.process.kill("SIGKILL"), TIMEOUT_MS);
   try {
     return await started.ended;
   } finally {
@@ -110,7 +110,7 @@ export async function startNode(options: NodeOptions = {}): Promise<RunningNode>
     onTestFinished(() => void kill());
     onTestFailed(() => console.error(`ringlet serve ${flags.join(" ")}\n${started.stderr}`));
   }
-  const deadline = Date.now() + PATIENCE_MS;
+  const deadline = Date.now() + TIMEOUT_MS;
   let ready = READY.exec(started.stdout);
   while (ready === null) {
     if (started.process.exitCode !== null || Date.now() > deadline) {

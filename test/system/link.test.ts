@@ -19,7 +19,7 @@ import type { PeerAddress } from "../../src/transport/transport.ts";
 
 const HOST = "127.0.0.1";
 const SECRET = "a secret of this test alone";
-const PATIENCE_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 
 interface Options {
   readonly secret?: string;
@@ -128,7 +128,7 @@ async function linked(one: Options = {}, other: Options = {}): Promise<[Linked, 
 }
 
 async function until(what: string, isTrue: () => boolean): Promise<void> {
-  const end = Date.now() + PATIENCE_MS;
+  const end = Date.now() + TIMEOUT_MS;
   while (!isTrue()) {
     if (Date.now() > end) throw new Error(`in vain: ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 5));
@@ -191,7 +191,7 @@ test.each([
     expect(node.warnings).toEqual([]);
   }
   await until("a round trip", () => one.session(1).rttMs !== undefined);
-  expect(Math.abs(one.session(1).clockOffsetMs)).toBeLessThan(PATIENCE_MS);
+  expect(Math.abs(one.session(1).clockOffsetMs)).toBeLessThan(TIMEOUT_MS);
 });
 
 test("requests are answered over TCP", async () => {
@@ -203,7 +203,7 @@ test("requests are answered over TCP", async () => {
   );
   const bodies = Array.from({ length: 50 }, (_, i) => Uint8Array.of(i, 1, 2));
   const answers = await Promise.all(
-    bodies.map((body) => one.requests.request(one.session(1), 1, body, PATIENCE_MS)),
+    bodies.map((body) => one.requests.request(one.session(1), 1, body, TIMEOUT_MS)),
   );
   expect(answers).toEqual(bodies.map((body) => body.slice().reverse()));
 });

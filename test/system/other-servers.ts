@@ -5,7 +5,7 @@ import { onTestFinished, type TestContext } from "vitest";
 import { freePorts } from "./cluster-harness.ts";
 import { requireProgram } from "./programs.ts";
 
-const PATIENCE_MS = 20_000;
+const TIMEOUT_MS = 20_000;
 
 /** Starts memcached; it ends with the test. `more`: flags beside where it listens. */
 export async function startMemcached(
@@ -33,7 +33,7 @@ export async function started(child: ChildProcess, port: number): Promise<void> 
     child.kill("SIGKILL");
     await ended;
   });
-  const deadline = Date.now() + PATIENCE_MS;
+  const deadline = Date.now() + TIMEOUT_MS;
   while (!(await isReachable(port))) {
     if (child.exitCode !== null || Date.now() > deadline) {
       throw new Error("the server did not start");

@@ -219,10 +219,10 @@ describe("a node", () => {
     await until(async () =>
       (await page()).includes("ringlet_entropy_last_cycle_ranges_repaired 1"),
     );
-    const figures = await page();
-    expect(figures).toContain("ringlet_entropy_last_cycle_peers_attempted 2");
-    expect(figures).toContain("ringlet_entropy_last_cycle_peers_exchanged 1");
-    expect(figures).toMatch(/ringlet_entropy_streams_total\{outcome="sent"\} [1-9]/);
+    const counters = await page();
+    expect(counters).toContain("ringlet_entropy_last_cycle_peers_attempted 2");
+    expect(counters).toContain("ringlet_entropy_last_cycle_peers_exchanged 1");
+    expect(counters).toMatch(/ringlet_entropy_streams_total\{outcome="sent"\} [1-9]/);
   });
 
   it("sends what the format says to a receiver that others wrote, which says nothing", async () => {

@@ -3,7 +3,7 @@ export async function until(
   holds: () => boolean | Promise<boolean>,
   complaint: () => string = () => "it did not come to that",
 ): Promise<void> {
-  const deadline = Date.now() + PATIENCE_MS;
+  const deadline = Date.now() + TIMEOUT_MS;
   while (!(await holds())) {
     if (Date.now() > deadline) throw new Error(complaint());
     await new Promise((resolve) => setTimeout(resolve, 20));
@@ -11,4 +11,4 @@ export async function until(
 }
 
 /** How long a test waits for what must come. */
-const PATIENCE_MS = 30_000;
+const TIMEOUT_MS = 30_000;

@@ -18,7 +18,7 @@ import { expect, it, onTestFinished } from "vitest";
 const TOOLS = fileURLToPath(new URL("../../tools", import.meta.url));
 const PACKAGE = { name: "checkout", version: "1.0.0" };
 /** How long npm may take, should it be run. */
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 /** A checkout whose node_modules is a link to a folder that holds one package, of which npm has no record. */
 function linkedCheckout(
@@ -41,7 +41,7 @@ function linkedCheckout(
 }
 
 function setUp(checkout: string) {
-  const options = { cwd: checkout, encoding: "utf8", timeout: PATIENCE_MS } as const;
+  const options = { cwd: checkout, encoding: "utf8", timeout: TIMEOUT_MS } as const;
   return spawnSync(process.execPath, ["tools/setup.mjs"], options);
 }
 

@@ -14,7 +14,7 @@ import { frameBytes, putHeld, putWrite, writeBytes } from "../ring/links/record-
 import { now } from "../clock";
 import { RING } from "../features";
 import { FLAG_OBJECT, FLAG_TOMBSTONE, recordDatabase, recordExpiry, recordFlags, recordKeyLength, recordNode } from "../records/record";
-import { close, elementsInit, isAside, markWhole, tellCollection } from "./elements";
+import { close, elementsInit, isStaging, markWhole, tellCollection } from "./elements";
 import { forgetFrames, frames, framesLength, hasGap, regionClose, regionInit, regionOpen, takeFrame, takeLost } from "./region";
 import { ceilingInit, ceilingWritten, ENTRY_HEADER_BYTES, entrySeal, needsCeiling } from "./entry";
 
@@ -122,7 +122,7 @@ function tellPending(): void {
 }
 
 function tell(record: u32): void {
-  if (isAside(record)) {
+  if (isStaging(record)) {
     elementsInit();
     return;
   }

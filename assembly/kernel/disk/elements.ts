@@ -49,8 +49,8 @@ export function elementsInit(): void {
   isBroken = false;
 }
 
-/** Whether a record is nobody's business yet: see ASIDE in table.ts. */
-export function isAside(record: u32): bool {
+/** Whether a record is nobody's business yet: see STAGING in table.ts. */
+export function isStaging(record: u32): bool {
   return !RING && (recordFlags(record) & FLAG_TOMBSTONE) != 0;
 }
 
@@ -85,7 +85,7 @@ export function tellRun(record: u32, from: u64, to: u64, leaf: u32, end: u32, in
 
 /** Whether what has changed is to be told by element. Begins the frame. */
 function begin(record: u32): bool {
-  if (isWhole || isBroken || isAside(record)) return false;
+  if (isWhole || isBroken || isStaging(record)) return false;
   if (openAt != NONE) return true;
   const bytes = writeBytes(recordKeyLength(record), HEAD_BYTES);
   const at = takeFrame(bytes);

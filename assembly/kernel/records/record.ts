@@ -37,7 +37,7 @@ export const OBJECT_BODY_BYTES: u32 = 16;
 
 /** The value is an object of the host; its handle stands where the length would. */
 export const FLAG_OBJECT: u32 = 0x10;
-/** The entry is a tombstone: a deleted key with the stamp of the deletion. On a node that is alone: see ASIDE in table.ts. */
+/** The entry is a tombstone: a deleted key with the stamp of the deletion. On a node that is alone: see STAGING in table.ts. */
 export const FLAG_TOMBSTONE: u32 = 0x20;
 /** The value has been changed in place (OBJECT ENCODING answers "raw"). */
 export const FLAG_RAW: u32 = 0x40;

@@ -8,7 +8,7 @@ export const SELF_COORDINATING: u32 = 1;
 export const SELF_FENCED: u32 = 2;
 
 /** This node coordinates what concerns replicas that are Dynomite nodes alone, and leaves everything else to the host. */
-export const SELF_WITH_VERSION1: u32 = 4;
+export const SELF_WITH_DNODE: u32 = 4;
 
 /** Instead of a stamp: what the others would tell is not known yet. */
 export const NOT_TOLD: u64 = u64.MAX_VALUE;
@@ -91,7 +91,7 @@ export function ringSetLimits(timeoutMs: u32, aheadMs: u32, pending: u32, linkPe
 }
 
 /** Sets how long a read waits for one replica, in ms. */
-export function ringSetPatience(milliseconds: f64): void {
+export function ringSetRetryDelay(milliseconds: f64): void {
   patience = <u32>(milliseconds * 64);
 }
 

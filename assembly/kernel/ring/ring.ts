@@ -7,7 +7,7 @@ import { copyInit } from "./replica/copy";
 import { foreignInit } from "./replica/foreign";
 import { deadlinesInit } from "./waiting/deadlines";
 import { eventsInit } from "./waiting/events";
-import { figureOf } from "./figures";
+import { counterOf } from "./counters";
 import { followInit } from "./waiting/superseded-writes";
 import { hintsInit } from "./links/hints";
 import { latencyInit } from "./latency";
@@ -15,7 +15,7 @@ import { routeInit, routeInstall } from "./coordinate/route";
 import { slotsCapacity, slotsInit, slotsPending, slotsReady } from "./waiting/slot";
 import { streamsInit } from "./waiting/streams";
 import { targetsInit } from "./links/targets";
-import { version1Init } from "./dynomite/version1-links";
+import { dnodeInit } from "./dynomite/dnode-links";
 
 /** Pages for the next tables, 0 for none, and how many. */
 let reserved: u32 = 0;
@@ -27,7 +27,7 @@ export function ringInit(): void {
   reservedPages = 0;
   routeInit();
   targetsInit();
-  version1Init();
+  dnodeInit();
   blocksInit();
   streamsInit();
   slotsInit();
@@ -58,15 +58,15 @@ export function ringInstall(address: u32): bool {
   routeInstall(address, isReserved ? reservedPages : 0);
   if (isReserved) reserved = 0;
   targetsInit();
-  version1Init();
+  dnodeInit();
   return true;
 }
 
 /** First of the figures that are states, not counts. */
 const FIRST_STATE: u32 = 64;
 
-/** A figure by its number (RING_FIGURE in src/store/kernel/kernel-ring.ts). */
-export function ringFigure(index: u32): f64 {
+/** A figure by its number (RING_COUNTER in src/store/kernel/kernel-ring.ts). */
+export function ringCounter(index: u32): f64 {
   switch (index) {
     case FIRST_STATE:
       return <f64>slotsPending();
@@ -77,5 +77,5 @@ export function ringFigure(index: u32): f64 {
     case FIRST_STATE + 3:
       return <f64>blockPages;
   }
-  return index < FIRST_STATE ? figureOf(index) : NaN;
+  return index < FIRST_STATE ? counterOf(index) : NaN;
 }

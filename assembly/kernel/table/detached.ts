@@ -11,7 +11,7 @@ import { GONE, listingChanges } from "./listing";
 import { LISTS, observers } from "./observers";
 import { recordDatabase, recordNode, recordStamp } from "../records/record";
 import { isNewer } from "../ring/links/frames";
-import { ASIDE, DATABASES, DETACHED, slotHash, slotMarks, slotRecord, tableEntries, tableRemove, tableReplace, WATCHED } from "./table";
+import { STAGING, DATABASES, DETACHED, slotHash, slotMarks, slotRecord, tableEntries, tableRemove, tableReplace, WATCHED } from "./table";
 import { tableDrop, tableHandOver, tableInsert, tableReserve } from "./table-grow";
 import { SWEEP_SLOTS, tableSweep, tableSweepNext } from "./table-walk";
 
@@ -170,5 +170,5 @@ export function recordMoved(from: u32, to: u32): void {
     const index = indexAt(i);
     if (load<u32>(entryOf(index)) == database && tableReplace(index, from, to)) return;
   }
-  if (!tableReplace(WATCHED + database, from, to) && !RING) tableReplace(ASIDE, from, to);
+  if (!tableReplace(WATCHED + database, from, to) && !RING) tableReplace(STAGING, from, to);
 }

@@ -26,9 +26,9 @@ export const WATCHED: u32 = DATABASES + DETACHED;
  * Behind those, of a node that is alone, one for what nobody sees yet, or any more: what the host makes or tells in steps. The number is such that
  * records in it have FLAG_TOMBSTONE, which no other record there has.
  */
-export const ASIDE: u32 = WATCHED + DATABASES;
+export const STAGING: u32 = WATCHED + DATABASES;
 /** And one that is taken only while two databases change places. */
-export const SPARE: u32 = ASIDE + 1;
+export const SPARE: u32 = STAGING + 1;
 export const SLOT_BITS: u32 = 13;
 export const SLOTS: u32 = 1 << SLOT_BITS;
 export const SLOT_MASK: u32 = SLOTS - 1;

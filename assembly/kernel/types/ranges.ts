@@ -13,7 +13,7 @@ import { random } from "../random";
 import { keyHash } from "../records/key-hash";
 import { FLAG_OBJECT, recordValue } from "../records/record";
 import { entryWrite } from "../table/entries";
-import { ASIDE } from "../table/table";
+import { STAGING } from "../table/table";
 import { isLarge, kind, root, settle, size, tree } from "./collection";
 import { copyTree } from "./copy";
 import { forgetAll, forgetLater } from "./gone-members";
@@ -55,7 +55,7 @@ function noteTaken(gone: u32): void {
  * them from there. Of a set these are random ones. False: there is no memory.
  */
 export function collectionTakeOut(rank: u32, count: u32, key: u32, length: u32): bool {
-  const to = entryWrite(ASIDE, keyHash(key, length), key, length, ROOT_BYTES, FLAG_OBJECT, 0, 0);
+  const to = entryWrite(STAGING, keyHash(key, length), key, length, ROOT_BYTES, FLAG_OBJECT, 0, 0);
   if (to == 0) return false;
   const value = recordValue(to);
   memory.copy(value, root, TREE_AT);

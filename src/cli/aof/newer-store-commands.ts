@@ -6,7 +6,6 @@ import { type Call, type Command, CommandError } from "../../store/commands/comm
 import { readPlace } from "../../store/commands/geo/coordinates.ts";
 import { geosearchstore } from "../../store/commands/geo/geosearchstore.ts";
 import { type Place, placeOf } from "../../store/commands/geo/grid.ts";
-import { writing } from "../../store/commands/made-anew.ts";
 import { readInteger } from "../../store/commands/parse.ts";
 import {
   intersection,
@@ -17,6 +16,7 @@ import {
 } from "../../store/commands/sorted-set/operations.ts";
 import { zunionstore } from "../../store/commands/sorted-set/zunionstore.ts";
 import { combine, type Source } from "../../store/commands/sources.ts";
+import { writing } from "../../store/commands/store-result.ts";
 import { bytesOf, findString } from "../../store/commands/string-value.ts";
 import type { Member } from "../../store/elements.ts";
 import { KIND } from "../../store/kernel/kernel-types.ts";

@@ -9,7 +9,7 @@ import type { PlannedNode } from "./plan.ts";
 const CHILD = fileURLToPath(new URL("./child.js", import.meta.url));
 
 /** How long a node may take to end before it is killed, in ms: it answers first what it has received. */
-const END_PATIENCE_MS = 12_000;
+const END_TIMEOUT_MS = 12_000;
 
 export class DevNode {
   readonly plan: PlannedNode;
@@ -69,7 +69,7 @@ export class DevNode {
     if (child === undefined) return;
     const ended = new Promise((resolve) => child.once("close", resolve));
     child.kill("SIGTERM");
-    const timer = setTimeout(() => child.kill("SIGKILL"), END_PATIENCE_MS);
+    const timer = setTimeout(() => child.kill("SIGKILL"), END_TIMEOUT_MS);
     await ended;
     clearTimeout(timer);
   }

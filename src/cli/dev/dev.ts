@@ -22,7 +22,7 @@ import { findFreePorts } from "./ports.ts";
 import { repairDemo } from "./repair-demo.ts";
 
 /** How long the nodes may take to reach each other before the table is printed anyway, in ms. */
-const RING_PATIENCE_MS = 10_000;
+const RING_TIMEOUT_MS = 10_000;
 const RING_POLL_MS = 50;
 
 /** Runs the nodes; resolves to the exit code when all have ended: 1 where a demonstration has not shown what it should. Throws CannotStartError. */
@@ -75,7 +75,7 @@ async function startAll(nodes: readonly DevNode[], stop: StopRequest): Promise<v
 
 /** Resolves when every node answers requests, or has had the time to. */
 async function waitForRing(nodes: readonly DevNode[]): Promise<void> {
-  const deadline = performance.now() + RING_PATIENCE_MS;
+  const deadline = performance.now() + RING_TIMEOUT_MS;
   for (const { plan } of nodes) {
     while (performance.now() < deadline) {
       const stats = { host: DEV_HOST, port: plan.ports.stats };

@@ -20,7 +20,7 @@ const AWAY_MS = 3000;
 const DRAW_AWAY_MS = 1000;
 const DRAW_BACK_MS = 100;
 /** How long it may take until nothing is lacking, in ms. */
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const BAR_WIDTH = 30;
 
 export interface DemoParts {
@@ -100,7 +100,7 @@ class RepairDemo {
 
   async #drawUntilWhole(startedAt: number): Promise<void> {
     let isWhole = false;
-    while (!isWhole && performance.now() - startedAt < PATIENCE_MS) {
+    while (!isWhole && performance.now() - startedAt < TIMEOUT_MS) {
       const [there, here] = await Promise.all([keysOf(this.#first), keysOf(this.#last)]);
       this.#draw(there, here);
       // What is written meanwhile comes to one of them first.
@@ -117,7 +117,7 @@ class RepairDemo {
       );
       if (new Set(digests.map(textOf)).size === 1) return true;
       await wait(DRAW_BACK_MS);
-    } while (performance.now() - startedAt < PATIENCE_MS);
+    } while (performance.now() - startedAt < TIMEOUT_MS);
     return false;
   }
 

@@ -3,11 +3,11 @@
 import { LATENCY_BOUNDS_SECONDS } from "../../base/histogram.ts";
 import type { CatalogueRow } from "../../engine/catalogue.ts";
 import type { RingView } from "../../ring/report/view.ts";
-import type { Commander } from "../../server/commander.ts";
+import type { Dispatcher } from "../../server/dispatcher.ts";
 import type { Backend } from "../../store/backend/backend.ts";
 
 export interface EngineInfoSource {
-  readonly commander: Commander;
+  readonly dispatcher: Dispatcher;
   readonly ring: RingView | undefined;
   readonly backend: Backend | undefined;
   /** Clients that are connected, at all doors. */
@@ -24,10 +24,10 @@ const POOL = "dyn_o_mite";
 const MICROSECONDS = 1e6;
 
 export function engineInfo(source: EngineInfoSource): EngineInfo {
-  const { commander, ring, backend } = source;
-  const { facts, runtime, startedAt } = commander;
+  const { dispatcher, ring, backend } = source;
+  const { facts, runtime, startedAt } = dispatcher;
   const self = ring?.placement.topology.self;
-  const calls = countCalls(commander);
+  const calls = countCalls(dispatcher);
   return {
     service: "ringlet",
     source: facts.host ?? "",
@@ -56,7 +56,7 @@ interface Calls {
   readonly byFamily: Readonly<Record<string, number>>;
 }
 
-function countCalls({ table, statistics }: Commander): Calls {
+function countCalls({ table, statistics }: Dispatcher): Calls {
   let [reads, writes] = [0, 0];
   const byFamily: Record<string, number> = {};
   for (const row of table.rows()) {
@@ -106,9 +106,9 @@ function peers(ring: RingView): EngineInfo {
     }
   }
   return {
-    dnode_client_connections: ring.linkCounters.version1.open,
+    dnode_client_connections: ring.linkCounters.dnode.open,
     peer_connections: sum.open,
-    peer_timedout_requests: ring.figure("slotsExpired"),
+    peer_timedout_requests: ring.counter("slotsExpired"),
     peer_in_queue_bytes: sum.nearBytes,
     remote_peer_in_queue_bytes: sum.farBytes,
     peer_out_queue: sum.near,

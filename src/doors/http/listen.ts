@@ -11,24 +11,24 @@ import { TimeoutFactor } from "./timeout-factor.ts";
 export type ListenHttp = (handler: HttpHandler) => Promise<Listener>;
 
 /** How long a page waits for the server behind the node to say how it is, in ms: those who probe wait a second. */
-const SERVER_PATIENCE_MS = 500;
+const SERVER_TIMEOUT_MS = 500;
 
 /** Resolves to where it is. It answers until the node is closed, also while it drains. */
 export async function listenStats(served: ServedNode, listen: ListenHttp): Promise<Listener> {
-  const { node, commander, metrics, ring } = served;
+  const { node, dispatcher, metrics, ring } = served;
   const { settings, backend, groups, log, map } = node;
   const listener = await listen(
     statsHandler({
       isDraining: () => served.isDraining,
       info: () => ({
-        ...engineInfo({ commander, ring, clientCount: served.clientCount, backend }),
-        ...infoSnapshot(commander),
+        ...engineInfo({ dispatcher, ring, clientCount: served.clientCount, backend }),
+        ...infoSnapshot(dispatcher),
       }),
       links: node.ring?.hub,
-      state: commander.state,
-      strict: commander.strict?.group,
-      strictView: () => commander.strict?.describe(commander),
-      askServer: async () => node.behind?.askTrouble(SERVER_PATIENCE_MS),
+      state: dispatcher.state,
+      strict: dispatcher.strict?.group,
+      strictView: () => dispatcher.strict?.describe(dispatcher),
+      askServer: async () => node.behind?.askTrouble(SERVER_TIMEOUT_MS),
       timeoutFactor: new TimeoutFactor(settings),
       ...{ metrics, settings, ring, groups, backend, log },
       ...{ map: map.shared, gossip: map },

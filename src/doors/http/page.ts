@@ -33,7 +33,7 @@ export interface StatsSource {
   readonly links?: Pick<LinkHub, "hold" | "release" | "reset"> | undefined;
   readonly groups?: Pick<Groups, "all"> | undefined;
   /** Who agrees on strict databases; undefined: there are none. */
-  readonly strict?: Pick<StrictGroup, "isReady" | "hindrance"> | undefined;
+  readonly strict?: Pick<StrictGroup, "isReady" | "unavailableReason"> | undefined;
   /** The same for people; undefined: there are none. */
   readonly strictView?: (() => DescribedGroup | undefined) | undefined;
   /** The server that keeps the data; undefined: the node does. */

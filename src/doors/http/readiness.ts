@@ -61,7 +61,7 @@ function whyNotWithOthers(source: StatsSource): string | undefined {
     return "cut off: the node reaches a quorum of the replicas of no range, and requests at its levels fail";
   }
   if (source.strict?.isReady === false) {
-    return `strict databases: ${source.strict.hindrance ?? "the node copies their state"}`;
+    return `strict databases: ${source.strict.unavailableReason ?? "the node copies their state"}`;
   }
   const group = groupWithoutVote(source);
   return group === undefined

@@ -11,8 +11,8 @@ import { OutOfMemory } from "../../store/embedded-store.ts";
 import type { ItemOperation, ItemOutcome, StoreMode } from "../../store/items.ts";
 import { KernelTrap, TRAP_REPLY } from "../../store/kernel/trap-guard.ts";
 import { factsOf } from "./command-facts.ts";
+import { copyOfRequest } from "./copies.ts";
 import { ItemError, type Items } from "./items.ts";
-import { keptRequest } from "./kept.ts";
 import { faultOf, replacedItem } from "./line-faults.ts";
 import { answerMeta, type MetaRequest, readMeta } from "./meta.ts";
 import type { ReplyBuffer } from "./reply-buffer.ts";
@@ -52,7 +52,7 @@ export class MemcachedCommands {
     const { does } = factsOf(request);
     const isHeld = mode !== undefined && does !== "nothing" && (mode === "all" || does !== "read");
     if (isHeld) {
-      const kept = keptRequest(request);
+      const kept = copyOfRequest(request);
       return over!.then(() => this.#answer(kept, client));
     }
     return this.#answer(request, client);

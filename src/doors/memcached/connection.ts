@@ -18,9 +18,9 @@ export interface MemcachedOwner extends ConnectionDoor<MemcachedConnection> {
   parse(bytes: Uint8Array): MemcachedRequests;
 }
 
-type Session = OpenConnection["session"];
+type ClientState = OpenConnection["session"];
 
-export class MemcachedConnection extends ClientConnection<Session> implements Requester {
+export class MemcachedConnection extends ClientConnection<ClientState> implements Requester {
   readonly replies: ReplyBuffer;
   readonly #door: MemcachedOwner;
   /** What has come and was not read yet, and how much of it there must be before it is worth looking at. */
@@ -41,7 +41,7 @@ export class MemcachedConnection extends ClientConnection<Session> implements Re
   /** The other side sends nothing more. */
   #ended = false;
 
-  constructor(door: MemcachedOwner, stream: ByteStream, facts: Session["facts"]) {
+  constructor(door: MemcachedOwner, stream: ByteStream, facts: ClientState["facts"]) {
     super(door, stream, { facts, noEvict: false }, "memcached client");
     this.#door = door;
     this.replies = new ReplyBuffer((bytes) => this.write(bytes));

@@ -5,7 +5,7 @@ import type { MemcachedFace, MemcachedRequests } from "../../codec/memcached.ts"
 import type { RespReplyFace } from "../../codec/resp-reply.ts";
 import type { RingletNode } from "../../node/node.ts";
 import { BackendStream } from "../../proxy/backend-stream.ts";
-import type { Commander } from "../../server/commander.ts";
+import type { Dispatcher } from "../../server/dispatcher.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { isLoopback, OpenConnections, refuseClient } from "../open-connections.ts";
 import type { RespDoorLimits } from "../resp/door.ts";
@@ -19,7 +19,7 @@ import { type Measured, MemcachedStatistics } from "./statistics.ts";
 /** What a door works with. */
 export interface MemcachedDoorParts {
   readonly node: RingletNode;
-  readonly commander: Commander;
+  readonly dispatcher: Dispatcher;
   readonly codec: Pick<MemcachedFace, "parseMemcachedRequests"> & Pick<RespReplyFace, "parseReply">;
   readonly limits: RespDoorLimits;
   /** The port that clients connect to. */
@@ -38,11 +38,11 @@ export class MemcachedDoor implements MemcachedOwner {
   #closedOutputBytes = 0;
 
   constructor(parts: MemcachedDoorParts) {
-    const { node, commander, codec, limits } = parts;
+    const { node, dispatcher, codec, limits } = parts;
     const { store, runtime, log } = node;
     this.#parts = parts;
     this.log = log;
-    const { ring } = commander;
+    const { ring } = dispatcher;
     this.#items = new Items(
       store,
       ring === undefined
@@ -56,12 +56,12 @@ export class MemcachedDoor implements MemcachedOwner {
             },
           },
       codec,
-      strictItems(commander),
+      strictItems(dispatcher),
     );
     const commandsOn = (items: Items) =>
       new MemcachedCommands({
         ...{ items, runtime, log, statistics: this.statistics, port: parts.port },
-        ...{ pause: commander.pause, state: commander.state },
+        ...{ pause: dispatcher.pause, state: dispatcher.state },
         measure: () => this.#measure(),
       });
     this.commands = commandsOn(this.#items);
@@ -103,10 +103,10 @@ export class MemcachedDoor implements MemcachedOwner {
 
   /** The client's stream as its connection sees it: with a server behind the node, without what passes to that. */
   #serve(stream: ByteStream): ByteStream {
-    const { node, commander, limits } = this.#parts;
+    const { node, dispatcher, limits } = this.#parts;
     const { behind, runtime, store } = node;
     if (behind === undefined || behind.memcached !== undefined) return stream;
-    const { state } = commander;
+    const { state } = dispatcher;
     const parts = { backend: behind.backend, state, maxValueBytes: () => store.maxBulkBytes };
     return new BackendStream({
       ...{ stream, limits },
@@ -183,24 +183,24 @@ export class MemcachedDoor implements MemcachedOwner {
   }
 
   #measure(): Measured {
-    const { node, commander } = this.#parts;
+    const { node, dispatcher } = this.#parts;
     let [inputBytes, outputBytes] = [this.#closedInputBytes, this.#closedOutputBytes];
     for (const connection of this.#open.all) {
       inputBytes += connection.inputBytes;
       outputBytes += connection.outputBytes;
     }
     return {
-      ...{ store: commander.strict?.storeOf(0) ?? node.store },
-      ...{ settings: node.settings, facts: commander.facts },
+      ...{ store: dispatcher.strict?.storeOf(0) ?? node.store },
+      ...{ settings: node.settings, facts: dispatcher.facts },
       ...{ connections: this.#open.all.size, items: this.#items.count },
       ...{ inputBytes, outputBytes },
-      upSeconds: (node.runtime.monotonic() - commander.startedAt) / 1000,
+      upSeconds: (node.runtime.monotonic() - dispatcher.startedAt) / 1000,
     };
   }
 }
 
 /** Undefined: the database of memcached clients is not strict. */
-function strictItems({ strict }: Commander): StrictItems | undefined {
+function strictItems({ strict }: Dispatcher): StrictItems | undefined {
   if (strict?.covers(0) !== true) return undefined;
   const client = { database: 0, protocol: 3, noTouch: false, reads: "newest" } as const;
   return {

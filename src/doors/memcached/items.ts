@@ -5,7 +5,7 @@ import { RingletError } from "../../base/errors.ts";
 import type { RespReplyFace } from "../../codec/resp-reply.ts";
 import type { RingPort } from "../../ring/ring-api.ts";
 import type { RingCommands } from "../../ring/ring-commands.ts";
-import type { SessionLevels } from "../../server/session.ts";
+import type { SessionLevels } from "../../server/client-state.ts";
 import {
   encodeOperation,
   ITEM_COMMANDS,

@@ -16,7 +16,7 @@ export async function listenMemcached(
   listen: Listen,
   codec: MemcachedDoorParts["codec"],
 ): Promise<Listener> {
-  const { node, commander, limits, metrics, keepsInMemcached: isRelayed } = served;
+  const { node, dispatcher, limits, metrics, keepsInMemcached: isRelayed } = served;
   if (node.backend?.options.kind === "redis") {
     throw new RingletError(
       "MEMCACHED_NEEDS_EMBEDDED_STORE",
@@ -25,7 +25,7 @@ export async function listenMemcached(
   }
   holdPasswordRule(node.settings, isRelayed ? "data_store: 1" : "--memcached-listen");
   let port = 0;
-  const door = new MemcachedDoor({ node, commander, codec, limits, port: () => port });
+  const door = new MemcachedDoor({ node, dispatcher, codec, limits, port: () => port });
   served.addDoor(door);
   addMemcachedMetrics(metrics, door, isRelayed);
   const listener = await listen(

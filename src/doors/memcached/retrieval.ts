@@ -1,8 +1,8 @@
 // get, gets, gat and gats: many keys in one request, some of which other nodes have.
 
 import type { ItemOperation, ItemOutcome } from "../../store/items.ts";
+import { copyOfOutcome } from "./copies.ts";
 import type { Items } from "./items.ts";
-import { keptOutcome } from "./kept.ts";
 import type { Ran, Requester } from "./requester.ts";
 import type { MemcachedStatistics } from "./statistics.ts";
 
@@ -52,7 +52,7 @@ export class Retrieval {
     const asked: (ItemOutcome | Promise<ItemOutcome>)[] = [first];
     for (const key of keys.slice(1, KEYS_AT_ONCE)) {
       const outcome = this.#items.run(key, operation, cas);
-      asked.push(outcome instanceof Promise ? outcome : keptOutcome(outcome));
+      asked.push(outcome instanceof Promise ? outcome : copyOfOutcome(outcome));
     }
     try {
       for (const [i, outcome] of (await Promise.all(asked)).entries()) {

@@ -30,7 +30,7 @@ export interface Measured {
   readonly upSeconds: number;
 }
 
-type Figure = readonly [name: string, value: string | number];
+type Counter = readonly [name: string, value: string | number];
 
 export class MemcachedStatistics {
   readonly #counts = new Map<CounterName, number>(COUNTERS.map((name) => [name, 0]));
@@ -52,10 +52,10 @@ export class MemcachedStatistics {
   }
 
   /** "stats" without a word behind it. */
-  general(measured: Measured): Figure[] {
+  general(measured: Measured): Counter[] {
     const { store, settings, facts, upSeconds } = measured;
     const cpu = facts.cpuSeconds();
-    const count = (name: CounterName): Figure => [
+    const count = (name: CounterName): Counter => [
       name,
       this.#counts.get(name)! - this.#before.get(name)!,
     ];
@@ -84,11 +84,11 @@ export class MemcachedStatistics {
       ["accepting_conns", 1],
       ["listen_disabled_num", 0],
       ["threads", 1],
-      ["bytes", store.figure("usedBytes")],
+      ["bytes", store.counter("usedBytes")],
       ["curr_items", measured.items],
       count("total_items"),
-      ["evictions", store.figure("evicted")],
-      ["reclaimed", store.figure("expired")],
+      ["evictions", store.counter("evicted")],
+      ["reclaimed", store.counter("expired")],
     ];
   }
 }
@@ -105,13 +105,13 @@ export function statisticsLines(
   tokens: readonly string[],
   { statistics, measure, port }: StatisticsParts,
 ): string[] {
-  let figures: readonly Figure[] = [];
+  let counters: readonly Counter[] = [];
   switch (tokens[0]) {
     case undefined:
-      figures = statistics.general(measure());
+      counters = statistics.general(measure());
       break;
     case "settings":
-      figures = settingsFigures(measure().settings, port());
+      counters = settingsCounters(measure().settings, port());
       break;
     case "reset":
       statistics.reset();
@@ -125,7 +125,7 @@ export function statisticsLines(
     default:
       return ["ERROR"];
   }
-  return [...figures.map(([name, value]) => `STAT ${name} ${value}`), "END"];
+  return [...counters.map(([name, value]) => `STAT ${name} ${value}`), "END"];
 }
 
 export interface StatisticsParts {
@@ -135,7 +135,7 @@ export interface StatisticsParts {
 }
 
 /** "stats settings", by memcached's names. */
-function settingsFigures(settings: Settings, port: number): Figure[] {
+function settingsCounters(settings: Settings, port: number): Counter[] {
   const policy = settings.get("maxMemoryPolicy");
   return [
     ["maxbytes", settings.get("maxMemoryBytes") || settings.get("ceilingBytes")],

@@ -7,13 +7,13 @@ import type { ChangeStreams } from "../../store/changes/streams.ts";
 export function addChangeMetrics(
   metrics: MetricRegistry,
   streams: ChangeStreams,
-  { figures }: ChangePushes,
+  { counters }: ChangePushes,
 ): void {
   metrics.add({
     name: "ringlet_changes_followers",
     type: "gauge",
     help: "Clients that follow changes of keys.",
-    read: () => figures.followers,
+    read: () => counters.followers,
   });
   metrics.add({
     name: "ringlet_changes_held_bytes",
@@ -26,12 +26,12 @@ export function addChangeMetrics(
     name: "ringlet_changes_pushed",
     type: "counter",
     help: "Changes sent to clients.",
-    read: () => figures.pushed,
+    read: () => counters.pushed,
   });
   metrics.add({
     name: "ringlet_changes_resyncs",
     type: "counter",
     help: "How often a follower had to read its keys again, because the node had dropped changes that it needed.",
-    read: () => figures.resyncs,
+    read: () => counters.resyncs,
   });
 }

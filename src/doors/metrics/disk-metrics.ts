@@ -1,15 +1,15 @@
 // The metrics of a node that keeps its data on a disk.
 
 import type { MetricRegistry } from "../../base/metrics.ts";
-import type { KeptTable } from "../../store/disk/kept-table.ts";
+import type { PersistedTable } from "../../store/disk/persisted-table.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 
 export function addDiskMetrics(
   metrics: MetricRegistry,
-  kept: KeptTable,
+  persisted: PersistedTable,
   store: EmbeddedStore,
 ): void {
-  const { figures } = kept;
+  const { counters } = persisted;
   metrics.add({
     name: "ringlet_disk_refusing",
     type: "gauge",
@@ -21,32 +21,32 @@ export function addDiskMetrics(
     type: "gauge",
     unit: "bytes",
     help: "Bytes of the data files. The node reads all of them when it starts.",
-    read: () => kept.keptBytes,
+    read: () => persisted.keptBytes,
   });
   metrics.add({
     name: "ringlet_disk_unsynced_bytes",
     type: "gauge",
     unit: "bytes",
     help: "Bytes of changes that are not synced yet. A loss of power would lose them.",
-    read: () => kept.unsyncedBytes,
+    read: () => persisted.unsyncedBytes,
   });
   metrics.add({
     name: "ringlet_disk_written_bytes",
     type: "counter",
     unit: "bytes",
     help: "Bytes of changes that were written.",
-    read: () => figures.writtenBytes,
+    read: () => counters.writtenBytes,
   });
   metrics.add({
     name: "ringlet_disk_syncs",
     type: "counter",
     help: "How often changes were synced.",
-    read: () => figures.syncs,
+    read: () => counters.syncs,
   });
   metrics.add({
     name: "ringlet_disk_failures",
     type: "counter",
     help: "How often the disk failed to write or sync.",
-    read: () => figures.failures,
+    read: () => counters.failures,
   });
 }

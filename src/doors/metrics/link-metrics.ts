@@ -40,14 +40,14 @@ export function addLinkMetrics(metrics: MetricRegistry, ring: RingView): void {
   add(
     "frames_rejected",
     "Invalid frames. Each one closed its link.",
-    () => ring.linkCounters.framesRejected + ring.figure("brokenFrames"),
+    () => ring.linkCounters.framesRejected + ring.counter("brokenFrames"),
   );
   add(
     "decrypt_failures",
     "Frames that could not be decrypted. Each one closed its link.",
     () => ring.linkCounters.decryptFailures,
   );
-  addVersion1(metrics, ring);
+  addDnode(metrics, ring);
   metrics.add({
     name: "ringlet_link_bytes",
     type: "counter",
@@ -61,19 +61,19 @@ export function addLinkMetrics(metrics: MetricRegistry, ring: RingView): void {
 }
 
 /** Connections of framing version 1, which Dynomite nodes speak. */
-function addVersion1(metrics: MetricRegistry, ring: RingView): void {
+function addDnode(metrics: MetricRegistry, ring: RingView): void {
   const add = (name: string, help: string, read: (of: DnodeCounters) => number | Sample[]) =>
     metrics.add({
       name: `ringlet_version1_${name}`,
       type: "counter",
       help,
-      read: () => read(ring.linkCounters.version1),
+      read: () => read(ring.linkCounters.dnode),
     });
   metrics.add({
     name: "ringlet_version1_connections",
     type: "gauge",
     help: "Open connections of Dynomite peers; those that were silent for 2 s count, too.",
-    read: () => ring.linkCounters.version1.open,
+    read: () => ring.linkCounters.dnode.open,
   });
   add("requests", "Requests received from version 1 peers.", ({ requestsIn }) => requestsIn);
   add("answers", "Answers sent to version 1 peers.", ({ answersOut }) => answersOut);

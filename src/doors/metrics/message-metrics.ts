@@ -6,26 +6,26 @@ import type { Channels } from "../../server/messages/channels.ts";
 
 export function addMessageMetrics(
   metrics: MetricRegistry,
-  { figures }: Channels,
+  { counters }: Channels,
   links: MessageLinks | undefined,
 ): void {
   metrics.add({
     name: "ringlet_subscribers",
     type: "gauge",
     help: "Clients that have subscribed to channels or patterns.",
-    read: () => figures.subscribers,
+    read: () => counters.subscribers,
   });
   metrics.add({
     name: "ringlet_messages_published",
     type: "counter",
     help: "Messages that clients of this node have published.",
-    read: () => figures.published,
+    read: () => counters.published,
   });
   metrics.add({
     name: "ringlet_messages_delivered",
     type: "counter",
     help: "Messages sent to clients of this node. Each counts once for each client.",
-    read: () => figures.delivered,
+    read: () => counters.delivered,
   });
   if (links === undefined) return;
   metrics.add({

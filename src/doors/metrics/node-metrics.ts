@@ -3,7 +3,7 @@
 import { KERNEL_COMMANDS } from "../../base/generated/commands.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
 import { TICKET_OUTCOMES } from "../../server/access.ts";
-import type { Commander } from "../../server/commander.ts";
+import type { Dispatcher } from "../../server/dispatcher.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import type { RespDoor } from "../resp/door.ts";
 
@@ -12,10 +12,10 @@ const SEGMENT_BYTES = 1024 * 1024;
 
 export function addNodeMetrics(
   metrics: MetricRegistry,
-  commander: Commander,
+  dispatcher: Dispatcher,
   door: RespDoor,
 ): void {
-  const { access, store, clients, statistics, facts, runtime, strict } = commander;
+  const { access, store, clients, statistics, facts, runtime, strict } = dispatcher;
   const tableOf = (index: number) => (strict?.storeOf(index) ?? store).databases[index]!;
   const startedAt = runtime.now();
   metrics.add({
@@ -141,14 +141,14 @@ export function addNodeMetrics(
     help: "Keys that expire, by database.",
     read: () => perDatabase((database) => tableOf(database).volatileSize),
   });
-  for (const [name, figure, help] of [
+  for (const [name, counter, help] of [
     ["ringlet_keyspace_hits", "hits", "Look-ups of read commands that found a key."],
     ["ringlet_keyspace_misses", "misses", "Look-ups of read commands that found none."],
     ["ringlet_expired_keys", "expired", "Keys that expired."],
     ["ringlet_evicted_keys", "evicted", "Keys that the node evicted at the memory limit."],
     ["ringlet_moved_records", "moved", "Records that compaction has moved."],
   ] as const) {
-    metrics.add({ name, type: "counter", help, read: () => statistics.figure(figure) });
+    metrics.add({ name, type: "counter", help, read: () => statistics.counter(counter) });
   }
 
   metrics.add({
@@ -156,7 +156,7 @@ export function addNodeMetrics(
     type: "gauge",
     unit: "bytes",
     help: "What counts against maxmemory: live records, index, and values on the host.",
-    read: () => statistics.figure("usedBytes"),
+    read: () => statistics.counter("usedBytes"),
   });
   metrics.add({
     name: "ringlet_memory_limit_bytes",
@@ -170,14 +170,14 @@ export function addNodeMetrics(
     type: "gauge",
     unit: "bytes",
     help: "Segments of the arena, dead records and free tails included.",
-    read: () => statistics.figure("segments") * SEGMENT_BYTES,
+    read: () => statistics.counter("segments") * SEGMENT_BYTES,
   });
   metrics.add({
     name: "ringlet_memory_index_bytes",
     type: "gauge",
     unit: "bytes",
     help: "Pages of the index.",
-    read: () => statistics.figure("tablePages") * PAGE_BYTES,
+    read: () => statistics.counter("tablePages") * PAGE_BYTES,
   });
   metrics.add({
     name: "ringlet_process_resident_memory_bytes",

@@ -3,7 +3,7 @@
 import type { MetricRegistry, Sample } from "../../base/metrics.ts";
 import { FRAME, FRAME_FIRST_OF } from "../../link/frame.ts";
 import { MEMBER_STATES, type MemberView, type RingView } from "../../ring/report/view.ts";
-import type { RingFigure } from "../../store/kernel/kernel-ring.ts";
+import type { RingCounter } from "../../store/kernel/kernel-ring.ts";
 import { addLinkMetrics } from "./link-metrics.ts";
 import { addRepairMetrics } from "./repair-metrics.ts";
 import { perPeer, samplesOf, seconds } from "./samples.ts";
@@ -165,7 +165,7 @@ function addMembers(metrics: MetricRegistry, ring: RingView): void {
 type LinkValue = (link: NonNullable<MemberView["link"]>) => number | undefined;
 
 /** Figures of the kernel that count one thing each. */
-const REQUEST_COUNTERS: readonly [name: string, figure: RingFigure, help: string][] = [
+const REQUEST_COUNTERS: readonly [name: string, counter: RingCounter, help: string][] = [
   ["requests", "slotsOpened", "Requests that waited for other members."],
   ["requests_failed", "slotsFailed", "Requests that could not get the answers they needed."],
   ["requests_expired", "slotsExpired", "Requests that failed because their time was over."],
@@ -211,8 +211,8 @@ const REQUEST_COUNTERS: readonly [name: string, figure: RingFigure, help: string
 ];
 
 function addRequests(metrics: MetricRegistry, ring: RingView): void {
-  for (const [name, figure, help] of REQUEST_COUNTERS) {
-    const read = () => ring.figure(figure);
+  for (const [name, counter, help] of REQUEST_COUNTERS) {
+    const read = () => ring.counter(counter);
     metrics.add({ name: `ringlet_ring_${name}`, type: "counter", help, read });
   }
   metrics.add({
@@ -220,31 +220,31 @@ function addRequests(metrics: MetricRegistry, ring: RingView): void {
     type: "counter",
     help: "Commands that the kernel can coordinate, by the part of the node that did.",
     read: () => [
-      { labels: { by: "kernel" }, value: ring.figure("commandsCoordinated") },
-      { labels: { by: "host" }, value: ring.figure("commandsLeft") },
+      { labels: { by: "kernel" }, value: ring.counter("commandsCoordinated") },
+      { labels: { by: "host" }, value: ring.counter("commandsLeft") },
     ],
   });
   metrics.add({
     name: "ringlet_ring_pending_requests",
     type: "gauge",
     help: "Requests that wait for other members.",
-    read: () => ring.figure("pendingSlots"),
+    read: () => ring.counter("pendingSlots"),
   });
   metrics.add({
     name: "ringlet_ring_reply_bytes",
     type: "gauge",
     unit: "bytes",
     help: "Bytes of replies that wait for other members.",
-    read: () => ring.figure("replyBytes"),
+    read: () => ring.counter("replyBytes"),
   });
   metrics.add({
     name: "ringlet_ring_peer_records",
     type: "counter",
     help: "Records from peers: applied, equal to the one here, or older (stale).",
     read: () => [
-      { labels: { outcome: "applied" }, value: ring.figure("appliedRecords") },
-      { labels: { outcome: "equal" }, value: ring.figure("equalRecords") },
-      { labels: { outcome: "stale" }, value: ring.figure("staleRecords") },
+      { labels: { outcome: "applied" }, value: ring.counter("appliedRecords") },
+      { labels: { outcome: "equal" }, value: ring.counter("equalRecords") },
+      { labels: { outcome: "stale" }, value: ring.counter("staleRecords") },
     ],
   });
   metrics.add({
@@ -252,10 +252,10 @@ function addRequests(metrics: MetricRegistry, ring: RingView): void {
     type: "counter",
     help: "Requests of peers that were refused: stamp too far ahead, no memory, not a replica, fenced.",
     read: () => [
-      { labels: { reason: "ahead" }, value: ring.figure("refusedAhead") },
-      { labels: { reason: "memory" }, value: ring.figure("refusedMemory") },
-      { labels: { reason: "not_a_replica" }, value: ring.figure("refusedForeign") },
-      { labels: { reason: "fenced" }, value: ring.figure("refusedFenced") },
+      { labels: { reason: "ahead" }, value: ring.counter("refusedAhead") },
+      { labels: { reason: "memory" }, value: ring.counter("refusedMemory") },
+      { labels: { reason: "not_a_replica" }, value: ring.counter("refusedForeign") },
+      { labels: { reason: "fenced" }, value: ring.counter("refusedFenced") },
     ],
   });
 }
@@ -264,10 +264,10 @@ function addRequests(metrics: MetricRegistry, ring: RingView): void {
 const KERNEL_FRAMES = Object.entries(FRAME).filter(([, type]) => type < FRAME_FIRST_OF.host);
 
 function addFrames(metrics: MetricRegistry, ring: RingView): void {
-  const frames = (direction: string, figure: RingFigure): Sample[] =>
+  const frames = (direction: string, counter: RingCounter): Sample[] =>
     KERNEL_FRAMES.map(([frame, type]) => ({
       labels: { direction, frame },
-      value: ring.figure(figure, type - FRAME_FIRST_OF.kernel),
+      value: ring.counter(counter, type - FRAME_FIRST_OF.kernel),
     }));
   metrics.add({
     name: "ringlet_ring_frames",
@@ -280,14 +280,14 @@ function addFrames(metrics: MetricRegistry, ring: RingView): void {
     type: "counter",
     help: "Acknowledgements of requests from peers (in) and to peers (out).",
     read: () => [
-      { labels: { direction: "in" }, value: ring.figure("acksReceived") },
-      { labels: { direction: "out" }, value: ring.figure("acksSent") },
+      { labels: { direction: "in" }, value: ring.counter("acksReceived") },
+      { labels: { direction: "out" }, value: ring.counter("acksSent") },
     ],
   });
   metrics.add({
     name: "ringlet_ring_host_frames",
     type: "counter",
     help: "Frames of peers that the kernel left to the host.",
-    read: () => ring.figure("hostFrames"),
+    read: () => ring.counter("hostFrames"),
   });
 }

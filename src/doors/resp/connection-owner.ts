@@ -1,8 +1,8 @@
 /** The door of a client's connection. */
 import type { RespWriter } from "../../codec/resp-writer.ts";
-import type { Outcome } from "../../engine/feeder.ts";
-import type { Session } from "../../server/session.ts";
-import type { DoorFeeder } from "../../server/strict-door.ts";
+import type { Outcome } from "../../engine/kernel-driver.ts";
+import type { ClientState } from "../../server/client-state.ts";
+import type { RequestDriver } from "../../server/strict-door.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { ConnectionDoor } from "../client-connection.ts";
 import type { Pace } from "../pace.ts";
@@ -11,12 +11,12 @@ import type { ReplyGate } from "./reply-gate.ts";
 
 /** What a connection needs of the door that it came in by. */
 export interface ConnectionOwner<Connection> extends ConnectionDoor<Connection>, InputOwner {
-  readonly feeder: DoorFeeder;
+  readonly driver: RequestDriver;
   /** Longest command in bytes. */
   readonly maxRequestBytes: number;
   /** Runs a command that the kernel hands over. */
-  readonly commander: {
-    execute(session: Session, args: Arguments, reply: RespWriter): Outcome;
+  readonly dispatcher: {
+    execute(session: ClientState, args: Arguments, reply: RespWriter): Outcome;
     mayReplyMuch(args: Arguments): boolean;
   };
   /** Where replies wait for other nodes, in a ring. */

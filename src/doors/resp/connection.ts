@@ -7,13 +7,13 @@ import type {
   LateWrite,
   Outcome,
   RestOfReply,
-} from "../../engine/feeder.ts";
-import { laterBytes } from "../../engine/feeder.ts";
+} from "../../engine/kernel-driver.ts";
+import { laterBytes } from "../../engine/kernel-driver.ts";
 import { hostOf } from "../../link/failure.ts";
+import type { ClientState } from "../../server/client-state.ts";
 import type { ClientHandle } from "../../server/clients.ts";
 import { ClientPushes } from "../../server/pushes/client-pushes.ts";
 import type { Pusher } from "../../server/pushes/pushes.ts";
-import type { Session } from "../../server/session.ts";
 import type { SessionClient } from "../../server/strict-door.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";
@@ -27,7 +27,7 @@ import { PendingInput, tail } from "./pending-input.ts";
 const TEXT = new TextEncoder();
 
 export class RespConnection
-  extends ClientConnection<Session>
+  extends ClientConnection<ClientState>
   implements SessionClient, ClientHandle
 {
   readonly kernelConnection: number;
@@ -47,7 +47,7 @@ export class RespConnection
   constructor(
     door: ConnectionOwner<RespConnection>,
     stream: ByteStream,
-    session: Session,
+    session: ClientState,
     hasPace: boolean,
   ) {
     super(door, stream, session, "client");
@@ -167,11 +167,11 @@ export class RespConnection
   }
 
   execute(args: Arguments, reply: RespWriter): Outcome {
-    return this.#door.commander.execute(this.session, args, reply);
+    return this.#door.dispatcher.execute(this.session, args, reply);
   }
 
   mayReplyMuch(args: Arguments): boolean {
-    return this.#door.commander.mayReplyMuch(args);
+    return this.#door.dispatcher.mayReplyMuch(args);
   }
 
   send(bytes: Uint8Array): void {
@@ -232,7 +232,7 @@ export class RespConnection
     const before = isPaced ? door.commandCount : 0;
     let outcome: FeedOutcome;
     try {
-      outcome = door.feeder.feed(this, parts, total);
+      outcome = door.driver.feed(this, parts, total);
     } catch (error) {
       this.#refuseForMemory(error);
       return;
@@ -295,7 +295,7 @@ export class RespConnection
     const pending = this.#pending;
     let wanted: number;
     try {
-      wanted = this.#door.feeder.scan(this, pending.unread());
+      wanted = this.#door.driver.scan(this, pending.unread());
     } catch (error) {
       this.#refuseForMemory(error);
       return false;

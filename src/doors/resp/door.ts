@@ -2,12 +2,12 @@
 
 import type { Logger } from "../../base/logger.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
-import { Feeder } from "../../engine/feeder.ts";
+import { KernelDriver } from "../../engine/kernel-driver.ts";
 import { hostOf } from "../../link/failure.ts";
 import type { RingletNode } from "../../node/node.ts";
-import type { Commander } from "../../server/commander.ts";
-import { Session } from "../../server/session.ts";
-import type { DoorFeeder } from "../../server/strict-door.ts";
+import { ClientState } from "../../server/client-state.ts";
+import type { Dispatcher } from "../../server/dispatcher.ts";
+import type { RequestDriver } from "../../server/strict-door.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { isLoopback, OpenConnections, type Refusal, refuseClient } from "../open-connections.ts";
 import { Pace, type PaceLimits } from "../pace.ts";
@@ -19,10 +19,10 @@ import type { ReplyGate } from "./reply-gate.ts";
 /** What a door works with. */
 export interface RespDoorParts {
   readonly node: RingletNode;
-  readonly commander: Commander;
+  readonly dispatcher: Dispatcher;
   readonly limits: RespDoorLimits;
   /** The stream of a client as its connection sees it: with a server behind the node, without what passes to that. */
-  readonly serve: (stream: ByteStream, session: Session) => ByteStream;
+  readonly serve: (stream: ByteStream, session: ClientState) => ByteStream;
 }
 
 /** The limits of a door; read at every use, so they may change while it is open. */
@@ -46,8 +46,8 @@ export interface RespDoorLimits extends PaceLimits {
 }
 
 export class RespDoor implements ConnectionOwner<RespConnection> {
-  readonly commander: Commander;
-  readonly feeder: DoorFeeder;
+  readonly dispatcher: Dispatcher;
+  readonly driver: RequestDriver;
   readonly gate: ReplyGate | undefined;
   readonly pace: Pace;
   readonly inputBlocks = new InputBlocks();
@@ -64,15 +64,15 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
   #nextId = 1;
 
   constructor(parts: RespDoorParts) {
-    this.commander = parts.commander;
+    this.dispatcher = parts.dispatcher;
     this.log = parts.node.log;
     this.#node = parts.node;
     this.#limits = parts.limits;
     this.#serve = parts.serve;
     const { ring } = parts.node;
     this.gate = ring?.replies;
-    const feeder = new Feeder(parts.node.store, ring);
-    this.feeder = parts.commander.strict?.inFrontOf(feeder) ?? feeder;
+    const driver = new KernelDriver(parts.node.store, ring);
+    this.driver = parts.dispatcher.strict?.inFrontOf(driver) ?? driver;
     ring?.replies.onRelease(this);
     this.#open = new OpenConnections(parts.limits, this.log);
     this.pace = new Pace(parts.limits, parts.node.runtime, this.log);
@@ -125,17 +125,17 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
       connectedAt: this.now(),
       probePeer: stream.probePeer,
     };
-    const session = new Session(
+    const session = new ClientState(
       this.#node.store,
       kernelConnection,
       facts,
-      isTrusted || this.commander.access.isOpen,
+      isTrusted || this.dispatcher.access.isOpen,
     );
     const served = this.#serve(stream, session);
     const connection = new RespConnection(this, served, session, !isTrusted);
     this.#open.add(connection);
     this.#byAddress.set(kernelConnection, connection);
-    this.commander.clients.add(connection);
+    this.dispatcher.clients.add(connection);
     served.start(connection);
     connection.keepPace();
   }
@@ -146,7 +146,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
   }
 
   #reject(stream: ByteStream | undefined, { text, why }: Refusal): void {
-    this.commander.clients.rejected++;
+    this.dispatcher.clients.rejected++;
     if (stream !== undefined) refuseClient(stream, { text: `-${text}\r\n`, why });
   }
 
@@ -160,7 +160,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     }
     if (
       this.#limits.protectedMode &&
-      this.commander.access.isOpen &&
+      this.dispatcher.access.isOpen &&
       !isLoopback(stream.remoteAddress)
     ) {
       return { text: PROTECTED, why: "denied" };
@@ -197,7 +197,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
   }
 
   get commandCount(): number {
-    return this.commander.statistics.kernelCommands + this.feeder.hostCommands;
+    return this.dispatcher.statistics.kernelCommands + this.driver.hostCommands;
   }
 
   noteSlowed(connection: RespConnection): void {
@@ -218,7 +218,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
   }
 
   giveUpWait({ session }: RespConnection): boolean {
-    return this.commander.clients.giveUp(session.facts.id);
+    return this.dispatcher.clients.giveUp(session.facts.id);
   }
 
   writeLate(connection: RespConnection, write: (reply: RespWriter) => void): void {
@@ -260,7 +260,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
   closed(connection: RespConnection): void {
     this.#byAddress.delete(connection.kernelConnection);
     this.#slowed.delete(connection);
-    this.commander.clients.remove(connection);
+    this.dispatcher.clients.remove(connection);
     this.#node.store.kernel.connectionClose(connection.kernelConnection);
     this.#node.ring?.replies.forget(connection.kernelConnection);
     this.#open.remove(connection);
@@ -272,7 +272,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
       isSlowed ||
       isListener ||
       isPushedTo ||
-      this.commander.clients.isWaiting(session.facts.id)
+      this.dispatcher.clients.isWaiting(session.facts.id)
     );
   }
 }

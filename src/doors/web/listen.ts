@@ -16,12 +16,12 @@ export async function listenWeb(
   codec: ClientCodec,
 ): Promise<Listener> {
   served.requireRedis();
-  const { node, commander, metrics, requestLimits: limits } = served;
+  const { node, dispatcher, metrics, requestLimits: limits } = served;
   const { settings, log, runtime } = node;
   const door = new WebDoor({
     ...{ settings, log, runtime, codec, limits },
     accept: (stream) => served.accept(stream),
-    isOpen: () => commander.access.isOpen,
+    isOpen: () => dispatcher.access.isOpen,
   });
   addWebMetrics(metrics, door);
   const listener = await listen(door);

@@ -13,7 +13,7 @@ import type { MessageRate } from "./message-rate.ts";
 import { DnodeOutbound, type DnodeOutboundOptions } from "./outbound.ts";
 
 /** The way to a version 1 peer, while it is open. */
-export interface Version1Session {
+export interface DnodeSession {
   /** Link number: index of the member in the topology. */
   readonly link: number;
   readonly isOpen: boolean;
@@ -75,15 +75,15 @@ interface Held extends Waiting {
 }
 
 /** How much longer than its deadline Dynomite waits for an answer before it closes the connection, in ms. */
-const PATIENCE_NEAR_MS = 200;
-const PATIENCE_FAR_MS = 5000;
-const PATIENCE_WRITES_MS = 20_000;
+const NEAR_TIMEOUT_MS = 200;
+const FAR_TIMEOUT_MS = 5000;
+const WRITES_TIMEOUT_MS = 20_000;
 /** How long what is held back waits at least, in ms. */
 const RELEASE_MS = 5;
 /** How often is looked for answers that are late, in ms. */
 const LATE_CHECK_MS = 100;
 
-export class DialledConnection implements StreamHandler, Version1Session {
+export class DialledConnection implements StreamHandler, DnodeSession {
   readonly link: number;
   readonly #options: DialledConnectionOptions;
   readonly #outbound: DnodeOutbound;
@@ -184,7 +184,7 @@ export class DialledConnection implements StreamHandler, Version1Session {
 
   sendBulk(frames: Uint8Array, count: number, deadlineMs: number): void {
     if (!this.#isOpen) return;
-    this.#outbound.requested(count, deadlineMs + PATIENCE_NEAR_MS);
+    this.#outbound.requested(count, deadlineMs + NEAR_TIMEOUT_MS);
     this.#options.stream.write(this.#sendsRouted ? this.#routed(frames) : frames);
     this.#closeOverflowing();
   }
@@ -199,9 +199,9 @@ export class DialledConnection implements StreamHandler, Version1Session {
 
   #send({ payload, isForwarded, writes, ...waiting }: Held): void {
     const { sameDc, stream } = this.#options;
-    const patience =
-      (sameDc ? PATIENCE_NEAR_MS : PATIENCE_FAR_MS) + (writes ? PATIENCE_WRITES_MS : 0);
-    const closeAtMs = waiting.deadlineMs + patience;
+    const timeoutFactor =
+      (sameDc ? NEAR_TIMEOUT_MS : FAR_TIMEOUT_MS) + (writes ? WRITES_TIMEOUT_MS : 0);
+    const closeAtMs = waiting.deadlineMs + timeoutFactor;
     const { id, send } = this.#outbound.request(
       payload,
       closeAtMs,

@@ -4,14 +4,14 @@ import type { Runtime } from "../../base/runtime.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import type { LinkLimits } from "../limits.ts";
 import type { DnodeCounters } from "./counters.ts";
-import { DialledConnection, type Version1Session } from "./dialled-connection.ts";
+import { DialledConnection, type DnodeSession } from "./dialled-connection.ts";
 import type { DnodeCodec } from "./frame-reader.ts";
 import { DNODE_LIMITS } from "./limits.ts";
 import { MessageRate } from "./message-rate.ts";
 import type { DialledKey } from "./payload-cipher.ts";
 
 /** What becomes of peers that speak no more than version 1. */
-export interface Version1Peers {
+export interface DnodePeers {
   /** What encrypts a connection to a member, if anything does; undefined: it must not be spoken to in version 1. */
   means(link: number): { readonly key: DialledKey | undefined } | undefined;
   /** Whether a member is in this node's datacenter. */
@@ -20,15 +20,15 @@ export interface Version1Peers {
   readonly farMessagesPerSecond: number;
   /** Why a member must not speak version 1, as a sentence; undefined: it may. */
   refusal(link: number): string | undefined;
-  opened(session: Version1Session): void;
-  closed(session: Version1Session, reason: string): void;
+  opened(session: DnodeSession): void;
+  closed(session: DnodeSession, reason: string): void;
 }
 
 export interface DialledConnectionsOptions {
   readonly runtime: Runtime;
   readonly codec: DnodeCodec;
   readonly log: Logger;
-  readonly peers: Version1Peers;
+  readonly peers: DnodePeers;
 }
 
 /** How a connection ended. */

@@ -9,7 +9,7 @@ import {
   DialledConnections,
   type DialledConnectionsOptions,
   type DialledEnd,
-  type Version1Peers,
+  type DnodePeers,
 } from "./dialled-connections.ts";
 import { LATE_OPENING } from "./inbound.ts";
 import { ServedConnections, type ServedConnectionsOptions } from "./served-connections.ts";
@@ -27,8 +27,8 @@ export interface HubOfConnections {
 
 /** As LinkHubOptions says. */
 export interface HubConnectionsOptions extends Omit<DialledConnectionsOptions, "peers"> {
-  readonly version1?: ServedConnectionsOptions | undefined;
-  readonly version1Peers?: Version1Peers | undefined;
+  readonly dnode?: ServedConnectionsOptions | undefined;
+  readonly dnodePeers?: DnodePeers | undefined;
 }
 
 export type MakeHubConnections = (
@@ -42,10 +42,10 @@ export class HubConnections {
   readonly #dialled: DialledConnections | undefined;
 
   constructor(options: HubConnectionsOptions, hub: HubOfConnections) {
-    const { runtime, codec, log, version1, version1Peers: peers } = options;
-    const counters = hub.counters.version1;
+    const { runtime, codec, log, dnode, dnodePeers: peers } = options;
+    const counters = hub.counters.dnode;
     this.#hub = hub;
-    this.#served = version1 && new ServedConnections(version1, counters);
+    this.#served = dnode && new ServedConnections(dnode, counters);
     this.#dialled =
       peers && new DialledConnections({ runtime, codec, log, peers }, hub.limits, counters);
   }
@@ -70,7 +70,7 @@ export class HubConnections {
   dial(stream: ByteStream, peer: KnownPeer): StreamHandler | undefined {
     // A session that has opened meanwhile is proof enough that the peer speaks version 2.
     if (this.#hub.isClosed() || peer.session !== undefined) return undefined;
-    const version1 = this.#dialled?.take(peer.link, stream, {
+    const dnode = this.#dialled?.take(peer.link, stream, {
       proven: () => {
         peer.isDialling = false;
         peer.failure = undefined;
@@ -79,12 +79,12 @@ export class HubConnections {
       },
       ended: (end) => this.#ended(peer, end, stream.remoteAddress),
     });
-    peer.version1 = version1;
-    return version1;
+    peer.dnode = dnode;
+    return dnode;
   }
 
   #ended(peer: KnownPeer, end: DialledEnd, remoteAddress: string): void {
-    peer.version1 = undefined;
+    peer.dnode = undefined;
     peer.isDialling = false;
     if (this.#hub.isClosed() || peer.session !== undefined) return;
     if (end.kind === "lost") {
@@ -92,7 +92,7 @@ export class HubConnections {
       this.#hub.dialLater(peer);
       return;
     }
-    const kind = end.kind === "unproven" && !end.isHeard ? "silent" : "version1";
+    const kind = end.kind === "unproven" && !end.isHeard ? "silent" : "dnode";
     countFailure(this.#hub.counters, { kind });
     const words = describeFailure({ kind }, remoteAddress, true);
     this.#hub.failed(peer, end.kind === "refused" ? end : words);

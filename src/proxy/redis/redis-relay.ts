@@ -3,7 +3,7 @@
 import { addBackendMetrics, addRingServerMetrics } from "../../doors/metrics/backend-metrics.ts";
 import type { RespDoorParts } from "../../doors/resp/door.ts";
 import type { BehindParts } from "../../doors/served-node.ts";
-import type { ServerBehind } from "../../node/server-behind.ts";
+import type { ServerBehind } from "../../node/backend.ts";
 import type { Release } from "../../server/clients.ts";
 import { BackendStream } from "../backend-stream.ts";
 import { RING_NAMED_COMMANDS } from "../ring/ring-named-commands.ts";
@@ -15,7 +15,7 @@ import { RelayedCommands } from "./relayed-commands.ts";
 /** Serves clients from the server behind a node. */
 export function serveFromBehind(
   { backend, redis }: ServerBehind,
-  { runtime, commander, metrics, limits }: BehindParts,
+  { runtime, dispatcher, metrics, limits }: BehindParts,
 ): RespDoorParts["serve"] {
   const { codec } = backend;
   addBackendMetrics(metrics, backend);
@@ -30,8 +30,8 @@ export function serveFromBehind(
       ...{ stream, limits, later },
       requests: (client) => {
         const setWaiting = (release: Release | undefined) =>
-          commander.clients.setWaiting(session.facts.id, release);
-        const { pause, ring, settings, state } = commander;
+          dispatcher.clients.setWaiting(session.facts.id, release);
+        const { pause, ring, settings, state } = dispatcher;
         const common = { backend, session, pause, state, setWaiting };
         // A member of a ring has the ring run commands; a node that is alone passes them to its server.
         const requests =

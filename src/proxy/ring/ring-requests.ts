@@ -9,11 +9,11 @@ import { fitsArity } from "../../engine/catalogue.ts";
 import { keyIndexes } from "../../ring/commands/command-keys.ts";
 import type { CommandTable, KeyspaceCommand } from "../../ring/commands/local-commands.ts";
 import { errorReply } from "../../ring/commands/reply-parts.ts";
+import type { ClientState } from "../../server/client-state.ts";
 import type { Release } from "../../server/clients.ts";
 import { setReplies } from "../../server/commands/client/reply.ts";
 import type { RingClients, SessionOptions } from "../../server/ring-clients.ts";
 import type { ServingState } from "../../server/serving-state.ts";
-import type { Session } from "../../server/session.ts";
 import type { Backend } from "../../store/backend/backend.ts";
 import { wrongArity } from "../../store/commands/command.ts";
 import type { CommandWay } from "../../store/commands/other-engines.ts";
@@ -30,7 +30,7 @@ import { RingWait, type WaitingCommand, waitForReplicas, waitingCommand } from "
 export interface RingRequestParts {
   readonly backend: Pick<Backend, "codec" | "open">;
   readonly ring: RingClients;
-  readonly session: SessionOptions & Pick<Session, "replies" | "setHostOnly">;
+  readonly session: SessionOptions & Pick<ClientState, "replies" | "setHostOnly">;
   readonly commands: CommandTable;
   readonly state: Pick<ServingState, "refusal">;
   /** CLIENT PAUSE. */

@@ -5,7 +5,7 @@ import { FieldReader } from "../../base/fields.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
 import type { ScanOptions } from "../../store/commands/scan-options.ts";
 import { replyTooLong } from "../../store/reply.ts";
-import { KeptReplies } from "../../store/slices/kept-replies.ts";
+import { BufferedReplies } from "../../store/slices/buffered-replies.ts";
 import { runNow } from "../../store/slices/steps.ts";
 import type { KeyFilter } from "../commands/client-command.ts";
 import type { RequestOptions } from "../commands/execute-request.ts";
@@ -74,14 +74,14 @@ export class Gather {
     pattern: Uint8Array,
   ): Promise<Uint8Array> {
     const look = this.#look(database, deadline);
-    const wishes = { count: KEYS_AT_ONCE, pattern, type: undefined };
-    const found = new KeptReplies();
+    const pageOptions = { count: KEYS_AT_ONCE, pattern, type: undefined };
+    const found = new BufferedReplies();
     const limitBytes = this.#context.store.replyLimitBytes;
     await Promise.all(
       look.tellers.map(async (teller) => {
         let cursor = 0;
         do {
-          const step = await this.#scan(teller, look, { database, cursor, ...wishes });
+          const step = await this.#scan(teller, look, { database, cursor, ...pageOptions });
           for (const key of step.keys) if (share?.(key) !== false) found.bulk(key);
           if (found.bytes > limitBytes) return;
           cursor = step.next;
@@ -106,7 +106,7 @@ export class Gather {
     options: Pick<ScanOptions, "count" | "pattern" | "type">,
   ): Promise<Uint8Array> {
     const { port } = this.#context;
-    const wishes = { pattern: options.pattern?.pattern, type: options.type };
+    const pageOptions = { pattern: options.pattern?.pattern, type: options.type };
     const walk = new ScanWalk(port, {
       surely: (member) => this.#tells(member),
       perhaps: (member) => this.#mayTell(member, database),
@@ -123,11 +123,16 @@ export class Gather {
     const count = Math.min(options.count, MAX_SCAN_COUNT);
     const { teller, view } = stop;
     const look = { view, tellers: [teller], deadline };
-    const step = await this.#scan(teller, look, { ...wishes, database, cursor: local, count });
+    const step = await this.#scan(teller, look, { ...pageOptions, database, cursor: local, count });
     const keys = [...step.keys];
     let { next } = step;
     while (!isShort(next)) {
-      const more = await this.#scan(teller, look, { ...wishes, database, cursor: next, count: 1 });
+      const more = await this.#scan(teller, look, {
+        ...pageOptions,
+        database,
+        cursor: next,
+        count: 1,
+      });
       keys.push(...more.keys);
       next = more.next;
     }
@@ -221,7 +226,7 @@ export class Gather {
    */
   #mayTell(member: Member, database: number): boolean {
     const { port } = this.#context;
-    return mayBeRead(port, member) || (database === 0 && port.version1(member) === "up");
+    return mayBeRead(port, member) || (database === 0 && port.dnode(member) === "up");
   }
 
   #sizes(database: number, look: Look): Promise<number[]> {
@@ -248,9 +253,9 @@ export class Gather {
       const left = deadline - runtime.monotonic();
       if (left <= 0) throw new RingletError("DEADLINE", "the time of the command is over");
       if (member === port.topology.self) return await this.#server.serve(body);
-      if (port.version1(member) !== undefined) {
+      if (port.dnode(member) !== undefined) {
         const keys = new ScannedKeys({
-          ask: (args) => port.sendVersion1(member, args, false, deadline),
+          ask: (args) => port.sendDnode(member, args, false, deadline),
           knowsSize: false,
           randomBelow: (limit) => store.randomBelow(limit),
         });

@@ -58,7 +58,7 @@ export interface RangeReport {
 }
 
 /** What this node has done as the one that asks, and answered. */
-export interface AntiEntropyFigures {
+export interface AntiEntropyCounters {
   rounds: number;
   failedRounds: number;
   bytes: number;
@@ -90,7 +90,7 @@ export class AntiEntropy {
   readonly #parts: AntiEntropyParts;
   #ranges: readonly Range[];
   #records: TableRecords;
-  readonly figures: AntiEntropyFigures = {
+  readonly counters: AntiEntropyCounters = {
     ...{ rounds: 0, failedRounds: 0, bytes: 0, repairedHere: 0, repairedThere: 0 },
   };
   /** By the other member's index, and the range's number. */
@@ -273,7 +273,7 @@ export class AntiEntropy {
       ask: (request) => this.#ask(member, request),
     });
     const result = { member, ranges: 0, repairedHere: 0, repairedThere: 0, failure: undefined };
-    this.figures.rounds++;
+    this.counters.rounds++;
     try {
       await this.#count();
       const outcomes = await comparison.run(this.#rangesWith(member));
@@ -290,12 +290,12 @@ export class AntiEntropy {
       await this.#collect(equal.map(({ range }) => range));
       const repairedHere = sum(outcomes, "repairedHere");
       const repairedThere = sum(outcomes, "repairedThere");
-      this.figures.repairedHere += repairedHere;
-      this.figures.repairedThere += repairedThere;
+      this.counters.repairedHere += repairedHere;
+      this.counters.repairedThere += repairedThere;
       return { ...result, ranges: outcomes.length, repairedHere, repairedThere };
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;
-      this.figures.failedRounds++;
+      this.counters.failedRounds++;
       log.debug("A comparison with another replica was interrupted; the node repeats it.", {
         with: memberName(member),
         reason: error.message,
@@ -317,7 +317,7 @@ export class AntiEntropy {
     if (this.#stopped) throw new RingletError("CLOSED", "the node is closing");
     const answer = await ring.request(member, REQUEST_KIND.compare, request, PATIENT_MS);
     const bytes = request.length + answer.length;
-    this.figures.bytes += bytes;
+    this.counters.bytes += bytes;
     // Short ones need no wait: there are few of them.
     const waitMs = (bytes / settings.get("repairBytesPerSecond")) * 1000;
     if (waitMs >= 1) await new Promise<void>((resolve) => runtime.after(waitMs, resolve));

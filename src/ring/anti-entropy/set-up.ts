@@ -35,7 +35,7 @@ export function antiEntropyOf(parts: SetUpParts): AntiEntropy | string {
 }
 
 /** Has the replicas of the ranges compared that this node has now. */
-export function compareAnew(antiEntropy: AntiEntropy, parts: SetUpParts): void {
+export function compareAgain(antiEntropy: AntiEntropy, parts: SetUpParts): void {
   const ranges = rangesOf(parts.placement).own;
   antiEntropy.setRanges(ranges, () => recordsOf(parts, ranges.length));
 }

@@ -6,7 +6,7 @@ import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import { NOT_TOLD, RING_FIGURE } from "../../store/kernel/kernel-ring.ts";
+import { NOT_TOLD, RING_COUNTER } from "../../store/kernel/kernel-ring.ts";
 import type { NodeState } from "../peers/node-state.ts";
 import type { Peer, Peers } from "../peers/peers.ts";
 import { memberName } from "../placement/member.ts";
@@ -32,7 +32,7 @@ export interface CatchingUpParts {
   /** Whether what is copied can be kept now; by default always. */
   readonly takesRecords?: () => boolean;
   /** The oldest stamp that this node may lack of what it holds from its last process; undefined: it may lack anything. */
-  readonly keptSince: bigint | undefined;
+  readonly hintsSince: bigint | undefined;
   /** Records with at least this stamp were new here and came from another datacenter. */
   brought(oldest: bigint): void;
   /** Whether this node is fenced has changed. */
@@ -83,16 +83,16 @@ export class CatchingUp {
     this.#longestTimeoutMs = settings.get("requestTimeoutMs");
     this.#startedAt = parts.runtime.monotonic();
     this.#catchUp = new CatchUp(ring.topology.self, ring.sets, {
-      fenced: !parts.isOff && parts.keptSince === undefined,
+      fenced: !parts.isOff && parts.hintsSince === undefined,
       parallel: () => settings.get("copyParallel"),
       awaitsPeers: () =>
         parts.runtime.monotonic() - this.#openedAt <
         settings.get("reconnectMaxMs") + settings.get("dialTimeoutMs") + REUNION_SLACK_MS,
     });
     // What the others have written since then they may have kept for this node.
-    const { keptSince } = parts;
-    if (keptSince !== undefined) {
-      for (const { member } of parts.peers.all) this.#catchUp.peerLost(member.index, keptSince);
+    const { hintsSince } = parts;
+    if (hintsSince !== undefined) {
+      for (const { member } of parts.peers.all) this.#catchUp.peerLost(member.index, hintsSince);
     }
     this.pages =
       parts.pages ??
@@ -220,7 +220,7 @@ export class CatchingUp {
     const since = before === undefined ? this.#sinceStart(state) : this.#upTo(before);
     this.#catchUp.peerLost(member.index, since);
     const wasUnheard = this.#unheard.delete(member.index);
-    const heardUpTo = before === undefined ? this.#parts.keptSince : this.#before(before.stamp);
+    const heardUpTo = before === undefined ? this.#parts.hintsSince : this.#before(before.stamp);
     if (heardUpTo === undefined || wasUnheard || this.isFenced) this.#lacksAll(member.index);
     else this.#greeted.set(member.index, heardUpTo);
   }
@@ -265,7 +265,7 @@ export class CatchingUp {
   /** What was refused because a clock is wrong is copied again and again until that is set right. */
   considerRefused(): void {
     const { store, runtime } = this.#parts;
-    const count = store.kernel.ringFigure(RING_FIGURE.refusedAhead);
+    const count = store.kernel.ringCounter(RING_COUNTER.refusedAhead);
     if (count !== this.#refusedCount) this.noteRefusedStamp(store.newestStamp);
     this.#refusedCount = count;
     const now = runtime.monotonic();

@@ -4,7 +4,7 @@ import { RingletError } from "../../base/errors.ts";
 import { concat } from "../../codec/concat.ts";
 import { decodeFloor, FRAME, FRAME_BYTES } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import { ANY_LINK, RING_FIGURE } from "../../store/kernel/kernel-ring.ts";
+import { ANY_LINK, RING_COUNTER } from "../../store/kernel/kernel-ring.ts";
 import { type Applied, applyFrame } from "../../store/replication/apply.ts";
 import { RecordFeed } from "../../store/replication/record-feed.ts";
 import { TablePages } from "../../store/replication/table-pages.ts";
@@ -26,9 +26,9 @@ export interface EmbeddedPagesParts {
 const BUSY_PAGE_BYTES = 64 * 1024;
 /** What moves when clients use the cluster, at this node or at another one. */
 const TRAFFIC = [
-  RING_FIGURE.acksSent,
-  RING_FIGURE.framesIn + FRAME.read - 0x10,
-  RING_FIGURE.commandsCoordinated,
+  RING_COUNTER.acksSent,
+  RING_COUNTER.framesIn + FRAME.read - 0x10,
+  RING_COUNTER.commandsCoordinated,
 ] as const;
 export class EmbeddedPages implements RecordPages {
   readonly #parts: EmbeddedPagesParts;
@@ -135,8 +135,8 @@ export class EmbeddedPages implements RecordPages {
   #isUsed(): boolean {
     const { kernel } = this.#parts.store;
     const before = this.#traffic;
-    this.#traffic = TRAFFIC.reduce((sum, figure) => sum + kernel.ringFigure(figure), 0);
-    return this.#traffic !== before || kernel.ringFigure(RING_FIGURE.pendingSlots) > 0;
+    this.#traffic = TRAFFIC.reduce((sum, counter) => sum + kernel.ringCounter(counter), 0);
+    return this.#traffic !== before || kernel.ringCounter(RING_COUNTER.pendingSlots) > 0;
   }
 
   #choose({ bitmap, bits }: LeafSet): void {

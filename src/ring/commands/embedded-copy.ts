@@ -132,28 +132,28 @@ export class EmbeddedCopy implements OwnCopy {
   readAround(
     { database, key, elements }: PlacedKey,
     need: number,
-    wishes: QuorumOptions,
+    quorumOptions: QuorumOptions,
   ): Promise<QuorumOutcome> {
     const { port, store } = this.#parts;
-    return port.readAround(database, store.place(key), need, { ...wishes, elements });
+    return port.readAround(database, store.place(key), need, { ...quorumOptions, elements });
   }
 
   replicate(
     { database, key, elements }: PlacedKey,
     need: number,
-    wishes: QuorumOptions,
+    quorumOptions: QuorumOptions,
   ): Promise<QuorumOutcome> {
     const { port, store } = this.#parts;
-    return port.replicate(database, store.place(key), need, { ...wishes, elements });
+    return port.replicate(database, store.place(key), need, { ...quorumOptions, elements });
   }
 
   send(
     members: readonly Member[],
     frame: Uint8Array,
     need: number,
-    wishes: Pick<QuorumOptions, "deadline">,
+    quorumOptions: Pick<QuorumOptions, "deadline">,
   ): Promise<QuorumOutcome> {
-    return this.#parts.port.send(members, frame, need, wishes);
+    return this.#parts.port.send(members, frame, need, quorumOptions);
   }
 
   /** Whether comparing a hash with all of its replicas takes less than telling them all of it. */
@@ -167,7 +167,7 @@ export class EmbeddedCopy implements OwnCopy {
     // Who only begins to take writes of it has nothing that could be compared.
     if (beside !== undefined) return false;
     return [local, ...remote].every((members) =>
-      members.every((member) => port.isUp(member) && port.version1(member) === undefined),
+      members.every((member) => port.isUp(member) && port.dnode(member) === undefined),
     );
   }
 

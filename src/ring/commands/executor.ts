@@ -46,12 +46,12 @@ export class Executor {
   readonly #context: RingContext;
   readonly #own: OwnCopy;
   /** What concerns keys with a replica at a Dynomite node. */
-  readonly version1: DynomiteReplicas;
+  readonly dnode: DynomiteReplicas;
 
-  constructor(context: RingContext, own: OwnCopy, version1: DynomiteReplicas) {
+  constructor(context: RingContext, own: OwnCopy, dnode: DynomiteReplicas) {
     this.#context = context;
     this.#own = own;
-    this.version1 = version1;
+    this.dnode = dnode;
   }
 
   /**
@@ -96,7 +96,7 @@ export class Executor {
    */
   async write(command: ReplicaCommand): Promise<Uint8Array> {
     const { found, args, set, options } = command;
-    if (this.version1.concerns(set, true)) return this.version1.write(command);
+    if (this.dnode.concerns(set, true)) return this.dnode.write(command);
     requireTakers(set, options.level, this.#context.port.topology.self, (member) =>
       this.#mayAcknowledge(member, options.level),
     );
@@ -235,8 +235,8 @@ export class Executor {
     const { deadline } = reach;
     return this.#ask(this.#now(reach, keys), (members, need, isOwn) =>
       keys.map((key) => {
-        const wishes = isOwn ? { deadline } : { deadline, among: members };
-        return this.#own.readAround(key, need, wishes);
+        const quorumOptions = isOwn ? { deadline } : { deadline, among: members };
+        return this.#own.readAround(key, need, quorumOptions);
       }),
     );
   }
@@ -252,8 +252,8 @@ export class Executor {
       this.#now(reach, keys),
       (members, need, isOwn) =>
         keys.map((key) => {
-          const wishes = isOwn ? { deadline, before } : { deadline, before, among: members };
-          return this.#own.replicate(key, need, wishes);
+          const quorumOptions = isOwn ? { deadline, before } : { deadline, before, among: members };
+          return this.#own.replicate(key, need, quorumOptions);
         }),
       { writes: true },
     );

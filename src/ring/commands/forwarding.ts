@@ -51,7 +51,7 @@ export class Forwarding {
   ): Promise<Uint8Array> {
     const { runtime } = this.#context;
     const body = encodeExecute(request);
-    const patienceMs = this.#context.patienceMs();
+    const waitMs = this.#context.waitMs();
     const others = this.#byNearness(set).filter((member) => member !== first);
     const left = first === undefined ? others : [first, ...others];
     return new Promise((resolve, reject) => {
@@ -71,7 +71,7 @@ export class Forwarding {
           return;
         }
         waiting++;
-        next = runtime.after(patienceMs, askNext);
+        next = runtime.after(waitMs, askNext);
         this.#ask(member, body, deadline).then(
           (reply) => {
             end();

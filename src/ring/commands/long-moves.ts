@@ -50,14 +50,15 @@ export class LongMoves {
     const { port, store } = this.#parts;
     const [, source, target] = args;
     const { database } = options;
-    const wishes = found.name === "copy" ? wishesOf(args, database) : { database, replace: true };
-    if (source === undefined || target === undefined || wishes === undefined) return undefined;
-    const isSame = wishes.database === database && latin1(source) === latin1(target);
+    const moveOptions =
+      found.name === "copy" ? moveOptionsOf(args, database) : { database, replace: true };
+    if (source === undefined || target === undefined || moveOptions === undefined) return undefined;
+    const isSame = moveOptions.database === database && latin1(source) === latin1(target);
     // Members of the last release do not know the request.
     if (isSame || port.hasOlderMembers === true) return undefined;
     if (knownFields(store, database, source) <= FEW_FIELDS) return undefined;
-    const to = { database: wishes.database, key: target };
-    if (!wishes.replace && store.databases[to.database]!.peek(store.place(target)) !== 0) {
+    const to = { database: moveOptions.database, key: target };
+    if (!moveOptions.replace && store.databases[to.database]!.peek(store.place(target)) !== 0) {
       return undefined;
     }
     return { from: { database, key: source }, to, removes: found.name === "rename" };
@@ -122,7 +123,7 @@ export class LongMoves {
 }
 
 /** What stands behind the keys of COPY; undefined where it cannot be. */
-function wishesOf(args: readonly Uint8Array[], selected: number) {
+function moveOptionsOf(args: readonly Uint8Array[], selected: number) {
   let [database, replace] = [selected, false];
   for (let i = 3; i < args.length; i++) {
     const word = latin1(args[i]!).toLowerCase();

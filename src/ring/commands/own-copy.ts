@@ -74,15 +74,15 @@ export interface OwnCopy {
   /** What WATCH remembers of keys (src/store/replication/versions.ts). */
   versions(keys: readonly PlacedKey[]): readonly string[] | Promise<readonly string[]>;
   /** As RingPort.readAround(): what is newer elsewhere is in this copy before it resolves. */
-  readAround(key: PlacedKey, need: number, wishes: QuorumOptions): Promise<QuorumOutcome>;
+  readAround(key: PlacedKey, need: number, quorumOptions: QuorumOptions): Promise<QuorumOutcome>;
   /** As RingPort.replicate(): sends what this copy holds. */
-  replicate(key: PlacedKey, need: number, wishes: QuorumOptions): Promise<QuorumOutcome>;
+  replicate(key: PlacedKey, need: number, quorumOptions: QuorumOptions): Promise<QuorumOutcome>;
   /** As RingPort.send(). */
   send(
     members: readonly Member[],
     frame: Uint8Array,
     need: number,
-    wishes: Pick<QuorumOptions, "deadline">,
+    quorumOptions: Pick<QuorumOptions, "deadline">,
   ): Promise<QuorumOutcome>;
   /**
    * Resolves when a member has answered to what it was told of some keys, or of all if none are named; undefined: it has. Left out: a request to

@@ -9,7 +9,7 @@ import type { Executor } from "./executor.ts";
 import type { Forwarding } from "./forwarding.ts";
 import { walkerOf } from "./key-walks.ts";
 import type { ReplicaCommand } from "./own-copy.ts";
-import { notWithVersion1 } from "./ring-error.ts";
+import { notWithDnode } from "./ring-error.ts";
 
 export interface PartRunnerParts {
   /** What runs commands on keys that this node is a replica of: the executor, unless a memcached server keeps items. */
@@ -34,12 +34,12 @@ export class PartRunner {
     const { found, args, set, options, deadline } = command;
     const { self } = port.topology;
     const isReplica = set.local.includes(self);
-    const { version1 } = executor;
-    if (version1.concerns(set, found.writes)) {
-      if (runner !== executor) throw notWithVersion1("this one keeps items");
-      if (!found.writes) return version1.read(command);
-      version1.require(command);
-      if (!version1.hasOurs(set)) return version1.write(command);
+    const { dnode } = executor;
+    if (dnode.concerns(set, found.writes)) {
+      if (runner !== executor) throw notWithDnode("this one keeps items");
+      if (!found.writes) return dnode.read(command);
+      dnode.require(command);
+      if (!dnode.hasOurs(set)) return dnode.write(command);
     }
     if (!found.writes) {
       const request = { kind: "read", options, args } as const;

@@ -20,5 +20,5 @@ export interface RingContext {
   readonly commands: CommandTable;
   /** How long a request may take, in ms. */
   readonly requestTimeoutMs: () => number;
-  readonly patienceMs: () => number;
+  readonly waitMs: () => number;
 }

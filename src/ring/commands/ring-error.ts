@@ -57,7 +57,7 @@ export const rangeUnreachable = (replicas: readonly Member[]): RingletError =>
   );
 
 /** A Dynomite node holds a replica, and what was asked cannot be had with it; nothing was done. */
-export const notWithVersion1 = (why: string): RingletError =>
+export const notWithDnode = (why: string): RingletError =>
   new RingletError(
     "VERSION_1_PEER",
     `Dynomite: a Dynomite node holds a replica, and ${why}; nothing was done`,

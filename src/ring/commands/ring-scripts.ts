@@ -7,12 +7,12 @@ import { ownersOfAll, partsOf } from "./command-keys.ts";
 import type { DynomiteReplicas } from "./dynomite-replicas.ts";
 import type { PartRunner } from "./part-runner.ts";
 import type { RingContext } from "./ring-context.ts";
-import { crossOwner, notWithVersion1 } from "./ring-error.ts";
+import { crossOwner, notWithDnode } from "./ring-error.ts";
 
 export interface RingScriptsParts {
   readonly codeOf: CodeOf | undefined;
   readonly parts: PartRunner;
-  readonly version1: DynomiteReplicas;
+  readonly dnode: DynomiteReplicas;
 }
 
 export class RingScripts {
@@ -42,8 +42,8 @@ export class RingScripts {
     const command = { found, args: words, keys: part?.keys ?? [], options };
     const set = part?.set ?? ownersOfAll(port);
     if (set === undefined) return embedded.write({ ...command, set }).result;
-    if (this.#parts.version1.concerns(set, true)) {
-      throw notWithVersion1("it cannot take what a script writes");
+    if (this.#parts.dnode.concerns(set, true)) {
+      throw notWithDnode("it cannot take what a script writes");
     }
     return this.#parts.parts.run({ ...command, set, deadline });
   }

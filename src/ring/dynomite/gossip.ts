@@ -109,7 +109,7 @@ export class Gossip {
       if (runtime.now() - movedAt >= LOOKED_FOR_MS) this.#move(member);
     }
     if (this.#isPaused) return;
-    const linked = peers.all.filter(({ version1 }) => version1 !== undefined);
+    const linked = peers.all.filter(({ dnode }) => dnode !== undefined);
     const [random = 0] = runtime.randomBytes(1);
     const told = this.#isJoining ? linked : linked.slice(random % linked.length).slice(0, 1);
     for (const { member } of told) this.#sendTo(member);

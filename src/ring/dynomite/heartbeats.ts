@@ -58,7 +58,7 @@ export class Heartbeats {
     const { peers } = parts;
     peers.onChange(({ kind, member }) => {
       if (kind === "up" && this.#heard.has(member)) {
-        peers.of(member.index)?.version1?.sendRouted();
+        peers.of(member.index)?.dnode?.sendRouted();
       }
     });
   }
@@ -126,7 +126,7 @@ export class Heartbeats {
         phi: undefined,
       };
       this.#heard.set(member, heard);
-      peers.of(member.index)?.version1?.sendRouted();
+      peers.of(member.index)?.dnode?.sendRouted();
     } else if (heard.health === "alive") {
       heard.phi ??= new Phi(Math.max(SHORTEST_MS, now - heard.heardAt), now);
       heard.phi.heard(now);
@@ -165,7 +165,7 @@ export class Heartbeats {
     const { address } = topology.self;
     if (isAnywhere(address.host)) return;
     const text = new TextEncoder().encode(formatHostPort(address));
-    peers.of(member.index)?.version1?.tell(type, text);
+    peers.of(member.index)?.dnode?.tell(type, text);
   }
 }
 

@@ -68,7 +68,7 @@ export class PeerCommands {
     this.#start = new StartGate({
       runtime,
       isReady: () => !port.isFenced && port.refusal === undefined,
-      patienceMs: requestTimeoutMs,
+      waitMs: requestTimeoutMs,
     });
     port.onRequest(REQUEST_KIND.peerCommand, ({ body }) => {
       const reader = new FieldReader(body.slice());
@@ -180,8 +180,8 @@ export class PeerCommands {
     const deadline = runtime.monotonic() + timeoutMs;
     const body = new FieldWriter().list(args).done();
     return members.flatMap((member) => {
-      if (port.version1(member) !== undefined) {
-        return [port.sendVersion1(member, args, false, deadline)];
+      if (port.dnode(member) !== undefined) {
+        return [port.sendDnode(member, args, false, deadline)];
       }
       if (!port.isUp(member)) return [];
       return [port.request(member, REQUEST_KIND.peerCommand, body, timeoutMs)];
@@ -214,7 +214,7 @@ export class PeerCommands {
     const { runtime, requestTimeoutMs } = this.#context;
     const { result, effects } = await this.#runHere(found, args);
     const deadline = runtime.monotonic() + requestTimeoutMs();
-    if (found.writes) this.#executor.version1.give(parts[0]!.set, args, deadline);
+    if (found.writes) this.#executor.dnode.give(parts[0]!.set, args, deadline);
     for (const { set, effects: ofSet } of this.#bySet(effects)) {
       await this.#executor.settle(ofSet, { set, level: "DC_ONE", deadline });
     }

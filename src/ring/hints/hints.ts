@@ -8,9 +8,9 @@ import type { Settings } from "../../base/settings/settings.ts";
 import { concat } from "../../codec/concat.ts";
 import { decodeBatch, decodeWrite, FRAME, FRAME_BYTES } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import { RING_FIGURE } from "../../store/kernel/kernel-ring.ts";
+import { RING_COUNTER } from "../../store/kernel/kernel-ring.ts";
 import type { Persistence } from "../../store/persistence.ts";
-import type { KeptSince } from "../peers/node-state.ts";
+import type { HintsSince } from "../peers/node-state.ts";
 import type { Peer, Peers } from "../peers/peers.ts";
 import { memberName, placeName } from "../placement/member.ts";
 import type { Placement } from "../placement/placement.ts";
@@ -48,7 +48,7 @@ export class Hints implements HintsView {
   readonly #delivery: HintDelivery;
   readonly #isOn: boolean;
   #saveAt = 0;
-  readonly #kept = new Map<number, KeptSince>();
+  readonly #kept = new Map<number, HintsSince>();
   /** Members of which it has been said that they are refused hints. */
   readonly #told = new Set<number>();
 
@@ -70,7 +70,7 @@ export class Hints implements HintsView {
     this.#delivery = new HintDelivery({
       ...{ runtime, log, hints: this.#hints },
       isFree: (link) => peers.of(link)?.session !== undefined && parts.takesAll(link),
-      isBusy: () => store.kernel.ringFigure(RING_FIGURE.pendingSlots) > 0,
+      isBusy: () => store.kernel.ringCounter(RING_COUNTER.pendingSlots) > 0,
       bytesPerSecond: () => settings.get("hintBytesPerSecond"),
       send: (link, frames) => parts.send(link, concat([...frames])),
       delivered: (link, hints) =>
@@ -108,7 +108,7 @@ export class Hints implements HintsView {
   }
 
   /** Since when a member has lacked nothing of this node but what is kept for it; undefined: it must copy. */
-  keptSince(link: number): KeptSince | undefined {
+  hintsSince(link: number): HintsSince | undefined {
     return this.#kept.get(link);
   }
 

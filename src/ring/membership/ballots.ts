@@ -53,7 +53,7 @@ export const isAbove = (one: Ballot, other: Ballot | undefined): boolean =>
 
 export interface VoterParts {
   /** What it had voted when its last process ended; undefined: nobody knows. */
-  readonly kept: Votes | undefined;
+  readonly persisted: Votes | undefined;
   /** Resolves when the votes outlive the process, where anything does. */
   keep(votes: Votes): Promise<void>;
 }
@@ -65,8 +65,8 @@ export class Voter {
 
   constructor(parts: VoterParts) {
     this.#parts = parts;
-    this.#votes = parts.kept ?? { version: 0 };
-    this.#isFresh = parts.kept === undefined;
+    this.#votes = parts.persisted ?? { version: 0 };
+    this.#isFresh = parts.persisted === undefined;
   }
 
   get told(): ToldVotes {

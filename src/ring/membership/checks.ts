@@ -37,8 +37,8 @@ export class ChangeChecks {
 
   /** Throws where a change could not be told to a member, but for those that are down and go, or would not work there. */
   requireAll(going: readonly Member[] = []): void {
-    const { peers, hindrance } = this.#parts;
-    const why = hindrance();
+    const { peers, unavailableReason } = this.#parts;
+    const why = unavailableReason();
     if (why !== undefined)
       throw refused(`members cannot join or leave while this cluster runs: ${why}`);
     const others = peers.all.filter(({ member }) => !going.includes(member) || peers.isUp(member));

@@ -11,8 +11,8 @@ import {
 } from "./ballots.ts";
 import type { TopologyDocument } from "./document.ts";
 import type { TopologyKeeperParts } from "./keeper-parts.ts";
-import { keepVotes } from "./kept.ts";
 import type { ToldVote, TopologyAnswers, TopologyMessage } from "./messages.ts";
+import { keepVotes } from "./persisted.ts";
 
 export interface DecisionParts
   extends Pick<TopologyKeeperParts, "runtime" | "peers" | "ring" | "votes" | "persistence"> {
@@ -40,7 +40,7 @@ export class Decisions {
     const keep = async (given: Votes) => {
       if (persistence !== undefined) await keepVotes(persistence, given);
     };
-    this.#voter = new Voter({ kept: votes, keep });
+    this.#voter = new Voter({ persisted: votes, keep });
   }
 
   /** Whether this node asks for a decision, or for the votes of others. */

@@ -32,7 +32,7 @@ export interface InstallParts {
   /** Ms since the epoch. */
   now(): number;
   /** Replicas of other ranges are compared from now on. */
-  compareAnew(): void;
+  compareAgain(): void;
   /** What this node holds is not all that it should hold. */
   lose(reason: string): void;
 }
@@ -69,7 +69,7 @@ export class Installation {
     if (topology.moving !== undefined && isRead) topology.moving.answers = !missed;
     this.begin(document);
     this.writeTables();
-    this.#parts.compareAnew();
+    this.#parts.compareAgain();
     if (change === undefined) foreign.expect();
     if (missed && isMember) this.#parts.lose("the members have changed while it was away");
     else if (isRead && !isReadStep(before) && !hadAll) {

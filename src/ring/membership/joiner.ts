@@ -10,8 +10,8 @@ import type { LinkSession } from "../../link/link.ts";
 import { LinkRequests } from "../../link/requests.ts";
 import { REQUEST_KIND } from "../ring-api.ts";
 import { readDocument } from "./document.ts";
-import type { KeptTopology } from "./kept.ts";
 import { decodeAnswer, encodeMessage, type JoinRequest, type TopologyAnswers } from "./messages.ts";
+import type { PersistedTopology } from "./persisted.ts";
 import { MAX_ANSWER_BYTES, VisitorFrames } from "./visitors.ts";
 
 export interface JoinerParts
@@ -22,7 +22,7 @@ export interface JoinerParts
   readonly cluster: string;
   /** Members, any of which can take it in. */
   readonly members: readonly HostPort[];
-  readonly wish: JoinRequest;
+  readonly joining: JoinRequest;
 }
 
 /** How long members may be silent, one after the other, before this gives up, in ms. */
@@ -34,7 +34,7 @@ const DIAL_MS = 3000;
 const RETRY_MS = 500;
 
 /** Rejects with RingletError CANNOT_JOIN: nobody answers, or this node cannot be a member. While another change is under way it waits. */
-export async function joinCluster(parts: JoinerParts): Promise<KeptTopology> {
+export async function joinCluster(parts: JoinerParts): Promise<PersistedTopology> {
   const { runtime, log, members } = parts;
   let heardAt = runtime.monotonic();
   let said = "";
@@ -65,20 +65,20 @@ export async function joinCluster(parts: JoinerParts): Promise<KeptTopology> {
   }
 }
 
-async function askOne(parts: JoinerParts, member: HostPort): Promise<KeptTopology> {
-  const { runtime, wish } = parts;
+async function askOne(parts: JoinerParts, member: HostPort): Promise<PersistedTopology> {
+  const { runtime, joining } = parts;
   const requests = new LinkRequests(runtime);
   const { hub, session } = visit(parts, member, requests);
   hub.start();
   try {
-    const body = encodeMessage({ type: "join", ...wish });
+    const body = encodeMessage({ type: "join", ...joining });
     const answer = await requests.request(
       ...([await session, REQUEST_KIND.topology, body, ANSWER_MS] as const),
     );
     const { document, self, membersRequireAuth } = decodeAnswer<TopologyAnswers["join"]>(answer);
     const read = readDocument(document);
     if (read === undefined) throw new RingletError("BAD_ANSWER", "its answer cannot be read");
-    if (wish.requiresAuth === false && membersRequireAuth !== false) {
+    if (joining.requiresAuth === false && membersRequireAuth !== false) {
       const why =
         membersRequireAuth === true
           ? "Other members require clients to authenticate"

@@ -11,10 +11,10 @@ import type { Votes } from "./ballots.ts";
 import type { TopologyChange, TopologyDocument } from "./document.ts";
 import type { HeldData } from "./forecast.ts";
 import type { ForeignRecords } from "./foreign.ts";
-import type { KeptTopology } from "./kept.ts";
 import type { Progress, TopologyMessage } from "./messages.ts";
 import type { MovingCopies } from "./moving.ts";
-import type { JoinWish } from "./plans.ts";
+import type { PersistedTopology } from "./persisted.ts";
+import type { JoinOptions } from "./plans.ts";
 
 export interface TopologyKeeperParts {
   readonly ring: {
@@ -30,15 +30,15 @@ export interface TopologyKeeperParts {
   readonly requests: LinkRequests;
   readonly outboxes: Outboxes;
   /** What was kept of the last process. */
-  readonly kept: KeptTopology | undefined;
+  readonly persisted: PersistedTopology | undefined;
   readonly votes: Votes | undefined;
   readonly persistence: Persistence | undefined;
   readonly copies: () => MovingCopies;
   readonly foreign: ForeignRecords;
   /** Why members cannot come and go here; undefined: they can. */
-  hindrance(): string | undefined;
+  unavailableReason(): string | undefined;
   /** Why a node cannot be a member, by how it was started; undefined: it can. */
-  refusalOf(wish: JoinWish): string | undefined;
+  refusalOf(joining: JoinOptions): string | undefined;
   /** Whether clients of this node must authenticate. */
   requiresAuth(): boolean;
   /** What this node holds, as it is now. */

@@ -17,13 +17,13 @@ import {
   type TopologyKeeperParts,
   underWay,
 } from "./keeper-parts.ts";
-import { keepTopology } from "./kept.ts";
+import { MemberRequests } from "./member-requests.ts";
 import type { Progress, TopologyMessage } from "./messages.ts";
 import { type SpokenForKeeper, TopologyMessenger } from "./messenger.ts";
 import type { MovingCopies } from "./moving.ts";
+import { keepTopology } from "./persisted.ts";
 import { type SteppingKeeper, Steps } from "./steps.ts";
 import { waitOf } from "./waits.ts";
-import { MemberWishes } from "./wishes.ts";
 
 /** How long a member that goes may still be needed by the others, in ms. */
 const PARTING_MS = 10_000;
@@ -38,7 +38,7 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   readonly decisions: Decisions;
   readonly #steps: Steps;
   /** What operators and new members want. */
-  readonly wishes: MemberWishes;
+  readonly memberRequests: MemberRequests;
   /** What else counts on members, and has a say before one goes. */
   readonly followers = new Followers();
   #document: TopologyDocument | undefined;
@@ -49,12 +49,12 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
 
   constructor(parts: TopologyKeeperParts) {
     this.#parts = parts;
-    this.#document = parts.kept?.document;
+    this.#document = parts.persisted?.document;
     this.#first = firstDocuments(parts.ring.topology);
     this.#installedAt = parts.runtime.monotonic();
     this.#steps = new Steps(this, parts);
     this.#awaited = new AwaitedDocument({ ...parts, hasVersion: this.hasVersion });
-    this.wishes = new MemberWishes(this, parts);
+    this.memberRequests = new MemberRequests(this, parts);
     this.decisions = new Decisions({
       ...parts,
       document: () => this.document,

@@ -3,7 +3,7 @@ import { parseObject } from "../../link/host-frame.ts";
 import type { Accepted, Ballot, Runs, ToldVotes, Vote } from "./ballots.ts";
 import type { TopologyDocument } from "./document.ts";
 import type { Departure } from "./following.ts";
-import type { JoinWish } from "./plans.ts";
+import type { JoinOptions } from "./plans.ts";
 
 /** How far a member is with a version. */
 export interface Progress {
@@ -21,7 +21,7 @@ export interface Progress {
 }
 
 /** What an operator wants of a member. */
-export interface MemberWish {
+export interface MemberChangeRequest {
   /** leave: it is up, and goes when others have its data. remove: it is down, and does not come back. */
   readonly action: "leave" | "remove";
   /** Where its peers reach it, "host:port", or its place, "datacenter/rack/…". */
@@ -39,16 +39,16 @@ export interface AcceptedLosses {
   readonly writes?: readonly string[];
 }
 
-/** Several members that come and go at once. Members are named as in MemberWish. */
+/** Several members that come and go at once. Members are named as in MemberChangeRequest. */
 export interface WantedChange {
   /** `instead`: a member that goes, whose place this one takes. */
-  readonly adds: readonly (JoinWish & { readonly instead?: string | undefined })[];
+  readonly adds: readonly (JoinOptions & { readonly instead?: string | undefined })[];
   readonly removes: readonly string[];
   readonly accepts?: AcceptedLosses | undefined;
 }
 
 /** The request of a node that was started with --join. */
-export interface JoinRequest extends JoinWish {
+export interface JoinRequest extends JoinOptions {
   /** Whether its clients must authenticate. Releases that do not check this leave it out. */
   readonly requiresAuth?: boolean | undefined;
 }

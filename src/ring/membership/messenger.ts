@@ -10,13 +10,14 @@ import type { AgreedMembers } from "../peers/peer-admission.ts";
 import type { Peer } from "../peers/peers.ts";
 import type { Member } from "../placement/topology.ts";
 import { REQUEST_KIND, type RequestHandler } from "../ring-api.ts";
-import type { AgreedTopology } from "../sessions/sessions.ts";
+import type { AgreedTopology } from "../sessions/peer-events.ts";
 import { agreedMembers } from "./agreed-members.ts";
 import type { Decisions } from "./decisions.ts";
 import { readDocument, type TopologyDocument } from "./document.ts";
 import type { Followers } from "./following.ts";
 import type { TopologyKeeperParts } from "./keeper-parts.ts";
 import { knowsChanges } from "./knows-changes.ts";
+import type { MemberRequests } from "./member-requests.ts";
 import {
   decodeAnswer,
   decodeMessage,
@@ -27,7 +28,6 @@ import {
 import { Others } from "./others.ts";
 import { decode, readTold, Telling, versionIn } from "./telling.ts";
 import { isVisitor, VisitorFrames, visitorLink } from "./visitors.ts";
-import type { MemberWishes } from "./wishes.ts";
 
 /** The keeper of the topology, as what speaks for it needs it. */
 export interface SpokenForKeeper {
@@ -43,7 +43,7 @@ export interface SpokenForKeeper {
   /** The member that has a change go on; undefined: this node reaches none. */
   readonly leader: Member | undefined;
   readonly decisions: Pick<Decisions, "told" | "vote">;
-  readonly wishes: Pick<MemberWishes, "join" | "cancel">;
+  readonly memberRequests: Pick<MemberRequests, "join" | "cancel">;
   readonly followers: Pick<Followers, "objectionTo">;
   /** A document has come; `mayWait`: the ring may go on with the present one for a while. */
   take(document: TopologyDocument | undefined, mayWait?: boolean): void;
@@ -80,7 +80,7 @@ export class TopologyMessenger implements AgreedTopology {
     this.#keeper = keeper;
     this.#parts = parts;
     this.others = new Others(parts);
-    this.#telling = new Telling(parts.requests, parts.kept?.document);
+    this.#telling = new Telling(parts.requests, parts.persisted?.document);
     this.#visitors = new VisitorFrames(parts.requests);
     parts.requests.onRequest(REQUEST_KIND.topology, (request) => this.#answer(request));
   }
@@ -232,7 +232,7 @@ export class TopologyMessenger implements AgreedTopology {
   }
 
   async #answerTo(message: TopologyMessage): Promise<unknown> {
-    const { decisions, wishes, followers } = this.#keeper;
+    const { decisions, memberRequests, followers } = this.#keeper;
     switch (message.type) {
       case "votes":
         return decisions.told;
@@ -240,11 +240,11 @@ export class TopologyMessenger implements AgreedTopology {
       case "accept":
         return decisions.vote(message);
       case "join":
-        return wishes.join(message);
+        return memberRequests.join(message);
       case "requires-auth":
         return this.#parts.requiresAuth();
       case "cancel":
-        return wishes.cancel();
+        return memberRequests.cancel();
       case "may-go":
         return { objection: followers.objectionTo(message) };
       default:

@@ -8,7 +8,7 @@ import type { Runtime } from "../../base/runtime.ts";
 import { decodeWrite, FRAME } from "../../link/frame.ts";
 import { type EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
-import { RING_FIGURE } from "../../store/kernel/kernel-ring.ts";
+import { RING_COUNTER } from "../../store/kernel/kernel-ring.ts";
 import { PATIENT_MS } from "../catch-up/catch-up-driver.ts";
 import { framesOf, PAGE_FORMAT, type RecordPages } from "../catch-up/copies.ts";
 import { movingRequest, PAGE_FLAG } from "../catch-up/moving-request.ts";
@@ -222,7 +222,7 @@ export class MovingCopies {
       }
       const isLast = page[0]! >= DATABASES;
       const isBusy =
-        page[1] === PAGE_FLAG.busy || store.kernel.ringFigure(RING_FIGURE.pendingSlots) > 0;
+        page[1] === PAGE_FLAG.busy || store.kernel.ringCounter(RING_COUNTER.pendingSlots) > 0;
       const takesMs = (page.length * 1000) / this.#parts.bytesPerSecond();
       const began = runtime.monotonic();
       dueAt = Math.max(dueAt, began - takesMs) + takesMs;

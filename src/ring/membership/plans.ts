@@ -12,7 +12,7 @@ import type { DocumentMember, TopologyChange, TopologyDocument } from "./documen
 import { type Beginning, begun, refused, requireQuiet } from "./edits.ts";
 
 /** Who wants to become a member. */
-export interface JoinWish {
+export interface JoinOptions {
   /** Where its peers will reach it. */
   readonly address: HostPort;
   readonly datacenter?: string | undefined;
@@ -22,7 +22,7 @@ export interface JoinWish {
 }
 
 /** Who comes; `instead`: the index of a member that goes, whose share of the ring it gets as it is. */
-export interface Comer extends JoinWish {
+export interface Comer extends JoinOptions {
   readonly instead?: number | undefined;
 }
 
@@ -72,8 +72,11 @@ export function planned(
 }
 
 /** A member comes, and gets a part of what each of its rack has. */
-export const withMember = (document: TopologyDocument, wish: JoinWish, beginning: Beginning) =>
-  planned(document, { comes: [wish], goes: [] }, beginning);
+export const withMember = (
+  document: TopologyDocument,
+  joining: JoinOptions,
+  beginning: Beginning,
+) => planned(document, { comes: [joining], goes: [] }, beginning);
 
 /** A member goes, and the others of its rack get what it has. */
 export const withoutMember = (
@@ -112,18 +115,18 @@ function memberOf(
 /** Where a member is to stand: in the rack with the fewest members, unless it says otherwise. */
 function placeFor(
   { members }: TopologyDocument,
-  { instead, ...wish }: Comer,
+  { instead, ...joining }: Comer,
   goes: readonly number[],
 ): Pick<DocumentMember, "datacenter" | "rack"> {
   const former = members.find(({ index }) => index === instead);
   if (former !== undefined) return former;
   const staying = members.filter(({ index }) => !goes.includes(index));
   const datacenters = [...new Set(staying.map((member) => member.datacenter))];
-  if (wish.datacenter === undefined && datacenters.length !== 1) {
+  if (joining.datacenter === undefined && datacenters.length !== 1) {
     throw refused(`there are several datacenters: give --datacenter, one of ${datacenters}`);
   }
-  const datacenter = wish.datacenter ?? datacenters[0]!;
-  if (wish.rack !== undefined) return { datacenter, rack: wish.rack };
+  const datacenter = joining.datacenter ?? datacenters[0]!;
+  if (joining.rack !== undefined) return { datacenter, rack: joining.rack };
   const racks = new Map<string, number>();
   for (const member of staying) {
     if (member.datacenter !== datacenter) continue;

@@ -14,9 +14,9 @@ export interface LinksParts
     | "crypto"
     | "log"
     | "events"
-    | "version1Connections"
-    | "version1"
-    | "version1Peers"
+    | "dnodeConnections"
+    | "dnode"
+    | "dnodePeers"
     | "program"
   > {
   readonly settings: Settings;
@@ -35,7 +35,7 @@ export function ringLinks(topology: Topology, parts: LinksParts): LinkHub {
       .map((member) => ({ link: member.index, address: member.address })),
     ...(secret === undefined ? {} : { secret }),
     requireEncryption: settings.get("requireEncryption"),
-    onlyVersion1: settings.get("linkFraming") === "1",
+    onlyDnode: settings.get("linkFraming") === "1",
     limits: {
       pingIntervalMs: settings.get("pingIntervalMs"),
       linkTimeoutMs: settings.get("linkTimeoutMs"),

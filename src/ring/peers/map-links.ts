@@ -9,7 +9,7 @@ import { REQUEST_KIND } from "../ring-api.ts";
 import type { RingLinks } from "./ring-links.ts";
 
 export interface MapLinksParts {
-  readonly ring: Pick<RingLinks, "topology" | "onMembers" | "onRequest" | "request" | "version1">;
+  readonly ring: Pick<RingLinks, "topology" | "onMembers" | "onRequest" | "request" | "dnode">;
   readonly map: ClusterMap;
   readonly runtime: Runtime;
   readonly settings: Settings;
@@ -36,7 +36,7 @@ export class MapLinks {
     ring.onMembers(({ kind, member }) => {
       if (kind !== "up" && kind !== "down") return;
       // A Dynomite node has no map.
-      if (kind === "up" && ring.version1(member) !== undefined) return;
+      if (kind === "up" && ring.dnode(member) !== undefined) return;
       this.#replication[kind](member.index);
       if (kind === "up") this.#sendLater();
     });

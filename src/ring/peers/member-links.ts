@@ -14,9 +14,9 @@ import { Membership, type Moment } from "../../members/membership.ts";
 import type { Persistence } from "../../store/persistence.ts";
 import { type Member, memberName } from "../placement/member.ts";
 import type { RingPort } from "../ring-api.ts";
-import { KeptRecords } from "./kept-records.ts";
 import { MemberAddresses } from "./member-addresses.ts";
 import type { Peer, Peers } from "./peers.ts";
+import { PersistedRecords } from "./persisted-records.ts";
 
 export interface MemberLinksParts {
   readonly ring: Pick<RingPort, "topology" | "epoch" | "isFenced" | "refusal">;
@@ -75,7 +75,7 @@ export class MemberLinks {
   readonly #parts: MemberLinksParts;
   readonly #table: MemberTable;
   readonly #addresses: MemberAddresses;
-  readonly #kept: KeptRecords | undefined;
+  readonly #persisted: PersistedRecords | undefined;
   /** Those with a session that carries messages about members, by id. */
   readonly #linked = new Map<string, Linked>();
   readonly #counts = {
@@ -118,7 +118,7 @@ export class MemberLinks {
       now: () => runtime.monotonic(),
       recordOf: ({ id }) => table.get(id),
     });
-    this.#kept = persistence && new KeptRecords({ table, persistence, log });
+    this.#persisted = persistence && new PersistedRecords({ table, persistence, log });
     table.onChange(({ id }, before) => {
       const member = this.#memberOf(id);
       if (member !== undefined) this.#addresses.consider(member, before);
@@ -131,7 +131,7 @@ export class MemberLinks {
 
   /** Takes in what was kept of the last run. Rejects as Persistence.scan() does. */
   async start(): Promise<void> {
-    await this.#kept?.load(() => this.#moment().wallMs);
+    await this.#persisted?.load(() => this.#moment().wallMs);
   }
 
   /** What is known of a member, this node too. */
@@ -181,7 +181,7 @@ export class MemberLinks {
     this.#flush();
     if (moment.monotonicMs - this.#savedAt < SAVE_MS) return;
     this.#savedAt = moment.monotonicMs;
-    this.#kept?.save();
+    this.#persisted?.save();
   }
 
   /** Tells all members where this node is in its life. */
@@ -200,7 +200,7 @@ export class MemberLinks {
   /** This node goes: the others need not find that out. */
   async close(): Promise<void> {
     this.say("left");
-    await this.#kept?.close();
+    await this.#persisted?.close();
   }
 
   #moment(): Moment {

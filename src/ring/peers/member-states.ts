@@ -48,10 +48,10 @@ export class MemberStates {
     return told?.says;
   }
 
-  version1(member: Member): "up" | "down" | undefined {
+  dnode(member: Member): "up" | "down" | undefined {
     const peer = this.#peers.of(member.index);
     if (peer?.isDynomite !== true) return undefined;
-    return peer.version1 === undefined ? "down" : "up";
+    return peer.dnode === undefined ? "down" : "up";
   }
 
   runIdOf(member: Member): string | undefined {

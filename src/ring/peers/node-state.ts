@@ -32,7 +32,7 @@ export interface NodeState {
    */
   readonly missed: bigint | undefined;
   /** What the one that is told did not get of this node when their last session was over; undefined: anything. */
-  readonly kept: KeptSince | undefined;
+  readonly kept: HintsSince | undefined;
   /** Its datacenter lacks records with at least this stamp that it has got from another datacenter since. */
   readonly brought: bigint | undefined;
   /** Stamps at and below which everything is gone (FLUSHALL), by database. */
@@ -46,7 +46,7 @@ export interface NodeState {
 }
 
 /** What a node has written for another one, as that was in an epoch, after a stamp, and could not send, it has kept as hints. */
-export interface KeptSince {
+export interface HintsSince {
   readonly epoch: string;
   readonly stamp: bigint;
 }
@@ -129,7 +129,7 @@ function readTrouble(json: unknown): ServerTrouble | undefined {
   return { says, answersReads: answersReads !== false };
 }
 
-function readKept(json: unknown): KeptSince | undefined {
+function readKept(json: unknown): HintsSince | undefined {
   if (typeof json !== "object" || json === null) return undefined;
   const { epoch, stamp } = json as Record<string, unknown>;
   const read = readStamp(stamp);

@@ -5,7 +5,7 @@ import type { Member, Topology } from "../placement/topology.ts";
 export type Admission = { readonly link: number } | { readonly refusal: string };
 
 /** Where the members of a cluster keep the data: in the node, or in a Redis or a memcached server behind it. */
-export type KeptBy = "node" | "server" | "memcached";
+export type StorageKind = "node" | "server" | "memcached";
 
 /**
  * Compares what a peer says of itself with the configuration of this node. A refusal says what differs, for the logs of both;
@@ -17,7 +17,7 @@ export function admitPeer(
   own: {
     readonly now: number;
     readonly maxAheadMs: number;
-    readonly keptBy: KeptBy;
+    readonly keptBy: StorageKind;
     readonly strict?: string;
     /** The members as they have agreed on them; undefined: they are those that were configured. */
     readonly members?: AgreedMembers | undefined;
@@ -90,7 +90,7 @@ function sameWay(
   own: {
     readonly now: number;
     readonly maxAheadMs: number;
-    readonly keptBy: KeptBy;
+    readonly keptBy: StorageKind;
     readonly strict?: string;
   },
 ): Admission | undefined {

@@ -1,5 +1,5 @@
 /** The other members as this node sees them: which have an open session, and what each has said of itself. */
-import type { Version1Session } from "../../link/dnode/dialled-connection.ts";
+import type { DnodeSession } from "../../link/dnode/dialled-connection.ts";
 import type { LinkSession } from "../../link/link.ts";
 import type { Health } from "../../members/failure-detector.ts";
 import type { Member, Topology } from "../placement/topology.ts";
@@ -10,7 +10,7 @@ export interface Peer {
   readonly member: Member;
   session: LinkSession | undefined;
   /** The connection to it where it is a Dynomite node. */
-  version1: Version1Session | undefined;
+  dnode: DnodeSession | undefined;
   /** Whether it was one when it was connected last. */
   isDynomite: boolean;
   /** What it said last, also after it is gone. */
@@ -95,7 +95,7 @@ export class Peers {
 
   /** The same, or a connection to it as a Dynomite node. */
   isReached(member: Member): boolean {
-    return this.isUp(member) || this.#peers.get(member.index)?.version1 !== undefined;
+    return this.isUp(member) || this.#peers.get(member.index)?.dnode !== undefined;
   }
 
   /** Whether one of them is a Dynomite node. */
@@ -104,8 +104,8 @@ export class Peers {
   }
 
   /** A peer is a Dynomite node, and connected from now on; `undefined`: no more. */
-  version1(peer: Peer, session: Version1Session | undefined, now: number, reason = ""): void {
-    peer.version1 = session;
+  dnode(peer: Peer, session: DnodeSession | undefined, now: number, reason = ""): void {
+    peer.dnode = session;
     if (session !== undefined) peer.isDynomite = true;
     peer.since = now;
     peer.lastReason = reason;
@@ -142,7 +142,7 @@ function newPeer(member: Member, now: number): Peer {
   return {
     member,
     session: undefined,
-    version1: undefined,
+    dnode: undefined,
     isDynomite: false,
     state: undefined,
     since: now,

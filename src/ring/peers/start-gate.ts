@@ -6,7 +6,7 @@ export interface StartGateParts {
   readonly runtime: Pick<Runtime, "after" | "monotonic">;
   readonly isReady: () => boolean;
   /** How long the first may wait, in ms; those behind it wait no longer than it does. */
-  readonly patienceMs: () => number;
+  readonly waitMs: () => number;
 }
 
 /** How often it looks whether the node is ready, in ms. */
@@ -32,8 +32,8 @@ export class StartGate {
   }
 
   async #untilReady(): Promise<void> {
-    const { runtime, isReady, patienceMs } = this.#parts;
-    const deadline = runtime.monotonic() + patienceMs();
+    const { runtime, isReady, waitMs } = this.#parts;
+    const deadline = runtime.monotonic() + waitMs();
     for (;;) {
       const left = deadline - runtime.monotonic();
       if (isReady() || left <= 0) break;

@@ -1,7 +1,7 @@
 /** What makes a node a member of a cluster: the part of a node's configuration that its topology is built from. */
 import type { HashName } from "../../codec/hash.ts";
+import type { DnodeOptions } from "../../link/dnode/dnode-options.ts";
 import type { PeerSecurity } from "../../link/dnode/peer-security.ts";
-import type { Version1Options } from "../../link/dnode/version1-options.ts";
 import type { PeerAddress } from "../../transport/transport.ts";
 
 /** How the racks share the keys out among their members. */
@@ -49,7 +49,7 @@ export interface ClusterOptions {
   /** What encrypts links as Dynomite does; without `secret`, that of links between members of this kind is made of its key. */
   readonly security?: PeerSecurity;
   /** How members that are Dynomite nodes are spoken to. */
-  readonly version1?: Version1Options;
+  readonly version1?: DnodeOptions;
 }
 
 export const DEFAULT_CLUSTER_NAME = "ringlet";

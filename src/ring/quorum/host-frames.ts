@@ -179,8 +179,10 @@ export class HostFrames {
     deadline: number | undefined,
   ): Promise<Said> {
     const { quorums } = this.#parts;
-    const wishes = { deadline, holds: true };
-    const told = await Promise.all(frames.map((frame) => quorums.send([member], frame, 1, wishes)));
+    const quorumOptions = { deadline, holds: true };
+    const told = await Promise.all(
+      frames.map((frame) => quorums.send([member], frame, 1, quorumOptions)),
+    );
     if (!told.every(({ ok }) => ok)) return "failed";
     return told.some(({ stale }) => stale) ? "stale" : "held";
   }

@@ -55,8 +55,8 @@ export class HostRequests {
     requests.tellFrame(peers.of(member.index)?.session, frame);
   }
 
-  /** As RingPort.sendVersion1(). */
-  sendVersion1(
+  /** As RingPort.sendDnode(). */
+  sendDnode(
     member: Member,
     args: readonly Uint8Array[],
     isForwarded: boolean,
@@ -64,7 +64,7 @@ export class HostRequests {
     writes: boolean,
   ): Promise<Uint8Array> {
     const { codec, peers } = this.#parts;
-    const session = peers.of(member.index)?.version1;
+    const session = peers.of(member.index)?.dnode;
     if (session === undefined) return Promise.reject(linkDown(member));
     return session.request(codec.writeRequest(args), isForwarded, deadlineMs, writes);
   }

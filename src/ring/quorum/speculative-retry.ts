@@ -2,9 +2,9 @@
 import type { Settings } from "../../base/settings/settings.ts";
 
 /** Part of a request's time after which the next replica is asked too, where the setting says nothing. */
-export const PATIENCE_SHARE = 1 / 16;
+export const TIMEOUT_SHARE = 1 / 16;
 
 /** After how many ms the next replica is asked beside those that have not answered a read. */
-export function patienceMs(settings: Settings): number {
-  return settings.get("speculativeRetryMs") || settings.get("requestTimeoutMs") * PATIENCE_SHARE;
+export function waitMs(settings: Settings): number {
+  return settings.get("speculativeRetryMs") || settings.get("requestTimeoutMs") * TIMEOUT_SHARE;
 }

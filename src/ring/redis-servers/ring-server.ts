@@ -27,6 +27,7 @@ import { parseLevel } from "../quorum/levels.ts";
 import type { RingPort } from "../ring-api.ts";
 import { DataRequests, type DataRing } from "./data-requests.ts";
 import { DataServer } from "./data-server.ts";
+import { DnodeComparison } from "./dnode-comparison.ts";
 import { ServerCommands } from "./server-commands.ts";
 import { ServerCopy } from "./server-copy.ts";
 import { ServerFlush } from "./server-flush.ts";
@@ -34,7 +35,6 @@ import { ServerFunctions } from "./server-functions.ts";
 import { ServerHolders } from "./server-holders.ts";
 import { ServerPages } from "./server-pages.ts";
 import { ServerWide } from "./server-wide.ts";
-import { Version1Comparison } from "./version1-comparison.ts";
 
 export interface RingServerParts {
   readonly backend: Backend;
@@ -71,7 +71,7 @@ export class RingServer {
   #offerAt = 0;
   #ring: ServedRing | undefined;
   #copy: OwnCopy | undefined;
-  #comparison: Version1Comparison | undefined;
+  #comparison: DnodeComparison | undefined;
   #functions: ServerFunctions | undefined;
   #flush: ServerFlush | undefined;
   #wide: ServerWide | undefined;
@@ -171,13 +171,13 @@ export class RingServer {
     const holders = new ServerHolders({ ring, store, runtime });
     const { commands } = this;
     this.#wide = new ServerWide({ ring, store, runtime, functions, holders, commands });
-    const comparison = new Version1Comparison({
+    const comparison = new DnodeComparison({
       ...{ ring, store, runtime, log, codec: backend.codec },
       writesAtQuorum: () => parseLevel(settings.get("writeConsistency")) !== "DC_ONE",
     });
     this.#comparison = comparison;
     ring.onMembers(({ kind, member }) => {
-      if (kind === "up" && ring.version1(member) !== undefined) comparison.peerUp();
+      if (kind === "up" && ring.dnode(member) !== undefined) comparison.peerUp();
     });
   }
 

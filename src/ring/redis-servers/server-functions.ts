@@ -121,7 +121,7 @@ export class ServerFunctions {
 
   async #learnFrom(member: Member): Promise<void> {
     const { log, requestTimeoutMs, ring, store } = this.#parts;
-    if (!store.isUp || ring.version1(member) !== undefined) return;
+    if (!store.isUp || ring.dnode(member) !== undefined) return;
     try {
       const body = new Uint8Array([ASK]);
       const answer = await ring.request(member, REQUEST_KIND.functions, body, requestTimeoutMs());
@@ -160,7 +160,7 @@ export class ServerFunctions {
 
   #isThere(member: Member): boolean {
     const { ring } = this.#parts;
-    return ring.isUp(member) && ring.version1(member) === undefined;
+    return ring.isUp(member) && ring.dnode(member) === undefined;
   }
 
   #others(): Member[] {

@@ -80,7 +80,7 @@ export class ServerHolders {
     const { ring, runtime } = this.#parts;
     try {
       if (member === ring.topology.self) return await this.#stampsHere(keys);
-      if (!ring.isUp(member) || ring.version1(member) !== undefined) return [];
+      if (!ring.isUp(member) || ring.dnode(member) !== undefined) return [];
       const body = new FieldWriter().list(keys).done();
       const left = Math.max(1, deadline - runtime.monotonic());
       const answer = new FieldReader(await ring.request(member, REQUEST_KIND.stamps, body, left));

@@ -27,7 +27,7 @@ export interface ServerWideParts {
 }
 
 /** What a client has chosen, and until when it waits, in ms of Runtime.monotonic(). */
-interface Wishes {
+interface ServerWideOptions {
   readonly protocol: 2 | 3;
   readonly deadline: number;
 }
@@ -56,28 +56,32 @@ export class ServerWide {
   }
 
   /** Runs a command by its name in lower case: the reply in RESP, an error where it failed. */
-  async run(name: string, args: readonly Uint8Array[], wishes: Wishes): Promise<Uint8Array> {
+  async run(
+    name: string,
+    args: readonly Uint8Array[],
+    options: ServerWideOptions,
+  ): Promise<Uint8Array> {
     const { commands, functions, holders, store } = this.#parts;
     const { runsOnAll, withoutKeys } = commands.get(name)?.command.redisServer ?? {};
     // The door has put keys in the place of the client's arguments.
-    if (name === "wait") return integer(await holders.count(args.slice(1), wishes.deadline));
+    if (name === "wait") return integer(await holders.count(args.slice(1), options.deadline));
     if (runsOnAll) {
-      const counts = (await this.#runEverywhere(args, wishes)).filter((one) => !isError(one));
+      const counts = (await this.#runEverywhere(args, options)).filter((one) => !isError(one));
       return integer(counts.reduce((sum, count) => sum + integerOf(count), 0));
     }
     const subcommand = wordOf(args[1]);
     if (name === "pubsub" && asksAllServers(subcommand)) {
-      const replies = await this.#runEverywhere(args, wishes);
+      const replies = await this.#runEverywhere(args, options);
       const told = replies.filter((reply) => !isError(reply));
       return told.length === 0 ? replies[0]! : mergePubsub(subcommand, told);
     }
-    if (isKill(args)) return killed(await this.#runEverywhere(args, wishes));
+    if (isKill(args)) return killed(await this.#runEverywhere(args, options));
     if (name === "function" && functions.isChange(args)) {
-      return functions.change(args, wishes.deadline);
+      return functions.change(args, options.deadline);
     }
-    if (withoutKeys === undefined) return store.query(args, wishes.protocol).catch(storageRefused);
+    if (withoutKeys === undefined) return store.query(args, options.protocol).catch(storageRefused);
     const request = [TEXT.encode(withoutKeys), ...args.slice(1)];
-    const reply = await this.#runAnywhere(request, wishes);
+    const reply = await this.#runAnywhere(request, options);
     return WRITES.test(latin1(reply, 0, Math.min(reply.length, SHOWN_BYTES)))
       ? errorReply(writesWithoutKeys(name))
       : reply;
@@ -89,7 +93,7 @@ export class ServerWide {
    */
   #runEverywhere(
     args: readonly Uint8Array[],
-    { deadline }: Wishes,
+    { deadline }: ServerWideOptions,
   ): Promise<readonly Uint8Array[]> {
     const part = new FieldWriter().list(args).done();
     const told = this.#others.map((member) => this.#everywhere.ask(member, part, deadline));
@@ -101,7 +105,7 @@ export class ServerWide {
   /** The reply of the server behind this node, or where that has not run it, of another one, as protocol 2 has it. */
   async #runAnywhere(
     args: readonly Uint8Array[],
-    { protocol, deadline }: Wishes,
+    { protocol, deadline }: ServerWideOptions,
   ): Promise<Uint8Array> {
     let refusal: Uint8Array | undefined;
     const own = await this.#parts.store.query(args, protocol).catch((error: unknown) => {
@@ -122,7 +126,7 @@ export class ServerWide {
     const { ring } = this.#parts;
     const { members, self } = ring.topology;
     return members.filter(
-      (member) => member !== self && ring.isUp(member) && ring.version1(member) === undefined,
+      (member) => member !== self && ring.isUp(member) && ring.dnode(member) === undefined,
     );
   }
 

@@ -1,12 +1,12 @@
 /** What a ring tells operators, read from the ring, its links and the kernel at the moment that it is asked for. */
 import { LATENCY_BOUNDS_SECONDS } from "../../base/histogram.ts";
 import type { LinkCounters } from "../../link/counters.ts";
-import type { Version1Session } from "../../link/dnode/dialled-connection.ts";
+import type { DnodeSession } from "../../link/dnode/dialled-connection.ts";
 import type { LinkSession } from "../../link/link.ts";
 import type { Finding } from "../../members/failure-detector.ts";
 import type { ServerTrouble } from "../../store/backend/server-health.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import { LINK, RING_FIGURE, type RingFigure } from "../../store/kernel/kernel-ring.ts";
+import { LINK, RING_COUNTER, type RingCounter } from "../../store/kernel/kernel-ring.ts";
 import type { AntiEntropy } from "../anti-entropy/anti-entropy.ts";
 import type { Gossip } from "../dynomite/gossip.ts";
 import type { HintCounts, HintsView } from "../hints/hints-view.ts";
@@ -62,13 +62,13 @@ export interface ReportedRing {
 
 type ReportedRepairs = Pick<
   AntiEntropy,
-  "figures" | "report" | "visitedEntries" | "collectedTombstones"
+  "counters" | "report" | "visitedEntries" | "collectedTombstones"
 >;
 
 interface ReportedPeer {
   readonly member: Member;
   /** Where it is a Dynomite node that is connected. */
-  readonly version1: Version1Session | undefined;
+  readonly dnode: DnodeSession | undefined;
   readonly session: LinkSession | undefined;
   readonly state: { readonly fenced: boolean; readonly epoch: string } | undefined;
   readonly since: number;
@@ -164,8 +164,8 @@ export class RingReport implements RingView {
     return [...views, this.#viewOfSelf()].sort((a, b) => a.member.index - b.member.index);
   }
 
-  figure(name: RingFigure, plus = 0): number {
-    return this.#store.kernel.ringFigure(RING_FIGURE[name] + plus);
+  counter(name: RingCounter, plus = 0): number {
+    return this.#store.kernel.ringCounter(RING_COUNTER[name] + plus);
   }
 
   latencies(): LatencyView[] {
@@ -185,14 +185,14 @@ export class RingReport implements RingView {
   repairs(): RepairView | string {
     const { antiEntropy } = this.#ring;
     if (typeof antiEntropy === "string") return antiEntropy;
-    const { figures, report, visitedEntries, collectedTombstones } = antiEntropy;
+    const { counters, report, visitedEntries, collectedTombstones } = antiEntropy;
     const { digest } = this.placement.topology;
     if (this.#shares?.digest !== digest) {
       this.#shares = { digest, all: sharesOfRanges(this.placement) };
     }
     const shares = this.#shares.all;
     return {
-      ...figures,
+      ...counters,
       ...{ visitedEntries, collectedTombstones },
       ranges: report.map(({ range: { members, number }, equalAt }) => ({
         ...{ members, equalAt },
@@ -224,12 +224,12 @@ export class RingReport implements RingView {
     return { reason, refuses };
   }
 
-  #viewOf({ member, session, version1, state, since, lastReason }: ReportedPeer): MemberView {
+  #viewOf({ member, session, dnode, state, since, lastReason }: ReportedPeer): MemberView {
     const hints = this.#ring.hints.waiting(member.index);
     const { life, finding, clients } = this.#ring.members.of(member);
     const found = finding ?? this.#ring.heartbeats.find(member);
     const known = { member, hints, life, finding: found, clients };
-    if (version1 !== undefined) {
+    if (dnode !== undefined) {
       const told = this.#ring.gossip?.stateOf(member);
       const reason = told === undefined ? OF_C : `${OF_C}; gossip: ${told}`;
       return { ...known, state: "up", since, reason, epoch: undefined, link: undefined };

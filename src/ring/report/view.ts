@@ -7,7 +7,7 @@ import type { LinkCounters } from "../../link/counters.ts";
 import type { Health } from "../../members/failure-detector.ts";
 import type { MemberLifeState } from "../../members/member-record.ts";
 import type { ServerTrouble } from "../../store/backend/server-health.ts";
-import type { RingFigure } from "../../store/kernel/kernel-ring.ts";
+import type { RingCounter } from "../../store/kernel/kernel-ring.ts";
 import type { HintCounts, WaitingHints } from "../hints/hints-view.ts";
 import type { ChangeUnderWay } from "../membership/keeper-parts.ts";
 import type { MemberCounts, MemberKnowledge } from "../peers/member-links.ts";
@@ -113,7 +113,7 @@ export interface RingView {
   /** Every member, the node itself too, in the order of their indexes. */
   members(): readonly MemberView[];
   /** What the kernel has counted, by name; `plus`: position among several of that name. */
-  figure(name: RingFigure, plus?: number): number;
+  counter(name: RingCounter, plus?: number): number;
   readonly linkCounters: LinkCounters;
   /** Records that the node has copied to catch up, and pages of records that it has served to others. */
   readonly copiedRecords: number;

@@ -118,7 +118,7 @@ export class Readiness {
     this.#parts.clock.consider();
     // With a Dynomite node among the replicas, the host coordinates all that does not concern such nodes alone.
     const { someAreOfC } = this.#parts.peers;
-    const mine = someAreOfC ? SELF_FLAG.withVersion1 : SELF_FLAG.coordinating;
+    const mine = someAreOfC ? SELF_FLAG.withDnode : SELF_FLAG.coordinating;
     const coordinating = this.refusal === undefined && !this.isStarting ? mine : 0;
     const fenced = this.#parts.ring.isFenced ? SELF_FLAG.fenced : 0;
     this.#parts.store.kernel.ringSetSelf(coordinating | fenced);

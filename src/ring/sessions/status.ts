@@ -67,7 +67,7 @@ export class Status {
     outboxes.flush(peer);
     const state = this.#state({
       missed: oldestOf(heldBack.oldestMissed(index), hints.oldestOf(index)),
-      kept: hints.keptSince(index),
+      kept: hints.hintsSince(index),
       brought: this.#broughtFor(peer),
     });
     peer.session?.send(encodeStatus(stateToJson(state)));

@@ -178,7 +178,8 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
             acceptsLoss: wanted.get("acceptDataLoss"),
           }),
         );
-  const behind = backend && (await import("./behind.ts")).partsBehind(backend, await loadCodec());
+  const behind =
+    backend && (await import("./proxy-mode.ts")).partsBehind(backend, await loadCodec());
   const groups = async () => (await import("./groups.ts")).groupsWith(memberTickets, log);
   const parts: NodeParts = {
     runtime: { ...nodeRuntime, endOfTurn: endOfTurn() },
@@ -277,7 +278,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     await node.start();
     await strict?.group.start();
     await data?.begun();
-    const { scripts } = served.commander;
+    const { scripts } = served.dispatcher;
     if (scripts) await data?.keepFunctions(scripts.libraries);
     const forMemcached = isMemcached ? listen : memcachedListen;
     const redis = isMemcached ? undefined : await served.listen(listenFor(listen));

@@ -14,11 +14,11 @@ import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { NodeParts } from "../../node/node.ts";
 import { keptOn } from "../../node/open-disk-table.ts";
-import { keepFunctions } from "../../scripts/kept-functions.ts";
 import type { Libraries } from "../../scripts/libraries.ts";
+import { keepFunctions } from "../../scripts/persisted-functions.ts";
 import { DataDamage } from "../../store/disk/damage.ts";
 import type { Disk } from "../../store/disk/disk.ts";
-import { keptFiles } from "../../store/disk/files.ts";
+import { persistedFiles } from "../../store/disk/files.ts";
 import { Manifest, readManifest } from "../../store/disk/manifest.ts";
 import { AREA, type Persistence } from "../../store/persistence.ts";
 import { refuseLeftOut } from "../../strict/left-out.ts";
@@ -138,7 +138,7 @@ async function openLocked(
   await disk.sync(LMDB_FILE);
   const wasMarked = await persistence.get(MARK.key);
   // A manifest would say more.
-  if (!isFirst && found.state === "none" && keptFiles(disk.names()).length === 0) {
+  if (!isFirst && found.state === "none" && persistedFiles(disk.names()).length === 0) {
     const mayGoOn = wasMarked === undefined || hasOthers || acceptsLoss;
     if (!mayGoOn) await persistence.close();
     tellOfMissingTable(folder, log, mayGoOn);

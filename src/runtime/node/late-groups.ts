@@ -46,8 +46,8 @@ export class LateGroups implements GroupsOfNode {
       () => {},
     );
     return {
-      get hindrance() {
-        return machines?.hindrance;
+      get unavailableReason() {
+        return machines?.unavailableReason;
       },
       open: async (...wanted) => (await begun).open(...wanted),
     };
@@ -64,7 +64,7 @@ export class LateGroups implements GroupsOfNode {
   // Who calls these has waited for `coming`, or is a member of a ring, which has other groups.
   definitionOf = (...given: Parameters<Groups["definitionOf"]>) =>
     this.#begun.definitionOf(...given);
-  guestsOf = (...given: Parameters<Groups["guestsOf"]>) => this.#begun.guestsOf(...given);
+  observersOf = (...given: Parameters<Groups["observersOf"]>) => this.#begun.observersOf(...given);
   group = (...given: Parameters<Groups["group"]>) => this.#begun.group(...given);
   objectionTo = (...given: Parameters<Groups["objectionTo"]>) => this.#begun.objectionTo(...given);
   countsOn = (...given: Parameters<Groups["countsOn"]>) => this.#begun.countsOn(...given);

@@ -9,4 +9,4 @@ export const loadLua = (): LuaModules => ({
   scripts: new WebAssembly.Module(readModule("scripts")),
 });
 
-export const nodeScripts: MakeScripts = (commander) => makeScripts(commander, loadLua);
+export const nodeScripts: MakeScripts = (dispatcher) => makeScripts(dispatcher, loadLua);

@@ -6,31 +6,31 @@ import { requiresAuth } from "../../base/settings/requires-auth.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { ClusterParts } from "../../node/membership.ts";
 import { joinCluster } from "../../ring/membership/joiner.ts";
-import { keepTopology, readTopology, readVotes } from "../../ring/membership/kept.ts";
+import { keepTopology, readTopology, readVotes } from "../../ring/membership/persisted.ts";
 import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
 import { checkName } from "../../ring/placement/topology.ts";
 import type { Persistence } from "../../store/persistence.ts";
 import { strictNameOf } from "../../store/strict-setting.ts";
 import { nodeRuntime } from "./node-runtime.ts";
 
-export interface MeetClusterParts extends Omit<ClusterParts, "kept"> {
+export interface MeetClusterParts extends Omit<ClusterParts, "persisted"> {
   readonly settings: Settings;
   readonly log: Logger;
   readonly persistence: Persistence | undefined;
 }
 
-export async function meetCluster(parts: MeetClusterParts): Promise<ClusterParts["kept"]> {
+export async function meetCluster(parts: MeetClusterParts): Promise<ClusterParts["persisted"]> {
   const { options, persistence } = parts;
   const votes = persistence && (await readVotes(persistence));
-  const kept = persistence && (await readTopology(persistence));
+  const persisted = persistence && (await readTopology(persistence));
   const name = options.name ?? DEFAULT_CLUSTER_NAME;
-  if (kept !== undefined && kept.document.cluster !== name) {
+  if (persisted !== undefined && persisted.document.cluster !== name) {
     throw new RingletError(
       "OTHER_CLUSTER",
-      `the directory for the data is that of a member of the cluster ${kept.document.cluster}, and the node is started for ${name}: give --cluster-name, or another directory`,
+      `the directory for the data is that of a member of the cluster ${persisted.document.cluster}, and the node is started for ${name}: give --cluster-name, or another directory`,
     );
   }
-  if (kept !== undefined || options.join === undefined) return { topology: kept, votes };
+  if (persisted !== undefined || options.join === undefined) return { topology: persisted, votes };
   const topology = await join(parts, options.join, name);
   if (persistence !== undefined) await keepTopology(persistence, topology);
   return { topology, votes };
@@ -59,7 +59,7 @@ function join(
     ...(secret === undefined ? {} : { secret }),
     requireEncryption: settings.get("requireEncryption"),
     members: members.map(addressOf),
-    wish: {
+    joining: {
       ...{ address, datacenter: options.datacenter, rack: options.rack },
       strict: strictNameOf(settings.get("strictDatabases")),
       requiresAuth: requiresAuth(settings),

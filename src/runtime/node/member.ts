@@ -45,19 +45,19 @@ export async function memberOf(
   const options = await completeCluster(cluster, log);
   const tls = peerTls(settings, log);
   const transport = await transportOf(settings, tls);
-  let kept: ClusterParts["kept"];
+  let persisted: ClusterParts["persisted"];
   const common = { options, transport, crypto: nodeLinkCrypto, codec };
   return {
     clusterName: options.name,
     tls,
     membership: (node) =>
-      membership({ ...common, dynomite: dynomitePeers(codec), capabilities, kept })(node),
+      membership({ ...common, dynomite: dynomitePeers(codec), capabilities, persisted })(node),
     doors: memberDoors,
     meet: async (persistence) => {
       const isOpen = options.join === undefined && persistence === undefined;
       if (isOpen) return;
       const { meetCluster } = await import("./meet-cluster.ts");
-      kept = await meetCluster({ ...common, settings, log, persistence });
+      persisted = await meetCluster({ ...common, settings, log, persistence });
     },
     hasOthers: () => options.join !== undefined || buildTopology(options).members.length > 1,
   };

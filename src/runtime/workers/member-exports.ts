@@ -4,7 +4,6 @@ export { RingletError } from "../../base/errors.ts";
 export type { Logger } from "../../base/logger.ts";
 export { SettingError } from "../../base/settings/settings.ts";
 export { collections } from "../../node/groups.ts";
-export { nodeObject } from "./lone-object.ts";
 export { type MemberObjectOptions, memberObject } from "./member.ts";
 export {
   CLIENT_PATH,
@@ -12,3 +11,4 @@ export {
   type NodeObjectClass,
   type NodeObjectOptions,
 } from "./node-object.ts";
+export { nodeObject } from "./standalone-object.ts";

@@ -5,8 +5,8 @@
 import { keyIndexes } from "../../ring/commands/command-keys.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { type Command, CommandError } from "../../store/commands/command.ts";
+import type { ClientState } from "../client-state.ts";
 import type { ClientRegistry } from "../clients.ts";
-import type { Session } from "../session.ts";
 import type { AgreedDatabases } from "../strict-group.ts";
 import { keySlot } from "./key-slot.ts";
 import type { ServingMembers } from "./serving-members.ts";
@@ -34,14 +34,14 @@ export class Redirects {
   }
 
   /** A client has shown that it knows what MOVED means. */
-  note(session: Session): void {
+  note(session: ClientState): void {
     const { leader, leads } = this.#parts.strict.group;
     session.knowsMoved = true;
     session.isMoved = leader !== undefined && !leads;
   }
 
   /** Throws CommandError MOVED for a command on keys that the client should send to the leader. */
-  check(session: Session, row: Redirected, args: Arguments): void {
+  check(session: ClientState, row: Redirected, args: Arguments): void {
     const { keyspace } = row;
     if (!session.isMoved || keyspace === undefined) return;
     const { strict, serving } = this.#parts;

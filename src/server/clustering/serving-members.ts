@@ -7,8 +7,8 @@ import type { Runtime } from "../../base/runtime.ts";
 import { hostOf } from "../../link/failure.ts";
 import { placeName } from "../../ring/placement/member.ts";
 import type { MemberView } from "../../ring/report/view.ts";
+import type { ClientState } from "../client-state.ts";
 import type { ClusterMembers } from "../pushes/members-news.ts";
-import type { Session } from "../session.ts";
 import type { AgreedDatabases } from "../strict-group.ts";
 import { SLOTS } from "./key-slot.ts";
 
@@ -51,7 +51,7 @@ export interface Shard {
 }
 
 /** How long clients that ask who leads wait for an election, in ms: some give up after a second. */
-const PATIENCE_MS = 700;
+const TIMEOUT_MS = 700;
 /** How often it is looked meanwhile. */
 const LOOK_MS = 20;
 const ID_DIGITS = 40;
@@ -82,18 +82,18 @@ export class ServingMembers {
         if (left <= 0 || !this.#awaitsLeader) resolve();
         else runtime.after(LOOK_MS, () => look(left - LOOK_MS));
       };
-      look(PATIENCE_MS);
+      look(TIMEOUT_MS);
     });
   }
 
   get #awaitsLeader(): boolean {
     const { strict } = this.#parts;
-    if (!this.isLed || strict?.group.hopeless !== undefined) return false;
+    if (!this.isLed || strict?.group.outageReason !== undefined) return false;
     return this.leaderAmong(this.all()) === undefined;
   }
 
   /** All members whose clients know where to connect, in the order of their indexes. `session`: who asks. */
-  all(session?: Session): readonly ServingMember[] {
+  all(session?: ClientState): readonly ServingMember[] {
     const { members, clientAddress, runId } = this.#parts;
     const own = clientAddress();
     const local = (session && hostOf(session.facts.localAddress)) || LOCAL_HOST;
@@ -137,7 +137,7 @@ export class ServingMembers {
    * Returns the members that form one Redis Cluster with this node: all of them in strict databases,
    * and those of this datacenter in a ring, because each datacenter serves all slots.
    */
-  cluster(session?: Session): readonly ServingMember[] {
+  cluster(session?: ClientState): readonly ServingMember[] {
     const all = this.all(session);
     if (this.isLed) return all;
     const self = all.find(({ isSelf }) => isSelf);

@@ -4,7 +4,7 @@
  * for a different part of the cluster.
  */
 import type { KeyFilter } from "../../ring/commands/client-command.ts";
-import type { Session } from "../session.ts";
+import type { ClientState } from "../client-state.ts";
 import { keySlot } from "./key-slot.ts";
 import type { ServingMembers } from "./serving-members.ts";
 
@@ -17,7 +17,7 @@ export interface SharesParts {
 
 export class Shares {
   readonly #parts: SharesParts;
-  readonly #exempt = new WeakSet<Session>();
+  readonly #exempt = new WeakSet<ClientState>();
 
   constructor(parts: SharesParts) {
     this.#parts = parts;
@@ -27,7 +27,7 @@ export class Shares {
    * Answers a connection for the whole cluster from now on. Cluster clients do not send SELECT, so
    * a connection that does, such as that of an export, expects all keys from one member.
    */
-  exempt(session: Session): void {
+  exempt(session: ClientState): void {
     if (this.#parts.isEnabled) this.#exempt.add(session);
   }
 
@@ -35,14 +35,14 @@ export class Shares {
    * Returns whether a connection gets the share of this member or everything. Embedded, HTTP and WebSocket
    * clients are never cluster clients.
    */
-  scopeOf(session: Session | undefined): "member" | "cluster" {
+  scopeOf(session: ClientState | undefined): "member" | "cluster" {
     const { isEnabled, port } = this.#parts;
     if (!isEnabled || session === undefined || this.#exempt.has(session)) return "cluster";
     return session.facts.localAddress.endsWith(`:${port()}`) ? "member" : "cluster";
   }
 
   /** Selects the keys in the slots of this member; undefined if the connection sees all keys. */
-  keysOf(session: Session): KeyFilter | undefined {
+  keysOf(session: ClientState): KeyFilter | undefined {
     const { serving } = this.#parts;
     if (this.scopeOf(session) === "cluster" || serving.isLed) return undefined;
     const shards = serving.shards(serving.cluster());
@@ -58,7 +58,7 @@ export class Shares {
    * Scales counts of the keys that this member stores, so that those of all masters add up to the
    * total without a scan. Every rack stores all keys, and each rack rounds differently.
    */
-  ofStored(session: Session | undefined, counts: readonly number[]): readonly number[] {
+  ofStored(session: ClientState | undefined, counts: readonly number[]): readonly number[] {
     const { serving } = this.#parts;
     if (this.scopeOf(session) === "cluster" || serving.isLed) return counts;
     const members = serving.cluster().filter(({ isUp, isSelf }) => isUp || isSelf);

@@ -1,6 +1,6 @@
 // MIGRATE host port <key | ""> destination-db timeout [COPY] [REPLACE] [AUTH password | AUTH2 username password] [KEYS key [key …]]
 
-import type { LaterReply } from "../../engine/feeder.ts";
+import type { LaterReply } from "../../engine/kernel-driver.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { CommandError, syntaxError } from "../../store/commands/command.ts";
 import { readInteger } from "../../store/commands/parse.ts";

@@ -1,6 +1,6 @@
 /** READONLY, READWRITE and ASKING: what clients of Redis Cluster say of their connections. */
 import { NO_KEYS } from "../../store/commands/command.ts";
-import type { ReadsFrom } from "../session.ts";
+import type { ReadsFrom } from "../client-state.ts";
 import type { SessionCommand } from "../session-command.ts";
 import { requireCluster } from "./cluster/family.ts";
 

@@ -1,9 +1,9 @@
 // SAVE, BGSAVE, BGREWRITEAOF and LASTSAVE. A node with --data writes each change to its disk by itself, so that these say when that is done, or have
 // the files made anew. Without --data there is nothing that could be saved.
 
-import type { LaterReply } from "../../engine/feeder.ts";
+import type { LaterReply } from "../../engine/kernel-driver.ts";
 import { CommandError, NO_KEYS, syntaxError } from "../../store/commands/command.ts";
-import type { KeptTable } from "../../store/disk/kept-table.ts";
+import type { PersistedTable } from "../../store/disk/persisted-table.ts";
 import type { CommandHost, SessionCommand } from "../session-command.ts";
 
 const FAMILY = {
@@ -13,8 +13,8 @@ const FAMILY = {
   since: "1.0.0",
 } as const;
 
-function keptBy({ kept }: CommandHost): KeptTable {
-  if (kept !== undefined) return kept;
+function keptBy({ persisted }: CommandHost): PersistedTable {
+  if (persisted !== undefined) return persisted;
   throw new CommandError("ERR nothing can be saved: this node keeps no data on a disk (--data)");
 }
 
@@ -29,18 +29,18 @@ export const save: SessionCommand = {
 };
 
 /** Syncs the table and the log of the strict databases. Resolves to false if either has failed. */
-async function syncAll({ strict }: CommandHost, kept: KeptTable): Promise<boolean> {
+async function syncAll({ strict }: CommandHost, persisted: PersistedTable): Promise<boolean> {
   try {
     await strict?.disk?.sync();
-    return await kept.sync();
+    return await persisted.sync();
   } catch {
     // The cause is in the node's log.
     return false;
   }
 }
 
-async function whenSaved(host: CommandHost, kept: KeptTable): LaterReply {
-  const isSaved = await syncAll(host, kept);
+async function whenSaved(host: CommandHost, persisted: PersistedTable): LaterReply {
+  const isSaved = await syncAll(host, persisted);
   return (reply) => {
     if (isSaved) reply.ok();
     else
@@ -91,11 +91,11 @@ export const lastsave: SessionCommand = {
   summary:
     "Returns up to when all writes are on the disk (--data), in seconds since the Unix epoch; without --data, when the node began.",
   run({ host, reply }) {
-    const { kept, runtime, startedAt } = host;
+    const { persisted, runtime, startedAt } = host;
     const now = runtime.now();
     const begun = now - (runtime.monotonic() - startedAt);
-    const isSaved = kept?.isSaved === true;
-    const savedAt = isSaved ? now : kept?.figures.syncedAt || begun;
+    const isSaved = persisted?.isSaved === true;
+    const savedAt = isSaved ? now : persisted?.counters.syncedAt || begun;
     reply.integer(Math.floor(savedAt / 1000));
   },
 };

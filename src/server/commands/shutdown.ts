@@ -23,7 +23,7 @@ export const shutdown: SessionCommand = {
     }
     if (options.has("save")) {
       if (options.has("nosave")) throw syntaxError();
-      if (host.kept === undefined) throw new CommandError(NOT_KEPT);
+      if (host.persisted === undefined) throw new CommandError(NOT_PERSISTED);
     }
     if (host.shutdown === undefined) {
       throw new CommandError("ERR clients may not close this node");
@@ -33,7 +33,7 @@ export const shutdown: SessionCommand = {
   },
 };
 
-const NOT_KEPT =
+const NOT_PERSISTED =
   "ERR nothing can be saved: this node keeps no data on a disk (--data); it goes on. SHUTDOWN NOSAVE closes it";
 
 /** NOW and FORCE change nothing: there are no replicas to wait for, and no save that could fail. */

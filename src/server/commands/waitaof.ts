@@ -32,15 +32,15 @@ export const waitaof: SessionCommand = {
     }
     if (replicas < 0n) throw new CommandError("ERR value is out of range, must be positive");
     if (timeoutMs < 0n) throw new CommandError("ERR timeout is negative");
-    const { kept, strict } = host;
+    const { persisted, strict } = host;
     const isStrict = strict?.covers(session.database) === true;
     const disk = isStrict ? strict?.disk : undefined;
-    if (wanted > 0n && kept === undefined && disk === undefined) {
+    if (wanted > 0n && persisted === undefined && disk === undefined) {
       throw new CommandError(
         "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.",
       );
     }
-    let synced = !isStrict && kept?.isSaved === true ? 1 : 0;
+    let synced = !isStrict && persisted?.isSaved === true ? 1 : 0;
     const write = (others: number) => (to: typeof reply) => {
       to.array(2);
       to.integer(synced);
@@ -53,12 +53,12 @@ export const waitaof: SessionCommand = {
     }
     const sync = async (): Promise<void> => {
       await disk?.sync();
-      synced = disk !== undefined || (await kept?.sync()) === true ? 1 : 0;
+      synced = disk !== undefined || (await persisted?.sync()) === true ? 1 : 0;
     };
     const here = isHere ? undefined : sync();
     if (host.ring !== undefined) {
-      const wish = { onDisk: true, others: Number(replicas), timeoutMs: Number(timeoutMs) };
-      return untilHeld(call, { ...wish, here, write });
+      const request = { onDisk: true, others: Number(replicas), timeoutMs: Number(timeoutMs) };
+      return untilHeld(call, { ...request, here, write });
     }
     const { clients, runtime } = host;
     const waiting = new WaitingClient({

@@ -58,7 +58,7 @@ export class Channels {
   #isScheduled = false;
   /** Until when messages are gathered, on the monotonic clock. */
   #restsUntil = 0;
-  readonly figures = { published: 0, delivered: 0, subscribers: 0 };
+  readonly counters = { published: 0, delivered: 0, subscribers: 0 };
 
   constructor(parts: ChannelsParts) {
     this.#parts = parts;
@@ -79,7 +79,7 @@ export class Channels {
     const names = subscriber.names[kind];
     if (names.has(name)) return;
     if (!subscriber.isActive) {
-      this.figures.subscribers++;
+      this.counters.subscribers++;
       const closed = () => subscriber.keepOnly(undefined);
       subscriber.leave = subscriber.client.addPusher({ drained: () => {}, closed });
     }
@@ -103,7 +103,7 @@ export class Channels {
     if (subscription.subscribers.size === 0) this.#all[kind].delete(name);
     this.#note(kind, subscription);
     if (subscriber.isActive || subscriber.leave === undefined) return;
-    this.figures.subscribers--;
+    this.counters.subscribers--;
     subscriber.leave();
     subscriber.leave = undefined;
   }
@@ -111,7 +111,7 @@ export class Channels {
   /** Sends a message to all who have subscribed to its channel; how many they are. Throws RingletError TOO_LONG. */
   publish(kind: "channel" | "shard", channel: Uint8Array, text: Uint8Array): number {
     this.#parts.elsewhere?.publish(kind, channel, text);
-    this.figures.published++;
+    this.counters.published++;
     return this.tell(kind, channel, text) + this.#countElsewhere(kind, channel);
   }
 
@@ -175,7 +175,7 @@ export class Channels {
       }
       if (subscriber.hear(tape, start, tape.length)) this.#hearing.push(subscriber);
     }
-    this.figures.delivered += subscribers.size;
+    this.counters.delivered += subscribers.size;
     this.#schedule();
     return subscribers.size;
   }

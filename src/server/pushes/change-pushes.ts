@@ -13,7 +13,7 @@ import type { ChangeRelay, Cover } from "../../ring/changes/relay.ts";
 import { readChange } from "../../store/changes/change.ts";
 import { ChangeReader } from "../../store/changes/reader.ts";
 import type { ChangeStreams } from "../../store/changes/streams.ts";
-import type { ChangesWish } from "./changes-wish.ts";
+import type { ChangesRequest } from "./changes-request.ts";
 import type { PushedClient } from "./pushes.ts";
 
 /** Bytes of pushes that leave at a time, and that may wait for a client before it is sent more. */
@@ -24,7 +24,7 @@ const MAX_UNSENT_BYTES = 64 * 1024;
 export class ChangePushes {
   readonly #streams: ChangeStreams;
   readonly #relay: ChangeRelay | undefined;
-  readonly figures = { followers: 0, pushed: 0, resyncs: 0 };
+  readonly counters = { followers: 0, pushed: 0, resyncs: 0 };
 
   /** `relay`: what brings the changes of keys that this member of a ring does not hold. */
   constructor(streams: ChangeStreams, relay: ChangeRelay | undefined) {
@@ -33,25 +33,25 @@ export class ChangePushes {
   }
 
   /** Sees to it that changes come here; undefined: they do. Rejects with RingletError RANGE_UNREACHABLE. */
-  cover({ followed }: ChangesWish): Promise<Cover> | undefined {
+  cover({ followed }: ChangesRequest): Promise<Cover> | undefined {
     return this.#relay?.cover(followed);
   }
 
   /** Follows changes for a client; goOn() tells them. `strict`: those of strict databases, if they are meant. Throws OutOfMemory. */
   begin(
     client: PushedClient,
-    wish: ChangesWish,
+    request: ChangesRequest,
     {
       cover,
       strict,
     }: { readonly cover?: Cover | undefined; readonly strict?: ChangeStreams | undefined },
   ): Following {
-    const { followed, from, withValues } = wish;
+    const { followed, from, withValues } = request;
     const start = { from, since: cover?.since ?? 0 };
     const reader = new ChangeReader(strict ?? this.#streams, [followed], start, () =>
       following.goOn(),
     );
-    const following = new Following(client, reader, withValues, this.figures, cover);
+    const following = new Following(client, reader, withValues, this.counters, cover);
     return following;
   }
 }
@@ -60,7 +60,7 @@ export class Following {
   readonly #client: PushedClient;
   readonly #reader: ChangeReader;
   readonly #withValues: boolean;
-  readonly #figures: ChangePushes["figures"];
+  readonly #counters: ChangePushes["counters"];
   readonly #cover: Cover | undefined;
   readonly #leave: () => void;
   #isStopped = false;
@@ -69,16 +69,16 @@ export class Following {
     client: PushedClient,
     reader: ChangeReader,
     withValues: boolean,
-    figures: ChangePushes["figures"],
+    counters: ChangePushes["counters"],
     cover: Cover | undefined,
   ) {
     this.#client = client;
     this.#reader = reader;
     this.#withValues = withValues;
-    this.#figures = figures;
+    this.#counters = counters;
     this.#cover = cover;
     this.#leave = client.addPusher({ drained: () => this.goOn(), closed: () => this.stop() });
-    figures.followers++;
+    counters.followers++;
   }
 
   /** Behind what the client has been told. */
@@ -105,7 +105,7 @@ export class Following {
   stop(): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
-    this.#figures.followers--;
+    this.#counters.followers--;
     this.#leave();
     this.#reader.stop();
     this.#cover?.release();
@@ -113,12 +113,12 @@ export class Following {
 
   #tell(push: RespWriter, next: Uint8Array | "gap"): void {
     if (next === "gap") {
-      this.#figures.resyncs++;
+      this.#counters.resyncs++;
       this.#head(push, "resync", 3);
       return;
     }
     const change = readChange(next);
-    this.#figures.pushed++;
+    this.#counters.pushed++;
     if (change.kind === "flushed") {
       this.#head(push, change.kind, 3);
       return;

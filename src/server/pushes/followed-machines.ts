@@ -1,9 +1,9 @@
 // What one client follows of a group: sends it pushes as fast as it takes them, and lets go of all when it is gone.
 
 import { GroupError } from "../../group/error.ts";
-import type { Guest } from "../../group/guests/guest.ts";
-import type { FeedSink } from "../../group/guests/machine-feed.ts";
-import { encodeFeedMessage, FEED_TOPIC } from "../../group/guests/messages.ts";
+import type { FeedSink } from "../../group/observers/machine-feed.ts";
+import { encodeFeedMessage, FEED_TOPIC } from "../../group/observers/messages.ts";
+import type { Observer } from "../../group/observers/observer.ts";
 import { CommandError } from "../../store/commands/command.ts";
 import type { PushedClient } from "./pushes.ts";
 
@@ -15,7 +15,7 @@ const MAX_PENDING_BYTES = 256 * 1024;
 export class FollowedMachines {
   readonly #client: PushedClient;
   /** By their names as keys. */
-  readonly #guests = new Map<string, Guest>();
+  readonly #observers = new Map<string, Observer>();
   #release: (() => void) | undefined;
 
   constructor(client: PushedClient) {
@@ -23,14 +23,14 @@ export class FollowedMachines {
   }
 
   /** Has `join` make the guest of a machine; `number`: what its pushes begin with. Throws CommandError. */
-  follow(key: string, number: number, join: (sink: FeedSink) => Guest): void {
+  follow(key: string, number: number, join: (sink: FeedSink) => Observer): void {
     this.leave(key);
-    if (this.#guests.size === MAX_MACHINES) {
+    if (this.#observers.size === MAX_MACHINES) {
       throw new CommandError(`ERR a client follows ${MAX_MACHINES} collections at most`);
     }
     this.#release ??= this.#client.addPusher({
       drained: () => {
-        for (const guest of this.#guests.values()) guest.goOn();
+        for (const observer of this.#observers.values()) observer.goOn();
       },
       closed: () => this.leaveAll(),
     });
@@ -47,32 +47,32 @@ export class FollowedMachines {
           push.bulk(encodeFeedMessage(message));
         }),
     };
-    this.#guests.set(key, join(sink));
+    this.#observers.set(key, join(sink));
   }
 
   /** Throws CommandError where the client does not follow it. */
-  guestOf(key: string): Guest {
-    const guest = this.#guests.get(key);
-    if (guest !== undefined) return guest;
+  observerOf(key: string): Observer {
+    const observer = this.#observers.get(key);
+    if (observer !== undefined) return observer;
     throw new CommandError("GROUP_CLOSED the collection is not followed; nothing was done");
   }
 
   leave(key: string): void {
-    this.#guests.get(key)?.leave();
-    this.#guests.delete(key);
+    this.#observers.get(key)?.leave();
+    this.#observers.delete(key);
   }
 
   /** Ends what the client may not read any more; it is told so when it asks again. */
   keepOnly(mayRead: (key: string) => boolean): void {
-    for (const [key, guest] of this.#guests) {
+    for (const [key, observer] of this.#observers) {
       if (mayRead(key)) continue;
-      guest.end(new GroupError("GROUP_CLOSED", "the ticket does not allow to read it"));
-      this.#guests.delete(key);
+      observer.end(new GroupError("GROUP_CLOSED", "the ticket does not allow to read it"));
+      this.#observers.delete(key);
     }
   }
 
   leaveAll(): void {
-    for (const key of [...this.#guests.keys()]) this.leave(key);
+    for (const key of [...this.#observers.keys()]) this.leave(key);
     this.#release?.();
     this.#release = undefined;
   }

@@ -32,7 +32,7 @@ export interface ClientBehaviour {
   /** Pipelines that may be unanswered. */
   readonly unanswered: number;
   /** Gives a connection up on which nothing is answered for so long. */
-  readonly patienceMs: number;
+  readonly waitLimitMs: number;
   /** How often it goes to another node after an answer. */
   readonly roamChance: number;
 }
@@ -115,7 +115,7 @@ export class SimClient {
       process,
       stream,
       target,
-      patienceMs: behaviour.patienceMs,
+      waitLimitMs: behaviour.waitLimitMs,
       begin: (command) => history.begin(facts, command),
       closed: () => {
         if (this.#session !== session) return;
@@ -160,7 +160,7 @@ interface SessionParts {
   readonly process: SimProcess;
   readonly stream: ByteStream;
   readonly target: ClientTarget;
-  readonly patienceMs: number;
+  readonly waitLimitMs: number;
   readonly begin: (command: readonly string[]) => OpenOperation;
   readonly closed: () => void;
 }
@@ -246,8 +246,8 @@ class ClientSession implements StreamHandler {
   }
 
   #wait(): void {
-    const { process, patienceMs } = this.#parts;
-    this.#patience = process.after(patienceMs, () => this.#end("waited"));
+    const { process, waitLimitMs } = this.#parts;
+    this.#patience = process.after(waitLimitMs, () => this.#end("waited"));
   }
 
   #end(why: "lost" | "waited"): void {

@@ -1,7 +1,7 @@
 /** Members that join and leave a cluster while clients use it and faults happen. */
 import { RingletError } from "../../base/errors.ts";
 import type { TopologyKeeper } from "../../ring/membership/keeper.ts";
-import type { MemberWishes } from "../../ring/membership/wishes.ts";
+import type { MemberRequests } from "../../ring/membership/member-requests.ts";
 import { type NodePlace, PEER_PORT, type SimCluster, type SimNode } from "../cluster.ts";
 import type { Random } from "../random.ts";
 
@@ -162,7 +162,8 @@ export class MemberChanges {
       case "replace":
         return this.#isReplaced(place, instead!);
       case "cancel":
-        if (this.#cluster.document?.change !== undefined) this.#tell((wishes) => wishes.cancel());
+        if (this.#cluster.document?.change !== undefined)
+          this.#tell((memberRequests) => memberRequests.cancel());
         return true;
       case "remove":
         // Whoever is the last of its rack can only be replaced.
@@ -200,7 +201,7 @@ export class MemberChanges {
       else if (document?.change === undefined) {
         const address = { host: place.host, port: PEER_PORT };
         const adds = [{ address, instead: `${instead.host}:${PEER_PORT}` }];
-        this.#tell((wishes) => wishes.change({ adds, removes: [] }));
+        this.#tell((memberRequests) => memberRequests.change({ adds, removes: [] }));
       }
       return false;
     }
@@ -242,7 +243,7 @@ export class MemberChanges {
         ...(isOneOfTwo && { writes: [`${place.host}:${PEER_PORT}`] }),
       };
       const wish = { action, member: `${place.host}:${PEER_PORT}`, accepts } as const;
-      this.#tell((wishes) => wishes.part(wish));
+      this.#tell((memberRequests) => memberRequests.part(wish));
     }
     return false;
   }
@@ -300,10 +301,10 @@ export class MemberChanges {
   }
 
   /** One of several operators does something, at any member. */
-  #tell(wish: (wishes: MemberWishes) => Promise<unknown>): void {
+  #tell(wish: (memberRequests: MemberRequests) => Promise<unknown>): void {
     const rings = this.#cluster.nodes.flatMap(({ served }) => served?.node.ring ?? []);
     if (rings.length === 0) return;
-    wish(this.#random.pick(rings).keeper.wishes).catch((error: unknown) => {
+    wish(this.#random.pick(rings).keeper.memberRequests).catch((error: unknown) => {
       // Another change is under way, or a member is down: it is tried again.
       if (!(error instanceof RingletError)) throw error;
     });

@@ -17,7 +17,7 @@ export interface ComingAndGoingParts {
 }
 
 /** How long a change may take before it is called off, in ms. */
-const PATIENCE_MS = 6000;
+const TIMEOUT_MS = 6000;
 const LOOK_MS = 20;
 /** How long it is waited for a change of the voters, and how often it is looked, in ms: packets take a little longer. */
 const CHANGING_MS = 400;
@@ -46,10 +46,10 @@ export class ComingAndGoing {
       const { members, nodes } = group;
       const spare = nodes.find((node) => !members.includes(node) && node.life === 0);
       const mayGo = members.filter((node) => this.#hasMates(node) && !this.busy.has(node));
-      const wish = random.pick(["join", "join", "leave", "leave", "remove"] as const);
-      if (wish === "join" && spare !== undefined) await this.#join(spare);
+      const request = random.pick(["join", "join", "leave", "leave", "remove"] as const);
+      if (request === "join" && spare !== undefined) await this.#join(spare);
       else if (mayGo.length === 0) continue;
-      else if (wish !== "remove") await this.#part(random.pick(mayGo), false);
+      else if (request !== "remove") await this.#part(random.pick(mayGo), false);
       else if (this.#parts.mayLose?.() !== false) {
         this.isLosing = true;
         await this.#part(random.pick(mayGo), true);
@@ -141,7 +141,7 @@ export class ComingAndGoing {
   }
 
   async #until(isSo: () => boolean): Promise<boolean> {
-    for (let left = PATIENCE_MS; left > 0; left -= LOOK_MS) {
+    for (let left = TIMEOUT_MS; left > 0; left -= LOOK_MS) {
       if (isSo()) return true;
       await this.#pause(LOOK_MS);
     }

@@ -71,7 +71,9 @@ class MemoryRun {
     }
     const isWell = () => nodes.every(({ group }) => group?.isOnline);
     if (!(await world.until(isWell, HEALING_MS))) {
-      const why = nodes.map(({ name, group }) => `${name}: ${group?.hindrance ?? "online"}`);
+      const why = nodes.map(
+        ({ name, group }) => `${name}: ${group?.unavailableReason ?? "online"}`,
+      );
       this.#problems.push(
         `not all nodes are online again after everything has healed\n  ${why.join("\n  ")}`,
       );
@@ -154,7 +156,7 @@ class MemoryRun {
         continue;
       }
       const advice = nodes
-        .map(({ group }) => group?.hindrance ?? "")
+        .map(({ group }) => group?.unavailableReason ?? "")
         .find((text) => ADVICE.test(text));
       const node = nodes.find(({ name }) => name === ADVICE.exec(advice ?? "")?.[1]);
       const isStuck = nodes.every(({ isUp }) => isUp) && node?.group !== undefined;

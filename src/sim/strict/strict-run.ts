@@ -8,7 +8,7 @@ import type { Settings } from "../../base/settings/settings.ts";
 import { CommandTable } from "../../engine/command-table.ts";
 import type { GroupParts } from "../../group/group.ts";
 import { commands } from "../../store/commands/commands.ts";
-import type { FsyncMode } from "../../store/disk/kept-table.ts";
+import type { FsyncMode } from "../../store/disk/persisted-table.ts";
 import { Elements } from "../../store/elements.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
@@ -16,17 +16,17 @@ import { tableDigest } from "../../store/replication/table-digest.ts";
 import { StrictStore } from "../../strict/disk/strict-store.ts";
 import { StrictMachine } from "../../strict/machine.ts";
 import { StrictMember } from "../../strict/member.ts";
+import { Proposals } from "../../strict/proposals.ts";
 import { functionInLog } from "../../strict/scripts.ts";
-import { Units } from "../../strict/units.ts";
 import { SimDisk } from "../disk.ts";
 import { ComingAndGoing } from "../group/coming-and-going.ts";
 import { type GroupNode, GroupWorld } from "../group/group-world.ts";
 import { type Operation, whyNotLinearizable } from "../group/linearizable.ts";
 import type { SimProcess } from "../process.ts";
 import type { Random } from "../random.ts";
+import { answerOf, proposalOf } from "./proposals.ts";
 import { DRAWN, NOTHING_DRAWN, REQUESTS, type Requests, WIDE, WITH_SCRIPTS } from "./requests.ts";
 import { type HeldLedger, ScriptLedger } from "./script-ledger.ts";
-import { answerOf, unitOf } from "./units.ts";
 
 export interface StrictRunOptions {
   readonly seed: string;
@@ -63,7 +63,7 @@ export interface StrictRunReport {
 interface Running {
   readonly member: StrictMember;
   readonly machine: StrictMachine;
-  readonly units: Units;
+  readonly proposals: Proposals;
 }
 
 const CLIENTS = 6;
@@ -138,9 +138,9 @@ class StrictRun {
           maxLogBytes: LOG_BYTES,
           ...(options.maxLogVersion !== undefined && { maxLogVersion: options.maxLogVersion }),
         });
-        const units = new Units({ member, machine, settings });
+        const proposals = new Proposals({ member, machine, settings });
         this.#members.push(member);
-        this.#running.set(links.self, { member, machine, units });
+        this.#running.set(links.self, { member, machine, proposals });
         return member;
       },
     });
@@ -272,9 +272,9 @@ class StrictRun {
     const key = random.pick([...this.#operations.keys()]);
     const call = random.pick(this.#requests[key]!(`v${++this.#values}`));
     const begin = this.#group.world.nowMs;
-    const unit = unitOf(call);
-    const { isRead } = unit;
-    const given = this.#running.get(node.name)!.units.perform(unit);
+    const proposal = proposalOf(call);
+    const { isRead } = proposal;
+    const given = this.#running.get(node.name)!.proposals.perform(proposal);
     const reply = await Promise.race([given, node.gone.then(() => undefined)]);
     const answer = reply && answerOf(call, reply);
     const isUnknown = answer === undefined || UNKNOWN.test(answer);
@@ -287,7 +287,7 @@ class StrictRun {
 
   async #note(node: GroupNode, random: Random): Promise<void> {
     const words = this.#ledger.request(`v${++this.#values}`, random);
-    const given = this.#running.get(node.name)!.units.perform(unitOf({ words }));
+    const given = this.#running.get(node.name)!.proposals.perform(proposalOf({ words }));
     const reply = await Promise.race([given, node.gone.then(() => undefined)]);
     const answer = reply && answerOf({}, reply);
     if (answer !== undefined && !UNKNOWN.test(answer)) this.#ledger.answered(words, answer);

@@ -246,7 +246,7 @@ export class Backend {
   }
 
   /** Closes all connections; those that clients share are made anew at once, to whoever is at the address now. */
-  dialAnew(reason: string): void {
+  reconnect(reason: string): void {
     const error = new BackendError("BACKEND_LOST", reason);
     for (const connection of this.#all()) connection.close(error);
   }

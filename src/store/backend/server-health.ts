@@ -116,7 +116,7 @@ export class ServerHealth {
         server: backend.address,
       },
     );
-    backend.dialAnew("the server at this address is another one now");
+    backend.reconnect("the server at this address is another one now");
   }
 
   #set(trouble: ServerTrouble | undefined): void {

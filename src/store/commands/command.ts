@@ -2,7 +2,7 @@ import type { Arguments } from "../arguments.ts";
 import type { Database, Key } from "../database.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import type { LongReply, LongWork } from "../slices/steps.ts";
-import type { KeyWish } from "../waits/key-wish.ts";
+import type { WaitRequest } from "../waits/wait-request.ts";
 import type { DynomiteFacts, RedisServerFacts } from "./other-engines.ts";
 
 /** What a command of the keyspace gets to work with. It writes exactly one reply, or throws CommandError. */
@@ -21,7 +21,7 @@ export interface Call {
   /** Leaves the rest of the command, its reply included, to be done in steps; within MULTI they are all done at once. */
   goOn(work: LongWork): void;
   /** Has the client wait until there is something; the command runs again then, or is answered that there is nothing. Left out: it may not. */
-  waitFor?(wish: KeyWish): void;
+  waitFor?(waitRequest: WaitRequest): void;
 }
 
 /** Redis's flags of a command, as COMMAND INFO shows them. */
@@ -82,7 +82,7 @@ export interface RingFacts {
   readonly looks?: true | readonly string[];
   /** It is split where its keys have several owners, and the replies to the parts become one: added up, lined up, or any of them. */
   readonly merge?: "sum" | "items" | "ok";
-  /** A ring does not have the type that it is for: src/store/commands/alone.ts. */
+  /** A ring does not have the type that it is for: src/store/commands/standalone-only.ts. */
   readonly lacks?: true;
   /** It has no keys and works on those of all owners. */
   readonly overAll?: true;

@@ -4,7 +4,7 @@ import type { Database } from "../database.ts";
 import { Elements } from "../elements.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { KIND } from "../kernel/kernel-types.ts";
-import { KeptReplies } from "../slices/kept-replies.ts";
+import { BufferedReplies } from "../slices/buffered-replies.ts";
 import type { LongReply, LongWork, Steps } from "../slices/steps.ts";
 import type { Call } from "./command.ts";
 import { openElements } from "./hash-value.ts";
@@ -40,7 +40,7 @@ export function scanElements(call: Call, kind: number): void {
 }
 
 class Scan implements LongWork {
-  readonly found = new KeptReplies();
+  readonly found = new BufferedReplies();
   readonly #store: EmbeddedStore;
   readonly #database: Database;
   readonly #key: Uint8Array;

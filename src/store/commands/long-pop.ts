@@ -3,13 +3,13 @@
 import { Elements } from "../elements.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { KIND } from "../kernel/kernel-types.ts";
-import { Aside } from "../slices/aside.ts";
+import { BufferedReplies } from "../slices/buffered-replies.ts";
 import { TELL, tellSome } from "../slices/held-elements.ts";
-import { KeptReplies } from "../slices/kept-replies.ts";
+import { StagingKey } from "../slices/staging-key.ts";
 import type { LongReply, LongWork, Steps } from "../slices/steps.ts";
-import { onlyAlone, runInKernel } from "./alone.ts";
 import type { Call, Command } from "./command.ts";
 import { openElements } from "./hash-value.ts";
+import { runInKernel, standaloneOnly } from "./standalone-only.ts";
 
 /** Fewer elements are removed and told in one go. */
 export const FEW_POPPED = 1000;
@@ -44,7 +44,7 @@ const TYPES = {
 /** LPOP and its like: the kernel runs them, but where the count, argument 2, means very many. */
 export const popping = (kind: keyof typeof TYPES, isLast = false): Command["run"] => {
   const { types, what, head } = TYPES[kind];
-  return onlyAlone(types, (call) =>
+  return standaloneOnly(types, (call) =>
     runInKernel(call, () => {
       const { args, database, store } = call;
       const { size } = openElements(store, database, call.key(1), kind);
@@ -63,19 +63,25 @@ export function popMany(call: Call, key: number, popped: Popped): void {
   // It counts as an access.
   database.find(call.key(key));
   const { size } = new Elements(store, database.index, call.key(key));
-  const aside = Aside.take(store, database, args.bytes(key), isLast ? size - count : 0, count);
-  call.goOn(new LongPop(store, aside, popped));
+  const staging = StagingKey.take(
+    store,
+    database,
+    args.bytes(key),
+    isLast ? size - count : 0,
+    count,
+  );
+  call.goOn(new LongPop(store, staging, popped));
 }
 
 class LongPop implements LongWork {
   readonly #store: EmbeddedStore;
-  readonly #aside: Aside;
+  readonly #staging: StagingKey;
   readonly #popped: Popped;
-  readonly #found = new KeptReplies();
+  readonly #found = new BufferedReplies();
 
-  constructor(store: EmbeddedStore, aside: Aside, popped: Popped) {
+  constructor(store: EmbeddedStore, staging: StagingKey, popped: Popped) {
     this.#store = store;
-    this.#aside = aside;
+    this.#staging = staging;
     this.#popped = popped;
   }
 
@@ -88,14 +94,14 @@ class LongPop implements LongWork {
     const told = what | (isLast ? TELL.backwards : 0) | (reply.protocol === 3 ? TELL.resp3 : 0);
     try {
       for (let done = 0; done < count; ) {
-        this.#aside.open();
+        this.#staging.open();
         const rank = isLast ? count - 1 - done : done;
         done += tellSome(this.#store, this.#found, rank, count - done, told);
         reply.checkLimit(this.#found.bytes);
         yield;
       }
     } finally {
-      this.#aside.release();
+      this.#staging.release();
     }
     yield* this.#found.writeTo(reply, () => this.#popped.head(reply));
   }

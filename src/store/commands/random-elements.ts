@@ -3,8 +3,8 @@
 import type { Database } from "../database.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { KIND } from "../kernel/kernel-types.ts";
+import { BufferedReplies } from "../slices/buffered-replies.ts";
 import { HeldElements, TELL, tellRanks } from "../slices/held-elements.ts";
-import { KeptReplies } from "../slices/kept-replies.ts";
 import type { LongReply, LongWork, Steps } from "../slices/steps.ts";
 import { type Call, CommandError, syntaxError } from "./command.ts";
 import { draw, drawnOf, outOfRange } from "./draw.ts";
@@ -92,7 +92,7 @@ class RandomElements implements LongWork {
   readonly #store: EmbeddedStore;
   readonly #held: HeldElements;
   readonly #drawing: Drawing;
-  readonly #found = new KeptReplies();
+  readonly #found = new BufferedReplies();
 
   constructor(store: EmbeddedStore, held: HeldElements, drawing: Drawing) {
     this.#store = store;

@@ -133,9 +133,9 @@ class LongCombination<Result> implements LongWork {
   /** What throws where anything has been written since now. */
   #sameAsNow(): () => void {
     const { store } = this.#places;
-    const changes = store.figure("changes");
+    const changes = store.counter("changes");
     return () => {
-      if (store.figure("changes") !== changes) throw new Changed();
+      if (store.counter("changes") !== changes) throw new Changed();
     };
   }
 

@@ -2,12 +2,12 @@
 
 import type { Database } from "../database.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
+import { BufferedReplies } from "../slices/buffered-replies.ts";
 import { HeldElements, TELL, tellSome } from "../slices/held-elements.ts";
-import { KeptReplies } from "../slices/kept-replies.ts";
 import type { LongReply, LongWork, Steps } from "../slices/steps.ts";
-import { runInKernel } from "./alone.ts";
 import type { Call } from "./command.ts";
 import { withWords } from "./kernel-words.ts";
+import { runInKernel } from "./standalone-only.ts";
 
 /** Has the kernel run the command. What its reply has no room for is told in steps, as it is now. */
 export function tellElements(call: Call): void {
@@ -42,7 +42,7 @@ class LongTelling implements LongWork {
   readonly #head: Uint8Array;
   readonly #telling: Telling;
   readonly #words: readonly Uint8Array[];
-  readonly #found = new KeptReplies();
+  readonly #found = new BufferedReplies();
 
   /** `head`: what the reply begins with; `words`: the command. */
   constructor(
@@ -73,7 +73,7 @@ class LongTelling implements LongWork {
       for (let done = 0; done < count; ) {
         if (!this.#held.open()) {
           this.#found.clear();
-          this.#runAnew(reply);
+          this.#runAgain(reply);
           return;
         }
         const from = rank + done * direction;
@@ -88,7 +88,7 @@ class LongTelling implements LongWork {
   }
 
   /** Runs the command once more, and in one go. */
-  #runAnew(reply: LongReply): void {
+  #runAgain(reply: LongReply): void {
     const [store, database] = [this.#store, this.#database];
     withWords(store, this.#words, (args) =>
       runInKernel({ store, database, args, reply }, undefined, true),

@@ -5,19 +5,19 @@ import { RespWriter } from "../../codec/resp-writer.ts";
 import { Arguments } from "../arguments.ts";
 import type { Reply } from "../reply.ts";
 import { runNow } from "../slices/steps.ts";
-import type { AwaitedType, KeyWish } from "../waits/key-wish.ts";
+import type { AwaitedType, WaitRequest } from "../waits/wait-request.ts";
 import { type Call, type Command, CommandError, wrongType } from "./command.ts";
 import { parseLongDouble } from "./long-double.ts";
 import { MAX_FLOAT_CHARACTERS } from "./parse.ts";
 
 /** Has the client wait; where nobody may (MULTI, scripts), it hears that there is nothing. */
-export function waitFor(call: Call, wish: KeyWish): void {
-  if (call.waitFor === undefined) replyNothing(call.reply, wish);
-  else call.waitFor(wish);
+export function waitFor(call: Call, waitRequest: WaitRequest): void {
+  if (call.waitFor === undefined) replyNothing(call.reply, waitRequest);
+  else call.waitFor(waitRequest);
 }
 
 /** What a command replies that would wait, where nobody may. */
-export function replyNothing(reply: Reply, { isOfOne }: KeyWish): void {
+export function replyNothing(reply: Reply, { isOfOne }: WaitRequest): void {
   if (isOfOne) reply.null();
   else reply.nullArray();
 }
@@ -61,10 +61,10 @@ export function runOrWait(
   call: Call,
   command: Pick<Command, "run">,
   words: readonly (string | number)[],
-  wish: KeyWish,
+  waitRequest: WaitRequest,
 ): void {
   const reply = replyOf(call, command, words);
-  if (NOTHING.test(latin1(reply, 0, Math.min(reply.length, 4)))) waitFor(call, wish);
+  if (NOTHING.test(latin1(reply, 0, Math.min(reply.length, 4)))) waitFor(call, waitRequest);
   else call.reply.raw(reply);
 }
 

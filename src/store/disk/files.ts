@@ -52,13 +52,13 @@ export interface Facts extends Owner {
   readonly ranges: string | undefined;
 }
 
-export interface KeptFile {
+export interface PersistedFile {
   readonly kind: "table" | "changes";
   readonly number: number;
   readonly name: string;
 }
 
-export const fileName = (kind: KeptFile["kind"], number: number): string =>
+export const fileName = (kind: PersistedFile["kind"], number: number): string =>
   `${kind}-${String(number).padStart(8, "0")}`;
 
 /** A table that is not whole yet. */
@@ -70,12 +70,12 @@ export const UNUSED_END = ".unused";
 const DAMAGED_END = ".damaged";
 
 /** Those of the names that are files of a table, the oldest first. */
-export function keptFiles(names: readonly string[]): KeptFile[] {
-  const files: KeptFile[] = [];
+export function persistedFiles(names: readonly string[]): PersistedFile[] {
+  const files: PersistedFile[] = [];
   for (const name of names) {
     const match = /^(table|changes)-(\d{8,15})$/.exec(name);
     if (match === null) continue;
-    files.push({ kind: match[1] as KeptFile["kind"], number: Number(match[2]), name });
+    files.push({ kind: match[1] as PersistedFile["kind"], number: Number(match[2]), name });
   }
   return files.sort((one, other) => one.number - other.number);
 }
@@ -83,7 +83,7 @@ export function keptFiles(names: readonly string[]): KeptFile[] {
 /** Takes all files of a table out of use, and leaves them to people. Names of earlier ones stay. Throws RingletError DISK_FAILED. */
 export function setAside(disk: Disk): void {
   const names = new Set(disk.names());
-  for (const { name } of keptFiles([...names])) {
+  for (const { name } of persistedFiles([...names])) {
     let aside = `${name}${DAMAGED_END}`;
     for (let time = 2; names.has(aside); time++) aside = `${name}${DAMAGED_END}-${time}`;
     disk.rename(name, aside);

@@ -1,7 +1,7 @@
 /** Has the manifest say which files of a table there are, and how much of each surely outlives a loss of power. */
 import type { ChangesFile } from "./changes-file.ts";
 import type { Disk } from "./disk.ts";
-import { type KeptFile, keptFiles } from "./files.ts";
+import { type PersistedFile, persistedFiles } from "./files.ts";
 import { Manifest } from "./manifest.ts";
 
 export class ListedFiles {
@@ -9,7 +9,7 @@ export class ListedFiles {
   readonly #manifest: Manifest;
   readonly #hasElements: boolean;
   /** Files that nothing is written to any more, with what surely stays of them. */
-  readonly #done = new Map<string, KeptFile & { readonly bytes: number }>();
+  readonly #done = new Map<string, PersistedFile & { readonly bytes: number }>();
   #notedBytes = 0;
 
   /** With what is there, all of which must be synced before save() is called. `hasElements`: see TableContents. */
@@ -17,14 +17,14 @@ export class ListedFiles {
     this.#disk = disk;
     this.#hasElements = hasElements;
     this.#manifest = new Manifest(disk);
-    const files = keptFiles(disk.names());
+    const files = persistedFiles(disk.names());
     for (const file of files) this.done(file, disk.size(file.name));
     const table = files.findLast(({ kind }) => kind === "table");
     if (table !== undefined) this.forgetBefore(table.number);
   }
 
   /** Nothing more is written to a file, of which so many bytes are safe. */
-  done(file: KeptFile, bytes: number): void {
+  done(file: PersistedFile, bytes: number): void {
     this.#done.set(file.name, { ...file, bytes });
   }
 

@@ -11,9 +11,9 @@ import {
   type Facts,
   fileName,
   HEAD,
-  type KeptFile,
-  keptFiles,
   type Owner,
+  type PersistedFile,
+  persistedFiles,
   requireOwner,
 } from "./files.ts";
 import { isListed, requiredOf } from "./manifest.ts";
@@ -58,7 +58,7 @@ export function restoreTable(
 }
 
 /** A file of changes, and what it begins with. */
-interface Changes extends KeptFile {
+interface Changes extends PersistedFile {
   readonly facts: Facts;
 }
 
@@ -82,7 +82,7 @@ class Restoring {
   }
 
   run(log: Logger): Restored {
-    const files = keptFiles(this.#disk.names());
+    const files = persistedFiles(this.#disk.names());
     const table = files.findLast(({ kind }) => kind === "table");
     const all = files.filter(
       ({ kind, number }) => kind === "changes" && number >= (table?.number ?? 0),
@@ -123,14 +123,17 @@ class Restoring {
    * The files that count, and those that had only been begun when a process or the power ended: nothing has left the node that builds on
    * them. There are several where more than one process came no further.
    */
-  #begun(files: readonly KeptFile[]): { changes: readonly Changes[]; unused: readonly string[] } {
+  #begun(files: readonly PersistedFile[]): {
+    changes: readonly Changes[];
+    unused: readonly string[];
+  } {
     const begun = files.map((file) => this.#begin(file));
     this.#required = requiredOf(this.#disk, begun.findLast((file) => file !== undefined)?.facts);
     this.#requireListed();
     const broken = begun.indexOf(undefined);
     const changes = begun.slice(0, broken === -1 ? undefined : broken) as Changes[];
     const rest = files.slice(changes.length);
-    const wasUsed = ({ name }: KeptFile): boolean => this.#required.has(name);
+    const wasUsed = ({ name }: PersistedFile): boolean => this.#required.has(name);
     if (rest.some((file) => wasUsed(file) || this.#saysSynced(file))) {
       throw this.#corrupt(rest[0]!, HEAD.length);
     }
@@ -138,7 +141,7 @@ class Restoring {
   }
 
   /** A file with what it says first; undefined: it says nothing. */
-  #begin(file: KeptFile): Changes | undefined {
+  #begin(file: PersistedFile): Changes | undefined {
     const first = this.#reader(file).next();
     if (first === undefined) return undefined;
     this.#taker.facts = undefined;
@@ -147,7 +150,7 @@ class Restoring {
   }
 
   /** Whether a file says that it had been synced, or that those before it had. */
-  #saysSynced(file: KeptFile): boolean {
+  #saysSynced(file: PersistedFile): boolean {
     const reader = this.#reader(file);
     if (reader.wasWhole(false)) return true;
     for (let entry = reader.next(); entry !== undefined; entry = reader.next()) {
@@ -157,7 +160,7 @@ class Restoring {
   }
 
   /** Throws where it does not begin as such a file does. */
-  #reader(file: KeptFile, end?: number): EntryReader {
+  #reader(file: PersistedFile, end?: number): EntryReader {
     const disk = this.#disk;
     const reader = new EntryReader(this.#store, disk, file.name, this.#room, end);
     if (reader.hasHead) return reader;
@@ -171,14 +174,14 @@ class Restoring {
   }
 
   /** What a file has said last of itself. */
-  #ownFacts(file: KeptFile): Facts {
+  #ownFacts(file: PersistedFile): Facts {
     const { facts } = this.#taker;
     if (facts === undefined) throw this.#corrupt(file, HEAD.length);
     requireOwner(`${this.#disk.place}/${file.name}`, facts, this.#own);
     return facts;
   }
 
-  #takeTable(file: KeptFile): number {
+  #takeTable(file: PersistedFile): number {
     const reader = this.#reader(file);
     this.#takeAll(reader, file);
     this.#ownFacts(file);
@@ -188,7 +191,7 @@ class Restoring {
   }
 
   /** `end`: how much of it counts, where that is known. Returns how much does. */
-  #takeChanges(file: KeptFile, end: number | undefined, log: Logger): number {
+  #takeChanges(file: PersistedFile, end: number | undefined, log: Logger): number {
     const reader = this.#reader(file, end);
     this.#takeAll(reader, file);
     const { position, size } = reader;
@@ -205,7 +208,7 @@ class Restoring {
     return position;
   }
 
-  #takeAll(reader: EntryReader, file: KeptFile): void {
+  #takeAll(reader: EntryReader, file: PersistedFile): void {
     try {
       const broken = this.#taker.takeAll(reader);
       if (broken !== undefined) throw this.#corrupt(file, broken);
@@ -230,7 +233,7 @@ class Restoring {
   }
 
   /** Changes are of no use without those before them. */
-  #requireAll(table: KeptFile | undefined, changes: readonly Changes[]): void {
+  #requireAll(table: PersistedFile | undefined, changes: readonly Changes[]): void {
     const first = table?.number ?? 1;
     const last = changes.at(-1)?.number ?? (table === undefined ? 0 : first);
     for (let number = first; number <= last; number++) {
@@ -239,7 +242,7 @@ class Restoring {
     }
   }
 
-  #corrupt({ name }: KeptFile, at: number): DataDamage {
+  #corrupt({ name }: PersistedFile, at: number): DataDamage {
     return damaged(this.#disk, `${name} is damaged from byte ${at} on`);
   }
 }

@@ -4,7 +4,7 @@ import { loadWithoutCeiling } from "./ceiling.ts";
 import type { Disk } from "./disk.ts";
 import { EntryReader, EntryRoom } from "./entries.ts";
 import { EntryTaker, EntryTrap, type LoadLimits } from "./entry-taker.ts";
-import { keptFiles, type Owner, requireOwner } from "./files.ts";
+import { type Owner, persistedFiles, requireOwner } from "./files.ts";
 import type { Restored } from "./restore.ts";
 
 export interface Salvaged {
@@ -46,7 +46,7 @@ function loadReadable(
   const room = new EntryRoom(store);
   const taker = new EntryTaker(store, limits);
   const losses: string[] = [];
-  const files = keptFiles(disk.names());
+  const files = persistedFiles(disk.names());
   let changedBytes = 0;
   for (const { name } of files) {
     const reader = new EntryReader(store, disk, name, room);

@@ -10,8 +10,8 @@ import {
   factsFrame,
   fileName,
   HEAD,
-  keptFiles,
   type Owner,
+  persistedFiles,
   UNUSED_END,
 } from "./files.ts";
 import { ListedFiles } from "./listed-files.ts";
@@ -151,14 +151,14 @@ export class TableFiles {
     this.#listed.forgetBefore(number);
     // What it names must be there, whenever the process ends.
     await this.list();
-    for (const old of keptFiles(disk.names())) if (old.number < number) disk.remove(old.name);
+    for (const old of persistedFiles(disk.names())) if (old.number < number) disk.remove(old.name);
   }
 
   /** What the process before has written may not be synced; all that builds on it waits for that. */
   #beginFirst(number: number): ChangesFile {
     const { disk } = this.#parts;
     const name = fileName("changes", number);
-    const earlier = keptFiles(disk.names());
+    const earlier = persistedFiles(disk.names());
     const syncBefore = async () => {
       for (const file of earlier) await disk.sync(file.name);
     };

@@ -64,12 +64,12 @@ async function writePages(
   try {
     file.append(new TextEncoder().encode(HEAD));
     write([facts]);
-    const wishes = {
+    const pageOptions = {
       ...{ since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: PAGE_BYTES },
       isForDisk: true,
     };
     for (let place = { database: 0, cursor: 0 }; place.database < DATABASES; ) {
-      const page = withoutCeiling(kernel, () => pages.read(place, wishes));
+      const page = withoutCeiling(kernel, () => pages.read(place, pageOptions));
       place = page.next;
       for (const part of page.parts) if (part.length !== 0) write([part]);
       if (pause === undefined) continue;

@@ -27,7 +27,7 @@ export interface RingKernelExports {
     maxLinkPending: number,
   ): void;
   /** Sets how long a read waits for the one replica that it was sent to before it is handed over, in ms. */
-  ringSetPatience(milliseconds: number): void;
+  ringSetRetryDelay(milliseconds: number): void;
   /** Sets the clock of the deadlines: milliseconds that never go back, from any start. */
   ringSetClock(milliseconds: number): void;
   /** Position of a key's replica set in the tables, -1 without a ring. */
@@ -74,16 +74,16 @@ export interface RingKernelExports {
   peerAnswer(link: number, kind: number, frame: number, length: number): number;
 
   /** Makes the link ready to a member in this datacenter that is a Dynomite node; its address, 0: no memory. */
-  version1Open(link: number): number;
+  dnodeOpen(link: number): number;
   /** The connection to such a member is gone: requests of the kernel on it fail. */
-  version1Close(link: number): void;
+  dnodeClose(link: number): void;
   /** The next request of the kernel on such a link has this id; further ones follow it. */
-  version1NextId(link: number, id: bigint): void;
+  dnodeNextId(link: number, id: bigint): void;
   /**
    * Takes answers to requests of the kernel: frames of version 1 in their usual form, in `length` bytes at `input` (in the context's
    * input, with 64 bytes behind them); up to `most`, the first with the id `first`. How many; CONTEXT.consumed is behind them.
    */
-  version1Answers(
+  dnodeAnswers(
     context: number,
     link: number,
     input: number,
@@ -92,12 +92,12 @@ export interface RingKernelExports {
     most: number,
   ): number;
   /** The answer to the kernel's oldest request on a link; `length` 0: there will be none. */
-  version1Answer(link: number, payload: number, length: number): void;
+  dnodeAnswer(link: number, payload: number, length: number): void;
   /**
-   * Runs requests of a version 1 peer, as version1Answers() reads answers, as far as they are GET and SET and their answers fit the
+   * Runs requests of a version 1 peer, as dnodeAnswers() reads answers, as far as they are GET and SET and their answers fit the
    * context's output. How many; CONTEXT.consumed is behind them.
    */
-  version1Requests(context: number, input: number, length: number): number;
+  dnodeRequests(context: number, input: number, length: number): number;
 
   /**
    * Opens a slot of the host's own: `tag` comes back with its decision; `need` more acknowledgements decide it. `age`: how long its
@@ -221,7 +221,7 @@ export interface RingKernelExports {
   turnFlushed(): void;
   /** Sets the read and write level of a connection, as LEVEL numbers; a connection has those of connectionOpen(): none (255: not a client of the ring). */
   connectionLevels(connection: number, read: number, write: number): void;
-  ringFigure(index: number): number;
+  ringCounter(index: number): number;
   /** A cell of the histograms of how long requests waited: at (level · 2 + (1 for writes)) · 20, 19 counts (base/histogram.ts) and the sum in µs. */
   ringLatency(index: number): number;
 }
@@ -234,7 +234,7 @@ export const SELF_FLAG = {
   coordinating: 1,
   fenced: 2,
   /** Without `coordinating`: it coordinates what concerns Dynomite nodes alone. */
-  withVersion1: 4,
+  withDnode: 4,
 } as const;
 
 /**
@@ -328,8 +328,8 @@ export const ANY_LINK = 0xffff;
 /** In the u16 at 6 of a frame that copyWalk() has written: its value is left out. */
 export const AUX_LEFT_OUT = 1;
 
-/** Numbers of ringFigure() (assembly/kernel/ring/figures.ts). */
-export const RING_FIGURE = {
+/** Numbers of ringCounter() (assembly/kernel/ring/counters.ts). */
+export const RING_COUNTER = {
   /** Frames that came and that were written, by type: at this number, plus the type less 0x10. */
   framesIn: 0,
   framesOut: 16,
@@ -369,4 +369,4 @@ export const RING_FIGURE = {
   replyPages: 67,
 } as const;
 
-export type RingFigure = keyof typeof RING_FIGURE;
+export type RingCounter = keyof typeof RING_COUNTER;

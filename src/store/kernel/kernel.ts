@@ -27,7 +27,7 @@ export interface KernelExports extends RingKernelExports, DiskKernelExports {
   /** Lets in what adds no more than so many bytes, at the limit, too; less than 0: no more. */
   holdRoom(bytes: number): void;
   heldBytes(): number;
-  figure(index: number): number;
+  counter(index: number): number;
   volatileCount(database: number): number;
   /** When the entries that expire do so in the mean, in ms since the epoch, as the last sweep found; 0: not known. */
   meanExpiry(database: number): number;
@@ -223,7 +223,7 @@ export const RECORD = {
 export const TAG_BYTES = 4;
 
 /** Numbers of figure() (assembly/kernel.ts). */
-export const FIGURE = {
+export const COUNTER = {
   usedBytes: 0,
   liveBytes: 1,
   segments: 2,
@@ -259,4 +259,4 @@ export type MaxMemoryPolicy = keyof typeof POLICIES;
 /** Databases of a table. */
 export const DATABASES = 16;
 /** The number of the index for what nobody sees, of a node that is alone (assembly/kernel/table/table.ts). */
-export const ASIDE = 96;
+export const STAGING = 96;

@@ -89,8 +89,8 @@ export class ServerItems {
         "it has no meta commands, and a ring needs memcached 1.6 or later",
       );
     }
-    const figure = (name: string) => Number(stats.stats.find(([own]) => own === name)?.[1]);
-    const startedAt = figure("time") - figure("uptime");
+    const counter = (name: string) => Number(stats.stats.find(([own]) => own === name)?.[1]);
+    const startedAt = counter("time") - counter("uptime");
     if (Math.abs(startedAt - this.#startedAt) > SAME_START_SECONDS) this.#startedAt = startedAt;
   }
 
@@ -261,14 +261,14 @@ export class ServerItems {
       codeOf(reply);
       return undefined;
     }
-    const figure = (letter: string) => Number(tokenOf(reply, letter) ?? 0);
-    const left = figure("t");
+    const counter = (letter: string) => Number(tokenOf(reply, letter) ?? 0);
+    const left = counter("t");
     return {
-      flags: figure("f"),
+      flags: counter("f"),
       expiry: left < 0 ? 0 : this.#now() + left * 1000,
       value: reply.value,
       serverCas: BigInt(tokenOf(reply, "c") ?? 0),
-      idleSeconds: figure("l"),
+      idleSeconds: counter("l"),
     };
   }
 

@@ -3,9 +3,9 @@
 import { latin1 } from "../../base/latin1.ts";
 import { LOG_VERSION } from "../../base/log-version.ts";
 import type { Arguments } from "../arguments.ts";
-import { refusal } from "../commands/alone.ts";
 import { type Call, CommandError, syntaxError } from "../commands/command.ts";
 import { MAX_EXPIRY_MS, parseInteger, readInteger } from "../commands/parse.ts";
+import { refusal } from "../commands/standalone-only.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { storedExpiry } from "../far-expiry.ts";
 import { COLLECTION, KIND } from "../kernel/kernel-types.ts";

@@ -14,7 +14,7 @@ export class RecordFeed {
   /** Where the kernel reads them from: a context of their own, made for the first. */
   #context = 0;
 
-  /** `refused`: a record was refused by the host for its stamp. Those that the kernel refuses it counts (RING_FIGURE.refusedAhead). */
+  /** `refused`: a record was refused by the host for its stamp. Those that the kernel refuses it counts (RING_COUNTER.refusedAhead). */
   constructor(store: EmbeddedStore, refused: (stamp: bigint) => void) {
     this.#store = store;
     this.#refused = refused;

@@ -17,7 +17,7 @@ export interface PagePlace {
   readonly cursor: number;
 }
 
-export interface PageWishes {
+export interface PageOptions {
   /** The oldest stamp that is wanted, and the latest: of a hash the fields with stamps between them. */
   readonly since: bigint;
   readonly until: bigint;
@@ -65,16 +65,16 @@ export class TablePages {
   }
 
   /** One page. Throws OutOfMemory. */
-  read(place: PagePlace, wishes: PageWishes): TablePage {
+  read(place: PagePlace, pageOptions: PageOptions): TablePage {
     const { kernel } = this.#store;
-    kernel.copyOnlyBy(wishes.by ?? ANY_NODE);
-    this.#store.types?.copyCollections(wishes.isForDisk ? 1 : 0);
-    if (wishes.isMoving) kernel.copyMoving(1);
+    kernel.copyOnlyBy(pageOptions.by ?? ANY_NODE);
+    this.#store.types?.copyCollections(pageOptions.isForDisk ? 1 : 0);
+    if (pageOptions.isMoving) kernel.copyMoving(1);
     try {
-      return this.#read(place, wishes);
+      return this.#read(place, pageOptions);
     } finally {
       kernel.copyOnlyBy(ANY_NODE);
-      if (wishes.isMoving) kernel.copyMoving(0);
+      if (pageOptions.isMoving) kernel.copyMoving(0);
     }
   }
 
@@ -85,19 +85,19 @@ export class TablePages {
     return this.#brief.bytes.subarray(at, this.#brief.length);
   }
 
-  #read({ database, cursor }: PagePlace, wishes: PageWishes): TablePage {
-    const { pageBytes } = wishes;
+  #read({ database, cursor }: PagePlace, pageOptions: PageOptions): TablePage {
+    const { pageBytes } = pageOptions;
     const { kernel, memory } = this.#store;
     const parts: Uint8Array[] = [];
     this.#brief.length = 0;
     let bytes = 0;
     for (let steps = 0; steps < MAX_STEPS && database < DATABASES && bytes < pageBytes; steps++) {
       if (cursor === 0) parts.push(...this.#floor(database));
-      cursor = this.#walk(database, cursor, wishes);
+      cursor = this.#walk(database, cursor, pageOptions);
       const length = kernel.copiedBytes() >>> 0;
       const walked = memory.bytes.subarray(this.#area, this.#area + length);
-      const frames = wishes.isBrief === true ? this.#briefCopy(walked) : walked.slice();
-      const filled = this.#fillIn(frames, parts, wishes);
+      const frames = pageOptions.isBrief === true ? this.#briefCopy(walked) : walked.slice();
+      const filled = this.#fillIn(frames, parts, pageOptions);
       bytes += filled.bytes;
       if (filled.stoppedAt !== undefined) {
         cursor = filled.stoppedAt;
@@ -109,7 +109,7 @@ export class TablePages {
   }
 
   /** One step of the kernel's walk; keys of one hash go together, so it may need more room than a page has. */
-  #walk(database: number, cursor: number, { since, until, link, pageBytes }: PageWishes): number {
+  #walk(database: number, cursor: number, { since, until, link, pageBytes }: PageOptions): number {
     const { kernel } = this.#store;
     let room = Math.min(pageBytes, this.#areaBytes);
     for (;;) {
@@ -148,7 +148,7 @@ export class TablePages {
   #fillIn(
     frames: Uint8Array,
     parts: Uint8Array[],
-    wishes: PageWishes,
+    pageOptions: PageOptions,
   ): { bytes: number; stoppedAt?: number } {
     let bytes = 0;
     let start = 0;
@@ -168,11 +168,11 @@ export class TablePages {
         const { database, key } = decodeWrite(frames.subarray(begin, at));
         const hash = this.#hashOf(database, key);
         // Keys of one hash go together: the cursor is a hash.
-        if (bytes > wishes.pageBytes && hash !== undefined && hash !== hashBefore) {
+        if (bytes > pageOptions.pageBytes && hash !== undefined && hash !== hashBefore) {
           return { bytes, stoppedAt: hash };
         }
         hashBefore = hash ?? hashBefore;
-        for (const whole of this.#framesOf(database, key, wishes)) take(whole);
+        for (const whole of this.#framesOf(database, key, pageOptions)) take(whole);
       }
     }
     take(frames.subarray(start));
@@ -180,7 +180,7 @@ export class TablePages {
   }
 
   /** What is wanted of a record whose value the kernel leaves out: of a hash the kernel knows the newest stamp alone. */
-  #framesOf(database: number, key: Uint8Array, { since, until }: PageWishes): Uint8Array[] {
+  #framesOf(database: number, key: Uint8Array, { since, until }: PageOptions): Uint8Array[] {
     const store = this.#store;
     const entry = peekRecord(store, database, store.place(key));
     const hash = entry === 0 ? undefined : hashAt(store, entry);

@@ -1,7 +1,7 @@
 // Collections of the kernel that somebody reads in steps: they stay as they were when he began, whatever others write (assembly/kernel/collections/readers.ts).
 
 import type { Table } from "../table.ts";
-import type { KeptReplies } from "./kept-replies.ts";
+import type { BufferedReplies } from "./buffered-replies.ts";
 
 /** What is told of each element; the numbers are the kernel's (assembly/kernel/commands/elements.ts). */
 export const TELL = {
@@ -56,7 +56,7 @@ export class HeldElements {
 /** Tells elements of the open collection, up to `count` from a rank on, as `what` says (TELL); how many. */
 export function tellSome(
   table: Table,
-  found: Pick<KeptReplies, "encoded">,
+  found: Pick<BufferedReplies, "encoded">,
   rank: number,
   count: number,
   what: number,
@@ -69,7 +69,7 @@ export function tellSome(
 /** The same of the elements with the next few ranks that `ranks` has; there is one. */
 export function tellRanks(
   table: Table,
-  found: Pick<KeptReplies, "encoded">,
+  found: Pick<BufferedReplies, "encoded">,
   ranks: { readonly next: number | undefined; pass(): void },
   what: number,
 ): void {
@@ -96,7 +96,7 @@ const LEAST_ROOM = 512;
 /** Has `write` write RESP to an area until it has written something. */
 function fill(
   table: Table,
-  found: Pick<KeptReplies, "encoded">,
+  found: Pick<BufferedReplies, "encoded">,
   write: (to: number, room: number) => number,
 ): number {
   const { kernel, memory, types } = table;

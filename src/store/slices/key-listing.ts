@@ -4,7 +4,7 @@ import { Glob } from "../commands/glob.ts";
 import type { Database } from "../database.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { LISTED, LISTING } from "../kernel/kernel.ts";
-import { KeptReplies } from "./kept-replies.ts";
+import { BufferedReplies } from "./buffered-replies.ts";
 import type { LongReply, LongWork, Steps, Unfinished } from "./steps.ts";
 
 /** Entries that one step looks at, about. */
@@ -16,7 +16,7 @@ export class KeysReply implements LongWork {
   readonly #store: EmbeddedStore;
   readonly #database: Database;
   readonly #pattern: Uint8Array;
-  readonly #found = new KeptReplies();
+  readonly #found = new BufferedReplies();
 
   constructor(store: EmbeddedStore, database: Database, pattern: Uint8Array) {
     this.#store = store;
@@ -51,7 +51,7 @@ export class KeyListing implements Unfinished {
   readonly #database: Database;
   /** Undefined: all keys fit. */
   readonly #pattern: Glob | undefined;
-  readonly #found: KeptReplies;
+  readonly #found: BufferedReplies;
   /** The beginning of a bulk string that goes on in the next part. */
   #rest: Uint8Array = NOTHING;
   #isOver = false;
@@ -62,7 +62,12 @@ export class KeyListing implements Unfinished {
   });
 
   /** Begins now; there may be no other one. Throws OutOfMemory. */
-  constructor(store: EmbeddedStore, database: Database, pattern: Uint8Array, found: KeptReplies) {
+  constructor(
+    store: EmbeddedStore,
+    database: Database,
+    pattern: Uint8Array,
+    found: BufferedReplies,
+  ) {
     this.#store = store;
     this.#database = database;
     this.#pattern = pattern.length === 1 && pattern[0] === STAR ? undefined : new Glob(pattern);

@@ -6,7 +6,7 @@ import { areEqualBytes } from "../../base/compare-bytes.ts";
 import type { Database } from "../database.ts";
 import { READY } from "../kernel/kernel-types.ts";
 import type { Table } from "../table.ts";
-import type { AwaitedType } from "./key-wish.ts";
+import type { AwaitedType } from "./wait-request.ts";
 
 export interface KeyWait {
   readonly database: number;

@@ -1,6 +1,6 @@
 /** What the files of a member say when its node starts. Nothing is changed. */
 import type { FieldReader, FieldWriter } from "../../base/fields.ts";
-import type { KeptGroup } from "../../group/group-store.ts";
+import type { PersistedGroup } from "../../group/group-store.ts";
 import {
   readConfiguration,
   readEntry,
@@ -40,7 +40,7 @@ export interface NotedLog {
   readonly synced: number;
 }
 
-export interface FoundLog extends KeptGroup, Pick<LogBegin, "base"> {
+export interface FoundLog extends PersistedGroup, Pick<LogBegin, "base"> {
   /** The logs that count, with the last entry that was ever in each. */
   readonly logs: readonly { readonly number: number; readonly last: LogIndex }[];
   /** How much of the last one counts. */

@@ -1,5 +1,5 @@
 /** States on their way to a disk. */
-import type { KeptState } from "../../group/group-store.ts";
+import type { PersistedState } from "../../group/group-store.ts";
 import type { Snapshot } from "../../raft/entry.ts";
 import type { LogIndex } from "../../raft/position.ts";
 import type { StatePart } from "../moving-state.ts";
@@ -16,7 +16,7 @@ export interface GoingState {
 }
 
 /** A state that stands still while it is written. */
-export function standing({ snapshot, parts }: KeptState): GoingState {
+export function standing({ snapshot, parts }: PersistedState): GoingState {
   function* all(): Generator<StatePart> {
     for (const bytes of parts) yield { kind: "page", bytes };
   }

@@ -3,16 +3,16 @@
  * entries as --fsync says.
  */
 import type { Logger } from "../../base/logger.ts";
-import { GroupStore, type KeptGroup, type KeptState } from "../../group/group-store.ts";
-import type { MemberStore } from "../../group/kept-group.ts";
+import { GroupStore, type PersistedGroup, type PersistedState } from "../../group/group-store.ts";
 import { writeEntry, writeSnapshot } from "../../group/packets.ts";
+import type { MemberStore } from "../../group/persisted-group.ts";
 import type { Configuration } from "../../raft/configuration.ts";
 import type { Snapshot } from "../../raft/entry.ts";
 import { type LogIndex, type NodeId, START } from "../../raft/position.ts";
 import type { HardState, Persist } from "../../raft/ready.ts";
 import { ChangesFile } from "../../store/disk/changes-file.ts";
 import type { Disk, DiskFile } from "../../store/disk/disk.ts";
-import type { FsyncMode } from "../../store/disk/kept-table.ts";
+import type { FsyncMode } from "../../store/disk/persisted-table.ts";
 import type { Persistence } from "../../store/persistence.ts";
 import type { StatePart } from "../moving-state.ts";
 import { Slices, type SlicesRuntime } from "../slices.ts";
@@ -81,7 +81,7 @@ export class StrictStore implements MemberStore {
    * Undefined: this node is no member yet, or none any more, because it may have lost what it had acknowledged. Throws DataDamage, and RingletError
    * DISK_FAILED, DISK_FULL.
    */
-  async load(): Promise<KeptGroup | undefined> {
+  async load(): Promise<PersistedGroup | undefined> {
     const { disk, log, isAlone, acceptsLoss } = this.#parts;
     // The node ended while it wrote a state.
     for (const name of disk.names()) if (isDraft(name)) disk.remove(name);
@@ -108,7 +108,7 @@ export class StrictStore implements MemberStore {
   }
 
   /** What can be read of damaged files; undefined: nothing. */
-  async salvage(): Promise<KeptGroup | undefined> {
+  async salvage(): Promise<PersistedGroup | undefined> {
     try {
       const found = readLog(this.#parts.disk, await this.#noted.read(), true);
       if (found !== undefined) await this.#goOn(found);
@@ -127,7 +127,7 @@ export class StrictStore implements MemberStore {
   }
 
   /** Keeps who this member is. `state`: where its log begins; the state there is empty. */
-  async begin(id: NodeId, founders: Configuration, state?: KeptState): Promise<void> {
+  async begin(id: NodeId, founders: Configuration, state?: PersistedState): Promise<void> {
     const base = state?.snapshot ?? { at: START, configuration: founders };
     this.#who = { id, founders, base };
     this.#state = { term: START.term, vote: undefined, committed: base.at.index };
@@ -149,15 +149,15 @@ export class StrictStore implements MemberStore {
   }
 
   /** What earlier releases have kept moves into files. */
-  async #loadEarlier(): Promise<KeptGroup | undefined> {
+  async #loadEarlier(): Promise<PersistedGroup | undefined> {
     const { persistence, fullName, log } = this.#parts;
     const earlier = new GroupStore(persistence, fullName);
     if (await earlier.isStray()) return undefined;
-    const kept = (await earlier.load())!;
+    const persisted = (await earlier.load())!;
     // The node may have ended before all of it was there.
     const { disk } = this.#parts;
     for (const { name } of strictFiles(disk.names())) disk.remove(name);
-    const { id, founders, state, snapshot, parts, entries } = kept;
+    const { id, founders, state, snapshot, parts, entries } = persisted;
     this.#who = { id, founders, base: snapshot };
     this.#state = state;
     await this.#beginLog();
@@ -168,7 +168,7 @@ export class StrictStore implements MemberStore {
     await this.#noted.clear();
     await this.#noteLength();
     log.info("The log of the strict databases is in files of its own now.");
-    return kept;
+    return persisted;
   }
 
   // ---- Members that may have lost entries ----------------------------------------------------------------------------
@@ -254,7 +254,7 @@ export class StrictStore implements MemberStore {
   }
 
   /** The same with a state of another member, in the place of the whole log. */
-  async replace(persist: Persist, state: KeptState): Promise<void> {
+  async replace(persist: Persist, state: PersistedState): Promise<void> {
     this.#state = persist.state;
     await this.#writeState(standing(state), true);
     if (persist.entries.length !== 0) this.append(persist);

@@ -1,6 +1,6 @@
 /** The scripts that repair a Dynomite node, run by redis-server. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { repairScript } from "../../../src/ring/dynomite/version1-repair.ts";
+import { repairScript } from "../../../src/ring/dynomite/dnode-repair.ts";
 import { commands } from "../../../src/store/commands/commands.ts";
 import { REDIS_IS_MISSING, RedisServer, redisServerPath } from "./redis-server.ts";
 

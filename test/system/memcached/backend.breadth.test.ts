@@ -3,10 +3,10 @@
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { Random } from "../../fuzz/random.ts";
+import { request } from "../dnode/dnode-client.ts";
 import type { RunningNode } from "../harness.ts";
 import { RestartableServer, startBefore } from "../restartable-server.ts";
 import { until } from "../until.ts";
-import { request } from "../version1/dnode-client.ts";
 import { exchange, metricOf, withoutTime } from "./before-memcached.ts";
 import { generateCommand } from "./generated-commands.ts";
 import { LineClient } from "./servers.ts";

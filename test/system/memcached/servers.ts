@@ -3,7 +3,7 @@ import { connect, type Socket } from "node:net";
 import { onTestFinished } from "vitest";
 import { type NodeOptions, type RunningNode, startNode } from "../harness.ts";
 
-const PATIENCE_MS = 20_000;
+const TIMEOUT_MS = 20_000;
 const MEMCACHED = /memcached on 127\.0\.0\.1:(\d+)/;
 
 export interface MemcachedNode extends RunningNode {
@@ -61,7 +61,7 @@ export class LineClient {
 
   /** Takes what has come when `enough` says so, or the connection is closed. */
   async until(enough: (got: string) => boolean): Promise<string> {
-    const deadline = Date.now() + PATIENCE_MS;
+    const deadline = Date.now() + TIMEOUT_MS;
     while (!enough(this.#received) && !this.#closed) {
       if (Date.now() > deadline) {
         throw new Error(`not enough came: ${JSON.stringify(this.#received.slice(-300))}`);

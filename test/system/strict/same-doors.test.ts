@@ -160,9 +160,9 @@ describe.each([
     expect(await infoOf(last)).toContain("total_commands_processed:5\r\n");
     expect(await last.execute(["INFO", "commandstats"])).toMatch(/cmdstat_get:calls=2,/);
     const page = await (await fetch(`http://127.0.0.1:${last.statsAddress!.port}/metrics`)).text();
-    const figure = (name: string) => Number(new RegExp(`^${name} (\\S+)$`, "m").exec(page)?.[1]);
-    expect(figure('ringlet_keys\\{.*database="0".*\\}')).toBe(1);
-    expect(figure("ringlet_memory_used_bytes(?:\\{.*\\})?")).toBeGreaterThan(100_000);
+    const counter = (name: string) => Number(new RegExp(`^${name} (\\S+)$`, "m").exec(page)?.[1]);
+    expect(counter('ringlet_keys\\{.*database="0".*\\}')).toBe(1);
+    expect(counter("ringlet_memory_used_bytes(?:\\{.*\\})?")).toBeGreaterThan(100_000);
   });
 
   it("counts errors at the member whose client gets them, each once", async () => {
@@ -199,13 +199,13 @@ describe.each([
   });
 
   it("counts changes, and the keys at which its own clients wait", async () => {
-    const figureOf = async (node: Node, name: string) =>
+    const counterOf = async (node: Node, name: string) =>
       Number(new RegExp(`\\n${name}:(\\d+)`).exec(String(await node.execute(["INFO"])))![1]);
     await last.execute(["FLUSHALL"]);
     await last.execute(["CONFIG", "RESETSTAT"]);
-    const before = await figureOf(last, "rdb_changes_since_last_save");
+    const before = await counterOf(last, "rdb_changes_since_last_save");
     await last.execute(["MSET", "a", "1", "b", "2"]);
-    expect(await figureOf(last, "rdb_changes_since_last_save")).toBe(before + 2);
+    expect(await counterOf(last, "rdb_changes_since_last_save")).toBe(before + 2);
     await last.execute(["XGROUP", "CREATE", "stream", "group", "$", "MKSTREAM"]);
     const waits = [
       "BLPOP x y 0",
@@ -220,15 +220,15 @@ describe.each([
     });
     const blocked = (count: number) =>
       until(
-        async () => (await figureOf(last, "blocked_clients")) === count,
+        async () => (await counterOf(last, "blocked_clients")) === count,
         () => `not ${count} clients wait`,
       );
     await blocked(3);
-    expect(await figureOf(last, "total_blocking_keys")).toBe(3);
-    expect(await figureOf(last, "total_blocking_keys_on_nokey")).toBe(1);
+    expect(await counterOf(last, "total_blocking_keys")).toBe(3);
+    expect(await counterOf(last, "total_blocking_keys_on_nokey")).toBe(1);
     for (const other of nodes.slice(0, -1)) {
       await other.get("a");
-      expect(await figureOf(other, "total_blocking_keys")).toBe(0);
+      expect(await counterOf(other, "total_blocking_keys")).toBe(0);
     }
     const ask = async (lines: string) =>
       String(Buffer.concat(await createConnection(last.address).end(lines).toArray()));
@@ -237,7 +237,7 @@ describe.each([
     }
     for (const socket of sockets) socket.write("QUIT\r\n");
     for (const socket of sockets) expect(String(await socket.toArray())).toContain("-UNBLOCKED");
-    expect(await figureOf(last, "total_blocking_keys")).toBe(0);
+    expect(await counterOf(last, "total_blocking_keys")).toBe(0);
     const info = String(await last.execute(["INFO", "errorstats", "commandstats"]));
     expect(info).toContain("errorstat_UNBLOCKED:count=3\r\n");
     expect(info).toMatch(/cmdstat_blpop:.*failed_calls=1\r/);

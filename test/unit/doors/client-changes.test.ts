@@ -128,7 +128,7 @@ const SMALL_BUFFER = { changesBufferBytes: 64 * 1024 };
 
 /** Closes the connections that follow. */
 function cutOff(node: TestNode): void {
-  for (const client of [...node.served.commander.clients]) {
+  for (const client of [...node.served.dispatcher.clients]) {
     if (client.session.following !== undefined) client.kill(false);
   }
 }

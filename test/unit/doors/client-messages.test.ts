@@ -51,9 +51,9 @@ describe("client.subscribe()", () => {
 
   it("subscribes again when the connection was lost", async () => {
     const { node, subscription, publish } = await subscribed("a");
-    for (const { session, kill } of [...node.served.commander.clients]) {
+    for (const { session, kill } of [...node.served.dispatcher.clients]) {
       if (session.subscriber?.isActive)
-        kill.call(node.served.commander.clients.get(session.facts.id), false);
+        kill.call(node.served.dispatcher.clients.get(session.facts.id), false);
     }
     await node.runtime.advance(1000);
     expect(await publish("a", "again")).toBe(1);

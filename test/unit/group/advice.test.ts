@@ -32,7 +32,7 @@ it.each(["the leader", "all members"])(
     joining.start();
     group.partition([joining], unreached === "the leader" ? [leader] : [leader, ...followers]);
     await group.world.advance(20_000);
-    expect(joining.group!.hindrance).toMatch(/^this member waits .* is not connected to /);
+    expect(joining.group!.unavailableReason).toMatch(/^this member waits .* is not connected to /);
     expect(warnings.join("\n")).not.toMatch(HARMFUL);
   },
 );
@@ -46,7 +46,7 @@ it.each([false, true])(
     restarted.start();
     group.partition([restarted], [leader]);
     await group.world.advance(20_000);
-    expect(restarted.group!.hindrance).toBe(
+    expect(restarted.group!.unavailableReason).toBe(
       `this member waits to hear from a leader of the group default, and is not connected to ${leader.name}`,
     );
     expect(warnings.join("\n")).not.toMatch(HARMFUL);
@@ -61,7 +61,7 @@ it("suggests recovery only as the last resort while a member with the log is awa
   restarted.start();
   await group.world.advance(20_000);
   for (const node of followers) {
-    expect(node.group!.hindrance).toContain(
+    expect(node.group!.unavailableReason).toContain(
       `1 of 3 voters are connected, 2 are needed. ${restarted.name} restarted without the log, and so without its vote. Start or reconnect ${leader.name}. Only if the data there is lost for good, run \`ringlet group recover\` at ${holder.name}`,
     );
   }
@@ -84,7 +84,7 @@ it("members without a vote notice that the leader has stepped down, and confirm 
     for (const node of group.members) {
       expect(node.group!.isOnline).toBe(false);
       if (!lost.includes(node))
-        expect(node.group!.hindrance).toContain("Run `ringlet group recover`");
+        expect(node.group!.unavailableReason).toContain("Run `ringlet group recover`");
     }
   }
   leader.group!.recover();

@@ -1,6 +1,6 @@
 /** What a member keeps of its group is as it was written, or found to be damaged: whichever record has changed, moved or gone. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { GroupStore, type KeptGroup } from "../../../src/group/group-store.ts";
+import { GroupStore, type PersistedGroup } from "../../../src/group/group-store.ts";
 import type { Entry } from "../../../src/raft/entry.ts";
 import { MemoryPersistence } from "../../../src/store/memory-persistence.ts";
 import type { Entry as Record } from "../../../src/store/persistence.ts";
@@ -15,7 +15,7 @@ const entryAt = (index: number): Entry => ({
 
 let persistence: MemoryPersistence;
 let store: GroupStore;
-let before: KeptGroup | undefined;
+let before: PersistedGroup | undefined;
 
 beforeEach(async () => {
   persistence = new MemoryPersistence();

@@ -4,7 +4,7 @@ import {
   decodeFeedMessage,
   encodeFeedMessage,
   type FeedMessage,
-} from "../../../src/group/guests/messages.ts";
+} from "../../../src/group/observers/messages.ts";
 
 const at = { index: 300, term: 7 };
 const bytes = Uint8Array.of(1, 2, 3);

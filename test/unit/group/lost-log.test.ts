@@ -37,10 +37,12 @@ describe("a group in memory whose voters restart", () => {
     await restart(group, [one, two], 60_000);
     expect(group.nodes.map((node) => node.group!.isOnline)).toEqual([false, false, false]);
     for (const { group: held } of group.nodes) {
-      expect(held!.hindrance).toContain(
+      expect(held!.unavailableReason).toContain(
         "n1 and n2 restarted without the log, and so without their votes",
       );
-      expect(held!.hindrance).toContain("`ringlet group recover` at n0, which has the newest log");
+      expect(held!.unavailableReason).toContain(
+        "`ringlet group recover` at n0, which has the newest log",
+      );
     }
     expect(new Set(warnings).size).toBe(1);
     const { version } = zero.group!;
@@ -75,7 +77,7 @@ describe("a group in memory whose voters restart", () => {
     else for (const voter of voters) await restart(group, [voter], 20);
     await group.world.advance(60_000);
     expect(group.nodes.some((node) => node.group!.isOnline)).toBe(false);
-    expect(group.node(0).group!.hindrance).toContain("`ringlet group recover` at n3");
+    expect(group.node(0).group!.unavailableReason).toContain("`ringlet group recover` at n3");
     learner.group!.recover();
     expect(await done(group, add(voters[0]!, 1))).toBe(6);
   });
@@ -86,7 +88,7 @@ describe("a group in memory whose voters restart", () => {
     for (const voter of group.nodes.slice(0, 3)) await restart(group, [voter], 20);
     await group.world.advance(60_000);
     expect(group.node(0).group!.isOnline).toBe(false);
-    expect(group.node(0).group!.hindrance).toContain("Start n3, which may have the log");
+    expect(group.node(0).group!.unavailableReason).toContain("Start n3, which may have the log");
     group.node(3).start();
     expect(await group.world.until(() => isOnline(group), 15_000)).toBe(true);
   });
@@ -96,7 +98,7 @@ describe("a group in memory whose voters restart", () => {
     for (const node of group.nodes) node.crash();
     for (const node of group.nodes.slice(0, 3)) node.start();
     await group.world.advance(1000);
-    expect(group.node(0).group!.hindrance).toBe(
+    expect(group.node(0).group!.unavailableReason).toBe(
       "the group default has not started: it waits for n3",
     );
     expect(await group.world.until(() => group.node(0).group!.isOnline, 10_000)).toBe(true);

@@ -63,7 +63,7 @@ interface Side {
   readonly admit?: HandshakeOptions["admit"];
   readonly crypto?: HandshakeOptions["crypto"];
   readonly requireEncryption?: boolean;
-  readonly servesVersion1?: boolean;
+  readonly servesDnode?: boolean;
 }
 
 function side(role: LinkRole, options: Side = {}): Handshake {
@@ -76,7 +76,7 @@ function side(role: LinkRole, options: Side = {}): Handshake {
     registry: options.registry ?? new CapabilityRegistry(ringletCapabilities(canEncrypt)),
     secret,
     requireEncryption: options.requireEncryption ?? false,
-    servesVersion1: options.servesVersion1 ?? false,
+    servesDnode: options.servesDnode ?? false,
     limits: LINK_LIMITS,
     hello: () =>
       helloOf(role, secret.length > 0, options.nonceByte ?? (role === "dialler" ? 1 : 2)),
@@ -300,15 +300,15 @@ test("a dialler whose PING is answered has a peer of version 1, wherever the ans
     const dialler = side("dialler");
     dialler.start();
     expect(dialler.received(answer.subarray(0, cut)).end).toBeUndefined();
-    expect(dialler.received(answer.subarray(cut)).end).toEqual({ kind: "version1" });
+    expect(dialler.received(answer.subarray(cut)).end).toEqual({ kind: "dnode" });
     // The answer is no traffic of who takes the connection over.
     expect(dialler.unread).toHaveLength(0);
   }
 });
 
 test("a PING without an advertisement is traffic of version 1", () => {
-  const acceptor = side("acceptor", { servesVersion1: true });
-  expect(acceptor.received(new TextEncoder().encode(PROBE)).end).toEqual({ kind: "version1" });
+  const acceptor = side("acceptor", { servesDnode: true });
+  expect(acceptor.received(new TextEncoder().encode(PROBE)).end).toEqual({ kind: "dnode" });
   expect(acceptor.unread).toHaveLength(PROBE.length);
 });
 
@@ -454,8 +454,8 @@ test("a peer that advertises framing 1 only is a version 1 peer, on both sides, 
       talk(side("dialler", peer), side("acceptor")),
       talk(side("dialler"), side("acceptor", peer)),
     ]) {
-      expect(outcome.dialler).toEqual({ kind: "version1" });
-      expect(outcome.acceptor).toEqual({ kind: "version1" });
+      expect(outcome.dialler).toEqual({ kind: "dnode" });
+      expect(outcome.acceptor).toEqual({ kind: "dnode" });
       expect(new TextDecoder("latin1").decode(outcome.sent.acceptor)).not.toContain("RINGLET2");
     }
   }
@@ -470,7 +470,7 @@ test("version 1 traffic in the place of an advertisement is a version 1 peer", (
     for (let cut = 0; cut < frame.length; cut++) {
       const acceptor = side("acceptor");
       acceptor.received(frame.subarray(0, cut));
-      expect(acceptor.received(frame.subarray(cut)).end).toEqual({ kind: "version1" });
+      expect(acceptor.received(frame.subarray(cut)).end).toEqual({ kind: "dnode" });
     }
   }
 });

@@ -388,7 +388,7 @@ test("a session tells for how long pings have not come back, and what has surely
 
 test("a node that is slow to advertise is not taken for one of Dynomite", async () => {
   for (const dialled of ["by one", "by both"]) {
-    const { world, network, nodes } = await startNodes([{ version1: true }, { version1: true }]);
+    const { world, network, nodes } = await startNodes([{ dnode: true }, { dnode: true }]);
     const [one, other] = nodes as [TestNode, TestNode];
     if (dialled === "by one") other.hub.setPeers([]);
     while (network.connections.length === 0) await world.advance(1);
@@ -401,7 +401,7 @@ test("a node that is slow to advertise is not taken for one of Dynomite", async 
     expect([one.takenForC, other.takenForC], dialled).toEqual([[], []]);
     expect(sessionOf(one, 1).isOpen && sessionOf(other, 0).isOpen, dialled).toBe(true);
     // It asks nothing where the other has dialled it meanwhile.
-    expect(one.hub.counters.version1.requestsOut).toBe(dialled === "by one" ? 1 : 0);
+    expect(one.hub.counters.dnode.requestsOut).toBe(dialled === "by one" ? 1 : 0);
     await Promise.all(nodes.map(({ hub }) => hub.close()));
   }
 });

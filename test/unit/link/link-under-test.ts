@@ -25,10 +25,10 @@ export interface TestNodeOptions {
   /** How far its wall clock is ahead of that of the world, in ms. */
   readonly skewMs?: number;
   /** Serves peers of version 1, and uses them. */
-  readonly version1?: boolean;
+  readonly dnode?: boolean;
 }
 
-const SERVED: LinkHubOptions["version1"] = {
+const SERVED: LinkHubOptions["dnode"] = {
   codec,
   serve: () => new TextEncoder().encode("+PONG\r\n"),
   maxWaitingBytes: () => 65536,
@@ -56,7 +56,7 @@ export class TestNode implements LinkEvents {
 
   constructor(network: MemoryNetwork, link: number, options: TestNodeOptions = {}) {
     const { cluster = "test", crypto = nodeLinkCrypto, secret, skewMs = 0 } = options;
-    const { version1 = false, capabilities, limits } = options;
+    const { dnode = false, capabilities, limits } = options;
     const { world } = network;
     this.link = link;
     this.address = { host: `node${link}`, port: 8101 };
@@ -85,13 +85,13 @@ export class TestNode implements LinkEvents {
       ...(secret === undefined ? {} : { secret }),
       ...(capabilities === undefined ? {} : { capabilities }),
       ...(limits === undefined ? {} : { limits }),
-      version1Connections: dynomitePeers(codec).connections,
-      version1: version1 ? SERVED : undefined,
-      version1Peers: version1 ? this.#version1Peers() : undefined,
+      dnodeConnections: dynomitePeers(codec).connections,
+      dnode: dnode ? SERVED : undefined,
+      dnodePeers: dnode ? this.#dnodePeers() : undefined,
     });
   }
 
-  #version1Peers(): LinkHubOptions["version1Peers"] {
+  #dnodePeers(): LinkHubOptions["dnodePeers"] {
     return {
       means: () => ({ key: undefined }),
       isNear: () => true,

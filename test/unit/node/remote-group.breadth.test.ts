@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { RemoteMachine } from "../../../src/client/remote-machine.ts";
 import { defineCell } from "../../../src/collections/cell.ts";
 import { collectionMachines } from "../../../src/collections/machines.ts";
-import type { FeedMessage } from "../../../src/group/guests/messages.ts";
+import type { FeedMessage } from "../../../src/group/observers/messages.ts";
 import { type GroupNode, GroupWorld } from "../../../src/sim/group/group-world.ts";
 import { World } from "../../../src/sim/world.ts";
 import { Random } from "../../fuzz/random.ts";

@@ -5,9 +5,9 @@ import type { SettingValues } from "../../../src/base/settings/setting-table.ts"
 import { Settings } from "../../../src/base/settings/settings.ts";
 import type { CommandArgument, PushListener } from "../../../src/client/pipelined-client.ts";
 import { RemoteGroup } from "../../../src/client/remote-group.ts";
-import type { Guest } from "../../../src/group/guests/guest.ts";
-import { Guests } from "../../../src/group/guests/guests.ts";
-import { encodeFeedMessage, type FeedMessage } from "../../../src/group/guests/messages.ts";
+import { encodeFeedMessage, type FeedMessage } from "../../../src/group/observers/messages.ts";
+import type { Observer } from "../../../src/group/observers/observer.ts";
+import { Observers } from "../../../src/group/observers/observers.ts";
 import type { GroupNode, GroupWorld } from "../../../src/sim/group/group-world.ts";
 import type { SimProcess } from "../../../src/sim/process.ts";
 
@@ -60,7 +60,7 @@ class TestConnection {
   readonly #program: RemoteProgram;
   readonly #member: GroupNode;
   readonly #settings: Settings;
-  readonly #guests = new Map<CommandArgument, Guest>();
+  readonly #observers = new Map<CommandArgument, Observer>();
   #listener: PushListener | undefined;
   /** What is under way. */
   readonly #toMember: (() => void)[] = [];
@@ -97,12 +97,12 @@ class TestConnection {
   lose(): void {
     if (this.#isLost) return;
     this.#isLost = true;
-    for (const guest of this.#guests.values()) guest.leave();
+    for (const observer of this.#observers.values()) observer.leave();
     this.#listener?.ended(new RingletError("CLOSED", "the connection is lost"));
   }
 
   drained(): void {
-    for (const guest of this.#guests.values()) guest.goOn();
+    for (const observer of this.#observers.values()) observer.goOn();
   }
 
   #run([action, name, ...rest]: readonly CommandArgument[]): void {
@@ -112,16 +112,16 @@ class TestConnection {
         this.#follow(name!, rest);
         return;
       case "READ":
-        this.#guests.get(name!)!.read(numbers[0]!);
+        this.#observers.get(name!)!.read(numbers[0]!);
         return;
       case "PROPOSE": {
         const [session, since, first, ...commands] = rest;
         const list = commands as unknown as readonly Uint8Array[];
-        this.#guests.get(name!)!.propose(session as bigint, Number(since), Number(first), list);
+        this.#observers.get(name!)!.propose(session as bigint, Number(since), Number(first), list);
         return;
       }
       case "LEAVE":
-        this.#guests.get(name!)?.leave();
+        this.#observers.get(name!)?.leave();
     }
   }
 
@@ -137,9 +137,9 @@ class TestConnection {
     const at = { index: Number(index), term: Number(term) };
     const from = origin === undefined ? undefined : { origin: String(origin), at };
     const wanted = { name: String(name), kind: String(kind), type: String(type) };
-    this.#guests.set(
+    this.#observers.set(
       name,
-      guestsOf(this.#member, this.#settings).join({ wanted, mayMake: true, from, sink }),
+      observersOf(this.#member, this.#settings).join({ wanted, mayMake: true, from, sink }),
     );
   }
 
@@ -155,13 +155,13 @@ class TestConnection {
   }
 }
 
-const GUESTS = new WeakMap<object, Guests>();
+const GUESTS = new WeakMap<object, Observers>();
 
-function guestsOf({ group, process }: GroupNode, settings: Settings): Guests {
-  let guests = GUESTS.get(group!);
-  if (guests === undefined) {
-    guests = new Guests({ group: group!, runtime: process!, settings, log: SILENT });
-    GUESTS.set(group!, guests);
+function observersOf({ group, process }: GroupNode, settings: Settings): Observers {
+  let observers = GUESTS.get(group!);
+  if (observers === undefined) {
+    observers = new Observers({ group: group!, runtime: process!, settings, log: SILENT });
+    GUESTS.set(group!, observers);
   }
-  return guests;
+  return observers;
 }

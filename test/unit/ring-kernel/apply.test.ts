@@ -189,7 +189,7 @@ describe("floors", () => {
     const only = new PeerKernel();
     for (let i = 1; i < 40_000; i += 2) only.apply(`key:${i}`, "v", stampAt(1, i), { node: 1 });
     expect(kernel.digest(0, 1)).toBe(only.kernel.digest(0, 1));
-    expect(kernel.figure(1)).toBe(only.kernel.figure(1));
+    expect(kernel.counter(1)).toBe(only.kernel.counter(1));
   });
 
   test("take no newer record with the very same stamp of a later node", () => {
@@ -211,8 +211,8 @@ describe("floors", () => {
     kernel.setFloor(0, stampAt(2), 1);
     expect(kernel.hostCount(0)).toBe(0);
     while (kernel.hostFree() !== 0);
-    expect(kernel.figure(1)).toBe(0);
-    expect(kernel.figure(3)).toBe(0);
+    expect(kernel.counter(1)).toBe(0);
+    expect(kernel.counter(3)).toBe(0);
   });
 });
 

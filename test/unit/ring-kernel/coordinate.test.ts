@@ -53,7 +53,7 @@ describe("a write at DC_QUORUM", () => {
     expect(client.replies()).toEqual([refused, refused, refused]);
     expect(a.stamp("k")).toBe("");
     expect(b.stamp("k")).toBe("");
-    expect(a.figure("quorumsRefused")).toBe(3);
+    expect(a.counter("quorumsRefused")).toBe(3);
   });
 
   test("counts the configured replicas, not those that are up", () => {
@@ -93,7 +93,7 @@ describe("a write at DC_QUORUM", () => {
     expect(client.replies()).toEqual(["v"]);
     ring.pass(1000);
     expect(a.expire()).toBe(0);
-    expect(a.figure("slotsExpired")).toBe(1);
+    expect(a.counter("slotsExpired")).toBe(1);
   });
 
   test("a replica that fails does not count", () => {
@@ -170,7 +170,7 @@ describe("a read at DC_QUORUM", () => {
       expect(client.replies()).toEqual([expected]);
       expect(a.value("k")).toBe("newer");
       expect(c.value("k")).toBeUndefined();
-      expect(a.figure("repliesChanged")).toBe(1);
+      expect(a.counter("repliesChanged")).toBe(1);
     },
   );
 

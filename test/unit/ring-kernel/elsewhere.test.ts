@@ -234,8 +234,8 @@ describe("a node that is no replica of a key", () => {
     d.gates.fulfil(d.retries[0]!, Buffer.from("$1\r\nv\r\n"));
     ring.settle();
     expect(client.replies()).toEqual([]);
-    expect(d.figure("pendingSlots")).toBe(0);
-    expect(d.figure("replyBytes")).toBe(0);
+    expect(d.counter("pendingSlots")).toBe(0);
+    expect(d.counter("replyBytes")).toBe(0);
   });
 
   test.each([

@@ -212,6 +212,6 @@ describe("without a ring", () => {
       .call("exists", "a")
       .call("getset", "k", "w");
     expect(client.replies()).toEqual(["OK", "v", 1, "OK", ["1", "2"], "host:del a b", 1, "v"]);
-    expect(ring.node(0).figure("slotsOpened")).toBe(0);
+    expect(ring.node(0).counter("slotsOpened")).toBe(0);
   });
 });

@@ -77,7 +77,7 @@ describe("a key that nobody has", () => {
     const client = a.client(SAFE).call("get", "k");
     ring.settle();
     expect(client.replies()).toEqual([null]);
-    expect(a.figure("repairsSent") + a.figure("repliesChanged")).toBe(0);
+    expect(a.counter("repairsSent") + a.counter("repliesChanged")).toBe(0);
   });
 });
 

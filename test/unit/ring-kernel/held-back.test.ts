@@ -43,7 +43,7 @@ describe("a link with too many unanswered requests", () => {
     }
     expect(client.replies()).toEqual(Array(5).fill("OK"));
     expect(a.missed(2)).toBe(stampOf(a, "k:0"));
-    expect(a.figure("unsentRecords")).toBe(5);
+    expect(a.counter("unsentRecords")).toBe(5);
     expect(b.value("k:4")).toBe("later");
     // What it was sent it still gets, and then it takes requests again.
     ring.stopped.delete(2);
@@ -53,7 +53,7 @@ describe("a link with too many unanswered requests", () => {
     client.call("set", "after", "v");
     ring.settle();
     expect(c.value("after")).toBe("v");
-    expect(a.figure("lostRequests")).toBe(0);
+    expect(a.counter("lostRequests")).toBe(0);
   });
 
   test.each([

@@ -77,7 +77,7 @@ describe("a member that is gone", () => {
     expect(a.store.kernel.hintsLength()).toBe(0);
     expect(a.missed(2)).toBeUndefined();
     a.store.kernel.hintsKeep();
-    a.store.kernel.version1Open(2);
+    a.store.kernel.dnodeOpen(2);
     a.client(ONE).call("set", "k", "v");
     expect(a.store.kernel.hintsLength()).toBe(0);
   });

@@ -8,7 +8,7 @@ import {
   LINK_FLAG,
   NO_SLOT,
   PEER_STATUS,
-  RING_FIGURE,
+  RING_COUNTER,
 } from "../../../src/store/kernel/kernel-ring.ts";
 import { openKernel } from "../store/store-under-test.ts";
 import * as bytes from "./peer-bytes.ts";
@@ -133,7 +133,7 @@ describe("answers", () => {
     expect(decisions(peer)).toEqual(["-1", "-2", "-3"]);
     expect(peer.get("key")).toBe("value");
     expect(kernel.lastStampSeen()).toBe(stampAt(5));
-    expect(kernel.ringFigure(RING_FIGURE.refusedAhead)).toBe(3);
+    expect(kernel.ringCounter(RING_COUNTER.refusedAhead)).toBe(3);
   });
 
   test("more than were asked for break the link, and give nobody anything", () => {
@@ -268,7 +268,7 @@ describe("requests that wait", () => {
       kernel.ringSetLimits(5000, 10_000, 1 << 20, most);
       expect(askMuch(peer, 30_000)).toBe(most);
       expect(kernel.linkSettle(PEER, 0)).toBe(LINK_FLAG.up | LINK_FLAG.full);
-      expect(kernel.ringFigure(RING_FIGURE.linkOverflows)).toBe(1);
+      expect(kernel.ringCounter(RING_COUNTER.linkOverflows)).toBe(1);
       // What was sent is still answered, and the peer too.
       peer.feed(PEER, concat([bytes.acks(1), bytes.write("key", "value", stampAt(1))]));
       expect(peer.frames(PEER)).toMatchObject([{ name: "acks", number: 1 }]);
@@ -285,7 +285,7 @@ describe("requests that wait", () => {
       expect(peer.link(PEER, LINK.flags)).toBe(LINK_FLAG.up | LINK_FLAG.full);
       expect(kernel.linkSettle(PEER, 0)).toBe(LINK_FLAG.up);
       expect(askMuch(peer, 1)).toBe(1);
-      expect(kernel.ringFigure(RING_FIGURE.linkOverflows)).toBe(1);
+      expect(kernel.ringCounter(RING_COUNTER.linkOverflows)).toBe(1);
     },
   );
 
@@ -316,7 +316,7 @@ describe("requests that wait", () => {
     expect(decisions(peer)).toEqual(["+1"]);
     kernel.linkDown(PEER);
     expect(decisions(peer)).toEqual(["-3", "-5"]);
-    expect(kernel.ringFigure(RING_FIGURE.lostRequests)).toBe(5);
+    expect(kernel.ringCounter(RING_COUNTER.lostRequests)).toBe(5);
     expect(peer.link(PEER, LINK.outbox)).toBe(0);
     expect(kernel.linkSeal(PEER)).toBe(0);
     expect(peer.at(bytes.read("k"), (at, n) => kernel.linkRequest(PEER, at, n, NO_SLOT))).toBe(0);
@@ -397,20 +397,20 @@ describe("a link", () => {
     peer.feed(PEER, concat([frame, frame, bytes.read("key"), bytes.read("other", stampAt(1), 1)]));
     ask(peer, 1);
     const length = peer.take(PEER).length;
-    const figure = (index: number) => kernel.ringFigure(index);
-    expect(figure(RING_FIGURE.framesIn)).toBe(2);
-    expect(figure(RING_FIGURE.framesIn + 1)).toBe(2);
-    expect(figure(RING_FIGURE.framesOut + 1)).toBe(1);
-    expect(figure(RING_FIGURE.framesOut + 8)).toBe(1);
-    expect(figure(RING_FIGURE.framesOut + 10)).toBe(1);
-    expect(figure(RING_FIGURE.framesOut + 11)).toBe(1);
-    expect(figure(RING_FIGURE.acksSent)).toBe(2);
-    expect(figure(RING_FIGURE.appliedRecords)).toBe(1);
-    expect(figure(RING_FIGURE.equalRecords)).toBe(1);
-    expect(figure(RING_FIGURE.bytesOut)).toBe(length);
+    const counter = (index: number) => kernel.ringCounter(index);
+    expect(counter(RING_COUNTER.framesIn)).toBe(2);
+    expect(counter(RING_COUNTER.framesIn + 1)).toBe(2);
+    expect(counter(RING_COUNTER.framesOut + 1)).toBe(1);
+    expect(counter(RING_COUNTER.framesOut + 8)).toBe(1);
+    expect(counter(RING_COUNTER.framesOut + 10)).toBe(1);
+    expect(counter(RING_COUNTER.framesOut + 11)).toBe(1);
+    expect(counter(RING_COUNTER.acksSent)).toBe(2);
+    expect(counter(RING_COUNTER.appliedRecords)).toBe(1);
+    expect(counter(RING_COUNTER.equalRecords)).toBe(1);
+    expect(counter(RING_COUNTER.bytesOut)).toBe(length);
     expect(peer.link(PEER, LINK.bytesOut)).toBe(length);
-    expect(figure(RING_FIGURE.bytesIn)).toBe(peer.link(PEER, LINK.bytesIn));
+    expect(counter(RING_COUNTER.bytesIn)).toBe(peer.link(PEER, LINK.bytesIn));
     peer.feed(PEER, bytes.acks(1));
-    expect(figure(RING_FIGURE.acksReceived)).toBe(1);
+    expect(counter(RING_COUNTER.acksReceived)).toBe(1);
   });
 });

@@ -147,8 +147,8 @@ function run(seed: number, level: number, options: { nodes: number; sets?: numbe
     expect(pipeline.client.hasHalfReply).toBe(false);
   }
   for (const node of ring.nodes) {
-    expect(node.figure("pendingSlots")).toBe(0);
-    expect(node.figure("replyBytes")).toBe(0);
+    expect(node.counter("pendingSlots")).toBe(0);
+    expect(node.counter("replyBytes")).toBe(0);
     expect(node.retries).toEqual([]);
   }
 }
@@ -233,8 +233,8 @@ describe("clients of all nodes that share keys", () => {
       expect(stamps.size, `stamps of k${key}`).toBe(1);
     }
     reader.close();
-    expect(ring.nodes.some((node) => node.figure("writesRestamped") > 0)).toBe(true);
-    expect(ring.nodes.some((node) => node.figure("repliesChanged") > 0)).toBe(true);
+    expect(ring.nodes.some((node) => node.counter("writesRestamped") > 0)).toBe(true);
+    expect(ring.nodes.some((node) => node.counter("repliesChanged") > 0)).toBe(true);
   });
 
   test.each(SEEDS)("are all answered when links come and go, seed %i", (seed) => {
@@ -272,8 +272,8 @@ describe("clients of all nodes that share keys", () => {
     ring.settle();
     for (const { client, sent } of clients) expect(client.replies()).toHaveLength(sent);
     for (const node of ring.nodes) {
-      expect(node.figure("pendingSlots")).toBe(0);
-      expect(node.figure("replyBytes")).toBe(0);
+      expect(node.counter("pendingSlots")).toBe(0);
+      expect(node.counter("replyBytes")).toBe(0);
     }
   });
 });

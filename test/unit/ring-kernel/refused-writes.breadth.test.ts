@@ -20,7 +20,7 @@ describe("a write that a replica refuses for something newer", () => {
     expect(client.replies(), "refused by one, another is still out").toEqual([]);
     ring.settle();
     expect(client.replies()).toEqual(["OK"]);
-    expect(a.figure("writesRestamped")).toBe(0);
+    expect(a.counter("writesRestamped")).toBe(0);
     expect(agreed([a, c], "k")).toBe("mine");
   });
 
@@ -35,7 +35,7 @@ describe("a write that a replica refuses for something newer", () => {
     ring.settle();
     expect(client.replies()).toEqual(["OK"]);
     expect(agreed([a, b], "k")).toBe("mine");
-    expect(a.figure("writesRestamped")).toBe(1);
+    expect(a.counter("writesRestamped")).toBe(1);
     const ttl = b.client(ONE).call("ttl", "k");
     expect(ttl.replies()[0]).toBeGreaterThan(990);
   });
@@ -52,7 +52,7 @@ describe("a write that a replica refuses for something newer", () => {
     ring.cut(0, 2);
     ring.settle();
     expect(client.replies()).toEqual([noQuorum(2, 3, 1, true)]);
-    expect(a.figure("writesRestamped")).toBe(0);
+    expect(a.counter("writesRestamped")).toBe(0);
   });
 
   test("of five replicas gets it as soon as a quorum is out of reach", () => {
@@ -69,7 +69,7 @@ describe("a write that a replica refuses for something newer", () => {
     ring.stopped.clear();
     ring.settle();
     expect(agreed(ring.nodes, "k")).toBe("mine");
-    expect(ring.node(0).figure("writesRestamped")).toBe(1);
+    expect(ring.node(0).counter("writesRestamped")).toBe(1);
   });
 
   test("stays behind a later write of the same key here", () => {
@@ -100,7 +100,7 @@ describe("a write that a replica refuses for something newer", () => {
       expect(one.replies()).toEqual(["OK"]);
       expect(other.replies()).toEqual(["OK"]);
       expect(["first", "second"]).toContain(agreed([a, b, c], "k"));
-      expect(a.figure("writesRestamped")).toBe(2);
+      expect(a.counter("writesRestamped")).toBe(2);
     },
   );
 
@@ -206,7 +206,7 @@ describe("a write that a replica refuses for something newer", () => {
     expect(new Set(replies)).toEqual(new Set(["OK"]));
     expect(agreed([a, b], `k${LENGTH / 2}`)).toBe("mine");
     expect(agreed([a, b], `k${LENGTH}`)).toBe("next");
-    expect(a.figure("pendingSlots")).toBe(0);
+    expect(a.counter("pendingSlots")).toBe(0);
   });
 
   test("MSET waits for each of very many keys that are sent again", () => {
@@ -221,7 +221,7 @@ describe("a write that a replica refuses for something newer", () => {
     b.endTurn();
     ring.deliver(1, 0);
     a.endTurn();
-    expect(a.figure("writesRestamped")).toBe(700);
+    expect(a.counter("writesRestamped")).toBe(700);
     // Most of them are held now.
     ring.deliver(0, 1, Math.floor(ring.inFlight(0, 1) * 0.9));
     b.endTurn();
@@ -232,7 +232,7 @@ describe("a write that a replica refuses for something newer", () => {
     ring.settle();
     expect(client.replies()).toEqual(["OK"]);
     for (const key of keys) expect(agreed([a, b], key)).toBe("mine");
-    expect(a.figure("pendingSlots")).toBe(0);
+    expect(a.counter("pendingSlots")).toBe(0);
   });
 
   test("MSET leaves alone what a quorum holds, since it may have been read", () => {
@@ -247,7 +247,7 @@ describe("a write that a replica refuses for something newer", () => {
     const client = a.client(QUORUM).call("mset", "k1", "1", "k2", "2", "k3", "3");
     ring.settle();
     expect(client.replies()).toEqual(["OK"]);
-    expect(a.figure("writesRestamped")).toBe(0);
+    expect(a.counter("writesRestamped")).toBe(0);
     expect(agreed([a, c], "k1")).toBe("1");
     expect(agreed([a, b], "k2")).toBe("2");
   });
@@ -290,7 +290,7 @@ describe("a write that a replica refuses for something newer", () => {
     ]) {
       expect(agreed([a, b], key!)).toBe(value);
     }
-    expect(a.figure("writesRestamped")).toBe(1);
+    expect(a.counter("writesRestamped")).toBe(1);
   });
 
   test("MSET stands when a quorum acknowledges all of it, and not by who refused a part", () => {
@@ -306,13 +306,13 @@ describe("a write that a replica refuses for something newer", () => {
     ring.stopped.delete(3);
     ring.settle();
     expect(client.replies()).toEqual(["OK"]);
-    expect(a.figure("writesRestamped")).toBe(0);
+    expect(a.counter("writesRestamped")).toBe(0);
   });
 
   test("MSET fails when a part of it fails on too many links", () => {
     const { ring, a, b, c } = three();
     for (const node of [b, c]) {
-      node.store.setMaxMemory(node.store.figure("usedBytes") + 500, "noeviction");
+      node.store.setMaxMemory(node.store.counter("usedBytes") + 500, "noeviction");
     }
     const client = a.client(QUORUM);
     client.call("mset", "k1", "v".repeat(2000), "k2", "v").call("set", "k3", "v");

@@ -19,8 +19,8 @@ describe("slots", () => {
     client.close();
     ring.settle();
     expect(other.replies()).toEqual(["OK"]);
-    expect(a.figure("pendingSlots")).toBe(0);
-    expect(a.figure("replyBytes")).toBe(0);
+    expect(a.counter("pendingSlots")).toBe(0);
+    expect(a.counter("replyBytes")).toBe(0);
     expect(a.retries).toEqual([]);
     expect(agreed(ring.nodes, "k42")).toBe("v");
   });
@@ -41,7 +41,7 @@ describe("slots", () => {
       ring.node(from).endTurn();
       ring.deliver(from, to);
     }
-    expect(a.figure("writesRestamped")).toBe(1);
+    expect(a.counter("writesRestamped")).toBe(1);
     client.close();
     a.endTurn();
     const { kernel } = a.store;
@@ -56,9 +56,9 @@ describe("slots", () => {
     const frame = a.store.place(bytes.read("k"));
     expect(kernel.linkRequest(1, frame.pointer, frame.length, FIRST)).toBe(1);
     kernel.slotSeal(FIRST);
-    expect(a.figure("pendingSlots")).toBe(1);
+    expect(a.counter("pendingSlots")).toBe(1);
     ring.settle();
-    expect(a.figure("pendingSlots")).toBe(0);
+    expect(a.counter("pendingSlots")).toBe(0);
   });
 
   test("a client that leaves while the host has its request", () => {
@@ -71,8 +71,8 @@ describe("slots", () => {
     client.close();
     d.endTurn();
     expect(d.retries).toEqual([]);
-    expect(d.figure("pendingSlots")).toBe(0);
-    expect(d.figure("replyBytes")).toBe(0);
+    expect(d.counter("pendingSlots")).toBe(0);
+    expect(d.counter("replyBytes")).toBe(0);
   });
 
   test("grow with what waits, up to the bound, and refuse beyond it before anything is written", () => {
@@ -81,8 +81,8 @@ describe("slots", () => {
     const client = a.client(QUORUM);
     for (let i = 0; i < 10_000; i++) client.call("set", `k${i}`, `v${i}`);
     client.call("set", "more", "v").call("get", "more").call("mset", "more", "v");
-    expect(a.figure("pendingSlots")).toBe(10_000);
-    expect(a.figure("slotsRefused")).toBe(3);
+    expect(a.counter("pendingSlots")).toBe(10_000);
+    expect(a.counter("slotsRefused")).toBe(3);
     expect(a.stamp("more")).toBe("");
     ring.stopped.clear();
     ring.settle();
@@ -93,8 +93,8 @@ describe("slots", () => {
     };
     expect(replies.slice(10_000)).toEqual([refused, refused, refused]);
     expect(agreed(ring.nodes, "k9999")).toBe("v9999");
-    expect(a.figure("pendingSlots")).toBe(0);
-    expect(a.figure("slotRoom")).toBe(16_384);
+    expect(a.counter("pendingSlots")).toBe(0);
+    expect(a.counter("slotRoom")).toBe(16_384);
   });
 
   test("one that waits long does not hold up the others", () => {
@@ -122,7 +122,7 @@ describe("slots", () => {
     }
     ring.settle();
     expect(quick.replies()).toHaveLength(5000);
-    expect(a.figure("slotRoom")).toBe(2048);
+    expect(a.counter("slotRoom")).toBe(2048);
     expect(slow.replies()).toEqual([]);
     ring.stopped.clear();
     ring.settle();
@@ -157,15 +157,15 @@ describe("streams", () => {
     client.call("set", "k", long);
     for (let i = 0; i < 50; i++) client.call("get", "k").call("ping");
     a.endTurn();
-    expect(a.figure("replyBytes")).toBeGreaterThan(3_000_000);
+    expect(a.counter("replyBytes")).toBeGreaterThan(3_000_000);
     ring.settle();
     const replies = client.replies();
     expect(replies).toHaveLength(101);
     expect(replies.slice(1).every((reply, i) => reply === (i % 2 === 0 ? long : "PONG"))).toBe(
       true,
     );
-    expect(a.figure("replyBytes")).toBe(0);
-    expect(a.figure("replyPages")).toBeLessThanOrEqual(3);
+    expect(a.counter("replyBytes")).toBe(0);
+    expect(a.counter("replyPages")).toBeLessThanOrEqual(3);
   });
 
   test("take replies of any length from the host, in order", () => {
@@ -176,7 +176,7 @@ describe("streams", () => {
     expect(client.replies()).toEqual([]);
     ring.settle();
     expect(client.replies()).toEqual(["OK", "a", `host:hget ${key} f`, "b"]);
-    expect(a.figure("replyBytes")).toBe(0);
+    expect(a.counter("replyBytes")).toBe(0);
   });
 
   test("a full outbox within a run is sent at once", () => {

@@ -5,8 +5,12 @@
 
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
 import type { RespWriter } from "../../../src/codec/resp-writer.ts";
-import { type FeedClient, Feeder, type LaterReply } from "../../../src/engine/feeder.ts";
-import { PeerFeeder } from "../../../src/ring/peers/peer-feeder.ts";
+import {
+  type FeedClient,
+  KernelDriver,
+  type LaterReply,
+} from "../../../src/engine/kernel-driver.ts";
+import { PeerDriver } from "../../../src/ring/peers/peer-driver.ts";
 import { HostQuorums, type Retry } from "../../../src/ring/quorum/host-quorums.ts";
 import { ReplyGates } from "../../../src/ring/quorum/reply-gate.ts";
 import type { Arguments } from "../../../src/store/arguments.ts";
@@ -15,8 +19,8 @@ import { CONNECTION } from "../../../src/store/kernel/kernel.ts";
 import {
   LINK,
   LINK_FLAG,
-  RING_FIGURE,
-  type RingFigure,
+  RING_COUNTER,
+  type RingCounter,
   SELF_FLAG,
 } from "../../../src/store/kernel/kernel-ring.ts";
 import { type Decoded, HalfReply, readReply } from "../store/decode-reply.ts";
@@ -159,8 +163,8 @@ export class WiredNode {
   readonly store: EmbeddedStore;
   readonly gates: ReplyGates;
   readonly #ring: WiredKernels;
-  readonly #feeder: Feeder;
-  readonly #peers: PeerFeeder;
+  readonly #driver: KernelDriver;
+  readonly #peers: PeerDriver;
   readonly quorums: HostQuorums;
   readonly clients = new Map<number, WiredClient>();
   readonly #linksUp = new Set<number>();
@@ -182,7 +186,7 @@ export class WiredNode {
     const { kernel } = this.store;
     kernel.setNodeIndex(index);
     const timeoutMs = ring.options.requestTimeoutMs ?? 5000;
-    kernel.ringSetPatience(timeoutMs / 16);
+    kernel.ringSetRetryDelay(timeoutMs / 16);
     kernel.ringSetLimits(
       timeoutMs,
       10_000,
@@ -196,8 +200,11 @@ export class WiredNode {
       released: () => {},
     });
     this.quorums = new HostQuorums(this.store);
-    this.#feeder = new Feeder(this.store, { touch: () => {}, flushLinks: () => this.#flushFull() });
-    this.#peers = new PeerFeeder(this.store, {
+    this.#driver = new KernelDriver(this.store, {
+      touch: () => {},
+      flushLinks: () => this.#flushFull(),
+    });
+    this.#peers = new PeerDriver(this.store, {
       frame: (link, frame) => {
         this.hosted.push({ link, frame });
         if (frame[4]! >= 0x10 && frame[4]! < 0x18) kernel.peerAnswer(link, 0, 0, 0);
@@ -244,7 +251,7 @@ export class WiredNode {
   }
 
   feed(client: WiredClient, bytes: Uint8Array) {
-    return this.#feeder.feed(client, [bytes], bytes.length);
+    return this.#driver.feed(client, [bytes], bytes.length);
   }
 
   receive(link: number, bytes: Uint8Array): void {
@@ -299,8 +306,8 @@ export class WiredNode {
     return this.store.kernel.expireSlots();
   }
 
-  figure(name: RingFigure): number {
-    return this.store.kernel.ringFigure(RING_FIGURE[name]);
+  counter(name: RingCounter): number {
+    return this.store.kernel.ringCounter(RING_COUNTER[name]);
   }
 
   /** The value that is here, undefined for none. */

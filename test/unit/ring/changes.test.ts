@@ -42,8 +42,8 @@ class Following {
   }
 
   /** Follows keys from now on, or from a position. */
-  async follow(wish: { keys?: string[]; prefixes?: string[]; from?: string }) {
-    const { keys = [], prefixes = [], from } = wish;
+  async follow(joining: { keys?: string[]; prefixes?: string[]; from?: string }) {
+    const { keys = [], prefixes = [], from } = joining;
     const followed = {
       ...{ database: 0, keys: keys.map(fromLatin1), prefixes: prefixes.map(fromLatin1) },
     };

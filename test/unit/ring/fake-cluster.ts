@@ -160,7 +160,7 @@ export class FakeNode implements RingPort {
       runtime: cluster.runtime,
       log: SILENT,
       requestTimeoutMs: () => cluster.requestTimeoutMs,
-      patienceMs: () => cluster.requestTimeoutMs / 16,
+      waitMs: () => cluster.requestTimeoutMs / 16,
       maxFrameBytes: () => 72 * 1024 * 1024,
       rememberedWrites: () => this.remembered,
     });
@@ -195,13 +195,13 @@ export class FakeNode implements RingPort {
     return latin1(value);
   }
 
-  readonly version1KeyBytes = 0;
+  readonly dnodeKeyBytes = 0;
 
-  version1(): undefined {}
+  dnode(): undefined {}
 
   readonly maxRelayedBytes = Number.POSITIVE_INFINITY;
 
-  sendVersion1(): Promise<Uint8Array> {
+  sendDnode(): Promise<Uint8Array> {
     return Promise.reject(new RingletError("LINK_DOWN", "no member is a Dynomite node"));
   }
 

@@ -6,7 +6,7 @@ import type { HintCounts } from "../../../src/ring/hints/hints-view.ts";
 import { buildPlacement } from "../../../src/ring/placement/placement.ts";
 import { buildTopology } from "../../../src/ring/placement/topology.ts";
 import type { MemberView, RepairView, RingView } from "../../../src/ring/report/view.ts";
-import type { RingFigure } from "../../../src/store/kernel/kernel-ring.ts";
+import type { RingCounter } from "../../../src/store/kernel/kernel-ring.ts";
 import { Histogram } from "../../reference/histogram.ts";
 import { codec } from "../codec/codec-under-test.ts";
 
@@ -50,7 +50,7 @@ export class RingViewUnderTest implements RingView {
   };
   readonly linkCounters = newLinkCounters();
   /** By name, and position among several of it. */
-  readonly figures = new Map<string, number>();
+  readonly counters = new Map<string, number>();
   readonly quorumReads = new Histogram();
 
   members(): MemberView[] {
@@ -96,8 +96,8 @@ export class RingViewUnderTest implements RingView {
     };
   }
 
-  figure(name: RingFigure, plus = 0): number {
-    return this.figures.get(`${name}+${plus}`) ?? 0;
+  counter(name: RingCounter, plus = 0): number {
+    return this.counters.get(`${name}+${plus}`) ?? 0;
   }
 
   latencies() {

@@ -15,7 +15,7 @@ import { settle } from "../sim/settle.ts";
 const platform = platformUnderTest();
 
 /** How long anything may take: links that come back, copies, deadlines. Of the virtual time. */
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const CLIENT_HOST = "10.9.9.9";
 
 /** Two racks of two nodes: no node holds all keys. */
@@ -71,7 +71,7 @@ export class RuleRing {
   }
 
   async until(condition: () => boolean): Promise<void> {
-    expect(await this.world.until(condition, PATIENCE_MS)).toBe(true);
+    expect(await this.world.until(condition, TIMEOUT_MS)).toBe(true);
   }
 
   node(index: number): SimNode {

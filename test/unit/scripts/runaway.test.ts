@@ -100,7 +100,7 @@ it("no nesting of calls catches an abort, and the next script finds a working Lu
   const property = fc.property(fc.constantFrom(...Object.values(WORK)), nesting, (work, around) => {
     expect(run(around.reduce((code, wrap) => wrap(code), work))).toBe(ABORTED);
     expect(run("return redis.call('LLEN', 'list')")).toBe(":20000\r\n");
-    expect(db.scripts.figures.usedBytes).toBeLessThan(MAX_BYTES);
+    expect(db.scripts.counters.usedBytes).toBeLessThan(MAX_BYTES);
   });
   fc.assert(property, { numRuns: 40 });
 });
@@ -133,7 +133,7 @@ it("a script cannot exceed maxmemory by more than script-memory", () => {
   limited.store.setMaxMemory(1024 * 1024, "noeviction");
   const fill = "local s = ('x'):rep(1e4) for i = 1, 1e4 do redis.call('SET', i, s) end";
   expect(limited.evaluate(fill)).toMatch(/^-OOM /);
-  const used = limited.store.figure("usedBytes");
+  const used = limited.store.counter("usedBytes");
   expect(used).toBeGreaterThan(MAX_BYTES);
   expect(used).toBeLessThan(MAX_BYTES + 2 * 1024 * 1024);
 });

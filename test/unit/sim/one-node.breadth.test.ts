@@ -42,7 +42,7 @@ async function run(seed: string) {
         thinkMs: 2,
         pipeline: 5,
         unanswered: 3,
-        patienceMs: 500,
+        waitLimitMs: 500,
         roamChance: 0.01,
       },
       nextCommand: (random, id) => nextCommand(workload, random, id),

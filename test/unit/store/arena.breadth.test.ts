@@ -24,7 +24,7 @@ describe("the arena", () => {
         model.store.afterCommand();
         if (i % 1000 === 0) model.store.tick();
       }
-      expect(model.store.figure("moved")).toBeGreaterThan(10_000);
+      expect(model.store.counter("moved")).toBeGreaterThan(10_000);
       model.verify();
     },
   );
@@ -36,9 +36,9 @@ describe("the arena", () => {
     for (let i = 0; i < 100_000; i++) {
       model.write(0, `key:${random.below(20_000)}`, random.below(2000), i);
       model.store.afterCommand();
-      const held = model.store.figure("segments") * 1024 * 1024;
+      const held = model.store.counter("segments") * 1024 * 1024;
       if (i % 100 === 0)
-        expect(held).toBeLessThan(model.store.figure("liveBytes") * 1.25 + slackBytes);
+        expect(held).toBeLessThan(model.store.counter("liveBytes") * 1.25 + slackBytes);
     }
     model.verify();
   });
@@ -54,12 +54,12 @@ describe("the arena", () => {
     }
     model.verify();
     const held = model.store.kernel.heldBytes();
-    expect(held).toBeLessThan(model.store.figure("liveBytes") * 1.25 + 8 * 1024 * 1024);
+    expect(held).toBeLessThan(model.store.counter("liveBytes") * 1.25 + 8 * 1024 * 1024);
     // Pages that were given back are taken again: 2 GB went through.
     expect(model.store.memory.bytes.length).toBeLessThan(300_000_000);
     for (const key of [...model.keys(0)]) model.remove(0, key);
     model.verify();
-    expect(model.store.figure("liveBytes")).toBe(0);
+    expect(model.store.counter("liveBytes")).toBe(0);
   });
 
   test("moves nothing within a command, only between two", () => {
@@ -69,9 +69,9 @@ describe("the arena", () => {
       database.set(store.place(fromLatin1(key)), new Uint8Array(length));
     for (let i = 0; i < 20_000; i++) write(`key:${i}`, 1000);
     for (let i = 0; i < 20_000; i++) if (i % 10 !== 0) write(`key:${i}`, 2000);
-    expect(store.figure("moved")).toBe(0);
+    expect(store.counter("moved")).toBe(0);
     store.afterCommand();
-    expect(store.figure("moved")).toBeGreaterThan(0);
+    expect(store.counter("moved")).toBeGreaterThan(0);
   });
 
   test("grows an appended value with few moves", () => {
@@ -82,7 +82,7 @@ describe("the arena", () => {
     }
     model.verify();
     // A value that doubles its place is written anew 14 times on the way from 100 bytes to a million, never 10,000 times.
-    expect(model.store.figure("liveBytes")).toBeLessThan(2_200_000);
+    expect(model.store.counter("liveBytes")).toBeLessThan(2_200_000);
   });
 });
 

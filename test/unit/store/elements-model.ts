@@ -43,7 +43,7 @@ export function compareWithModels(seeds: readonly number[]): void {
   function expectNothingLeft(harness: Harness): void {
     harness.run("del", "key");
     while (harness.store.free());
-    expect(harness.store.figure("usedBytes")).toBe(0);
+    expect(harness.store.counter("usedBytes")).toBe(0);
   }
 
   describe("sorted sets", () => {

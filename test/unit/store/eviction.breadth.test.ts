@@ -21,8 +21,8 @@ describe("noeviction", () => {
       written++;
     }
     expect(written).toBeGreaterThan(20_000);
-    expect(model.store.figure("usedBytes")).toBeLessThanOrEqual(maxMemoryBytes);
-    expect(model.store.figure("evicted")).toBe(0);
+    expect(model.store.counter("usedBytes")).toBeLessThanOrEqual(maxMemoryBytes);
+    expect(model.store.counter("evicted")).toBe(0);
     model.verify();
     for (let i = 0; i < 100; i++) model.remove(0, `key:${i}`);
     expect(model.store.makeRoom(200)).toBe(true);
@@ -47,10 +47,10 @@ describe.each(evicting)("%s", (maxMemoryPolicy) => {
       const expiry = random.chance(0.9) ? START_MS + 1_000_000 + random.below(1_000_000) : 0;
       const key = `key:${random.below(expiry === 0 ? 100 : 40_000)}`;
       model.write(random.below(3), key, length, i, expiry);
-      expect(model.store.figure("usedBytes")).toBeLessThanOrEqual(maxMemoryBytes);
+      expect(model.store.counter("usedBytes")).toBeLessThanOrEqual(maxMemoryBytes);
       model.store.afterCommand();
     }
-    expect(model.store.figure("evicted")).toBeGreaterThan(1000);
+    expect(model.store.counter("evicted")).toBeGreaterThan(1000);
     model.noteEvicted();
     model.verify();
   });
@@ -64,7 +64,7 @@ describe.each(evicting)("%s", (maxMemoryPolicy) => {
     expect(store.makeRoom(maxMemoryBytes)).toBe(false);
     store.setMaxMemory(0, maxMemoryPolicy);
     expect(store.makeRoom(24 * MIB)).toBe(false);
-    expect(store.figure("evicted")).toBe(0);
+    expect(store.counter("evicted")).toBe(0);
   });
 
   test("makes room near the ceiling, where free pages lie scattered", () => {
@@ -92,13 +92,13 @@ describe.each(evicting)("%s", (maxMemoryPolicy) => {
       expect(store.makeRoom(bytes + 100)).toBe(true);
       setObject(store, `key:${random.below(100_000)}`, bytes);
       store.releaseObjects();
-      expect(store.figure("usedBytes")).toBeLessThanOrEqual(maxMemoryBytes);
+      expect(store.counter("usedBytes")).toBeLessThanOrEqual(maxMemoryBytes);
     }
-    expect(store.figure("evicted")).toBeGreaterThan(1000);
+    expect(store.counter("evicted")).toBeGreaterThan(1000);
     expect(store.objects.count).toBe(store.databases[0]!.size);
     store.flushAll();
     expect(store.objects.count).toBe(0);
-    expect(store.figure("usedBytes")).toBe(0);
+    expect(store.counter("usedBytes")).toBe(0);
   });
 });
 
@@ -111,9 +111,9 @@ describe("a volatile policy", () => {
     for (let i = 0; i < 30; i++) write(`goes:${i}`, START_MS + 1_000_000);
     let written = 0;
     while (store.makeRoom(200)) write(`stays:${written++}`, 0);
-    expect(store.figure("evicted")).toBe(30);
+    expect(store.counter("evicted")).toBe(30);
     expect(database.size).toBe(written);
-    expect(store.figure("usedBytes")).toBeGreaterThan(maxMemoryBytes - 1000);
+    expect(store.counter("usedBytes")).toBeGreaterThan(maxMemoryBytes - 1000);
   });
 
   test("evicts what expires soonest, when it goes by the time to live", () => {
@@ -141,7 +141,7 @@ describe("objects that wait for the host", () => {
       database.set(store.place(fromLatin1("written")), new Uint8Array(i % 2000));
       store.kernel.hostMaintain();
     }
-    expect(store.figure("moved")).toBeGreaterThan(1000);
+    expect(store.counter("moved")).toBeGreaterThan(1000);
     store.releaseObjects();
     let left = 0;
     let cursor = 0;
@@ -153,7 +153,7 @@ describe("objects that wait for the host", () => {
     expect(store.objects.count).toBe(left);
     store.flushAll();
     while (store.free());
-    expect([store.objects.count, store.figure("liveBytes")]).toEqual([0, 0]);
+    expect([store.objects.count, store.counter("liveBytes")]).toEqual([0, 0]);
   });
 });
 
@@ -181,7 +181,7 @@ function evictHalf(
     before(store, i);
     database.set(store.place(fromLatin1(`${i}`)), new Uint8Array(100), expiry(i));
   }
-  store.setMaxMemory(store.figure("usedBytes") - store.figure("liveBytes") / 2, maxMemoryPolicy);
+  store.setMaxMemory(store.counter("usedBytes") - store.counter("liveBytes") / 2, maxMemoryPolicy);
   expect(store.makeRoom(100)).toBe(true);
   const kept: number[] = [];
   const evicted: number[] = [];

@@ -17,7 +17,7 @@ describe("an entry that expires", () => {
     store.setNow(START_MS + 10);
     expect(database.find(store.place(fromLatin1("key")))).toBe(0);
     expect(database.size).toBe(0);
-    expect(store.figure("expired")).toBe(1);
+    expect(store.counter("expired")).toBe(1);
   });
 
   test("keeps times up to the year 10889 and back to 1970", () => {
@@ -77,7 +77,7 @@ describe("an entry that expires", () => {
     database.remove(store.place(fromLatin1("stays")));
     expect(database.random()).toBe(0);
     expect(database.size).toBe(0);
-    expect(store.figure("expired")).toBe(100);
+    expect(store.counter("expired")).toBe(100);
   });
 });
 
@@ -96,7 +96,7 @@ describe("the sweep", () => {
     expect(store.databases.map((database) => database.size)).toEqual(
       store.databases.map((_, index) => (index % 4 === 0 ? 6250 : 0)),
     );
-    expect(store.figure("expired")).toBe(75_000);
+    expect(store.counter("expired")).toBe(75_000);
   });
 
   test("agrees with a Map through 200,000 operations under a running clock", () => {
@@ -118,7 +118,7 @@ describe("the sweep", () => {
       if (random.chance(0.05)) model.store.setNow((now += random.below(30)));
       if (random.chance(0.001)) model.store.tick();
     }
-    expect(model.store.figure("expired")).toBeGreaterThan(10_000);
+    expect(model.store.counter("expired")).toBeGreaterThan(10_000);
     model.verify();
   });
 });

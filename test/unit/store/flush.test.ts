@@ -31,20 +31,20 @@ describe("a flush of much", () => {
   test("leaves nothing to find, count, walk, draw or digest, and frees it in parts", () => {
     const model = filled();
     const { store } = model;
-    const before = store.figure("usedBytes");
+    const before = store.counter("usedBytes");
     model.flush(0);
     const database = store.databases[0]!;
     expect([database.size, walked(model), database.random(), tableDigest(store, 0)]).toEqual([
       ...[0, 0, 0, 0n],
     ]);
     for (let i = 0; i < MANY; i += 997) model.check(0, `key:${i}`);
-    const used = [before, store.figure("usedBytes")];
-    while (store.free()) used.push(store.figure("usedBytes"));
+    const used = [before, store.counter("usedBytes")];
+    while (store.free()) used.push(store.counter("usedBytes"));
     // A few thousand entries each time.
     expect(used.length).toBeGreaterThan(MANY / 8192);
     expect(used).toEqual([...used].sort((a, b) => b - a));
-    expect(store.figure("usedBytes")).toBe(0);
-    expect(store.figure("tablePages")).toBe(0);
+    expect(store.counter("usedBytes")).toBe(0);
+    expect(store.counter("tablePages")).toBe(0);
     model.verify();
   });
 
@@ -77,7 +77,7 @@ describe("a flush of much", () => {
       model.write(2, "often", i % 2000, i);
       model.store.kernel.hostMaintain();
     }
-    expect(model.store.figure("moved")).toBeGreaterThan(1000);
+    expect(model.store.counter("moved")).toBeGreaterThan(1000);
     expect(model.store.free()).toBe(true);
     model.verify();
   });
@@ -106,7 +106,7 @@ describe("a flush of much", () => {
     const first = fill();
     expect(first).toBeGreaterThan(9000);
     model.flush(0);
-    expect(store.figure("usedBytes")).toBeGreaterThan(0);
+    expect(store.counter("usedBytes")).toBeGreaterThan(0);
     expect(fill()).toBe(first);
     model.verify();
   });

@@ -7,7 +7,7 @@ import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
 import { RespWriter } from "../../../src/codec/resp-writer.ts";
 import { fitsArity } from "../../../src/engine/catalogue.ts";
 import { CommandTable } from "../../../src/engine/command-table.ts";
-import { Feeder } from "../../../src/engine/feeder.ts";
+import { KernelDriver } from "../../../src/engine/kernel-driver.ts";
 import type { Arguments } from "../../../src/store/arguments.ts";
 import { type Call, CommandError, wrongArity } from "../../../src/store/commands/command.ts";
 import { commands } from "../../../src/store/commands/commands.ts";
@@ -40,7 +40,7 @@ export interface HarnessOptions extends EmbeddedStoreOptions {
 /** A store and one client of it. */
 export class Harness {
   readonly store: EmbeddedStore;
-  readonly #feeder: Feeder;
+  readonly #driver: KernelDriver;
   readonly #kernelConnection: number;
   readonly protocol: 2 | 3;
   readonly #table = new CommandTable(commands, []);
@@ -50,12 +50,12 @@ export class Harness {
   #begun: LongWork | "nothing" | undefined;
   /** Commands that the host ran. */
   get hostCommands(): number {
-    return this.#feeder.hostCommands;
+    return this.#driver.hostCommands;
   }
 
   constructor({ runBy = "kernel", protocol = 2, types, ...options }: HarnessOptions = {}) {
     this.store = openStore({ tombstones: types === false, ...options });
-    this.#feeder = new Feeder(this.store);
+    this.#driver = new KernelDriver(this.store);
     this.protocol = protocol;
     this.#kernelConnection = this.store.kernel.connectionOpen() >>> 0;
     const flags =
@@ -111,7 +111,7 @@ export class Harness {
   chunk(commands: readonly (readonly Argument[])[]): string {
     this.#sent = "";
     const request = fromLatin1(commands.map(encodeRequest).join(""));
-    this.#feeder.feed(
+    this.#driver.feed(
       {
         kernelConnection: this.#kernelConnection,
         protocol: this.protocol,

@@ -35,7 +35,7 @@ describe.each([1, 63, 64, 511, 512, 5000])("a key of %i bytes", (keyLength) => {
     expect(harness.run("EXPIRETIME", key)).toBe(LATER);
     neighbour();
     expect(harness.run("DEL", key, "neighbour")).toBe(2);
-    expect(harness.store.figure("liveBytes")).toBe(0);
+    expect(harness.store.counter("liveBytes")).toBe(0);
   });
 });
 
@@ -48,7 +48,7 @@ test("a value that is overwritten by longer and shorter ones stays what it is, a
     expect(harness.run("MGET", ...keys)).toEqual(keys.map((_, i) => textOf(i)));
   }
   expect(harness.run("DEL", ...keys)).toBe(keys.length);
-  expect(harness.store.figure("liveBytes")).toBe(0);
+  expect(harness.store.counter("liveBytes")).toBe(0);
 });
 
 test("the stamp of a short string is that of its write, however long ago that was", () => {
@@ -75,5 +75,5 @@ test("a collection keeps its elements when it is to expire", () => {
   for (const key of ["hash", "list"]) expect(harness.run("EXPIRETIME", key)).toBe(LATER);
   expect(harness.run("DEL", "hash", "list")).toBe(2);
   while (harness.store.free());
-  expect(harness.store.figure("liveBytes")).toBe(0);
+  expect(harness.store.counter("liveBytes")).toBe(0);
 });

@@ -41,7 +41,7 @@ const nameOf = (random: RandomSource, most: number): string =>
 function expectNothingLeft(harness: Harness): void {
   harness.run("DEL", "key");
   while (harness.store.free());
-  expect(harness.store.figure("usedBytes")).toBe(0);
+  expect(harness.store.counter("usedBytes")).toBe(0);
 }
 
 export function checkSortedSets(seed: number, rounds: number): void {

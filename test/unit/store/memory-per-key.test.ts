@@ -16,7 +16,7 @@ test("takes at most 47 bytes for each key of 16 bytes with a value of 3, however
     const sets = Array.from({ length: TOGETHER }, () => ["SET", keyOf(keys++), "xxx"]);
     harness.chunk(sets);
     if (keys % 250_000 !== 0) continue;
-    const bytes = store.figure("liveBytes") + store.figure("tablePages") * PAGE_BYTES;
+    const bytes = store.counter("liveBytes") + store.counter("tablePages") * PAGE_BYTES;
     expect(bytes / keys, `${keys} keys`).toBeLessThanOrEqual(MOST_BYTES);
   }
   expect(harness.database.size).toBe(MOST_KEYS);

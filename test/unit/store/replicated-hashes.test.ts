@@ -224,14 +224,14 @@ describe("a hash that has expired", () => {
       harness.run("hset", `h${i}`, "f", "x".repeat(3000));
       harness.run("pexpire", `h${i}`, 1000);
     }
-    const full = store.figure("usedBytes");
+    const full = store.counter("usedBytes");
     store.setNow(START_MS + 1000);
     for (let ticks = 0; ticks < 20; ticks++) store.tick();
-    expect(store.figure("usedBytes")).toBeLessThan(full / 4);
+    expect(store.counter("usedBytes")).toBeLessThan(full / 4);
     expect(store.databases[0]!.size).toBe(0);
     expect(store.databases[0]!.walk(0).entries).toHaveLength(0);
     store.flushAll();
-    expect([store.objects.count, store.figure("usedBytes")]).toEqual([0, 0]);
+    expect([store.objects.count, store.counter("usedBytes")]).toEqual([0, 0]);
   });
 
   test("has a change of its expiry told without its fields where it would have expired much later", () => {
@@ -252,11 +252,11 @@ describe("removed fields", () => {
   test("count as bytes and are not seen", () => {
     const { store, harness } = new Replica(0);
     harness.run("hset", "h", "stays", "1");
-    const small = store.figure("usedBytes");
+    const small = store.counter("usedBytes");
     for (let i = 0; i < 100; i++) harness.run("hset", "h", `field:${i}`, "");
     for (let i = 0; i < 100; i++) harness.run("hdel", "h", `field:${i}`);
     expect(harness.run("hlen", "h")).toBe(1);
-    expect(store.figure("usedBytes")).toBeGreaterThan(small + 5000);
+    expect(store.counter("usedBytes")).toBeGreaterThan(small + 5000);
   });
 });
 

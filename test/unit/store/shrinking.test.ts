@@ -39,7 +39,7 @@ function inParts(
 
 function usedBytes({ store }: Harness): number {
   while (store.free());
-  return store.figure("usedBytes");
+  return store.counter("usedBytes");
 }
 
 test.each(Object.entries(KINDS))("a %s gives back what it does not need", (_, kind) => {

@@ -164,7 +164,7 @@ export class TableModel {
   verify(): void {
     while (this.store.free());
     // Twice all slots: the sweep may be anywhere when it begins.
-    this.store.kernel.tick(2 * SEGMENT_SLOTS * this.store.figure("tablePages"), 0);
+    this.store.kernel.tick(2 * SEGMENT_SLOTS * this.store.counter("tablePages"), 0);
     this.store.releaseObjects();
     let liveBytes = 0;
     for (const [database, entries] of this.#entries.entries()) {
@@ -196,7 +196,7 @@ export class TableModel {
   hiddenBytes = (): number => 0;
 
   #compareLiveBytes(bytes: number): void {
-    expect(this.store.figure("liveBytes")).toBe(bytes + this.hiddenBytes());
+    expect(this.store.counter("liveBytes")).toBe(bytes + this.hiddenBytes());
   }
 
   *#walk(database: number): Iterable<number> {

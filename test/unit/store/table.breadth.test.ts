@@ -56,7 +56,7 @@ describe("a database", () => {
         throw new Error(`key:${i} is lost`);
     }
     expect(database.size).toBe(0);
-    expect(store.figure("liveBytes")).toBe(0);
+    expect(store.counter("liveBytes")).toBe(0);
     expect(countWalked(store)).toBe(0);
   });
 
@@ -98,7 +98,7 @@ describe("a database", () => {
       else model.check(0, key);
       store.afterCommand();
     }
-    expect(store.figure("moved")).toBeGreaterThan(0);
+    expect(store.counter("moved")).toBeGreaterThan(0);
     const entry = [...store.databases[0]!.walk(0).entries][0]!;
     expect(entry).toBeGreaterThan(0x80000000);
     high.gravesOpen(1, 0);
@@ -140,8 +140,8 @@ describe("a database", () => {
     expect(model.store.kernel.heldBytes()).toBeGreaterThan(15_000_000);
     for (let database = 0; database < 16; database++) model.flush(database);
     model.verify();
-    expect(model.store.figure("liveBytes")).toBe(0);
-    expect(model.store.figure("tablePages")).toBe(0);
+    expect(model.store.counter("liveBytes")).toBe(0);
+    expect(model.store.counter("tablePages")).toBe(0);
     // The arena keeps the segment that it appends to.
     expect(model.store.kernel.heldBytes()).toBeLessThanOrEqual(empty + 1024 * 1024);
   });

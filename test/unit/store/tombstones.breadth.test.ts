@@ -23,9 +23,9 @@ describe("a removed key", () => {
     expect(database.random()).toBe(0);
     expect(database.remove(key())).toBe(false);
     expect(database.setExpiry(key(), START_MS + 5)).toBe(false);
-    expect(store.figure("liveBytes")).toBeGreaterThan(0);
+    expect(store.counter("liveBytes")).toBeGreaterThan(0);
     collect(store, ALL_STAMPS);
-    expect(store.figure("liveBytes")).toBe(0);
+    expect(store.counter("liveBytes")).toBe(0);
   });
 
   test("can be written again, with a later stamp", () => {
@@ -47,7 +47,7 @@ describe("a removed key", () => {
     const store = openStore({ tombstones: true }, kernel);
     const database = store.databases[0]!;
     expect(database.remove(store.place(fromLatin1("missing")))).toBe(false);
-    expect(store.figure("liveBytes")).toBeGreaterThan(0);
+    expect(store.counter("liveBytes")).toBeGreaterThan(0);
     expect(database.size).toBe(0);
   });
 
@@ -57,7 +57,7 @@ describe("a removed key", () => {
     for (const length of [100, 10_000, 1_000_000]) {
       database.set(store.place(fromLatin1("key")), new Uint8Array(length));
       database.remove(store.place(fromLatin1("key")));
-      expect(store.figure("liveBytes")).toBeLessThan(200);
+      expect(store.counter("liveBytes")).toBeLessThan(200);
     }
   });
 
@@ -67,13 +67,13 @@ describe("a removed key", () => {
     object.set("field", new Uint8Array(5000), store.hashLimits);
     const database = store.databases[0]!;
     database.setObject(store.place(fromLatin1("key")), object);
-    expect(store.figure("usedBytes")).toBeGreaterThan(5000);
+    expect(store.counter("usedBytes")).toBeGreaterThan(5000);
     database.remove(store.place(fromLatin1("key")));
     store.releaseObjects();
     expect(store.objects.count).toBe(0);
     collect(store, ALL_STAMPS);
     store.flushAll();
-    expect(store.figure("usedBytes")).toBe(0);
+    expect(store.counter("usedBytes")).toBe(0);
   });
 });
 
@@ -86,12 +86,12 @@ describe("an expired key", () => {
     store.setNow(START_MS + 1000);
     expect(database.find(store.place(fromLatin1("key")))).toBe(0);
     collect(store, stamp - 1n);
-    expect(store.figure("liveBytes")).toBeGreaterThan(0);
+    expect(store.counter("liveBytes")).toBeGreaterThan(0);
     // Where the clock is behind, the value is still alive then.
     collect(store, stamp);
-    expect(store.figure("liveBytes")).toBeGreaterThan(0);
+    expect(store.counter("liveBytes")).toBeGreaterThan(0);
     collect(store, BigInt(START_MS + 10) << 16n);
-    expect(store.figure("liveBytes")).toBe(0);
+    expect(store.counter("liveBytes")).toBe(0);
   });
 });
 
@@ -104,11 +104,11 @@ describe("collecting", () => {
     database.set(store.place(fromLatin1("between")), Uint8Array.of(1));
     const between = database.stamp(database.find(store.place(fromLatin1("between"))));
     for (let i = 10_000; i < 20_000; i++) database.remove(store.place(numbered(i)));
-    const full = store.figure("liveBytes");
+    const full = store.counter("liveBytes");
     collect(store, between);
-    const half = store.figure("liveBytes");
+    const half = store.counter("liveBytes");
     collect(store, ALL_STAMPS);
-    const none = store.figure("liveBytes");
+    const none = store.counter("liveBytes");
     expect(full - half).toBe(10_000 * 48);
     expect(half - none).toBe(10_000 * 48);
     expect(database.size).toBe(10_001);
@@ -139,7 +139,7 @@ describe("a table that keeps tombstones", () => {
       if (random.chance(0.05)) model.store.setNow((now += random.below(10)));
       if (i % 40_000 === 0) collect(model.store, BigInt(now - 1000) << 16n);
     }
-    expect(model.store.figure("moved")).toBeGreaterThan(1000);
+    expect(model.store.counter("moved")).toBeGreaterThan(1000);
     model.store.tick();
     for (let ticks = 0; ticks < 20; ticks++) model.store.tick();
     collect(model.store, ALL_STAMPS);

@@ -12,14 +12,14 @@ import { type GroupNode, GroupWorld } from "../../../src/sim/group/group-world.t
 import type { SimProcess } from "../../../src/sim/process.ts";
 import { Random } from "../../../src/sim/random.ts";
 import { commands } from "../../../src/store/commands/commands.ts";
-import { Border } from "../../../src/strict/border.ts";
+import { CrossDatabaseGuard } from "../../../src/strict/cross-database-guard.ts";
 import { StrictStore } from "../../../src/strict/disk/strict-store.ts";
-import type { Unit } from "../../../src/strict/entry.ts";
+import type { Proposal } from "../../../src/strict/entry.ts";
 import { StrictMachine } from "../../../src/strict/machine.ts";
 import { StrictMember } from "../../../src/strict/member.ts";
+import { Proposals } from "../../../src/strict/proposals.ts";
 import { REST_MS } from "../../../src/strict/script-entries.ts";
 import { addLogScripts, functionInLog, scriptInLog } from "../../../src/strict/scripts.ts";
-import { Units } from "../../../src/strict/units.ts";
 import { type Argument, encodeRequest } from "../store/harness.ts";
 
 export const THRESHOLD_MS = 600;
@@ -28,7 +28,7 @@ const SLICE_MS = 200;
 
 const table = new CommandTable([...commands, scriptInLog, functionInLog], []);
 
-export const unitOf = (words: readonly Argument[], isRead = false): Unit => ({
+export const proposalOf = (words: readonly Argument[], isRead = false): Proposal => ({
   ...{ database: 0, protocol: 2, noTouch: false, isTransaction: false, isRead },
   bytes: Buffer.from(encodeRequest(words), "latin1"),
 });
@@ -42,7 +42,7 @@ export class Seat {
   node!: GroupNode;
   member!: StrictMember;
   machine!: StrictMachine;
-  units!: Units;
+  proposals!: Proposals;
   readonly #disk = new SimDisk(new Random("disk"));
 
   start(parts: GroupParts, { durable = false, maxLogBytes }: ClusterOptions): StrictMember {
@@ -58,7 +58,7 @@ export class Seat {
     const runtime = withSlowSlices(process);
     this.machine = new StrictMachine({
       ...{ makeKernel: loadTypes, table, log, ceilingBytes: 2 ** 28, maxBulkBytes: 2 ** 20 },
-      addScripts: (store) => addLogScripts(store, log, new Border(new Set()), loadLua),
+      addScripts: (store) => addLogScripts(store, log, new CrossDatabaseGuard(new Set()), loadLua),
     });
     const store = durable
       ? new StrictStore({
@@ -73,7 +73,7 @@ export class Seat {
       ...{ name: "strict databases", fullName: "strict", runtime, log, settings, store },
       machine: this.machine,
     });
-    this.units = new Units({ member: this.member, machine: this.machine, settings: given });
+    this.proposals = new Proposals({ member: this.member, machine: this.machine, settings: given });
     return this.member;
   }
 
@@ -81,7 +81,7 @@ export class Seat {
   holds(...words: readonly Argument[]): string {
     expect(this.machine.isSettled).toBe(true);
     let reply = "";
-    this.machine.read(unitOf(words, true), (bytes) => {
+    this.machine.read(proposalOf(words, true), (bytes) => {
       reply += Buffer.from(bytes).toString("latin1");
     });
     return plain(reply);
@@ -155,13 +155,13 @@ export class Cluster {
   }
 
   /** Sends a unit to a member. Time passes only when the returned function waits for the reply. */
-  send(seat: Seat, unit: Unit): () => Promise<string> {
-    const reply = Promise.resolve(seat.units.perform(unit));
+  send(seat: Seat, proposal: Proposal): () => Promise<string> {
+    const reply = Promise.resolve(seat.proposals.perform(proposal));
     return async () => plain(Buffer.from(await this.settle(reply)).toString("latin1"));
   }
 
   run(seat: Seat, ...words: readonly Argument[]): Promise<string> {
-    return this.send(seat, unitOf(words))();
+    return this.send(seat, proposalOf(words))();
   }
 
   /** Lets time pass until a promise is settled. */

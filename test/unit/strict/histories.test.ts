@@ -5,7 +5,7 @@ import { loadTypes } from "../../../src/runtime/node/kernel.ts";
 import { loadLua } from "../../../src/runtime/node/lua.ts";
 import { runStrict, SHORT_MS } from "../../../src/sim/strict/strict-run.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
-import { Border } from "../../../src/strict/border.ts";
+import { CrossDatabaseGuard } from "../../../src/strict/cross-database-guard.ts";
 import { addLogScripts } from "../../../src/strict/scripts.ts";
 import { breadth } from "../../breadth.ts";
 
@@ -13,7 +13,7 @@ const SEEDS = Number(process.env.RINGLET_ROUNDS ?? breadth(1, 2));
 const FIRST = Number(process.env.RINGLET_SEED ?? 1);
 
 const addScripts = (store: EmbeddedStore, log: Logger): void =>
-  void addLogScripts(store, log, new Border(new Set()), loadLua);
+  void addLogScripts(store, log, new CrossDatabaseGuard(new Set()), loadLua);
 
 const WORLDS = [
   ["with scripts", { addScripts, durationMs: SHORT_MS }],

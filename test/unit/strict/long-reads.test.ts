@@ -2,13 +2,13 @@
 import { expect, it } from "vitest";
 import { Settings } from "../../../src/base/settings/settings.ts";
 import { RespWriter } from "../../../src/codec/resp-writer.ts";
-import { writeWhole } from "../../../src/engine/feeder.ts";
+import { writeWhole } from "../../../src/engine/kernel-driver.ts";
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
-import type { Session } from "../../../src/server/session.ts";
+import type { ClientState } from "../../../src/server/client-state.ts";
 import type { SessionClient } from "../../../src/server/strict-door.ts";
 import type { StrictMember } from "../../../src/strict/member.ts";
-import { Units } from "../../../src/strict/units.ts";
-import { Member, unitOf } from "./machine-under-test.ts";
+import { Proposals } from "../../../src/strict/proposals.ts";
+import { Member, proposalOf } from "./machine-under-test.ts";
 
 const MANY = Array.from({ length: 5000 }, (_, index) => index);
 const FILL = [
@@ -54,7 +54,7 @@ it("are as of their beginning, and change nothing", async () => {
   for (const member of [one, other]) member.run(...FILL);
   // Each step seems to take a whole slice, so the speed of the machine does not decide what is long.
   let now = 0;
-  const units = new Units({
+  const proposals = new Proposals({
     machine: one.machine,
     settings: new Settings({}),
     runtime: { ...nodeRuntime, monotonic: () => (now += 10) },
@@ -66,9 +66,9 @@ it("are as of their beginning, and change nothing", async () => {
     const sent: string[] = [];
     const client = {
       send: (bytes: Uint8Array) => void sent.push(new TextDecoder().decode(bytes)),
-      session: {} as Session,
+      session: {} as ClientState,
     } as SessionClient;
-    const served = units.serve(client, unitOf(read), 1);
+    const served = proposals.serve(client, proposalOf(read), 1);
     for (const member of [one, other]) member.run(...WRITES, ...MORE, "RENAME h2 h");
     if (typeof served === "object") {
       long++;

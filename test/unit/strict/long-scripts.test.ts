@@ -1,9 +1,9 @@
 /** Scripts of strict databases that take long or never end, while members fail. */
 import { describe, expect, it, vi } from "vitest";
 import { FailedEntries } from "../../../src/strict/disk/failed-entries.ts";
-import type { Unit } from "../../../src/strict/entry.ts";
+import type { Proposal } from "../../../src/strict/entry.ts";
 import { encodeTransaction } from "../../../src/strict/transaction.ts";
-import { Cluster, type Seat, THRESHOLD_MS, unitOf } from "./cluster-under-test.ts";
+import { Cluster, proposalOf, type Seat, THRESHOLD_MS } from "./cluster-under-test.ts";
 
 const ENDLESS = "while true do end";
 const WRITES_FOR_EVER = "redis.call('SET', 'k', 'begun') while true do end";
@@ -11,7 +11,7 @@ const WRITES_FOR_EVER = "redis.call('SET', 'k', 'begun') while true do end";
 const LONG =
   "local seen = tostring({}) redis.call('SELECT', 2) redis.call('SET', 'k', 'begun') for n = 1, 2e7 do end redis.call('MOVE', 'k', 0) redis.call('SELECT', 0) redis.call('APPEND', 'k', seen) return 'begun' .. seen";
 
-const script = (code: string) => unitOf(["EVAL", code, "0"]);
+const script = (code: string) => proposalOf(["EVAL", code, "0"]);
 const isBusy = ({ member }: Seat) => member.busy !== undefined;
 const valuesOf = (cluster: Cluster) => cluster.running.map((seat) => seat.holds("GET", "k"));
 
@@ -23,8 +23,8 @@ describe("an endless script", () => {
     const reply = cluster.send(asked, script(ENDLESS));
     await cluster.advance(THRESHOLD_MS / 2);
     const early = cluster.seats.flatMap((seat) => [
-      cluster.send(seat, unitOf(["GET", "k"], true)),
-      cluster.send(seat, unitOf(["SET", "k", "early"])),
+      cluster.send(seat, proposalOf(["GET", "k"], true)),
+      cluster.send(seat, proposalOf(["SET", "k", "early"])),
     ]);
     for (const answer of early) expect(await answer()).toMatch(/^-BUSY .* SCRIPT KILL/);
     expect(await cluster.run(other, "SET", "k", "late")).toMatch(/^-BUSY /);
@@ -38,15 +38,15 @@ describe("an endless script", () => {
 
   it("is suspended in a transaction and as EVAL_RO, too", async () => {
     const cluster = await Cluster.start();
-    const commands = [unitOf(["INCR", "k"]), script(ENDLESS), unitOf(["INCR", "k"])];
+    const commands = [proposalOf(["INCR", "k"]), script(ENDLESS), proposalOf(["INCR", "k"])];
     const bytes = encodeTransaction({
       commands: commands.map(({ bytes: request }) => ({ database: 0, request })),
     });
-    for (const [unit, expected] of [
+    for (const [proposal, expected] of [
       [{ ...script(""), isTransaction: true, bytes }, /:1 .*-ERR Script killed.*:2$/s],
-      [unitOf(["EVAL_RO", ENDLESS, "0"], true), /^-ERR Script killed/],
+      [proposalOf(["EVAL_RO", ENDLESS, "0"], true), /^-ERR Script killed/],
     ] as const) {
-      const reply = cluster.send(cluster.followers[0]!, unit);
+      const reply = cluster.send(cluster.followers[0]!, proposal);
       await cluster.until(() => cluster.seats.every(isBusy));
       await cluster.settle(cluster.leader.member.killScript(false));
       expect(await reply()).toMatch(expected);
@@ -93,7 +93,7 @@ describe("an endless script", () => {
       followers.map(({ node }) => node),
     );
     expect(await reply()).toMatch(/nothing was written/);
-    const local = { ...unitOf(["GET", "k"], true), reads: "here" } as const;
+    const local = { ...proposalOf(["GET", "k"], true), reads: "here" } as const;
     expect(await cluster.send(runner, local)()).toMatch(/^-(BUSY|CLUSTERDOWN) /);
     cluster.group.heal();
     await cluster.ready();
@@ -106,19 +106,19 @@ describe("a long script", () => {
   it.each(["leader", "follower"])("leaves the clients of a %s their own replies", async (role) => {
     const cluster = await Cluster.start();
     const echo = (text: string, loops = 0) => script(`for n = 1, ${loops} do end return '${text}'`);
-    const pipeline = (...units: Unit[]): Unit => ({
-      ...units[0]!,
-      bytes: Buffer.concat(units.map(({ bytes }) => bytes)),
+    const pipeline = (...proposals: Proposal[]): Proposal => ({
+      ...proposals[0]!,
+      bytes: Buffer.concat(proposals.map(({ bytes }) => bytes)),
     });
     const clients = [
       [echo("a"), "$1 a"],
       [echo("bb", 2e7), "$2 bb"],
-      [pipeline(echo("c"), echo("ddd", 2e7), unitOf(["SET", "k", "v"])), "$1 c $3 ddd +OK"],
+      [pipeline(echo("c"), echo("ddd", 2e7), proposalOf(["SET", "k", "v"])), "$1 c $3 ddd +OK"],
       [echo("eeee"), "$4 eeee"],
       [echo("f", 2e7), "$1 f"],
     ] as const;
     const seat = role === "leader" ? cluster.leader : cluster.followers[0]!;
-    const answers = clients.map(([unit]) => cluster.send(seat, unit));
+    const answers = clients.map(([proposal]) => cluster.send(seat, proposal));
     const replies: string[] = [];
     for (const answer of answers) replies.push(await answer());
     expect(replies).toEqual(clients.map(([, reply]) => reply));

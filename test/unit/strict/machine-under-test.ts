@@ -1,17 +1,17 @@
 /** The state machine of strict databases by itself, for tests that write its entries. */
 import { SILENT } from "../../../src/base/logger.ts";
 import { CommandTable } from "../../../src/engine/command-table.ts";
-import { encodeRequest } from "../../../src/engine/feeder.ts";
+import { encodeRequest } from "../../../src/engine/kernel-driver.ts";
 import { loadTypes } from "../../../src/runtime/node/kernel.ts";
 import { commands } from "../../../src/store/commands/commands.ts";
 import { tableDigest } from "../../../src/store/replication/table-digest.ts";
 import {
   BatchWriter,
   encodeBegin,
+  type Proposal,
   placeBatch,
   SECRET_BYTES,
   stampBatch,
-  type Unit,
 } from "../../../src/strict/entry.ts";
 import { StrictMachine } from "../../../src/strict/machine.ts";
 import { type Asker, Replies } from "../../../src/strict/replies.ts";
@@ -19,7 +19,7 @@ import { type Asker, Replies } from "../../../src/strict/replies.ts";
 const TEXT = new TextEncoder();
 const UNIT = { database: 0, protocol: 2, noTouch: false, isTransaction: false } as const;
 
-export const unitOf = (line: string, isRead = true): Unit => {
+export const proposalOf = (line: string, isRead = true): Proposal => {
   const bytes = encodeRequest(line.split(" ").map((word) => TEXT.encode(word)));
   return { ...UNIT, isRead, bytes };
 };
@@ -42,26 +42,26 @@ export class Member {
 
   /** The replies to commands that are the next entry. */
   run(...lines: readonly string[]): string {
-    return new TextDecoder().decode(this.#apply(lines.map((line) => unitOf(line, false))).all);
+    return new TextDecoder().decode(this.#apply(lines.map((line) => proposalOf(line, false))).all);
   }
 
   /** The replies that each of several clients gets, whose units are the next entry. */
-  runTogether(units: readonly Unit[]): string[] {
+  runTogether(proposals: readonly Proposal[]): string[] {
     const replies: string[] = [];
     const answer = (bytes: Uint8Array) => void replies.push(new TextDecoder().decode(bytes));
-    this.#apply(units).tell(units.map(() => ({ writes: true, answer, fail: () => {} })));
+    this.#apply(proposals).tell(proposals.map(() => ({ writes: true, answer, fail: () => {} })));
     return replies;
   }
 
   /** Applies a unit as the next entry. `asker`: left out where another member has sent it. */
-  applyUnit(unit: Unit, asker?: Asker): void {
-    this.#apply([unit], asker !== undefined).tell(asker === undefined ? [] : [asker]);
+  applyUnit(proposal: Proposal, asker?: Asker): void {
+    this.#apply([proposal], asker !== undefined).tell(asker === undefined ? [] : [asker]);
   }
 
-  #apply(units: readonly Unit[], isOwn = true): Replies {
+  #apply(proposals: readonly Proposal[], isOwn = true): Replies {
     const index = this.machine.index + 1;
     const writer = new BatchWriter();
-    for (const unit of units) writer.add(unit);
+    for (const proposal of proposals) writer.add(proposal);
     const batch = writer.seal();
     placeBatch(batch, { session: BigInt(index), since: index - 1, number: 1, floor: 1 });
     stampBatch(batch, this.timeOf(index), { index: 0, digest: 0 });
@@ -73,7 +73,10 @@ export class Member {
   /** What a command that changes nothing would answer, in one go. */
   read(line: string): string {
     const parts: string[] = [];
-    this.machine.read(unitOf(line), (bytes) => void parts.push(new TextDecoder().decode(bytes)));
+    this.machine.read(
+      proposalOf(line),
+      (bytes) => void parts.push(new TextDecoder().decode(bytes)),
+    );
     return parts.join("");
   }
 

@@ -1,8 +1,8 @@
 // What an entry does depends on the log and the state alone.
 import { expect, it } from "vitest";
+import { joined } from "../../../src/strict/proposal-runner.ts";
 import { MOST_ENDS } from "../../../src/strict/reply-marks.ts";
-import { joined } from "../../../src/strict/unit-runner.ts";
-import { Member, unitOf } from "./machine-under-test.ts";
+import { Member, proposalOf } from "./machine-under-test.ts";
 
 it("takes an argument that is longer than the limit of this member: the one that was asked has another", () => {
   const member = new Member().begin();
@@ -12,13 +12,13 @@ it("takes an argument that is longer than the limit of this member: the one that
 
 /** Of one client that writes. */
 const pipeline = (...lines: string[]) => ({
-  ...unitOf(lines[0]!, false),
-  bytes: joined(lines.map((line) => unitOf(line).bytes)),
+  ...proposalOf(lines[0]!, false),
+  bytes: joined(lines.map((line) => proposalOf(line).bytes)),
 });
 
 it("gives each client of a batch its own replies, whoever has made them and however long they are", () => {
   const [middle, large] = ["m".repeat(100_000), "l".repeat(600_000)];
-  const units = [
+  const proposals = [
     pipeline(`SET middle ${middle}`, `SET large ${large}`),
     pipeline("INCR n"),
     // The output of the kernel is full within a client, and in front of the next one.
@@ -31,16 +31,16 @@ it("gives each client of a batch its own replies, whoever has made them and howe
     pipeline("PFADD h a b", "INCR n", "SETBIT b 7 1"),
     pipeline("GETRANGE large 0 -1", "SETBIT b 7 0"),
     pipeline("INCR large", "LPUSH n x"),
-    unitOf("GET n"),
+    proposalOf("GET n"),
     { ...pipeline("INCR n", "GET none"), database: 3 },
     { ...pipeline("INCR n", "GET none"), protocol: 3 as const },
     pipeline("INCR n"),
     pipeline("INCR n", "GET large"),
   ];
   const alone = new Member().begin();
-  const expected = units.map((unit) => alone.runTogether([unit])[0]!);
+  const expected = proposals.map((proposal) => alone.runTogether([proposal])[0]!);
   expect(expected.slice(9, 13)).toEqual(["$1\r\n6\r\n", ":1\r\n$-1\r\n", ":7\r\n_\r\n", ":8\r\n"]);
-  const replies = new Member().begin().runTogether(units);
+  const replies = new Member().begin().runTogether(proposals);
   expect(replies.map(({ length }) => length)).toEqual(expected.map(({ length }) => length));
   expect(replies.every((reply, at) => reply === expected[at])).toBe(true);
 });
@@ -48,9 +48,9 @@ it("gives each client of a batch its own replies, whoever has made them and howe
 it.each([2, MOST_ENDS, MOST_ENDS + 1, 3 * MOST_ENDS + 2])(
   "answers %i clients of one batch",
   (count) => {
-    const units = Array.from({ length: count }, () => pipeline("INCR n"));
+    const proposals = Array.from({ length: count }, () => pipeline("INCR n"));
     const member = new Member().begin();
-    expect(member.runTogether(units)).toEqual(units.map((_, at) => `:${at + 1}\r\n`));
+    expect(member.runTogether(proposals)).toEqual(proposals.map((_, at) => `:${at + 1}\r\n`));
     expect(member.runTogether([pipeline("DEL n", "INCR n")])).toEqual([":1\r\n:1\r\n"]);
   },
 );

@@ -9,13 +9,13 @@ import { commands } from "../../../src/store/commands/commands.ts";
 import { tableDigest } from "../../../src/store/replication/table-digest.ts";
 import { StrictMachine } from "../../../src/strict/machine.ts";
 import { StrictMember } from "../../../src/strict/member.ts";
-import { Units } from "../../../src/strict/units.ts";
-import { unitOf } from "./machine-under-test.ts";
+import { Proposals } from "../../../src/strict/proposals.ts";
+import { proposalOf } from "./machine-under-test.ts";
 
 interface Running {
   readonly member: StrictMember;
   readonly machine: StrictMachine;
-  readonly units: Units;
+  readonly proposals: Proposals;
   readonly errors: string[];
   readonly crash: () => void;
 }
@@ -40,8 +40,8 @@ async function start(options: { nodes?: number; maxLogVersion?: number } = {}) {
       const own = { name: "strict databases", fullName: "strict", machine, store: undefined, log };
       const member = new StrictMember({ ...parts, ...own, ...version });
       const crash = () => nodes.find(({ name }) => name === parts.links.self)!.crash();
-      const units = new Units({ member, machine, settings });
-      running.push({ member, machine, units, errors, crash });
+      const proposals = new Proposals({ member, machine, settings });
+      running.push({ member, machine, proposals, errors, crash });
       return member;
     },
   });
@@ -50,7 +50,7 @@ async function start(options: { nodes?: number; maxLogVersion?: number } = {}) {
   const leader = running.find(({ member }) => member.leads)!;
   const run = async (line: string, at = leader): Promise<string> => {
     let reply: Uint8Array | undefined;
-    Promise.resolve(at.units.perform(unitOf(line, false))).then((bytes) => {
+    Promise.resolve(at.proposals.perform(proposalOf(line, false))).then((bytes) => {
       reply = bytes;
     });
     expect(await world.until(() => reply !== undefined, 5000)).toBe(true);
@@ -71,7 +71,7 @@ function damage({ machine }: Running, text: string, other: string): void {
 /** The last line of the reply to a read of one member's own data. */
 function read({ machine }: Running, line = "HGET hash f7"): string {
   let reply = "";
-  machine.read(unitOf(line), (bytes) => {
+  machine.read(proposalOf(line), (bytes) => {
     reply += new TextDecoder().decode(bytes);
   });
   return reply.trimEnd().split("\r\n").at(-1)!;

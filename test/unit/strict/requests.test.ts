@@ -4,7 +4,7 @@ import { StrictRequests } from "../../../src/strict/requests.ts";
 import { TurnEnd } from "../../../src/strict/turn-end.ts";
 
 const LIMITS = { maxWaitingBytes: 1000 };
-const unit = {
+const proposal = {
   ...({ database: 0, protocol: 2, noTouch: false, isRead: false, isTransaction: false } as const),
   bytes: new TextEncoder().encode("*1\r\n$4\r\nPING\r\n"),
 } as const;
@@ -17,7 +17,7 @@ it("is given up in time though nobody has ever led", () => {
     answer: () => {},
     fail: ({ message }: Error) => void failed.push(message),
   };
-  requests.add(unit, asker, { monotonic: () => 0 }, 5000);
+  requests.add(proposal, asker, { monotonic: () => 0 }, 5000);
   requests.tick(4999, () => "nobody leads");
   expect(failed).toEqual([]);
   requests.tick(5000, () => "nobody leads");
@@ -31,7 +31,7 @@ it("has two batches of a crowd under way, and one of a few clients", () => {
   /** After how many of them a batch leaves within the turn. */
   const come = (clients: number) =>
     Array.from({ length: clients }, (_, at) => at + 1).filter(() => {
-      requests.add(unit, asker, { monotonic: () => 0 }, 5000);
+      requests.add(proposal, asker, { monotonic: () => 0 }, 5000);
       return requests.becomesDue && requests.next(0) !== undefined;
     });
   expect(come(8)).toEqual([]);
@@ -61,13 +61,13 @@ describe("when nothing is under way", () => {
     const end = new TurnEnd(runtime, requests, () => {
       hasLeft = requests.next(0) !== undefined;
     });
-    for (let left = clients; left > 0; left--) requests.add(unit, asker, runtime, 5000);
+    for (let left = clients; left > 0; left--) requests.add(proposal, asker, runtime, 5000);
     requests.giveUpAll("they are answered");
     /** In which turn the next batch leaves. `comes`: whether a client does in a turn. */
     return (comes: (turn: number) => boolean, turnMs = 0) => {
       for (let turn = 1; turn < 1000; turn++) {
         if (comes(turn)) {
-          requests.add(unit, asker, runtime, 5000);
+          requests.add(proposal, asker, runtime, 5000);
           end.await();
         }
         for (const task of tasks.splice(0)) task();

@@ -16,7 +16,7 @@ import { sortCommand } from "../../system/differential/sort-commands.ts";
 import { streamCommand, streamGroupCommand } from "../../system/differential/stream-commands.ts";
 import { stringCommand } from "../../system/differential/string-commands.ts";
 import { RandomSource } from "../store/random-source.ts";
-import { Cluster, type Seat, unitOf } from "./cluster-under-test.ts";
+import { Cluster, proposalOf, type Seat } from "./cluster-under-test.ts";
 
 const FAMILIES: readonly CommandSource[] = [
   ...[stringCommand, bitmapCommand, genericCommand, hashCommand, fieldCommand, sortCommand],
@@ -68,7 +68,7 @@ it("all members store the same, and repeatable reads give all members the same r
     );
     const asked = cluster.seats[round % 3]!;
     const replies = batch.map((words) =>
-      cluster.send(asked, unitOf(["EVAL", CALL, "0", ...words])),
+      cluster.send(asked, proposalOf(["EVAL", CALL, "0", ...words])),
     );
     for (const reply of replies) expect(await reply()).not.toMatch(/^-(UNKNOWN|CLUSTERDOWN|DONE)/);
     await cluster.ready();

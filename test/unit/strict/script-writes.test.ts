@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import { CommandTable } from "../../../src/engine/command-table.ts";
-import { encodeRequest } from "../../../src/engine/feeder.ts";
+import { encodeRequest } from "../../../src/engine/kernel-driver.ts";
 import { decodePacket, encodePacket } from "../../../src/group/packets.ts";
 import type { Message } from "../../../src/raft/message.ts";
 import { loadTypes } from "../../../src/runtime/node/kernel.ts";
@@ -11,14 +11,14 @@ import { loadLua } from "../../../src/runtime/node/lua.ts";
 import { Random } from "../../../src/sim/random.ts";
 import { commands } from "../../../src/store/commands/commands.ts";
 import { tableDigest } from "../../../src/store/replication/table-digest.ts";
-import { Border } from "../../../src/strict/border.ts";
+import { CrossDatabaseGuard } from "../../../src/strict/cross-database-guard.ts";
 import {
   BatchWriter,
   encodeBegin,
+  type Proposal,
   placeBatch,
   SECRET_BYTES,
   stampBatch,
-  type Unit,
 } from "../../../src/strict/entry.ts";
 import { StrictMachine } from "../../../src/strict/machine.ts";
 import { Replies } from "../../../src/strict/replies.ts";
@@ -49,7 +49,7 @@ class Member {
   readonly machine = new StrictMachine({
     ...{ makeKernel: loadTypes, log: SILENT, ceilingBytes: 2 ** 28, maxBulkBytes: 2 ** 20 },
     table: new CommandTable([...commands, scriptInLog, functionInLog], []),
-    addScripts: (store) => addLogScripts(store, SILENT, new Border(new Set()), loadLua),
+    addScripts: (store) => addLogScripts(store, SILENT, new CrossDatabaseGuard(new Set()), loadLua),
   });
 
   constructor() {
@@ -67,7 +67,7 @@ class Member {
   get state(): readonly unknown[] {
     const read = (line: string) => {
       const parts: string[] = [];
-      this.machine.read(unitOf(line.split(" "), true), (bytes) => {
+      this.machine.read(proposalOf(line.split(" "), true), (bytes) => {
         parts.push(new TextDecoder().decode(bytes));
       });
       return parts.join("");
@@ -77,15 +77,15 @@ class Member {
   }
 }
 
-const unitOf = (words: readonly string[], isRead = false): Unit => ({
+const proposalOf = (words: readonly string[], isRead = false): Proposal => ({
   ...{ database: 0, protocol: 2, noTouch: false, isTransaction: false, isRead },
   bytes: encodeRequest(words.map((word) => TEXT.encode(word))),
 });
 
 const writer = new BatchWriter();
 
-function entryOf(units: readonly Unit[], index: number): Uint8Array {
-  for (const unit of units) writer.add(unit);
+function entryOf(proposals: readonly Proposal[], index: number): Uint8Array {
+  for (const proposal of proposals) writer.add(proposal);
   const batch = writer.seal();
   placeBatch(batch, { session: BigInt(index), since: index - 1, number: 1, floor: 1 });
   stampBatch(batch, 1000 + index, { index: 0, digest: 0 });
@@ -115,29 +115,29 @@ it("the writes of scripts come to the same as the scripts", () => {
   const [leader, follower] = [new Member(), new Member()];
   const replies = new Replies();
   let heard = 0;
-  const run = (units: readonly Unit[]): void => {
+  const run = (proposals: readonly Proposal[]): void => {
     const index = leader.machine.index + 1;
-    const entry = entryOf(units, index);
+    const entry = entryOf(proposals, index);
     replies.clear();
     leader.apply(entry, index, replies);
     // Some is lost on its way.
     if (random.chance(0.9)) heard += tell(leader, follower, index);
     follower.apply(entry, index);
   };
-  run(SCRIPTS.map((code) => unitOf(["SCRIPT", "LOAD", code])));
+  run(SCRIPTS.map((code) => proposalOf(["SCRIPT", "LOAD", code])));
   for (let round = 0; round < 300; round++) {
-    const units = Array.from({ length: random.between(1, 8) }, (_, at) => {
+    const proposals = Array.from({ length: random.between(1, 8) }, (_, at) => {
       const value = `v${round}-${at}`;
       return random.pick([
-        ...DIGESTS.map((digest) => unitOf(["EVALSHA", digest, "1", "counter", value])),
-        unitOf(["EVALSHA", "0".repeat(40), "0"]),
-        unitOf(["EVAL", SCRIPTS[0]!, "1", "counter"]),
-        unitOf(["SPOP", "set"]),
-        unitOf(["SRANDMEMBER", "set", "2"], true),
-        unitOf(["LTRIM", "list", "0", "9"]),
+        ...DIGESTS.map((digest) => proposalOf(["EVALSHA", digest, "1", "counter", value])),
+        proposalOf(["EVALSHA", "0".repeat(40), "0"]),
+        proposalOf(["EVAL", SCRIPTS[0]!, "1", "counter"]),
+        proposalOf(["SPOP", "set"]),
+        proposalOf(["SRANDMEMBER", "set", "2"], true),
+        proposalOf(["LTRIM", "list", "0", "9"]),
       ]);
     });
-    run(units);
+    run(proposals);
     if (round % 20 === 0) expect(follower.state).toEqual(leader.state);
   }
   expect(follower.state).toEqual(leader.state);
@@ -146,15 +146,15 @@ it("the writes of scripts come to the same as the scripts", () => {
 
 it("a member does the writes that it was told, and does not run the script", () => {
   const follower = new Member();
-  const load = entryOf([unitOf(["SCRIPT", "LOAD", SCRIPTS[0]!])], 2);
+  const load = entryOf([proposalOf(["SCRIPT", "LOAD", SCRIPTS[0]!])], 2);
   follower.apply(load, 2);
   const told = TEXT.encode("*3\r\n$3\r\nSET\r\n$7\r\ncounter\r\n$4\r\ntold\r\n");
   follower.writes.heard({ at: { index: 3, term: 1 }, scripts: [told] });
   follower.writes.heard({ at: { index: 4, term: 2 }, scripts: [told] });
   const call = ["EVALSHA", DIGESTS[0]!, "1", "counter"];
-  follower.apply(entryOf([unitOf(call)], 3), 3);
+  follower.apply(entryOf([proposalOf(call)], 3), 3);
   expect(follower.state.at(-1)).toBe("$4\r\ntold\r\n");
   // What was said of another entry counts for nothing.
-  follower.apply(entryOf([unitOf(["DEL", "counter"]), unitOf(call)], 4), 4);
+  follower.apply(entryOf([proposalOf(["DEL", "counter"]), proposalOf(call)], 4), 4);
   expect(follower.state.at(-1)).toBe("$1\r\n1\r\n");
 });

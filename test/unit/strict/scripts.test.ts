@@ -3,12 +3,12 @@ import { createHash } from "node:crypto";
 import { expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import { CommandTable } from "../../../src/engine/command-table.ts";
-import { encodeRequest } from "../../../src/engine/feeder.ts";
+import { encodeRequest } from "../../../src/engine/kernel-driver.ts";
 import { loadTypes } from "../../../src/runtime/node/kernel.ts";
 import { loadLua } from "../../../src/runtime/node/lua.ts";
 import type { Scripts } from "../../../src/scripts/scripts.ts";
 import { commands } from "../../../src/store/commands/commands.ts";
-import { Border } from "../../../src/strict/border.ts";
+import { CrossDatabaseGuard } from "../../../src/strict/cross-database-guard.ts";
 import {
   BatchWriter,
   encodeBegin,
@@ -28,7 +28,7 @@ const makeMachine = () =>
   new StrictMachine({
     ...{ makeKernel: loadTypes, log: SILENT, ceilingBytes: 2 ** 28, maxBulkBytes: 2 ** 20 },
     table: new CommandTable([...commands, scriptInLog, functionInLog], []),
-    addScripts: (store) => addLogScripts(store, SILENT, new Border(new Set()), loadLua),
+    addScripts: (store) => addLogScripts(store, SILENT, new CrossDatabaseGuard(new Set()), loadLua),
   });
 
 /** Both take much memory, so that all runs use the same. */

@@ -5,7 +5,7 @@ import { GroupStore } from "../../../src/group/group-store.ts";
 import type { Entry } from "../../../src/raft/entry.ts";
 import { SimDisk } from "../../../src/sim/disk.ts";
 import { Random } from "../../../src/sim/random.ts";
-import type { FsyncMode } from "../../../src/store/disk/kept-table.ts";
+import type { FsyncMode } from "../../../src/store/disk/persisted-table.ts";
 import { MemoryPersistence } from "../../../src/store/memory-persistence.ts";
 import { StrictStore } from "../../../src/strict/disk/strict-store.ts";
 import { TestRuntime } from "../doors/resp/node-under-test.ts";

@@ -1,21 +1,21 @@
 // Clients of several members that wait at keys: one log, a machine for each member, and time that the test moves.
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { RespWriter } from "../../../src/codec/resp-writer.ts";
-import { encodeRequest } from "../../../src/engine/feeder.ts";
+import { encodeRequest } from "../../../src/engine/kernel-driver.ts";
 import type { ClientHandle, ClientRegistry } from "../../../src/server/clients.ts";
 import { MAX_ATTEMPTS } from "../../../src/strict/attempt-window.ts";
 import { BlockedClient } from "../../../src/strict/blocked-client.ts";
-import type { Unit } from "../../../src/strict/entry.ts";
+import type { Proposal } from "../../../src/strict/entry.ts";
 import { notRun } from "../../../src/strict/error.ts";
+import type { Done } from "../../../src/strict/proposals.ts";
 import { decodeReplies, encodeTransaction } from "../../../src/strict/transaction.ts";
-import type { Done } from "../../../src/strict/units.ts";
 import {
   RETRIED_CLIENTS,
   RETRY_MS,
   TURN_MS,
   WaitingLines,
 } from "../../../src/strict/waiting-lines.ts";
-import { Member, unitOf } from "./machine-under-test.ts";
+import { Member, proposalOf } from "./machine-under-test.ts";
 
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();
@@ -48,14 +48,16 @@ class Cluster {
   /** Clients that have disconnected. */
   readonly gone = new Set<string>();
   /** Set while there is no majority. */
-  hopeless: string | undefined;
+  outageReason: string | undefined;
   entries = 0;
   /** Units that were proposed and are not applied yet: now, and the most so far. */
   #pending = 0;
   mostPending = 0;
 
   write(at: number, line: string): void {
-    void this.#propose(at, unitOf(line, false)).then(({ replies }) => this.#hear(line, replies));
+    void this.#propose(at, proposalOf(line, false)).then(({ replies }) =>
+      this.#hear(line, replies),
+    );
   }
 
   async wait(at: number, name: string, line: string): Promise<void> {
@@ -71,9 +73,9 @@ class Cluster {
   send(at: number, name: string, line: string): void {
     const parts: ConstructorParameters<typeof BlockedClient>[0] = {
       ...{ lines: this.lines[at]!, runtime },
-      units: {
+      proposals: {
         errorReplies: (error) => {
-          if (this.hopeless === undefined) throw error;
+          if (this.outageReason === undefined) throw error;
           return ENCODER.encode("-CLUSTERDOWN\r\n");
         },
       },
@@ -87,9 +89,9 @@ class Cluster {
         const commands =
           words === undefined ? [] : [{ database: 0, request: encodeRequest(words) }];
         const bytes = encodeTransaction({ waiter, commands });
-        const unit = { ...unitOf(line, false), isTransaction: true, bytes };
-        const { replies, wish } = await this.#propose(at, unit);
-        return { replies: decodeReplies(replies)![0]!, wish };
+        const proposal = { ...proposalOf(line, false), isTransaction: true, bytes };
+        const { replies, waitRequest } = await this.#propose(at, proposal);
+        return { replies: decodeReplies(replies)![0]!, waitRequest };
       },
     };
     const words = line.split(" ").map((word) => ENCODER.encode(word));
@@ -110,19 +112,19 @@ class Cluster {
     this.heard.push(`${name} ${DECODER.decode(reply).split("\r\n").at(-2)}`);
   }
 
-  #propose(from: number, unit: Unit): Promise<Done> {
+  #propose(from: number, proposal: Proposal): Promise<Done> {
     return new Promise((resolve, fail) => {
       if (this.dead.has(from)) return;
-      if (this.hopeless !== undefined) return fail(notRun(this.hopeless));
+      if (this.outageReason !== undefined) return fail(notRun(this.outageReason));
       this.mostPending = Math.max(this.mostPending, ++this.#pending);
-      const answer = (replies: Uint8Array, wish: Done["wish"]) =>
-        resolve({ replies: replies.slice(), wish });
+      const answer = (replies: Uint8Array, waitRequest: Done["waitRequest"]) =>
+        resolve({ replies: replies.slice(), waitRequest });
       setTimeout(() => {
         this.entries++;
         this.#pending--;
         for (const [at, member] of this.members.entries()) {
           if (this.dead.has(at)) continue;
-          member.applyUnit(unit, at === from ? { writes: true, answer, fail } : undefined);
+          member.applyUnit(proposal, at === from ? { writes: true, answer, fail } : undefined);
         }
       }, LOG_MS);
     });
@@ -296,7 +298,7 @@ it.each(["BLPOP jobs 0", "XREAD BLOCK 0 STREAMS s $"])(
     const cluster = new Cluster();
     cluster.sendMany(1, MANY, line);
     await pass();
-    cluster.hopeless = "no majority";
+    cluster.outageReason = "no majority";
     await pass(RETRY_MS);
     expect(cluster.heard.filter((reply) => reply.endsWith("-CLUSTERDOWN"))).toHaveLength(MANY);
     expect(vi.getTimerCount()).toBe(0);

@@ -5,7 +5,7 @@
 import { CONNECTION_END, CONNECTION_READ_LEVEL, CONNECTION_WRITE_LEVEL, CONNECTION_WRITTEN } from "../../connection";
 import { DONE, HOST } from "../../commands/command";
 import { outNext, replyError, setOutput } from "../../reply";
-import { COMMANDS_LEFT, countFigure, QUORUMS_REFUSED, SLOTS_REFUSED } from "../figures";
+import { COMMANDS_LEFT, incrementCounter, QUORUMS_REFUSED, SLOTS_REFUSED } from "../counters";
 import { replyNoQuorum } from "../waiting/reply-replacement";
 import { slotsLeave } from "../waiting/release";
 import { setNumber } from "./route";
@@ -78,20 +78,20 @@ export function noteWritten(set: u32): void {
 
 /** The host runs the command. */
 export function leaveToHost(): i32 {
-  countFigure(COMMANDS_LEFT, 1);
+  incrementCounter(COMMANDS_LEFT, 1);
   return HOST;
 }
 
 /** Too few replicas are up: nothing was written. */
 export function refuse(needed: u32, replicas: u32, answered: u32): i32 {
-  countFigure(QUORUMS_REFUSED, 1);
+  incrementCounter(QUORUMS_REFUSED, 1);
   replyNoQuorum(needed, replicas, answered, false, false);
   return DONE;
 }
 
 /** Too many requests wait: nothing was written. */
 export function refuseMore(): i32 {
-  countFigure(SLOTS_REFUSED, 1);
+  incrementCounter(SLOTS_REFUSED, 1);
   replyError("ERR Dynomite: too many requests wait for replicas: nothing was written, try again");
   return DONE;
 }

@@ -10,9 +10,9 @@
 import { DONE, hashOf } from "../../commands/command";
 import { isBlindSet } from "../../commands/set";
 import { BLIND, DELETE, EFFECT, KEYLESS, MGET, MSET, READ, READ_MANY, ringKinds, SET } from "../../generated/commands";
-import { coordinateVersion1 } from "../dynomite/version1-coordinate";
-import { COMMANDS_COORDINATED, countFigure } from "../figures";
-import { SELF_COORDINATING, SELF_WITH_VERSION1, selfFlags } from "../limits";
+import { coordinateDnode } from "../dynomite/dnode-coordinate";
+import { COMMANDS_COORDINATED, incrementCounter } from "../counters";
+import { SELF_COORDINATING, SELF_WITH_DNODE, selfFlags } from "../limits";
 import { leaveToHost, readLevel, writeLevel } from "./client";
 import { hasCounter } from "./counters";
 import { runHere } from "./here";
@@ -30,11 +30,11 @@ export function coordinate(command: u32, argv: u32, argc: u32, hash: u32, reply:
   if (!reads && overtakesRead(command, argv, argc, kind >= READ_MANY)) return leaveToHost();
   const level = reads ? readLevel : writeLevel;
   if ((selfFlags & SELF_COORDINATING) == 0 || level > LEVEL_SAFE) {
-    if ((selfFlags & SELF_WITH_VERSION1) != 0 && level <= LEVEL_QUORUM) return coordinateVersion1(command, argv, argc, hash, reply, level);
+    if ((selfFlags & SELF_WITH_DNODE) != 0 && level <= LEVEL_QUORUM) return coordinateDnode(command, argv, argc, hash, reply, level);
     return leaveToHost();
   }
   const outcome = coordinateKeys(kind, command, argv, argc, hash, reply, level);
-  if (outcome == DONE) countFigure(COMMANDS_COORDINATED, 1);
+  if (outcome == DONE) incrementCounter(COMMANDS_COORDINATED, 1);
   return outcome;
 }
 

@@ -5,7 +5,7 @@ import { copyBytes } from "../../memory/bytes";
 import { floorNode, floorStamp } from "../../table/floors";
 import { FLAG_TOMBSTONE, recordBodyLength, recordFlags, recordKey, recordNode, recordStamp } from "../../records/record";
 import { slotRecord, tableFind, tableFindHinted } from "../../table/table";
-import { countFigure, FRAMES_OUT } from "../figures";
+import { incrementCounter, FRAMES_OUT } from "../counters";
 import {
   FRAME_FIRST,
   FRAME_READ,
@@ -128,7 +128,7 @@ export function sendRecord(set: u32, handle: u32, database: u32, record: u32, ke
     store<u32>(frame, keyLength, 24);
     copyBytes(frame + KEY_HEADER_BYTES, recordKey(record), length);
   }
-  countFigure(FRAMES_OUT + FRAME_WRITE - FRAME_FIRST, framesSent);
+  incrementCounter(FRAMES_OUT + FRAME_WRITE - FRAME_FIRST, framesSent);
   return local + spare;
 }
 
@@ -174,7 +174,7 @@ export function sendWrite(
     }
     if (!isLocal) store<u8>(frame, <u8>(flags | database | FRAME_SPREAD), 5);
   }
-  countFigure(FRAMES_OUT + FRAME_WRITE - FRAME_FIRST, framesSent);
+  incrementCounter(FRAMES_OUT + FRAME_WRITE - FRAME_FIRST, framesSent);
   return local + spare;
 }
 
@@ -230,6 +230,6 @@ function sendReadOf(
       copyFrame(frame, first, bytes);
     }
   }
-  countFigure(FRAMES_OUT + FRAME_READ - FRAME_FIRST, asked);
+  incrementCounter(FRAMES_OUT + FRAME_READ - FRAME_FIRST, asked);
   return asked;
 }

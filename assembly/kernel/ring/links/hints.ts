@@ -4,7 +4,7 @@
 //   a hint   0 u32 link   4 u32 number of the key's interval (route.ts)   8 the frame
 
 import { takePagesForHost } from "../../table/room";
-import { countFigure, UNSENT_RECORDS } from "../figures";
+import { incrementCounter, UNSENT_RECORDS } from "../counters";
 import { FRAME_TOMBSTONE, FRAME_WRITE } from "./frames";
 import { linkLacks, linkMissed, linkNumber, linksReady } from "./links";
 import { writeBytes } from "./record-frames";
@@ -81,7 +81,7 @@ export function hintWrite(
   store<u32>(hint, interval, 4);
   putRecord(hint + HINT_HEADER_BYTES, bytes, FRAME_WRITE, flags | database, stamp, expiryAndNode, key, keyLength, value, valueLength);
   used += HINT_HEADER_BYTES + bytes;
-  countFigure(UNSENT_RECORDS, 1);
+  incrementCounter(UNSENT_RECORDS, 1);
 }
 
 /** Keeps a record for a member if it is one that takes no requests now: see linkLacks(). */

@@ -10,7 +10,7 @@
 
 import { freePages, PAGE_BYTES, takePages } from "../../memory/pages";
 import { takePagesForHost } from "../../table/room";
-import { BYTES_OUT, countFigure, LINK_OVERFLOWS, UNSENT_RECORDS } from "../figures";
+import { BYTES_OUT, incrementCounter, LINK_OVERFLOWS, UNSENT_RECORDS } from "../counters";
 import { maxLinkPending, NO_SLOT } from "../limits";
 import { slotOf } from "../waiting/slot";
 
@@ -34,7 +34,7 @@ export const LINK_BEHIND: u32 = 16;
  * The member is a Dynomite node, as far as is known; whether it is there says the outbox. Such a link is never LINK_UP: nothing but
  * what version1-links.ts gathers goes over it.
  */
-export const LINK_VERSION1: u32 = 32;
+export const LINK_DNODE: u32 = 32;
 /** The member does not answer, as the host finds: where one replica is enough, it is asked last. */
 export const LINK_DOUBTED: u32 = 64;
 
@@ -134,7 +134,7 @@ export function linkLacks(link: u32, gone: bool): u32 {
   if (linkIsShut(link)) return linkAddress(link);
   if (!gone || link >= linkCount) return 0;
   const at = linkAddress(link);
-  return (load<u32>(at) & (LINK_UP | LINK_VERSION1)) == 0 ? at : 0;
+  return (load<u32>(at) & (LINK_UP | LINK_DNODE)) == 0 ? at : 0;
 }
 
 /** The number of a link, by its address. */
@@ -162,7 +162,7 @@ export function linksReady(): bool {
   return linkCount != 0 || takeLinks();
 }
 
-/** Notes what is known of a member that has no open link: LINK_VERSION1, or nothing. False without memory. */
+/** Notes what is known of a member that has no open link: LINK_DNODE, or nothing. False without memory. */
 export function linkKnow(link: u32, flags: u32): bool {
   if (link >= MAX_LINKS || (linkCount == 0 && !takeLinks())) return false;
   linkChanges++;
@@ -206,7 +206,7 @@ export function linkSettle(link: u32, found: u32): u32 {
   if (pending >= maxLinkPending || found & LINK_FULL) flags |= LINK_FULL;
   else if (pending <= maxLinkPending >> 1) flags &= ~LINK_FULL;
   if (flags == before) return flags;
-  if (flags & ~before & LINK_FULL) countFigure(LINK_OVERFLOWS, 1);
+  if (flags & ~before & LINK_FULL) incrementCounter(LINK_OVERFLOWS, 1);
   store<u32>(at, flags);
   linkChanges++;
   return flags;
@@ -214,7 +214,7 @@ export function linkSettle(link: u32, found: u32): u32 {
 
 /** A record with this stamp was not sent over a link, by its address, because it takes no requests: its member is told later. */
 export function linkMissed(at: u32, stamp: u64): void {
-  countFigure(UNSENT_RECORDS, 1);
+  incrementCounter(UNSENT_RECORDS, 1);
   const oldest = load<u64>(at, LINK_MISSED);
   if (oldest == 0 || stamp < oldest) store<u64>(at, stamp, LINK_MISSED);
 }
@@ -314,7 +314,7 @@ export function linkFlushed(link: u32): void {
   const at = linkAddress(link);
   const length = load<u32>(at, LINK_OUT_LENGTH);
   store<u64>(at, load<u64>(at, LINK_BYTES_OUT) + length, LINK_BYTES_OUT);
-  countFigure(BYTES_OUT, length);
+  incrementCounter(BYTES_OUT, length);
   store<u32>(at, 0, LINK_OUT_LENGTH);
   store<u32>(at, 0, LINK_UNSENT);
 }

@@ -2,7 +2,7 @@
 
 import { freePages } from "../../memory/pages";
 import { takePagesForHost } from "../../table/room";
-import { countFigure, LOST_REQUESTS } from "../figures";
+import { incrementCounter, LOST_REQUESTS } from "../counters";
 import { NO_SLOT, OUTBOX_BYTES } from "../limits";
 import { slotFailed } from "../waiting/slots";
 import { FAIL_LINK_DOWN } from "./frames";
@@ -68,7 +68,7 @@ export function linkDown(link: u32): void {
   store<u32>(at, 0, LINK_PENDING);
   store<u32>(at, 0, LINK_ACKS);
   store<u32>(at, 0, LINK_OWED);
-  countFigure(LOST_REQUESTS, pending);
+  incrementCounter(LOST_REQUESTS, pending);
   for (let i: u32 = 0; i < pending; i++) {
     const slot = load<u32>(fifo + (((head + i) & mask) << 2));
     if (slot != NO_SLOT) slotFailed(slot, link, FAIL_LINK_DOWN);

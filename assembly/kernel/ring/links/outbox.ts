@@ -27,7 +27,7 @@ import {
   tagFlag,
 } from "./frames";
 import { putHeld, writeBytes } from "./record-frames";
-import { ACKS_SENT, countFigure, FRAMES_OUT, REPAIRS_SENT } from "../figures";
+import { ACKS_SENT, incrementCounter, FRAMES_OUT, REPAIRS_SENT } from "../counters";
 import { OUTBOX_BYTES, NO_SLOT } from "../limits";
 import {
   LINK_ACKS,
@@ -70,7 +70,7 @@ export function outboxTake(at: u32, bytes: u32): u32 {
 // @ts-ignore: decorator
 @inline
 function take(link: u32, bytes: u32, type: u32): u32 {
-  countFigure(FRAMES_OUT + type - FRAME_WRITE, 1);
+  incrementCounter(FRAMES_OUT + type - FRAME_WRITE, 1);
   return outboxTake(linkAddress(link), bytes);
 }
 
@@ -170,7 +170,7 @@ function putAcks(link: u32): void {
   putHeader(frame, ACKS_BYTES, FRAME_ACKS, 0);
   store<u32>(frame, count, 8);
   store<u32>(at, 0, LINK_ACKS);
-  countFigure(ACKS_SENT, count);
+  incrementCounter(ACKS_SENT, count);
 }
 
 /** Answers FAIL; answerRoom() must have been true for FAIL_BYTES, as for the others here. */
@@ -258,7 +258,7 @@ export function repairTo(link: u32, database: u32, key: u32, keyLength: u32, slo
   linkExpect(link, slot);
   const frameFlags = flags & FLAG_TOMBSTONE ? FRAME_TOMBSTONE : tagFlag(record);
   putHeld(take(link, bytes, FRAME_WRITE), bytes, FRAME_WRITE, database | frameFlags, record);
-  countFigure(REPAIRS_SENT, 1);
+  incrementCounter(REPAIRS_SENT, 1);
   return REPAIR_SENT;
 }
 
@@ -270,6 +270,6 @@ function buryAt(link: u32, database: u32, key: u32, keyLength: u32, slot: u32): 
   if (!outboxRoom(link, bytes)) return bytes > OUTBOX_ROOM ? REPAIR_NONE : REPAIR_NO_ROOM;
   linkExpect(link, slot);
   frameWrite(link, database, FRAME_TOMBSTONE, stamp, <u64>floorNode(database), key, keyLength, 0, 0);
-  countFigure(REPAIRS_SENT, 1);
+  incrementCounter(REPAIRS_SENT, 1);
   return REPAIR_SENT;
 }

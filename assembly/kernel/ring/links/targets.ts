@@ -51,10 +51,10 @@ export function targetsInit(): void {
 // @ts-ignore: decorator
 @inline
 export function gather(set: u32): void {
-  if (set != gatheredSet || gatheredChanges != linkChanges) gatherAnew(set);
+  if (set != gatheredSet || gatheredChanges != linkChanges) gatherAgain(set);
 }
 
-function gatherAnew(set: u32): void {
+function gatherAgain(set: u32): void {
   const locals = setLocals(set);
   const takers = setTakers(set);
   const remotes = setRemotes(set);

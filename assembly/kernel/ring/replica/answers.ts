@@ -20,7 +20,7 @@ import {
   attachmentTake,
   isAttachment,
 } from "../waiting/attachments";
-import { countFigure, REPAIRS_SENT } from "../figures";
+import { incrementCounter, REPAIRS_SENT } from "../counters";
 import {
   FAIL_BEHIND,
   FRAME_OBJECT,
@@ -224,7 +224,7 @@ function copyAsWrite(link: u32, frame: u32): void {
   store<u8>(frame, <u8>FRAME_WRITE, 4);
   frameCopy(link, frame, frameLength(frame));
   store<u8>(frame, type, 4);
-  countFigure(REPAIRS_SENT, 1);
+  incrementCounter(REPAIRS_SENT, 1);
 }
 
 /** DC_SAFE_QUORUM: has a quorum hold the newer record, that this node and `link` hold, before the slot is decided. */

@@ -2,7 +2,7 @@
 
 import { observeStamp } from "../../clock";
 import { isTooFarAhead, NO_SLOT } from "../limits";
-import { ACKS_RECEIVED, countFigure, REFUSED_AHEAD } from "../figures";
+import { ACKS_RECEIVED, incrementCounter, REFUSED_AHEAD } from "../counters";
 import {
   FAIL_TOO_FAR_AHEAD,
   FRAME_ACKS,
@@ -50,7 +50,7 @@ export function runAnswer(link: u32, frame: u32, seen: bool): i32 {
   const stamp = frameStamp(frame);
   if (isTooFarAhead(stamp)) {
     // Nothing of such a stamp is taken over; that it is there says that what was asked is not the newest.
-    countFigure(REFUSED_AHEAD, 1);
+    incrementCounter(REFUSED_AHEAD, 1);
     linkAnswered(at);
     if (slot != NO_SLOT) slotFailed(slot, link, FAIL_TOO_FAR_AHEAD);
     return RUN_DONE;
@@ -89,7 +89,7 @@ function runAcks(link: u32, frame: u32): i32 {
     slotAcked(slot, link);
     left--;
   }
-  countFigure(ACKS_RECEIVED, count - left);
+  incrementCounter(ACKS_RECEIVED, count - left);
   if (full < 0) return RUN_DONE;
   store<u32>(frame, left, 8);
   return fullOutbox(<u32>full);

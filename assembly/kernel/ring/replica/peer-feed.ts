@@ -27,7 +27,7 @@ import {
 import { hasReleased } from "../../table/host-objects";
 import { keyHash } from "../../records/key-hash";
 import { tableHome } from "../../table/table";
-import { BROKEN_FRAMES, BYTES_IN, countFigure, FRAMES_IN, HOST_FRAMES } from "../figures";
+import { BROKEN_FRAMES, BYTES_IN, incrementCounter, FRAMES_IN, HOST_FRAMES } from "../counters";
 import {
   FAIL_BYTES,
   FAIL_INTERNAL,
@@ -125,7 +125,7 @@ function settleOwed(link: u32): bool {
 function finish(context: u32, status: i32): i32 {
   store<i32>(context, status, CTX_STATUS);
   store<u32>(context, hasReleased() ? 1 : 0, CTX_RELEASED);
-  if (status == PEER_BROKEN) countFigure(BROKEN_FRAMES, 1);
+  if (status == PEER_BROKEN) incrementCounter(BROKEN_FRAMES, 1);
   return status;
 }
 
@@ -171,14 +171,14 @@ function parseBatch(context: u32, link: u32): void {
     } else {
       if (type == FRAME_READ) noteKey(context, count, at);
       else batchNote(context, count, 0, 0);
-      if (type - FRAME_FIRST < 16) countFigure(FRAMES_IN + type - FRAME_FIRST, 1);
+      if (type - FRAME_FIRST < 16) incrementCounter(FRAMES_IN + type - FRAME_FIRST, 1);
     }
     entry += PEER_ENTRY_BYTES;
     count++;
     at += length;
   }
-  countFigure(FRAMES_IN + FRAME_WRITE - FRAME_FIRST, writes);
-  countFigure(BYTES_IN, at - first);
+  incrementCounter(FRAMES_IN + FRAME_WRITE - FRAME_FIRST, writes);
+  incrementCounter(BYTES_IN, at - first);
   if (!copying) store<u64>(linkAddress(link), load<u64>(linkAddress(link), LINK_BYTES_IN) + (at - first), LINK_BYTES_IN);
   store<u32>(context, at, CTX_PARSED);
   store<i32>(context, status, CTX_PARSE_STATUS);
@@ -245,7 +245,7 @@ function runOther(context: u32, link: u32, frame: u32, type: u32, hash: u32, hin
 }
 
 function handOver(context: u32, frame: u32): i32 {
-  countFigure(HOST_FRAMES, 1);
+  incrementCounter(HOST_FRAMES, 1);
   store<u32>(context, frame, CTX_LARGE);
   store<u32>(context, frameLength(frame), CTX_LARGE_LENGTH);
   return PEER_HOST;

@@ -28,7 +28,7 @@ import {
 } from "./apply";
 import {
   APPLIED_RECORDS,
-  countFigure,
+  incrementCounter,
   EQUAL_RECORDS,
   REFUSED_AHEAD,
   REFUSED_BEHIND,
@@ -37,7 +37,7 @@ import {
   REFUSED_MEMORY,
   SPREAD_RECORDS,
   STALE_RECORDS,
-} from "../figures";
+} from "../counters";
 import {
   FAIL_BEHIND,
   FAIL_BYTES,
@@ -87,12 +87,12 @@ import { ringOn, routeMembers, selfInAllSets, setAnswersHere, setLocal, setTaker
 const ANY_NODE: u32 = 0xffff;
 
 /** Answers FAIL, and counts why. */
-function refuse(link: u32, code: u32, figure: u32): i32 {
+function refuse(link: u32, code: u32, counter: u32): i32 {
   if (link != NO_LINK) {
     if (!answerRoom(link, FAIL_BYTES)) return fullOutbox(link);
     answerFail(link, code);
   }
-  countFigure(figure, 1);
+  incrementCounter(counter, 1);
   return RUN_DONE;
 }
 
@@ -126,7 +126,7 @@ export function runWrite(link: u32, frame: u32, hash: u32, hint: u32): i32 {
     const key = frameKey(frame);
     if (applyOver(hint, database, key, keyLength, key + keyLength, valueLength, stamp, expiryAndNode)) {
       noteNewest(link, stamp, <u32>expiryAndNode);
-      countFigure(APPLIED_RECORDS, 1);
+      incrementCounter(APPLIED_RECORDS, 1);
       answerAck(link);
       return RUN_DONE;
     }
@@ -160,9 +160,9 @@ export function runWrite(link: u32, frame: u32, hash: u32, hint: u32): i32 {
   if (flags & FRAME_SPREAD) spread(link, frame, flags, deleting ? 0 : valueLength);
   if (isForgotten) return refuseForgotten(link, frame);
   if (applied == APPLY_EQUAL) {
-    countFigure(EQUAL_RECORDS, 1);
+    incrementCounter(EQUAL_RECORDS, 1);
   } else {
-    countFigure(APPLIED_RECORDS, 1);
+    incrementCounter(APPLIED_RECORDS, 1);
     if (deleting && valueLength != 0 && heldMore(frameValue(frame))) {
       answerPrior(link, heldStamp, heldNode, heldAlive);
       return RUN_DONE;
@@ -182,7 +182,7 @@ function forgottenBytes(link: u32, frame: u32): u32 {
  * it again, and who repairs knows that it is held.
  */
 function refuseForgotten(link: u32, frame: u32): i32 {
-  countFigure(REFUSED_FENCED, 1);
+  incrementCounter(REFUSED_FENCED, 1);
   if (mayHaveForgotten() || linkIsBehind(link)) answerFail(link, FAIL_FENCED);
   else answerStale(link, forgotten, ANY_NODE, frame);
   return RUN_DONE;
@@ -229,7 +229,7 @@ function spread(link: u32, frame: u32, flags: u32, valueLength: u32): void {
       );
       continue;
     }
-    countFigure(SPREAD_RECORDS, 1);
+    incrementCounter(SPREAD_RECORDS, 1);
     frameWrite(
       target,
       frameDatabase(frame),
@@ -260,7 +260,7 @@ function refuseRecord(link: u32, frame: u32, applied: i32): i32 {
   if (!answerFits(bytes)) return RUN_HOST_ANSWERS;
   if (!answerRoom(link, bytes)) return fullOutbox(link);
   noteNewest(link, frameStamp(frame), frameNode(frame));
-  countFigure(STALE_RECORDS, 1);
+  incrementCounter(STALE_RECORDS, 1);
   answerStale(link, heldStamp, heldNode, frame);
   return RUN_DONE;
 }
@@ -269,16 +269,16 @@ function refuseRecord(link: u32, frame: u32, applied: i32): i32 {
 function endCopied(applied: i32): i32 {
   switch (applied) {
     case APPLY_APPLIED:
-      countFigure(APPLIED_RECORDS, 1);
+      incrementCounter(APPLIED_RECORDS, 1);
       return RUN_DONE;
     case APPLY_EQUAL:
-      countFigure(EQUAL_RECORDS, 1);
+      incrementCounter(EQUAL_RECORDS, 1);
       return RUN_DONE;
     case APPLY_STALE:
-      countFigure(STALE_RECORDS, 1);
+      incrementCounter(STALE_RECORDS, 1);
       return RUN_DONE;
     case APPLY_NO_MEMORY:
-      countFigure(REFUSED_MEMORY, 1);
+      incrementCounter(REFUSED_MEMORY, 1);
       return RUN_NO_MEMORY;
   }
   return RUN_HOST;

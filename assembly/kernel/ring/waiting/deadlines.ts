@@ -7,12 +7,12 @@ import { AT_OPENED } from "./slot";
 let quietUntil: u32 = 0;
 /** The deadline and the patience that `quietUntil` counts with, in 1/64 ms. */
 let quietTimeout: u32 = 0;
-let quietPatience: u32 = 0;
+let quietTimeoutFactor: u32 = 0;
 
 export function deadlinesInit(): void {
   quietUntil = 0;
   quietTimeout = 0;
-  quietPatience = 0;
+  quietTimeoutFactor = 0;
 }
 
 /** A slot is opened for which one replica alone is asked. */
@@ -34,10 +34,10 @@ export function slotBackdate(slot: u32, age: u32): void {
 
 /** Whether a slot may be due, when they fail at an age of `timeout`, in 1/64 ms. Then dueIn() says when the next one is. */
 export function someMayBeDue(timeout: u32): bool {
-  const isUnchanged = timeout == quietTimeout && patience == quietPatience;
+  const isUnchanged = timeout == quietTimeout && patience == quietTimeoutFactor;
   if (isUnchanged && <i32>(clock - quietUntil) < 0) return false;
   quietTimeout = timeout;
-  quietPatience = patience;
+  quietTimeoutFactor = patience;
   return true;
 }
 

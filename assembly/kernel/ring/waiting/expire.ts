@@ -1,6 +1,6 @@
 // Slots whose time is over: they fail, and reads that wait for one replica alone go to the host, which asks others.
 
-import { countFigure, SLOTS_EXPIRED } from "../figures";
+import { incrementCounter, SLOTS_EXPIRED } from "../counters";
 import { clock, patience, requestTimeoutMs } from "../limits";
 import { dueIn, someMayBeDue } from "./deadlines";
 import {
@@ -49,7 +49,7 @@ export function expireSlots(): u32 {
     slotRetry(slot);
   }
   dueIn(soonest);
-  countFigure(SLOTS_EXPIRED, expired);
+  incrementCounter(SLOTS_EXPIRED, expired);
   return expired + handedOver;
 }
 

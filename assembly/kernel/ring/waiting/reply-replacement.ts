@@ -35,7 +35,7 @@ import {
   isAttachment,
 } from "./attachments";
 import { blockFree, blockTake } from "./blocks";
-import { countFigure, REPLIES_CHANGED } from "../figures";
+import { incrementCounter, REPLIES_CHANGED } from "../counters";
 import {
   FRAME_OBJECT,
   FRAME_TOMBSTONE,
@@ -78,7 +78,7 @@ export function decideReply(slot: u32): void {
   const record = attachmentFind(extra, ATTACHMENT_RECORD);
   const prior = attachmentFind(extra, ATTACHMENT_PRIOR);
   if (record == 0 && prior == 0) return;
-  countFigure(REPLIES_CHANGED, 1);
+  incrementCounter(REPLIES_CHANGED, 1);
   const connection = slotConnection(slot);
   setProtocol((connectionFlags(connection) & CONNECTION_RESP3) != 0);
   if (prior != 0) {

@@ -17,7 +17,7 @@ import {
 } from "./attachments";
 import { slotBackdate } from "./deadlines";
 import { queueEvent } from "./events";
-import { countFigure, REQUESTS_RETRIED, SLOTS_FAILED, SLOTS_OPENED } from "../figures";
+import { incrementCounter, REQUESTS_RETRIED, SLOTS_FAILED, SLOTS_OPENED } from "../counters";
 import { tellFollowers } from "./superseded-writes";
 import { FAIL_FENCED, FAIL_INTERNAL, FAIL_LINK_DOWN } from "../links/frames";
 import { maxPending, NO_SLOT } from "../limits";
@@ -118,7 +118,7 @@ export function slotOpenFor(
   if (last == NO_SLOT) store<u32>(connection, handle, CONNECTION_FIRST_SLOT);
   else store<u32>(slotAt(last & INDEX_MASK), handle, AT_NEXT);
   store<u32>(connection, handle, CONNECTION_LAST_SLOT);
-  countFigure(SLOTS_OPENED, 1);
+  incrementCounter(SLOTS_OPENED, 1);
   return handle;
 }
 
@@ -153,7 +153,7 @@ export function slotOpen(tag: u32, need: u32, age: u32, holds: bool): u32 {
   store<u32>(slot, 0, AT_CONNECTION);
   store<u32>(slot, tag, AT_BEGIN);
   slotBackdate(slot, age);
-  countFigure(SLOTS_OPENED, 1);
+  incrementCounter(SLOTS_OPENED, 1);
   return handle;
 }
 
@@ -173,7 +173,7 @@ export function slotOpenChild(parent: u32, need: u32): u32 {
   store<u32>(slot, 0, AT_CONNECTION);
   store<u32>(slot, parent, AT_BEGIN);
   slotAddChild(slotOf(parent));
-  countFigure(SLOTS_OPENED, 1);
+  incrementCounter(SLOTS_OPENED, 1);
   return handle;
 }
 
@@ -295,7 +295,7 @@ export function slotFail(slot: u32): void {
   const kind = slotKind(slot);
   if (kind == KIND_CLIENT) {
     if (slotAsksOne(slot)) {
-      countFigure(SLOTS_FAILED, 1);
+      incrementCounter(SLOTS_FAILED, 1);
       slotRetry(slot);
     } else {
       slotFailClient(slot);
@@ -314,7 +314,7 @@ export function slotFail(slot: u32): void {
 
 /** Fails a client's slot that is open, or that the host runs again: its client is answered the error. */
 export function slotFailClient(slot: u32): void {
-  countFigure(SLOTS_FAILED, 1);
+  incrementCounter(SLOTS_FAILED, 1);
   failReply(slot);
   slotSet(slot, SLOT_FAILED);
   slotDecided(slot);
@@ -323,7 +323,7 @@ export function slotFailClient(slot: u32): void {
 
 /** Hands the request of a slot to the host, which runs it again. */
 export function slotRetry(slot: u32): void {
-  countFigure(REQUESTS_RETRIED, 1);
+  incrementCounter(REQUESTS_RETRIED, 1);
   slotSetState(slot, STATE_RETRY);
   queueEvent(slot);
 }

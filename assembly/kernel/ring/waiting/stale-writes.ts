@@ -27,7 +27,7 @@ import {
   attachmentTake,
   isAttachment,
 } from "./attachments";
-import { countFigure, WRITES_RESTAMPED } from "../figures";
+import { incrementCounter, WRITES_RESTAMPED } from "../counters";
 import { FOLLOWS, FOLLOWS_NONE, slotFollow, slotIsLast } from "./superseded-writes";
 import {
   FRAME_SPREAD,
@@ -306,7 +306,7 @@ function sendAgain(waiting: u32, root: u32, stale: u32): bool {
     againStamp = mintStamp();
     againExpiryAndNode = (frameExpiryAndNode(echo) & ~0xffff) | <u64>nodeIndex;
     if (self && applyAgain(database, hash, key, keyLength) == APPLY_NO_MEMORY) return false;
-    countFigure(WRITES_RESTAMPED, 1);
+    incrementCounter(WRITES_RESTAMPED, 1);
   }
   // The range may have begun to move since the write was first sent.
   const least = (setReplicas(set) >> 1) + setAllBeside(set) + (self ? 0 : 1);

@@ -1,7 +1,7 @@
 // CLIENT REPLY: whether the client hears of what its commands do.
 
 import { syntaxError } from "../../../store/commands/command.ts";
-import type { Session } from "../../session.ts";
+import type { ClientState } from "../../client-state.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";
 import { CLIENT } from "./family.ts";
 
@@ -36,8 +36,8 @@ export const reply: SessionCommand = subcommand(
 
 /** Sets what is sent of the replies. While it is not all of them, every command comes to the host. */
 export function setReplies(
-  session: Pick<Session, "replies" | "setHostOnly">,
-  replies: Session["replies"],
+  session: Pick<ClientState, "replies" | "setHostOnly">,
+  replies: ClientState["replies"],
 ): void {
   session.replies = replies;
   session.setHostOnly("replies", replies !== "on");

@@ -1,7 +1,7 @@
 /** CLUSTER KEYSLOT, COUNTKEYSINSLOT and GETKEYSINSLOT. Keys do not lie by slots: the last two look through all keys, and others are served meanwhile. */
 import { latin1 } from "../../../base/latin1.ts";
 import type { RespWriter } from "../../../codec/resp-writer.ts";
-import type { LaterReply } from "../../../engine/feeder.ts";
+import type { LaterReply } from "../../../engine/kernel-driver.ts";
 import { CommandError } from "../../../store/commands/command.ts";
 import { readInteger } from "../../../store/commands/parse.ts";
 import { keySlot, SLOTS } from "../../clustering/key-slot.ts";

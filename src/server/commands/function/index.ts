@@ -1,7 +1,7 @@
 // FUNCTION: libraries of functions in Lua.
 
 import { RespWriter } from "../../../codec/resp-writer.ts";
-import type { LaterReply } from "../../../engine/feeder.ts";
+import type { LaterReply } from "../../../engine/kernel-driver.ts";
 import { CommandError } from "../../../store/commands/command.ts";
 import {
   container,
@@ -31,7 +31,7 @@ const on =
     const scripts = scriptsOf(call);
     const { store } = host;
     const { libraries } = scripts;
-    const before = libraries.kept;
+    const before = libraries.persisted;
     if (inTransaction || FUNCTION_READS.has(name)) {
       FUNCTION_ACTIONS[name]({ scripts, store, args, reply });
       return undefined;
@@ -39,14 +39,14 @@ const on =
     const answer = new RespWriter();
     answer.protocol = reply.protocol;
     FUNCTION_ACTIONS[name]({ scripts, store, args, reply: answer });
-    if (libraries.kept !== before) return whenKept(libraries.kept!, answer.view());
+    if (libraries.persisted !== before) return whenKept(libraries.persisted!, answer.view());
     reply.raw(answer.view());
     return undefined;
   };
 
-async function whenKept(kept: Promise<void>, answer: Uint8Array): LaterReply {
+async function whenKept(persisted: Promise<void>, answer: Uint8Array): LaterReply {
   try {
-    await kept;
+    await persisted;
     return (reply) => reply.raw(answer);
   } catch {
     return (reply) =>

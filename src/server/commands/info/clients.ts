@@ -13,7 +13,7 @@ export const clients: Section = {
       longestOutput = Math.max(longestOutput, handle.pendingOutputBytes);
     }
     const own = store.waits.counts;
-    const added = strict?.figures.awaited();
+    const added = strict?.counters.awaited();
     return [
       ["connected_clients", registry.size],
       ["cluster_connections", 0],

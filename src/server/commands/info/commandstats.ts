@@ -20,7 +20,7 @@ function lineOf({ statistics, strict }: CommandHost, row: CatalogueRow) {
   const microseconds = Math.round(counters.microseconds.sinceReset);
   const perCall = calls === 0 ? 0 : microseconds / calls;
   const failed =
-    counters.failed.sinceReset + kernel.failed + (strict?.figures.failedOf(fullName) ?? 0);
+    counters.failed.sinceReset + kernel.failed + (strict?.counters.failedOf(fullName) ?? 0);
   const value = `calls=${calls},usec=${microseconds},usec_per_call=${perCall.toFixed(2)},rejected_calls=${rejected},failed_calls=${failed}`;
   const line: Line = [`cmdstat_${fullName}`, value];
   return [line];

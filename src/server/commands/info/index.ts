@@ -2,7 +2,7 @@
 
 import type { Arguments } from "../../../store/arguments.ts";
 import { NO_KEYS } from "../../../store/commands/command.ts";
-import type { Session } from "../../session.ts";
+import type { ClientState } from "../../client-state.ts";
 import type { CommandHost, SessionCommand } from "../../session-command.ts";
 import { backend } from "./backend.ts";
 import { clients } from "./clients.ts";
@@ -48,7 +48,7 @@ const sectionsIn = (args: Arguments): string[] =>
 export function infoText(
   host: CommandHost,
   asked: readonly string[] = [],
-  session?: Session,
+  session?: ClientState,
 ): string {
   const names = new Set(asked.length === 0 ? ["default"] : asked);
   const all = names.has("all") || names.has("everything");

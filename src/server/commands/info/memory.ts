@@ -10,9 +10,9 @@ export const memory: Section = {
   byDefault: true,
   lines({ settings, statistics, facts, clients, strict, scripts: own }) {
     const scripts = (strict?.storeOf(0)?.scripts as Scripts | undefined) ?? own;
-    const { count, bytes, usedBytes } = scripts?.figures ?? NO_SCRIPTS;
-    const used = statistics.figure("usedBytes");
-    const index = statistics.figure("indexBytes");
+    const { count, bytes, usedBytes } = scripts?.counters ?? NO_SCRIPTS;
+    const used = statistics.counter("usedBytes");
+    const index = statistics.counter("indexBytes");
     const peak = Math.max(used, statistics.peakBytes);
     const limit = settings.get("maxMemoryBytes");
     let buffered = 0;

@@ -32,22 +32,22 @@ function loadingLines({ ring, runtime, startedAt }: CommandHost): readonly Line[
   ];
 }
 
-function fileLines({ store, statistics, kept }: CommandHost): readonly Line[] {
+function fileLines({ store, statistics, persisted }: CommandHost): readonly Line[] {
   return [
     // There are no snapshots of Redis's kind: all changes since the start.
-    ["rdb_changes_since_last_save", statistics.figure("changes")],
+    ["rdb_changes_since_last_save", statistics.counter("changes")],
     ["rdb_bgsave_in_progress", 0],
     ["rdb_last_bgsave_status", "ok"],
-    ["aof_enabled", kept === undefined ? 0 : 1],
-    ["aof_rewrite_in_progress", kept?.isWritingTable === true ? 1 : 0],
+    ["aof_enabled", persisted === undefined ? 0 : 1],
+    ["aof_rewrite_in_progress", persisted?.isWritingTable === true ? 1 : 0],
     ["aof_rewrite_scheduled", 0],
-    ["aof_last_bgrewrite_status", kept?.figures.tableIsWell === false ? "err" : "ok"],
+    ["aof_last_bgrewrite_status", persisted?.counters.tableIsWell === false ? "err" : "ok"],
     ["aof_last_write_status", store.refusal === undefined ? "ok" : "err"],
-    ...(kept === undefined
+    ...(persisted === undefined
       ? []
       : ([
-          ["aof_current_size", kept.keptBytes],
-          ["aof_unsynced_bytes", kept.unsyncedBytes],
+          ["aof_current_size", persisted.keptBytes],
+          ["aof_unsynced_bytes", persisted.unsyncedBytes],
         ] as const)),
   ];
 }

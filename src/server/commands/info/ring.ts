@@ -16,7 +16,7 @@ export const ring: Section = {
 /** What there is to say of a node in its cluster. */
 export function ringLines(driver: ClientsRing): readonly Line[] {
   const { cluster, members, self, distribution, hash } = driver.topology;
-  const ofC = members.filter((member) => driver.version1(member) === "up");
+  const ofC = members.filter((member) => driver.dnode(member) === "up");
   const replicas = members.filter(({ datacenter }) => datacenter === self.datacenter);
   return [
     ["cluster", cluster],

@@ -1,6 +1,6 @@
 // What a section of INFO is.
 
-import type { Session } from "../../session.ts";
+import type { ClientState } from "../../client-state.ts";
 import type { CommandHost } from "../../session-command.ts";
 
 export interface Section {
@@ -9,7 +9,7 @@ export interface Section {
   /** Whether INFO shows it when no section is named. */
   readonly byDefault: boolean;
   /** `session`: the client that asks; undefined for the HTTP endpoint. */
-  lines(host: CommandHost, session?: Session): readonly Line[];
+  lines(host: CommandHost, session?: ClientState): readonly Line[];
 }
 
 /** Name and value. */

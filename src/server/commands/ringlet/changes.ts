@@ -2,10 +2,14 @@
 
 import { RingletError } from "../../../base/errors.ts";
 import { latin1 } from "../../../base/latin1.ts";
-import type { LaterReply } from "../../../engine/feeder.ts";
+import type { LaterReply } from "../../../engine/kernel-driver.ts";
 import type { Cover } from "../../../ring/changes/relay.ts";
 import { CommandError } from "../../../store/commands/command.ts";
-import { type ChangesWish, endsFollowing, readWish } from "../../pushes/changes-wish.ts";
+import {
+  type ChangesRequest,
+  endsFollowing,
+  readChangesRequest,
+} from "../../pushes/changes-request.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
 import { RINGLET } from "./family.ts";
 
@@ -16,7 +20,7 @@ export const changes: SessionCommand = subcommand(
     ofConnection: true,
     isAllowed: ({ read }, args) => {
       if (endsFollowing(args)) return true;
-      const { keys, prefixes } = readWish(args, 0).followed;
+      const { keys, prefixes } = readChangesRequest(args, 0).followed;
       return (
         keys.every((key) => read.has(latin1(key))) &&
         prefixes.every((prefix) => read.hasAllFrom(latin1(prefix)))
@@ -37,11 +41,11 @@ export const changes: SessionCommand = subcommand(
       return undefined;
     }
     requireAbility(call);
-    const wish = readWish(args, session.database);
+    const request = readChangesRequest(args, session.database);
     // Every member has all that is strict.
-    const cover = strictFor(call) === undefined ? call.host.changes.cover(wish) : undefined;
-    if (cover !== undefined) return beginWhenCovered(call, wish, cover);
-    reply.bulk(begin(call, wish));
+    const cover = strictFor(call) === undefined ? call.host.changes.cover(request) : undefined;
+    if (cover !== undefined) return beginWhenCovered(call, request, cover);
+    reply.bulk(begin(call, request));
     return undefined;
   },
 );
@@ -53,10 +57,10 @@ const strictFor = ({ host: { strict }, session }: Asking) =>
   strict?.covers(session.database) === true ? strict.changes : undefined;
 
 /** Follows changes for the client; the position, behind which what has changed comes. */
-function begin(asking: Asking, wish: ChangesWish, cover?: Cover): string {
+function begin(asking: Asking, request: ChangesRequest, cover?: Cover): string {
   const { host, session } = asking;
   const client = host.clients.get(session.facts.id)!;
-  const following = host.changes.begin(client, wish, { cover, strict: strictFor(asking) });
+  const following = host.changes.begin(client, request, { cover, strict: strictFor(asking) });
   session.follow(following);
   // Behind this reply.
   host.runtime.endOfTurn(() => following.goOn());
@@ -66,7 +70,7 @@ function begin(asking: Asking, wish: ChangesWish, cover?: Cover): string {
 /** The same where other members have to tell of some keys. */
 async function beginWhenCovered(
   { host, session }: Asking,
-  wish: ChangesWish,
+  request: ChangesRequest,
   covered: Promise<Cover>,
 ): LaterReply {
   let cover: Cover;
@@ -80,7 +84,7 @@ async function beginWhenCovered(
     cover.release();
     return () => {};
   }
-  return (reply) => reply.bulk(begin({ host, session }, wish, cover));
+  return (reply) => reply.bulk(begin({ host, session }, request, cover));
 }
 
 /** Throws where this connection, or this node, can tell nobody of changes. */

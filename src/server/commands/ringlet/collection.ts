@@ -9,7 +9,7 @@
 import { RingletError } from "../../../base/errors.ts";
 import { GroupDefinition } from "../../../group/definition.ts";
 import { GroupError } from "../../../group/error.ts";
-import type { Followed } from "../../../group/guests/guest.ts";
+import type { Followed } from "../../../group/observers/observer.ts";
 import type { Arguments } from "../../../store/arguments.ts";
 import { CommandError, notAnInteger, syntaxError } from "../../../store/commands/command.ts";
 import { readInteger } from "../../../store/commands/parse.ts";
@@ -76,14 +76,14 @@ function follow({ host, session, args }: SessionCall, key: string): void {
   if (group !== undefined && !mayMake && host.groups.definitionOf(group.name) === undefined) {
     throw new GroupError("GROUP_OFFLINE", "nobody who may write has opened the group yet");
   }
-  const guests = host.groups.guestsOf(group);
+  const observers = host.groups.observersOf(group);
   session.followed ??= new FollowedMachines(client);
-  session.followed.follow(key, number, (sink) => guests.join({ wanted, mayMake, from, sink }));
+  session.followed.follow(key, number, (sink) => observers.join({ wanted, mayMake, from, sink }));
 }
 
 function read({ session, args }: SessionCall, key: string): void {
   if (args.length !== 5) throw syntaxError();
-  followedBy(session).guestOf(key).read(countAt(args, 4));
+  followedBy(session).observerOf(key).read(countAt(args, 4));
 }
 
 function propose({ session, args }: SessionCall, key: string): void {
@@ -91,7 +91,7 @@ function propose({ session, args }: SessionCall, key: string): void {
   const [writes, since, first] = [readInteger(args, 4), countAt(args, 5), countAt(args, 6)];
   if (writes < 0n || first === 0 || first > MAX_FIRST) throw notAnInteger();
   const commands = Array.from({ length: args.length - 7 }, (_, at) => args.bytes(7 + at));
-  followedBy(session).guestOf(key).propose(writes, since, first, commands);
+  followedBy(session).observerOf(key).propose(writes, since, first, commands);
 }
 
 function leave({ session, args }: SessionCall, key: string): void {

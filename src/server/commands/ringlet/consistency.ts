@@ -2,8 +2,8 @@
 
 import { type ConsistencyLevel, LEVELS, parseLevel } from "../../../ring/quorum/levels.ts";
 import { CommandError, syntaxError } from "../../../store/commands/command.ts";
+import type { ReadsFrom, SessionLevels } from "../../client-state.ts";
 import { defaultLevels } from "../../default-levels.ts";
-import type { ReadsFrom, SessionLevels } from "../../session.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
 import { RINGLET } from "./family.ts";
 

@@ -1,6 +1,6 @@
 // What the subcommands of RINGLET share.
 
-import { type LaterReply, laterBytes } from "../../../engine/feeder.ts";
+import { type LaterReply, laterBytes } from "../../../engine/kernel-driver.ts";
 import { CommandError } from "../../../store/commands/command.ts";
 import type { RingClients } from "../../ring-clients.ts";
 import type { SessionCall } from "../../session-command.ts";

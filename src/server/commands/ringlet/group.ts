@@ -1,7 +1,7 @@
 // RINGLET GROUP STATUS|ADD|REMOVE|LEAD|RECOVER: who decides in a group, and what an operator changes about it.
 
 import { RingletError } from "../../../base/errors.ts";
-import type { LaterReply } from "../../../engine/feeder.ts";
+import type { LaterReply } from "../../../engine/kernel-driver.ts";
 import { DEFAULT_GROUP, STRICT_GROUP } from "../../../group/default-group.ts";
 import type { Management } from "../../../group/operator.ts";
 import type { GroupMember, GroupRole, Votes } from "../../../group/status.ts";
@@ -10,7 +10,7 @@ import { type CommandHost, type SessionCommand, subcommand } from "../../session
 import type { StrictGroup } from "../../strict-group.ts";
 import { RINGLET, whenGroupsCome } from "./family.ts";
 
-type Agreeing = Pick<StrictGroup, "status" | "hindrance" | "manage" | "recover">;
+type Agreeing = Pick<StrictGroup, "status" | "unavailableReason" | "manage" | "recover">;
 
 const ACTIONS: readonly string[] = ["add", "remove", "lead"] satisfies readonly Management[];
 
@@ -75,12 +75,12 @@ function logLines(host: CommandHost): readonly string[] {
   ];
 }
 
-function linesOf({ status, hindrance }: Agreeing): readonly string[] {
-  if (status === undefined) return [hindrance ?? "the group has not started"];
+function linesOf({ status, unavailableReason }: Agreeing): readonly string[] {
+  if (status === undefined) return [unavailableReason ?? "the group has not started"];
   const { leader, term, committed, applied, members, votes, knowsVoters } = status;
   return [
     `leader: ${leader ?? "none"}`,
-    ...(hindrance === undefined ? [] : [`waits: ${hindrance}`]),
+    ...(unavailableReason === undefined ? [] : [`waits: ${unavailableReason}`]),
     `term: ${term}`,
     `committed: ${committed}`,
     `applied: ${applied}`,

@@ -2,13 +2,13 @@
 
 import { RingletError } from "../../../base/errors.ts";
 import type { CatalogueRow } from "../../../engine/catalogue.ts";
-import { laterBytes } from "../../../engine/feeder.ts";
+import { laterBytes } from "../../../engine/kernel-driver.ts";
 import { errorReply } from "../../../ring/commands/reply-parts.ts";
 import { errorText } from "../../../ring/commands/ring-error.ts";
 import { UNKNOWN } from "../../../ring/quorum/error-texts.ts";
 import { CommandError } from "../../../store/commands/command.ts";
 import { readInteger } from "../../../store/commands/parse.ts";
-import type { NumberedWrite, Session } from "../../session.ts";
+import type { ClientState, NumberedWrite } from "../../client-state.ts";
 import { type CommandHost, type SessionCommand, subcommand } from "../../session-command.ts";
 import { RINGLET } from "./family.ts";
 
@@ -57,7 +57,7 @@ export const once: SessionCommand = subcommand(
 /** In strict databases, the log has the number of a write, so every member knows it. */
 async function runOnce(
   host: CommandHost,
-  session: Session,
+  session: ClientState,
   write: NumberedWrite,
   command: readonly Uint8Array[],
   row: CatalogueRow | undefined,

@@ -1,7 +1,7 @@
 // RINGLET REPAIR: makes this node and the other replicas of its ranges equal, now.
 
 import { formatHostPort } from "../../../base/host-port.ts";
-import type { LaterReply } from "../../../engine/feeder.ts";
+import type { LaterReply } from "../../../engine/kernel-driver.ts";
 import type { AntiEntropy } from "../../../ring/anti-entropy/anti-entropy.ts";
 import { CommandError } from "../../../store/commands/command.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";

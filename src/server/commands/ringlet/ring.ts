@@ -35,7 +35,7 @@ function lineOf(driver: RingPort, member: Member): string {
 /** How a member is, as this node sees it. */
 export function stateOf(driver: RingPort, member: Member): string {
   const self = member === driver.topology.self ? "this node, " : "";
-  if (driver.version1(member) === "up") return "up, a Dynomite node: catch-up: off";
+  if (driver.dnode(member) === "up") return "up, a Dynomite node: catch-up: off";
   if (!driver.isUp(member)) return "down";
   const says = driver.troubleOf?.(member);
   if (says !== undefined) return `${self}up, its server refuses commands: ${says}`;

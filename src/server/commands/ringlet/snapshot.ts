@@ -2,7 +2,7 @@
 
 import { RingletError } from "../../../base/errors.ts";
 import { type HostPort, parseHostPort } from "../../../base/host-port.ts";
-import type { LaterReply } from "../../../engine/feeder.ts";
+import type { LaterReply } from "../../../engine/kernel-driver.ts";
 import type { EntropyChannel } from "../../../entropy/channel.ts";
 import { CommandError, syntaxError } from "../../../store/commands/command.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";

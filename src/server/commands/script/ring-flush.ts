@@ -41,7 +41,7 @@ async function flushRing({ ring: clients, scripts, settings }: CommandHost): Pro
   const { ring } = clients;
   const { self, members } = ring.topology;
   const others = members.filter(
-    (member) => member !== self && ring.isUp(member) && ring.version1(member) === undefined,
+    (member) => member !== self && ring.isUp(member) && ring.dnode(member) === undefined,
   );
   const timeoutMs = settings.get("requestTimeoutMs");
   await Promise.allSettled(

@@ -5,8 +5,8 @@ import type { Database, Key } from "../../database.ts";
 import { Elements } from "../../elements.ts";
 import type { EmbeddedStore } from "../../embedded-store.ts";
 import { KIND } from "../../kernel/kernel-types.ts";
-import { placeBoth } from "../../slices/aside.ts";
 import { HeldElements } from "../../slices/held-elements.ts";
+import { placeBoth } from "../../slices/staging-key.ts";
 import type { LongReply, LongWork, Steps } from "../../slices/steps.ts";
 import { type CopyCall, copyValue } from "./copy-value.ts";
 

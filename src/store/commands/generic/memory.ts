@@ -56,16 +56,16 @@ const stats: Subcommand = {
   summary: "Shows how many bytes the data takes.",
   help: ["Shows how many bytes the data takes."],
   run({ reply, store }) {
-    const used = store.figure("usedBytes");
-    const index = store.figure("indexBytes");
-    const records = store.kernel.heldBytes() - store.figure("tablePages") * PAGE_BYTES;
+    const used = store.counter("usedBytes");
+    const index = store.counter("indexBytes");
+    const records = store.kernel.heldBytes() - store.counter("tablePages") * PAGE_BYTES;
     const keys = store.databases.reduce((sum, database) => sum + database.size, 0);
     const facts: readonly (readonly [string, number])[] = [
       ["dataset.bytes", used - index],
       ["overhead.hashtable.main", index],
       ["keys.count", keys],
       ["keys.bytes-per-key", keys === 0 ? 0 : Math.floor(used / keys)],
-      ["fragmentation.bytes", records - store.figure("liveBytes")],
+      ["fragmentation.bytes", records - store.counter("liveBytes")],
     ];
     reply.map(facts.length);
     for (const [name, value] of facts) {
@@ -107,7 +107,7 @@ const doctor: Subcommand = {
   summary: "Says whether the memory for the data is nearly full.",
   help: ["Says whether the memory for the data is nearly full."],
   run({ reply, store }) {
-    const used = store.figure("usedBytes");
+    const used = store.counter("usedBytes");
     const limit = store.maxMemoryBytes;
     const share = limit === 0 ? 0 : used / limit;
     reply.verbatim(
@@ -128,7 +128,7 @@ const mallocStats: Subcommand = {
   help: ["Shows what the memory for the data consists of."],
   run({ reply, store }) {
     const lines = (["usedBytes", "liveBytes", "indexBytes", "segments", "tablePages"] as const).map(
-      (name) => `${name}: ${store.figure(name)}`,
+      (name) => `${name}: ${store.counter(name)}`,
     );
     reply.verbatim("txt", `${lines.join("\n")}\nheldBytes: ${store.kernel.heldBytes()}\n`);
   },

@@ -3,7 +3,7 @@
 import { latin1 } from "../../../base/latin1.ts";
 import type { Database, Entry } from "../../database.ts";
 import type { EmbeddedStore } from "../../embedded-store.ts";
-import { KeptReplies } from "../../slices/kept-replies.ts";
+import { BufferedReplies } from "../../slices/buffered-replies.ts";
 import type { LongReply, LongWork, Steps } from "../../slices/steps.ts";
 import { type Command, NO_KEYS } from "../command.ts";
 import { isMeant, readCursor, readScanOptions, type ScanOptions } from "../scan-options.ts";
@@ -54,7 +54,7 @@ class LongScan implements LongWork {
   readonly #database: Database;
   readonly #start: number;
   readonly #options: ScanOptions;
-  readonly #found = new KeptReplies();
+  readonly #found = new BufferedReplies();
 
   constructor(store: EmbeddedStore, database: Database, start: number, options: ScanOptions) {
     this.#store = store;

@@ -1,7 +1,7 @@
 // SORT_RO key [BY pattern] [LIMIT offset count] [GET pattern …] [ASC | DESC] [ALPHA]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { patternsOf } from "./sort-patterns.ts";
 import { sortElements } from "./sorting.ts";
 
@@ -19,5 +19,5 @@ export const sortRo: Command = {
   dangerous: true,
   ring: { lacks: true },
   patterns: patternsOf,
-  run: onlyAlone("lists, sets and sorted sets", (call) => sortElements(call, false)),
+  run: standaloneOnly("lists, sets and sorted sets", (call) => sortElements(call, false)),
 };

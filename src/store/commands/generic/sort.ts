@@ -1,8 +1,8 @@
 // SORT key [BY pattern] [LIMIT offset count] [GET pattern …] [ASC | DESC] [ALPHA] [STORE destination]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
 import { withTarget } from "../server-only/find-keys.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { patternsOf } from "./sort-patterns.ts";
 import { sortElements } from "./sorting.ts";
 
@@ -27,5 +27,5 @@ export const sort: Command = {
   dangerous: true,
   ring: { lacks: true },
   patterns: patternsOf,
-  run: onlyAlone("lists, sets and sorted sets", (call) => sortElements(call, true)),
+  run: standaloneOnly("lists, sets and sorted sets", (call) => sortElements(call, true)),
 };

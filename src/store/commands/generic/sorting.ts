@@ -1,13 +1,13 @@
 // How SORT orders elements, and what it finds by patterns. Texts have one character per byte.
 
 import { KIND } from "../../kernel/kernel-types.ts";
+import { limitOf } from "../../slices/buffered-replies.ts";
 import { type Computation, inParts, mapped, sortedPlaces } from "../../slices/computation.ts";
-import { limitOf } from "../../slices/kept-replies.ts";
 import type { LongReply, Steps } from "../../slices/steps.ts";
 import { type Call, CommandError, syntaxError } from "../command.ts";
-import { type ElementParts, type Made, make, writing } from "../made-anew.ts";
 import { readInteger } from "../parse.ts";
 import { combine, type Source } from "../sources.ts";
+import { type ElementParts, type Made, make, writing } from "../store-result.ts";
 import { readDouble } from "../strtod.ts";
 import { valueByPattern } from "./sort-patterns.ts";
 

@@ -1,8 +1,8 @@
 // GEOADD key [NX | XX] [CH] longitude latitude member …
 
-import { onlyAlone } from "../alone.ts";
 import { type Call, type Command, ONE_KEY, syntaxError } from "../command.ts";
 import { numberWord, runWords } from "../kernel-words.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { readPlace } from "./coordinates.ts";
 import { scoreOf } from "./grid.ts";
 
@@ -19,7 +19,7 @@ export const geoadd: Command = {
   summary:
     "Adds members with places to a geo index, which is a sorted set, or changes their places.",
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", addPlaces),
+  run: standaloneOnly("sorted sets", addPlaces),
 };
 
 /** Has ZADD add them, with the scores that their places have. */

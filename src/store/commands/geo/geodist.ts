@@ -1,7 +1,7 @@
 // GEODIST key member1 member2 [M | KM | FT | MI]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY, syntaxError } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { readUnit, replyLength } from "./coordinates.ts";
 import { distance } from "./distance.ts";
 import { placeOf } from "./grid.ts";
@@ -19,7 +19,7 @@ export const geodist: Command = {
   complexity: "O(log(N)), N being the number of members",
   summary: "Returns the distance between two members of a geo index.",
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", (call) => {
+  run: standaloneOnly("sorted sets", (call) => {
     const { args, reply } = call;
     const unit = args.length === 5 ? readUnit(call, 4) : 1;
     if (args.length > 5) throw syntaxError();

@@ -1,7 +1,7 @@
 // GEOHASH key [member …]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { geohashOf, placeOf } from "./grid.ts";
 import { scoresOfArguments } from "./member-places.ts";
 
@@ -17,7 +17,7 @@ export const geohash: Command = {
   complexity: "O(log(N)) for each member, N being the number of members",
   summary: "Returns the places of members of a geo index as geohashes.",
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", (call) => {
+  run: standaloneOnly("sorted sets", (call) => {
     const { reply } = call;
     const scores = scoresOfArguments(call, 2);
     reply.array(scores.length);

@@ -1,7 +1,7 @@
 // GEOPOS key [member …]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { replyPlace } from "./coordinates.ts";
 import { placeOf } from "./grid.ts";
 import { scoresOfArguments } from "./member-places.ts";
@@ -18,7 +18,7 @@ export const geopos: Command = {
   complexity: "O(N), N being the number of members asked for",
   summary: "Returns longitude and latitude of members of a geo index.",
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", (call) => {
+  run: standaloneOnly("sorted sets", (call) => {
     const { reply } = call;
     const scores = scoresOfArguments(call, 2);
     reply.array(scores.length);

@@ -1,8 +1,8 @@
 // GEORADIUS key longitude latitude radius unit [options]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
 import { withTarget } from "../server-only/find-keys.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { searchPlaces } from "./search.ts";
 
 export const georadius: Command = {
@@ -29,7 +29,7 @@ export const georadius: Command = {
     "O(N+log(M)), N being the members in the cells of the grid around the area and M those of the sorted set",
   summary: "Returns or stores the members of a geo index within a distance of a place.",
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", (call) =>
+  run: standaloneOnly("sorted sets", (call) =>
     searchPlaces(call, { source: 1, begins: "place", stores: "option" }),
   ),
 };

@@ -1,7 +1,7 @@
 // GEORADIUSBYMEMBER_RO key member radius unit [options]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { searchPlaces } from "./search.ts";
 
 export const georadiusbymemberRo: Command = {
@@ -17,5 +17,5 @@ export const georadiusbymemberRo: Command = {
     "O(N+log(M)), N being the members in the cells of the grid around the area and M those of the sorted set",
   summary: "Returns the members of a geo index within a distance of a member.",
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", (call) => searchPlaces(call, { source: 1, begins: "member" })),
+  run: standaloneOnly("sorted sets", (call) => searchPlaces(call, { source: 1, begins: "member" })),
 };

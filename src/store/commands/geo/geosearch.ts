@@ -1,7 +1,7 @@
 // GEOSEARCH key FROMMEMBER … | FROMLONLAT … BYRADIUS … | BYBOX … [options]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { searchPlaces } from "./search.ts";
 
 export const geosearch: Command = {
@@ -17,5 +17,7 @@ export const geosearch: Command = {
     "O(N+log(M)), N being the members in the cells of the grid around the area and M those of the sorted set",
   summary: "Returns the members of a geo index in a circle or a box.",
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", (call) => searchPlaces(call, { source: 1, begins: "options" })),
+  run: standaloneOnly("sorted sets", (call) =>
+    searchPlaces(call, { source: 1, begins: "options" }),
+  ),
 };

@@ -1,7 +1,7 @@
 // GEOSEARCHSTORE destination source FROMMEMBER … | FROMLONLAT … BYRADIUS … | BYBOX … [options]
 
-import { onlyAlone } from "../alone.ts";
 import type { Command } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { searchPlaces } from "./search.ts";
 
 export const geosearchstore: Command = {
@@ -21,7 +21,7 @@ export const geosearchstore: Command = {
     "O(N+log(M)), N being the members in the cells of the grid around the area and M those of the sorted set",
   summary: "Stores the members of a geo index in a circle or a box, and returns how many they are.",
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", (call) =>
+  run: standaloneOnly("sorted sets", (call) =>
     searchPlaces(call, { source: 2, begins: "options", stores: "always" }),
   ),
 };

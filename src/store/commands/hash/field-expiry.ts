@@ -1,16 +1,16 @@
 // Fields of hashes that expire: what the commands about them share. Texts, and what is looked at first, are those of Valkey.
 
 import { KIND } from "../../kernel/kernel-types.ts";
-import { onlyAlone } from "../alone.ts";
 import { type Call, type Command, CommandError, notAnInteger, syntaxError } from "../command.ts";
 import { isAllowed, readExpiryOptions } from "../generic/expiry.ts";
 import { openElements } from "../hash-value.ts";
 import { runWords } from "../kernel-words.ts";
 import { type ExpiryForm, invalidExpiry, MAX_EXPIRY_MS, readInteger } from "../parse.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 /** A command on such fields: a ring refuses it. */
 export const onlyWithFields = (run: Command["run"]): Command["run"] =>
-  onlyAlone("hash fields that expire", run);
+  standaloneOnly("hash fields that expire", run);
 
 /** The argument FIELDS from `from` on; undefined: there is none. */
 export function findFields({ args }: Pick<Call, "args">, from: number): number | undefined {

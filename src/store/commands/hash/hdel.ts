@@ -1,8 +1,8 @@
 // HDEL key field [field …]
 
-import { kernelOr } from "../alone.ts";
 import { ALL_FIELDS, type Command, ONE_KEY } from "../command.ts";
 import { findHash } from "../hash-value.ts";
+import { kernelOr } from "../standalone-only.ts";
 
 export const hdel: Command = {
   name: "hdel",

@@ -1,8 +1,8 @@
 // HGET key field
 
-import { kernelOr } from "../alone.ts";
 import { type Command, ONE_FIELD, ONE_KEY } from "../command.ts";
 import { findHash, replyValue } from "../hash-value.ts";
+import { kernelOr } from "../standalone-only.ts";
 
 export const hget: Command = {
   name: "hget",

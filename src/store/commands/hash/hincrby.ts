@@ -1,9 +1,9 @@
 // HINCRBY key field increment
 
-import { kernelOr } from "../alone.ts";
 import { type Command, CommandError, ONE_FIELD, ONE_KEY } from "../command.ts";
 import { changeHash, textOf } from "../hash-value.ts";
 import { MAX_INTEGER_CHARACTERS, parseInteger, readInteger } from "../parse.ts";
+import { kernelOr } from "../standalone-only.ts";
 
 export const hincrby: Command = {
   name: "hincrby",

@@ -1,8 +1,8 @@
 // HLEN key
 
-import { kernelOr } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
 import { findHash } from "../hash-value.ts";
+import { kernelOr } from "../standalone-only.ts";
 
 export const hlen: Command = {
   name: "hlen",

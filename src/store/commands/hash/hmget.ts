@@ -1,9 +1,9 @@
 // HMGET key field [field …]
 
 import { Elements } from "../../elements.ts";
-import { runInKernel } from "../alone.ts";
 import { ALL_FIELDS, type Command, ONE_KEY } from "../command.ts";
 import { findHash, replyValue } from "../hash-value.ts";
+import { runInKernel } from "../standalone-only.ts";
 
 export const hmget: Command = {
   name: "hmget",

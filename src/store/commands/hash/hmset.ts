@@ -1,7 +1,7 @@
 // HMSET key field value [field value …]
 
-import { kernelOr } from "../alone.ts";
 import { type Command, FIELDS_WITH_VALUES, ONE_KEY } from "../command.ts";
+import { kernelOr } from "../standalone-only.ts";
 import { setFields } from "./hset.ts";
 
 export const hmset: Command = {

@@ -2,7 +2,7 @@
 
 import { KIND } from "../../kernel/kernel-types.ts";
 import type { HashObject } from "../../objects/hash.ts";
-import { KeptReplies } from "../../slices/kept-replies.ts";
+import { BufferedReplies } from "../../slices/buffered-replies.ts";
 import type { LongReply, Steps } from "../../slices/steps.ts";
 import { type Call, type Command, ONE_KEY } from "../command.ts";
 import { draw, drawnOf } from "../draw.ts";
@@ -59,7 +59,7 @@ class RandomFields extends CapturedHash {
   readonly #places: Iterable<number>;
   readonly #length: number;
   readonly #withValues: boolean;
-  readonly #found = new KeptReplies();
+  readonly #found = new BufferedReplies();
 
   constructor(hash: HashObject, places: Iterable<number>, length: number, withValues: boolean) {
     super(hash);

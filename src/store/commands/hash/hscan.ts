@@ -3,7 +3,7 @@
 import { fromLatin1 } from "../../../base/latin1.ts";
 import { KIND } from "../../kernel/kernel-types.ts";
 import type { HashObject } from "../../objects/hash.ts";
-import { KeptReplies } from "../../slices/kept-replies.ts";
+import { BufferedReplies } from "../../slices/buffered-replies.ts";
 import type { LongReply, Steps } from "../../slices/steps.ts";
 import { type Command, ONE_KEY } from "../command.ts";
 import { scanElements } from "../element-scan.ts";
@@ -63,7 +63,7 @@ class LongScan extends CapturedHash {
   readonly #places: { readonly first: number; readonly last: number };
   readonly #options: ToldFields;
   readonly #cursor: number;
-  readonly #found = new KeptReplies();
+  readonly #found = new BufferedReplies();
 
   constructor(
     hash: HashObject,

@@ -1,8 +1,8 @@
 // HSET key field value [field value …]
 
-import { kernelOr } from "../alone.ts";
 import { type Call, type Command, FIELDS_WITH_VALUES, ONE_KEY, wrongArity } from "../command.ts";
 import { changeHash, fieldValue } from "../hash-value.ts";
+import { kernelOr } from "../standalone-only.ts";
 
 export const hset: Command = {
   name: "hset",

@@ -1,8 +1,8 @@
 // HSETNX key field value
 
-import { kernelOr } from "../alone.ts";
 import { type Command, ONE_FIELD, ONE_KEY } from "../command.ts";
 import { changeHash, fieldValue, findHash } from "../hash-value.ts";
+import { kernelOr } from "../standalone-only.ts";
 
 export const hsetnx: Command = {
   name: "hsetnx",

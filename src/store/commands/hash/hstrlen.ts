@@ -1,8 +1,8 @@
 // HSTRLEN key field
 
-import { kernelOr } from "../alone.ts";
 import { type Command, ONE_FIELD, ONE_KEY } from "../command.ts";
 import { findHash } from "../hash-value.ts";
+import { kernelOr } from "../standalone-only.ts";
 
 export const hstrlen: Command = {
   name: "hstrlen",

@@ -1,7 +1,7 @@
 // BLMOVE source destination LEFT | RIGHT LEFT | RIGHT timeout
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, syntaxError } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { readSeconds, runOrWait } from "../waiting.ts";
 import { lmove } from "./lmove.ts";
 
@@ -22,12 +22,12 @@ export const blmove: Command = {
   summary:
     "Moves the first or last element of a list to an end of another one, or waits until there is one.",
   ring: { lacks: true },
-  run: onlyAlone("lists", (call) => {
+  run: standaloneOnly("lists", (call) => {
     if (![3, 4].every((index) => /^(?:left|right)$/.test(call.args.word(index)))) {
       throw syntaxError();
     }
     const timeoutMs = readSeconds(call, 5);
-    const wish = { type: "list", keys: [1], timeoutMs, isOfOne: true } as const;
-    runOrWait(call, lmove, ["lmove", 1, 2, 3, 4], wish);
+    const waitRequest = { type: "list", keys: [1], timeoutMs, isOfOne: true } as const;
+    runOrWait(call, lmove, ["lmove", 1, 2, 3, 4], waitRequest);
   }),
 };

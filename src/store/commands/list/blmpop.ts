@@ -1,8 +1,8 @@
 // BLMPOP timeout numkeys key [key …] LEFT | RIGHT [COUNT count]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, NO_KEYS } from "../command.ts";
 import { counted } from "../server-only/find-keys.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { popSeveralOrWait } from "../waiting.ts";
 import { lmpop } from "./lmpop.ts";
 
@@ -20,5 +20,5 @@ export const blmpop: Command = {
   complexity: "O(N+M), N being the number of keys and M the number of elements that are returned",
   summary: "Removes elements from an end of the first list that has some, or waits for one.",
   ring: { lacks: true },
-  run: onlyAlone("lists", popSeveralOrWait("list", lmpop)),
+  run: standaloneOnly("lists", popSeveralOrWait("list", lmpop)),
 };

@@ -1,7 +1,7 @@
 // BLPOP key [key …] timeout
 
-import { onlyAlone } from "../alone.ts";
 import { ALL_BUT_LAST, type Command } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { popFirst } from "../waiting.ts";
 import { lpop } from "./lpop.ts";
 
@@ -18,5 +18,5 @@ export const blpop: Command = {
   complexity: "O(N), N being the number of keys",
   summary: "Removes the first element of the first list that has any, or waits for one.",
   ring: { lacks: true },
-  run: onlyAlone("lists", popFirst("list", lpop, 1)),
+  run: standaloneOnly("lists", popFirst("list", lpop, 1)),
 };

@@ -1,7 +1,7 @@
 // BRPOP key [key …] timeout
 
-import { onlyAlone } from "../alone.ts";
 import { ALL_BUT_LAST, type Command } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { popFirst } from "../waiting.ts";
 import { rpop } from "./rpop.ts";
 
@@ -18,5 +18,5 @@ export const brpop: Command = {
   complexity: "O(N), N being the number of keys",
   summary: "Removes the last element of the first list that has any, or waits for one.",
   ring: { lacks: true },
-  run: onlyAlone("lists", popFirst("list", rpop, 1)),
+  run: standaloneOnly("lists", popFirst("list", rpop, 1)),
 };

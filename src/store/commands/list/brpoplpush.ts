@@ -1,7 +1,7 @@
 // BRPOPLPUSH source destination timeout
 
-import { onlyAlone } from "../alone.ts";
 import type { Command } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { readSeconds, runOrWait } from "../waiting.ts";
 import { rpoplpush } from "./rpoplpush.ts";
 
@@ -22,9 +22,9 @@ export const brpoplpush: Command = {
   summary:
     "Moves the last element of a list to the front of another one, or waits until there is one.",
   ring: { lacks: true },
-  run: onlyAlone("lists", (call) => {
+  run: standaloneOnly("lists", (call) => {
     const timeoutMs = readSeconds(call, 3);
-    const wish = { type: "list", keys: [1], timeoutMs, isOfOne: true } as const;
-    runOrWait(call, rpoplpush, ["rpoplpush", 1, 2], wish);
+    const waitRequest = { type: "list", keys: [1], timeoutMs, isOfOne: true } as const;
+    runOrWait(call, rpoplpush, ["rpoplpush", 1, 2], waitRequest);
   }),
 };

@@ -1,7 +1,7 @@
 // LINDEX key index
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const lindex: Command = {
   name: "lindex",
@@ -16,5 +16,5 @@ export const lindex: Command = {
   summary: "Returns the element of a list at an index; negative ones count from its end.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("lists"),
+  run: standaloneOnly("lists"),
 };

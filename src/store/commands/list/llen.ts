@@ -1,7 +1,7 @@
 // LLEN key
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const llen: Command = {
   name: "llen",
@@ -17,5 +17,5 @@ export const llen: Command = {
   summary: "Returns how many elements a list has.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("lists"),
+  run: standaloneOnly("lists"),
 };

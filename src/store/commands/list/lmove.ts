@@ -1,7 +1,7 @@
 // LMOVE source destination LEFT | RIGHT LEFT | RIGHT
 
-import { onlyAlone } from "../alone.ts";
 import type { Command } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const lmove: Command = {
   name: "lmove",
@@ -19,5 +19,5 @@ export const lmove: Command = {
   summary: "Moves the first or last element of a list to an end of another one, and returns it.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("lists"),
+  run: standaloneOnly("lists"),
 };

@@ -2,10 +2,10 @@
 
 import { KIND } from "../../kernel/kernel-types.ts";
 import { TELL } from "../../slices/held-elements.ts";
-import { onlyAlone } from "../alone.ts";
 import type { Command } from "../command.ts";
 import { NUMBERED_KEYS } from "../numbered-keys.ts";
 import { type Popping, popSeveral } from "../pop-several.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const lmpop: Command = {
   name: "lmpop",
@@ -19,7 +19,7 @@ export const lmpop: Command = {
   complexity: "O(N+M), N being the number of keys and M the number of elements that are returned",
   summary: "Removes elements from an end of the first list that has some, and returns them.",
   ring: { lacks: true },
-  run: onlyAlone("lists", (call) => popSeveral(call, LISTS)),
+  run: standaloneOnly("lists", (call) => popSeveral(call, LISTS)),
 };
 
 const LISTS: Popping = {

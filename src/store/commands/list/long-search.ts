@@ -2,13 +2,13 @@
 
 import { Elements } from "../../elements.ts";
 import { KIND, type TypesKernelExports } from "../../kernel/kernel-types.ts";
-import { Aside } from "../../slices/aside.ts";
 import type { Computation } from "../../slices/computation.ts";
-import { onlyAlone, runInKernel } from "../alone.ts";
+import { StagingKey } from "../../slices/staging-key.ts";
 import type { Call, Command } from "../command.ts";
 import { runWords } from "../kernel-words.ts";
 import { type CommandKeys, type Look, lookThrough } from "../long-look.ts";
-import { type ElementParts, type Made, make } from "../made-anew.ts";
+import { runInKernel, standaloneOnly } from "../standalone-only.ts";
+import { type ElementParts, type Made, make } from "../store-result.ts";
 
 /** The kernel searches shorter lists (assembly/kernel/commands/list-search.ts). */
 const MOST_SEARCHED = 100_000;
@@ -18,7 +18,7 @@ const STEP_FOUND = 1000;
 
 /** Has the kernel run a command on a list that is short enough, and `search` do it for a longer one, when its arguments are known to be right. */
 export const searching = <Result>(search: (call: Call) => Look<Result>): Command["run"] =>
-  onlyAlone("lists", (call) => {
+  standaloneOnly("lists", (call) => {
     const { args, database, store } = call;
     const { kind, size } = list(call);
     if (kind !== KIND.list || size <= MOST_SEARCHED) {
@@ -27,8 +27,8 @@ export const searching = <Result>(search: (call: Call) => Look<Result>): Command
     }
     // Where there is no list, the kernel says what is wrong with the arguments.
     const words = Array.from({ length: args.length }, (_, index) => args.bytes(index));
-    words[1] = new Aside(store).name;
-    runWords({ store, database: store.aside }, words);
+    words[1] = new StagingKey(store).name;
+    runWords({ store, database: store.staging }, words);
     // It counts as an access.
     database.find(call.key(1));
     lookThrough(call, [1], true, search(call));

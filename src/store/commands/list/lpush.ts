@@ -1,7 +1,7 @@
 // LPUSH key element [element …]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const lpush: Command = {
   name: "lpush",
@@ -18,5 +18,5 @@ export const lpush: Command = {
     "Puts elements in front of a list, one after the other, and returns how many it has then.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("lists"),
+  run: standaloneOnly("lists"),
 };

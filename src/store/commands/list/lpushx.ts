@@ -1,7 +1,7 @@
 // LPUSHX key element [element …]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const lpushx: Command = {
   name: "lpushx",
@@ -17,5 +17,5 @@ export const lpushx: Command = {
   summary: "Puts elements in front of a list that exists.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("lists"),
+  run: standaloneOnly("lists"),
 };

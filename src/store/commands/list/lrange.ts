@@ -1,7 +1,7 @@
 // LRANGE key start stop
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const lrange: Command = {
@@ -18,5 +18,5 @@ export const lrange: Command = {
   summary: "Returns a part of a list, both ends included; negative indexes count from its end.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("lists", tellElements),
+  run: standaloneOnly("lists", tellElements),
 };

@@ -3,7 +3,7 @@
 import type { Computation } from "../../slices/computation.ts";
 import { type Command, ONE_KEY } from "../command.ts";
 import type { CommandKeys } from "../long-look.ts";
-import type { Made } from "../made-anew.ts";
+import type { Made } from "../store-result.ts";
 import { list, ranksOf, type Search, searching, without } from "./long-search.ts";
 
 export const lrem: Command = {

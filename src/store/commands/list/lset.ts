@@ -1,7 +1,7 @@
 // LSET key index element
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const lset: Command = {
   name: "lset",
@@ -16,5 +16,5 @@ export const lset: Command = {
   summary: "Sets the element of a list at an index.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("lists"),
+  run: standaloneOnly("lists"),
 };

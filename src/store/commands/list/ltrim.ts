@@ -1,7 +1,7 @@
 // LTRIM key start stop
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const ltrim: Command = {
   name: "ltrim",
@@ -17,5 +17,5 @@ export const ltrim: Command = {
   summary: "Removes all elements of a list outside of a part of it.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("lists"),
+  run: standaloneOnly("lists"),
 };

@@ -1,7 +1,7 @@
 // RPOPLPUSH source destination
 
-import { onlyAlone } from "../alone.ts";
 import type { Command } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const rpoplpush: Command = {
   name: "rpoplpush",
@@ -20,5 +20,5 @@ export const rpoplpush: Command = {
   summary: "Moves the last element of a list to the front of another one, and returns it.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("lists"),
+  run: standaloneOnly("lists"),
 };

@@ -1,7 +1,7 @@
 // RPUSH key element [element …]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const rpush: Command = {
   name: "rpush",
@@ -17,5 +17,5 @@ export const rpush: Command = {
   summary: "Puts elements behind a list, and returns how many it has then.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("lists"),
+  run: standaloneOnly("lists"),
 };

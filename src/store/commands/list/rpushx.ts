@@ -1,7 +1,7 @@
 // RPUSHX key element [element …]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const rpushx: Command = {
   name: "rpushx",
@@ -17,5 +17,5 @@ export const rpushx: Command = {
   summary: "Puts elements behind a list that exists.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("lists"),
+  run: standaloneOnly("lists"),
 };

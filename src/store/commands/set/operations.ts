@@ -3,13 +3,13 @@
 import { LOG_VERSION } from "../../../base/log-version.ts";
 import type { EmbeddedStore } from "../../embedded-store.ts";
 import { KIND } from "../../kernel/kernel-types.ts";
+import { BufferedReplies, limitOf } from "../../slices/buffered-replies.ts";
 import type { Computation } from "../../slices/computation.ts";
-import { KeptReplies, limitOf } from "../../slices/kept-replies.ts";
 import { NameMap } from "../../slices/name-map.ts";
-import { onlyAlone } from "../alone.ts";
 import type { Call, Command } from "../command.ts";
-import { type ElementParts, make, writing } from "../made-anew.ts";
 import { combine, type Source } from "../sources.ts";
+import { standaloneOnly } from "../standalone-only.ts";
+import { type ElementParts, make, writing } from "../store-result.ts";
 
 /** Members that one step looks at. */
 const STEP_MEMBERS = 500;
@@ -20,11 +20,11 @@ export type SetOperation = (sources: readonly Source[], store: EmbeddedStore) =>
 
 /** Replies what an operation makes of the sets at all arguments; it must come to each member once. */
 export const replyingOf = (operation: SetOperation): Command["run"] =>
-  onlyAlone("sets", (call) => {
+  standaloneOnly("sets", (call) => {
     const limit = limitOf(call.reply);
     combine(call, argumentsFrom(call, 1), [KIND.set], () => ({
-      *compute(sources): Computation<KeptReplies> {
-        const found = new KeptReplies();
+      *compute(sources): Computation<BufferedReplies> {
+        const found = new BufferedReplies();
         for (const names of operation(sources, call.store)) {
           for (const name of names) found.latin1(name);
           limit.checkLimit(found.bytes);
@@ -38,7 +38,7 @@ export const replyingOf = (operation: SetOperation): Command["run"] =>
 
 /** Writes it to the first argument, from the sets at the others. */
 export const storingOf = (operation: SetOperation): Command["run"] =>
-  onlyAlone("sets", (call) => {
+  standaloneOnly("sets", (call) => {
     combine(call, argumentsFrom(call, 2), [KIND.set], () => ({
       compute: (sources) => make(call.store, "sadd", elementsOf(operation(sources, call.store))),
       ...writing(call, 1),

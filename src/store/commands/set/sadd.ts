@@ -1,7 +1,7 @@
 // SADD key member [member …]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const sadd: Command = {
   name: "sadd",
@@ -17,5 +17,5 @@ export const sadd: Command = {
   summary: "Adds members to a set, and returns how many are new.",
   kernel: { file: "sets", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sets"),
+  run: standaloneOnly("sets"),
 };

@@ -1,7 +1,7 @@
 // SCARD key
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const scard: Command = {
   name: "scard",
@@ -17,5 +17,5 @@ export const scard: Command = {
   summary: "Returns how many members a set has.",
   kernel: { file: "sets", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sets"),
+  run: standaloneOnly("sets"),
 };

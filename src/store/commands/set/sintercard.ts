@@ -2,10 +2,10 @@
 
 import { KIND } from "../../kernel/kernel-types.ts";
 import type { Computation } from "../../slices/computation.ts";
-import { onlyAlone } from "../alone.ts";
 import { type Call, type Command, CommandError, syntaxError } from "../command.ts";
 import { NUMBERED_KEYS, readCount, readKeys } from "../numbered-keys.ts";
 import { combine } from "../sources.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { intersection } from "./operations.ts";
 
 export const sintercard: Command = {
@@ -19,7 +19,7 @@ export const sintercard: Command = {
   complexity: "O(N*M), N being the members of the smallest set and M the number of sets",
   summary: "Counts the members that all of several sets have, up to a limit.",
   ring: { lacks: true },
-  run: onlyAlone("sets", (call) => {
+  run: standaloneOnly("sets", (call) => {
     const keys = readKeys(call, tooMany);
     const limit = readLimit(call, 2 + keys.length) || Number.POSITIVE_INFINITY;
     combine(call, keys, [KIND.set], () => ({

@@ -1,7 +1,7 @@
 // SISMEMBER key member
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const sismember: Command = {
   name: "sismember",
@@ -17,5 +17,5 @@ export const sismember: Command = {
   summary: "Returns whether a set has a member.",
   kernel: { file: "sets", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sets"),
+  run: standaloneOnly("sets"),
 };

@@ -1,7 +1,7 @@
 // SMEMBERS key
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const smembers: Command = {
@@ -17,5 +17,5 @@ export const smembers: Command = {
   summary: "Returns all members of a set.",
   kernel: { file: "sets", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sets", tellElements),
+  run: standaloneOnly("sets", tellElements),
 };

@@ -1,7 +1,7 @@
 // SMISMEMBER key member [member …]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const smismember: Command = {
   name: "smismember",
@@ -15,5 +15,5 @@ export const smismember: Command = {
   summary: "Returns for each of several members whether a set has it.",
   kernel: { file: "sets", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sets"),
+  run: standaloneOnly("sets"),
 };

@@ -1,11 +1,11 @@
 // SMOVE source destination member
 
 import { KIND } from "../../kernel/kernel-types.ts";
-import { onlyAlone } from "../alone.ts";
 import { type Call, type Command, wrongType } from "../command.ts";
 import { isSameKey } from "../generic/rename.ts";
 import { openElements } from "../hash-value.ts";
 import { runWords } from "../kernel-words.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const smove: Command = {
   name: "smove",
@@ -23,7 +23,7 @@ export const smove: Command = {
   complexity: "O(1)",
   summary: "Moves a member from one set to another, and returns whether it was there.",
   ring: { lacks: true },
-  run: onlyAlone("sets", (call) => call.reply.integer(move(call) ? 1 : 0)),
+  run: standaloneOnly("sets", (call) => call.reply.integer(move(call) ? 1 : 0)),
 };
 
 function move(call: Call): boolean {

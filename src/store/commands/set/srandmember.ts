@@ -1,9 +1,9 @@
 // SRANDMEMBER key [count]
 
 import { KIND } from "../../kernel/kernel-types.ts";
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
 import { replyRandom } from "../random-elements.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const srandmember: Command = {
   name: "srandmember",
@@ -17,5 +17,5 @@ export const srandmember: Command = {
   complexity: "O(N), N being the number of members that are answered",
   summary: "Returns random members of a set.",
   ring: { lacks: true },
-  run: onlyAlone("sets", (call) => replyRandom(call, KIND.set)),
+  run: standaloneOnly("sets", (call) => replyRandom(call, KIND.set)),
 };

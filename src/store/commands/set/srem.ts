@@ -1,7 +1,7 @@
 // SREM key member [member …]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const srem: Command = {
   name: "srem",
@@ -17,5 +17,5 @@ export const srem: Command = {
   summary: "Removes members of a set, and returns how many were there.",
   kernel: { file: "sets", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sets"),
+  run: standaloneOnly("sets"),
 };

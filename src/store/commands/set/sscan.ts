@@ -1,9 +1,9 @@
 // SSCAN key cursor [MATCH pattern] [COUNT count]
 
 import { KIND } from "../../kernel/kernel-types.ts";
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
 import { scanElements } from "../element-scan.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const sscan: Command = {
   name: "sscan",
@@ -18,5 +18,5 @@ export const sscan: Command = {
   complexity: "O(1) for each call, O(N) for all calls of a walk through N members",
   summary: "Returns the members of a set in steps. Members that exist throughout are all returned.",
   ring: { lacks: true },
-  run: onlyAlone("sets", (call) => scanElements(call, KIND.set)),
+  run: standaloneOnly("sets", (call) => scanElements(call, KIND.set)),
 };

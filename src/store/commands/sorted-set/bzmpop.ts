@@ -1,8 +1,8 @@
 // BZMPOP timeout numkeys key [key …] MIN | MAX [COUNT count]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, NO_KEYS } from "../command.ts";
 import { counted } from "../server-only/find-keys.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { popSeveralOrWait } from "../waiting.ts";
 import { zmpop } from "./zmpop.ts";
 
@@ -22,5 +22,5 @@ export const bzmpop: Command = {
   summary:
     "Removes the members with the lowest or highest scores of the first sorted set that has some, or waits for one.",
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", popSeveralOrWait("zset", zmpop)),
+  run: standaloneOnly("sorted sets", popSeveralOrWait("zset", zmpop)),
 };

@@ -1,7 +1,7 @@
 // BZPOPMAX key [key …] timeout
 
-import { onlyAlone } from "../alone.ts";
 import { ALL_BUT_LAST, type Command } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { popFirst } from "../waiting.ts";
 import { zpopmax } from "./zpopmax.ts";
 
@@ -19,5 +19,5 @@ export const bzpopmax: Command = {
   summary:
     "Removes the member with the highest score of the first sorted set that has any, or waits for one.",
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", popFirst("zset", zpopmax, 2)),
+  run: standaloneOnly("sorted sets", popFirst("zset", zpopmax, 2)),
 };

@@ -6,11 +6,11 @@ import { KIND } from "../../kernel/kernel-types.ts";
 import { type Computation, sorted } from "../../slices/computation.ts";
 import { NameMap } from "../../slices/name-map.ts";
 import type { LongReply, Steps } from "../../slices/steps.ts";
-import { onlyAlone } from "../alone.ts";
 import type { Command } from "../command.ts";
-import { type ElementParts, type Made, make, writing } from "../made-anew.ts";
 import { replyScore } from "../score-text.ts";
 import { combine, type Source } from "../sources.ts";
+import { standaloneOnly } from "../standalone-only.ts";
+import { type ElementParts, type Made, make, writing } from "../store-result.ts";
 import {
   type Aggregate,
   readKeys,
@@ -38,7 +38,7 @@ interface Form {
 
 /** Replies what an operation makes of the keys behind their number. */
 export const replyingOf = (operation: SortedSetOperation, form: Form = {}): Command["run"] =>
-  onlyAlone("sorted sets", (call) => {
+  standaloneOnly("sorted sets", (call) => {
     const keys = readKeys(call, 1);
     combine(call, keys, KINDS, () => {
       const options = readOptions(call, keys, { ...form, hasScores: true });
@@ -58,7 +58,7 @@ export const replyingOf = (operation: SortedSetOperation, form: Form = {}): Comm
 
 /** Writes it to the first argument. */
 export const storingOf = (operation: SortedSetOperation, form: Form = {}): Command["run"] =>
-  onlyAlone("sorted sets", (call) => {
+  standaloneOnly("sorted sets", (call) => {
     const { store } = call;
     const keys = readKeys(call, 2);
     combine(call, keys, KINDS, () => {

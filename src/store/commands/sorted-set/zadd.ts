@@ -1,7 +1,7 @@
 // ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member …]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const zadd: Command = {
   name: "zadd",
@@ -16,5 +16,5 @@ export const zadd: Command = {
   summary: "Adds members with scores to a sorted set, or changes their scores.",
   kernel: { file: "sorted-sets", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sorted sets"),
+  run: standaloneOnly("sorted sets"),
 };

@@ -1,7 +1,7 @@
 // ZCARD key
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const zcard: Command = {
   name: "zcard",
@@ -17,5 +17,5 @@ export const zcard: Command = {
   summary: "Returns how many members a sorted set has.",
   kernel: { file: "sorted-sets", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sorted sets"),
+  run: standaloneOnly("sorted sets"),
 };

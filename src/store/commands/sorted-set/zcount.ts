@@ -1,7 +1,7 @@
 // ZCOUNT key min max
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const zcount: Command = {
   name: "zcount",
@@ -16,5 +16,5 @@ export const zcount: Command = {
   summary: "Counts the members of a sorted set with scores in a range.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sorted sets"),
+  run: standaloneOnly("sorted sets"),
 };

@@ -1,7 +1,7 @@
 // ZINCRBY key increment member
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const zincrby: Command = {
   name: "zincrby",
@@ -17,5 +17,5 @@ export const zincrby: Command = {
   summary: "Adds a number to the score of a member of a sorted set.",
   kernel: { file: "sorted-sets", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sorted sets"),
+  run: standaloneOnly("sorted sets"),
 };

@@ -1,10 +1,10 @@
 // ZINTERCARD numkeys key [key …] [LIMIT limit]
 
 import type { Computation } from "../../slices/computation.ts";
-import { onlyAlone } from "../alone.ts";
 import type { Command } from "../command.ts";
 import { NUMBERED_KEYS } from "../numbered-keys.ts";
 import { combine } from "../sources.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { readKeys, readOptions } from "./operation-options.ts";
 import { intersection, KINDS, weighted } from "./operations.ts";
 
@@ -19,7 +19,7 @@ export const zintercard: Command = {
   complexity: "O(N*K), N being the members of the smallest of K sources",
   summary: "Counts the members that all of several sorted sets have, up to a limit.",
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", (call) => {
+  run: standaloneOnly("sorted sets", (call) => {
     const keys = readKeys(call, 1);
     combine(call, keys, KINDS, () => {
       const options = readOptions(call, keys, { counts: true });

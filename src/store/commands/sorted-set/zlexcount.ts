@@ -1,7 +1,7 @@
 // ZLEXCOUNT key min max
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const zlexcount: Command = {
   name: "zlexcount",
@@ -16,5 +16,5 @@ export const zlexcount: Command = {
   summary: "Counts the members of a sorted set with names in a range, if all have the same score.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sorted sets"),
+  run: standaloneOnly("sorted sets"),
 };

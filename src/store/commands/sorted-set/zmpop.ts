@@ -2,11 +2,11 @@
 
 import { KIND } from "../../kernel/kernel-types.ts";
 import { TELL } from "../../slices/held-elements.ts";
-import { onlyAlone } from "../alone.ts";
 import type { Command } from "../command.ts";
 import { NUMBERED_KEYS } from "../numbered-keys.ts";
 import { type Popping, popSeveral } from "../pop-several.ts";
 import { replyScore } from "../score-text.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const zmpop: Command = {
   name: "zmpop",
@@ -22,7 +22,7 @@ export const zmpop: Command = {
   summary:
     "Removes the members with the lowest or highest scores of the first sorted set that has some, and returns them.",
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", (call) => popSeveral(call, SORTED_SETS)),
+  run: standaloneOnly("sorted sets", (call) => popSeveral(call, SORTED_SETS)),
 };
 
 const SORTED_SETS: Popping = {

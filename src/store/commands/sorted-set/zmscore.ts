@@ -1,7 +1,7 @@
 // ZMSCORE key member [member …]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const zmscore: Command = {
   name: "zmscore",
@@ -15,5 +15,5 @@ export const zmscore: Command = {
   summary: "Returns the scores of several members of a sorted set.",
   kernel: { file: "sorted-sets", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sorted sets"),
+  run: standaloneOnly("sorted sets"),
 };

@@ -1,9 +1,9 @@
 // ZRANDMEMBER key [count [WITHSCORES]]
 
 import { KIND } from "../../kernel/kernel-types.ts";
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
 import { replyRandom } from "../random-elements.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const zrandmember: Command = {
   name: "zrandmember",
@@ -16,5 +16,5 @@ export const zrandmember: Command = {
   complexity: "O(N), N being the number of members that are answered",
   summary: "Returns random members of a sorted set.",
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", (call) => replyRandom(call, KIND.zset)),
+  run: standaloneOnly("sorted sets", (call) => replyRandom(call, KIND.zset)),
 };

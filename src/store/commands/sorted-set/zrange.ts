@@ -1,7 +1,7 @@
 // ZRANGE key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const zrange: Command = {
@@ -17,5 +17,5 @@ export const zrange: Command = {
   summary: "Returns members of a sorted set by rank, by score or by name.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", tellElements),
+  run: standaloneOnly("sorted sets", tellElements),
 };

@@ -1,7 +1,7 @@
 // ZRANGEBYLEX key min max [LIMIT offset count]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const zrangebylex: Command = {
@@ -17,5 +17,5 @@ export const zrangebylex: Command = {
   summary: "Returns the members of a sorted set with names in a range, if all have the same score.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", tellElements),
+  run: standaloneOnly("sorted sets", tellElements),
 };

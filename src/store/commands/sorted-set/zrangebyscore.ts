@@ -1,7 +1,7 @@
 // ZRANGEBYSCORE key min max [WITHSCORES] [LIMIT offset count]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const zrangebyscore: Command = {
@@ -17,5 +17,5 @@ export const zrangebyscore: Command = {
   summary: "Returns the members of a sorted set with scores in a range.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", tellElements),
+  run: standaloneOnly("sorted sets", tellElements),
 };

@@ -5,11 +5,11 @@ import { Elements, type Member } from "../../elements.ts";
 import { KIND } from "../../kernel/kernel-types.ts";
 import { resultOf } from "../../slices/computation.ts";
 import { TELL } from "../../slices/held-elements.ts";
-import { onlyAlone, runInKernel } from "../alone.ts";
 import type { Call, Command } from "../command.ts";
 import { throwError, withWords } from "../kernel-words.ts";
-import { writing } from "../made-anew.ts";
 import { combine, type Source } from "../sources.ts";
+import { runInKernel, standaloneOnly } from "../standalone-only.ts";
+import { writing } from "../store-result.ts";
 import { makeSorted } from "./operations.ts";
 
 export const zrangestore: Command = {
@@ -27,7 +27,7 @@ export const zrangestore: Command = {
   complexity: "O(log(N) + M), N being the number of members, M of those that are stored",
   summary: "Stores members of a sorted set by rank, by score or by name, and returns how many.",
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", (call) => {
+  run: standaloneOnly("sorted sets", (call) => {
     const { database, store } = call;
     const words = wordsOf(call);
     const range = findRange(call, words);

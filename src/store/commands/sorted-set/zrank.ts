@@ -1,7 +1,7 @@
 // ZRANK key member [WITHSCORE]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const zrank: Command = {
   name: "zrank",
@@ -16,5 +16,5 @@ export const zrank: Command = {
   summary: "Returns how many members of a sorted set have lower scores than a member.",
   kernel: { file: "sorted-sets", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sorted sets"),
+  run: standaloneOnly("sorted sets"),
 };

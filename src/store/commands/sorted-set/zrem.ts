@@ -1,7 +1,7 @@
 // ZREM key member [member …]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const zrem: Command = {
   name: "zrem",
@@ -17,5 +17,5 @@ export const zrem: Command = {
   summary: "Removes members of a sorted set, and returns how many were there.",
   kernel: { file: "sorted-sets", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sorted sets"),
+  run: standaloneOnly("sorted sets"),
 };

@@ -1,7 +1,7 @@
 // ZREMRANGEBYLEX key min max
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const zremrangebylex: Command = {
   name: "zremrangebylex",
@@ -17,5 +17,5 @@ export const zremrangebylex: Command = {
   summary: "Removes the members of a sorted set with names in a range, if all have the same score.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sorted sets"),
+  run: standaloneOnly("sorted sets"),
 };

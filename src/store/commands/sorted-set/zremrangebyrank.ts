@@ -1,7 +1,7 @@
 // ZREMRANGEBYRANK key start stop
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const zremrangebyrank: Command = {
   name: "zremrangebyrank",
@@ -17,5 +17,5 @@ export const zremrangebyrank: Command = {
   summary: "Removes members of a sorted set by rank, and returns how many.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sorted sets"),
+  run: standaloneOnly("sorted sets"),
 };

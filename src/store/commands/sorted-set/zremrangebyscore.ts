@@ -1,7 +1,7 @@
 // ZREMRANGEBYSCORE key min max
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const zremrangebyscore: Command = {
   name: "zremrangebyscore",
@@ -17,5 +17,5 @@ export const zremrangebyscore: Command = {
   summary: "Removes the members of a sorted set with scores in a range, and returns how many.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sorted sets"),
+  run: standaloneOnly("sorted sets"),
 };

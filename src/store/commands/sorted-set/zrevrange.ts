@@ -1,7 +1,7 @@
 // ZREVRANGE key start stop [WITHSCORES]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const zrevrange: Command = {
@@ -17,5 +17,5 @@ export const zrevrange: Command = {
   summary: "Returns members of a sorted set by rank, the highest score first.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", tellElements),
+  run: standaloneOnly("sorted sets", tellElements),
 };

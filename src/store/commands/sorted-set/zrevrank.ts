@@ -1,7 +1,7 @@
 // ZREVRANK key member [WITHSCORE]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const zrevrank: Command = {
   name: "zrevrank",
@@ -16,5 +16,5 @@ export const zrevrank: Command = {
   summary: "Returns how many members of a sorted set have higher scores than a member.",
   kernel: { file: "sorted-sets", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sorted sets"),
+  run: standaloneOnly("sorted sets"),
 };

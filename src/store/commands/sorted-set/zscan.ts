@@ -1,7 +1,7 @@
 // ZSCAN key cursor [MATCH pattern] [COUNT count] [NOSCORES]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { scanMembers } from "./member-scan.ts";
 
 export const zscan: Command = {
@@ -18,5 +18,5 @@ export const zscan: Command = {
   summary:
     "Returns the members of a sorted set with their scores in steps. Members that exist throughout are all returned.",
   ring: { lacks: true },
-  run: onlyAlone("sorted sets", scanMembers),
+  run: standaloneOnly("sorted sets", scanMembers),
 };

@@ -1,7 +1,7 @@
 // ZSCORE key member
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const zscore: Command = {
   name: "zscore",
@@ -16,5 +16,5 @@ export const zscore: Command = {
   summary: "Returns the score of a member of a sorted set.",
   kernel: { file: "sorted-sets", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("sorted sets"),
+  run: standaloneOnly("sorted sets"),
 };

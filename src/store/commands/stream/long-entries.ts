@@ -2,8 +2,8 @@
 
 import { RespWriter } from "../../../codec/resp-writer.ts";
 import type { EmbeddedStore } from "../../embedded-store.ts";
+import { BufferedReplies } from "../../slices/buffered-replies.ts";
 import { HeldElements, TELL, tellSome } from "../../slices/held-elements.ts";
-import { KeptReplies } from "../../slices/kept-replies.ts";
 import type { LongReply, LongWork, Steps } from "../../slices/steps.ts";
 import type { StreamValue } from "./stream-value.ts";
 
@@ -21,32 +21,32 @@ export interface EntryRange {
 export class LongEntries implements LongWork {
   readonly #store: EmbeddedStore;
   readonly #ranges: readonly (EntryRange & { readonly held: HeldElements })[];
-  readonly #runAnew: (reply: LongReply) => void;
-  readonly #found = new KeptReplies();
+  readonly #runAgain: (reply: LongReply) => void;
+  readonly #found = new BufferedReplies();
 
-  /** `runAnew` runs the command in one go, where the kernel has to let go of the streams. */
+  /** `runAgain` runs the command in one go, where the kernel has to let go of the streams. */
   private constructor(
     store: EmbeddedStore,
     ranges: readonly (EntryRange & { readonly held: HeldElements })[],
-    runAnew: (reply: LongReply) => void,
+    runAgain: (reply: LongReply) => void,
   ) {
     this.#store = store;
     this.#ranges = ranges;
-    this.#runAnew = runAnew;
+    this.#runAgain = runAgain;
   }
 
   /** Holds the streams; undefined where that cannot be. */
   static of(
     store: EmbeddedStore,
     ranges: readonly EntryRange[],
-    runAnew: (reply: LongReply) => void,
+    runAgain: (reply: LongReply) => void,
   ): LongEntries | undefined {
     const held = ranges.flatMap((range) => {
       range.stream.open();
       const held = HeldElements.hold(store);
       return held === undefined ? [] : [{ ...range, held }];
     });
-    if (held.length === ranges.length) return new LongEntries(store, held, runAnew);
+    if (held.length === ranges.length) return new LongEntries(store, held, runAgain);
     for (const range of held) range.held.release();
     return undefined;
   }
@@ -67,7 +67,7 @@ export class LongEntries implements LongWork {
         for (let done = 0; done < count; ) {
           if (!held.open()) {
             this.#found.clear();
-            this.#runAnew(reply);
+            this.#runAgain(reply);
             return;
           }
           done += tellSome(this.#store, this.#found, rank + done, count - done, what);

@@ -1,7 +1,7 @@
 // XACK key group id [id …]
 
-import { onlyAlone } from "../alone.ts";
 import { type Call, type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { Group, type PendingEntry } from "./groups.ts";
 import { readId } from "./ids.ts";
 import { StreamValue } from "./stream-value.ts";
@@ -17,7 +17,7 @@ export const xack: Command = {
   complexity: "O(log(N)) for each entry, N being those that are pending",
   summary: "Has entries be pending no more, and returns how many were.",
   ring: { lacks: true },
-  run: onlyAlone("streams", acknowledge),
+  run: standaloneOnly("streams", acknowledge),
 };
 
 function acknowledge(call: Call): void {

@@ -1,7 +1,7 @@
 // XADD key [NOMKSTREAM] [MAXLEN | MINID [= | ~] threshold [LIMIT count]] * | id field value [field value …]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const xadd: Command = {
   name: "xadd",
@@ -16,5 +16,5 @@ export const xadd: Command = {
   summary: "Adds an entry to a stream, and returns its ID.",
   kernel: { file: "streams", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("streams"),
+  run: standaloneOnly("streams"),
 };

@@ -1,8 +1,8 @@
 // XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID]
 
-import { onlyAlone } from "../alone.ts";
 import { type Call, type Command, CommandError, ONE_KEY, syntaxError } from "../command.ts";
 import { readInteger } from "../parse.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { claim, replyClaimed } from "./claim.ts";
 import { Group, PENDING_BYTES } from "./groups.ts";
 import { formatId, readStart, type StreamId, ZERO_ID } from "./ids.ts";
@@ -22,7 +22,7 @@ export const xautoclaim: Command = {
   summary:
     "Gives a consumer entries that have been pending for a while, and returns where the next call should start.",
   ring: { lacks: true },
-  run: onlyAlone("streams", run),
+  run: standaloneOnly("streams", run),
 };
 
 const DEFAULT_COUNT = 100;

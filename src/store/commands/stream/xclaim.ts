@@ -1,8 +1,8 @@
 // XCLAIM key group consumer min-idle-time id [id …] [IDLE ms] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]
 
-import { onlyAlone } from "../alone.ts";
 import { type Call, type Command, CommandError, ONE_KEY } from "../command.ts";
 import { readInteger } from "../parse.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { claim, replyClaimed } from "./claim.ts";
 import { Group, PENDING_BYTES } from "./groups.ts";
 import { isIdAt, readId, type StreamId, ZERO_ID } from "./ids.ts";
@@ -23,7 +23,7 @@ export const xclaim: Command = {
   summary:
     "Gives a consumer entries that are pending for another one, as if they had been delivered to it.",
   ring: { lacks: true },
-  run: onlyAlone("streams", run),
+  run: standaloneOnly("streams", run),
 };
 
 function run(call: Call): void {

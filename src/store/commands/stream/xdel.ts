@@ -1,7 +1,7 @@
 // XDEL key id [id …]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const xdel: Command = {
   name: "xdel",
@@ -15,5 +15,5 @@ export const xdel: Command = {
   summary: "Removes entries of a stream, and returns how many were there.",
   kernel: { file: "streams", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("streams"),
+  run: standaloneOnly("streams"),
 };

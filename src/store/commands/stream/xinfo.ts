@@ -1,8 +1,8 @@
 // XINFO CONSUMERS | GROUPS | STREAM: what a stream, its groups and their consumers are like.
 
-import { onlyAlone } from "../alone.ts";
 import { type Call, CommandError } from "../command.ts";
 import { readInteger } from "../parse.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { container, type Subcommand } from "../subcommands.ts";
 import { type Extent, extentOf, Group, lagOf, type PendingEntry } from "./groups.ts";
 import { formatId, LAST_ID, ZERO_ID } from "./ids.ts";
@@ -15,7 +15,7 @@ const consumers: Subcommand = {
   syntax: "key groupname",
   help: ["Tells the consumers of a group."],
   readsClock: true,
-  run: onlyAlone("streams", (call) => {
+  run: standaloneOnly("streams", (call) => {
     const { args, reply, store } = call;
     const group = Group.find(streamAt(call), args.text(3));
     if (group === undefined) throw noGroupOf(args);
@@ -36,7 +36,7 @@ const groups: Subcommand = {
   ...about("groups", 3, "Tells the groups of a stream."),
   syntax: "key",
   help: ["Tells the groups of a stream."],
-  run: onlyAlone("streams", (call) => {
+  run: standaloneOnly("streams", (call) => {
     const { reply } = call;
     const stream = streamAt(call);
     const extent = extentOf(stream);
@@ -57,7 +57,7 @@ const stream: Subcommand = {
   ...about("stream", -3, "Tells what a stream is like."),
   syntax: "key [FULL [COUNT count]]",
   help: ["Tells what a stream is like; FULL: with entries, groups and what is pending."],
-  run: onlyAlone("streams", (call) => {
+  run: standaloneOnly("streams", (call) => {
     const { args } = call;
     streamAt(call);
     const isFull = args.length > 3;

@@ -1,7 +1,7 @@
 // XLEN key
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const xlen: Command = {
   name: "xlen",
@@ -15,5 +15,5 @@ export const xlen: Command = {
   summary: "Returns how many entries a stream has.",
   kernel: { file: "streams", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("streams"),
+  run: standaloneOnly("streams"),
 };

@@ -1,9 +1,9 @@
 // XPENDING key group [[IDLE min-idle-time] start end count [consumer]]
 
 import { fromLatin1 } from "../../../base/latin1.ts";
-import { onlyAlone } from "../alone.ts";
 import { type Call, type Command, ONE_KEY, syntaxError } from "../command.ts";
 import { readInteger } from "../parse.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { Group, type PendingEntry } from "./groups.ts";
 import { formatId, readEnd, readStart } from "./ids.ts";
 import { noGroup } from "./no-group.ts";
@@ -21,7 +21,7 @@ export const xpending: Command = {
   complexity: "O(N), N being the entries or consumers that are returned",
   summary: "Tells which entries a group was given and has not acknowledged.",
   ring: { lacks: true },
-  run: onlyAlone("streams", pending),
+  run: standaloneOnly("streams", pending),
 };
 
 function pending(call: Call): void {

@@ -2,10 +2,10 @@
 
 import { fromLatin1 } from "../../../base/latin1.ts";
 import type { LongReply } from "../../slices/steps.ts";
-import { onlyAlone } from "../alone.ts";
 import { type Call, type Command, CommandError, NO_KEYS } from "../command.ts";
 import { withWords } from "../kernel-words.ts";
 import { ofStreams } from "../server-only/find-keys.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { waitFor } from "../waiting.ts";
 import { after, before, FIRST_ID, formatId, readId, type StreamId, ZERO_ID } from "./ids.ts";
 import { FEW_ENTRIES, LongEntries } from "./long-entries.ts";
@@ -26,7 +26,7 @@ export const xread: Command = {
   complexity: "O(log(N)+M) for each stream, N being its entries, and M those that are returned",
   summary: "Returns the entries of streams behind an ID of each, or waits for some.",
   ring: { lacks: true },
-  run: onlyAlone("streams", (call) => read(call, true)),
+  run: standaloneOnly("streams", (call) => read(call, true)),
 };
 
 /** `maySlice`: very many entries may be told in steps. */
@@ -44,7 +44,7 @@ function read(call: Call, maySlice: boolean): void {
     return [{ key: args.bytes(key), argument: key, id: ids[i]!, stream, rank, count: told }];
   });
   if (maySlice && found.reduce((sum, range) => sum + range.count, 0) > FEW_ENTRIES) {
-    const work = LongEntries.of(call.store, found, runAnew(call));
+    const work = LongEntries.of(call.store, found, runAgain(call));
     if (work !== undefined) {
       call.goOn(work);
       return;
@@ -70,7 +70,7 @@ function read(call: Call, maySlice: boolean): void {
 }
 
 /** What runs the command once more, and in one go. */
-function runAnew({ args, database, store }: Call): (reply: LongReply) => void {
+function runAgain({ args, database, store }: Call): (reply: LongReply) => void {
   const words = Array.from({ length: args.length }, (_, index) => args.bytes(index));
   return (reply) =>
     withWords(store, words, (own) => {

@@ -2,9 +2,9 @@
 
 import { fromLatin1 } from "../../../base/latin1.ts";
 import { RespWriter } from "../../../codec/resp-writer.ts";
-import { onlyAlone } from "../alone.ts";
 import { type Call, type Command, CommandError, NO_KEYS } from "../command.ts";
 import { ofStreams } from "../server-only/find-keys.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { waitFor } from "../waiting.ts";
 import {
   type Consumer,
@@ -35,7 +35,7 @@ export const xreadgroup: Command = {
   summary:
     "Gives a consumer of a group entries of streams that nobody in the group had yet, or those that it has not acknowledged, or waits for some.",
   ring: { lacks: true },
-  run: onlyAlone("streams", read),
+  run: standaloneOnly("streams", read),
 };
 
 function read(call: Call): void {

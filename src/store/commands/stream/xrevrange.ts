@@ -1,7 +1,7 @@
 // XREVRANGE key end start [COUNT count]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const xrevrange: Command = {
@@ -16,5 +16,5 @@ export const xrevrange: Command = {
   summary: "Returns the entries of a stream between two IDs, the last first.",
   kernel: { file: "streams", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("streams", tellElements),
+  run: standaloneOnly("streams", tellElements),
 };

@@ -1,8 +1,8 @@
 // XSETID key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]
 
-import { onlyAlone } from "../alone.ts";
 import { type Call, type Command, CommandError, ONE_KEY, syntaxError } from "../command.ts";
 import { readInteger } from "../parse.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 import { readId, type StreamId, ZERO_ID } from "./ids.ts";
 import { StreamValue } from "./stream-value.ts";
 
@@ -17,7 +17,7 @@ export const xsetid: Command = {
   complexity: "O(1)",
   summary: "Sets the last ID of a stream, which new ones must be above.",
   ring: { lacks: true },
-  run: onlyAlone("streams", setId),
+  run: standaloneOnly("streams", setId),
 };
 
 function setId(call: Call): void {

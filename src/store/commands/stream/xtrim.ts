@@ -1,7 +1,7 @@
 // XTRIM key MAXLEN | MINID [= | ~] threshold [LIMIT count]
 
-import { onlyAlone } from "../alone.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { standaloneOnly } from "../standalone-only.ts";
 
 export const xtrim: Command = {
   name: "xtrim",
@@ -15,5 +15,5 @@ export const xtrim: Command = {
   summary: "Removes the first entries of a stream.",
   kernel: { file: "streams", alone: true },
   ring: { lacks: true },
-  run: onlyAlone("streams"),
+  run: standaloneOnly("streams"),
 };

@@ -246,8 +246,14 @@ describe("what the node says of itself", () => {
         value!,
       ]),
     );
-    const figures = { cmd_get: "2", get_hits: "1", get_misses: "1", cmd_set: "1", curr_items: "1" };
-    for (const [name, value] of Object.entries(figures)) expect(stats.get(name), name).toBe(value);
+    const counters = {
+      cmd_get: "2",
+      get_hits: "1",
+      get_misses: "1",
+      cmd_set: "1",
+      curr_items: "1",
+    };
+    for (const [name, value] of Object.entries(counters)) expect(stats.get(name), name).toBe(value);
     for (const name of ["pid", "uptime", "version", "bytes", "evictions", "limit_maxbytes"]) {
       expect(stats.has(name), name).toBe(true);
     }

@@ -4,7 +4,7 @@ import { MetricRegistry } from "../../../../src/base/metrics.ts";
 import { openMetrics } from "../../../../src/doors/http/open-metrics.ts";
 import { addRingMetrics } from "../../../../src/doors/metrics/ring-metrics.ts";
 import { FRAME, FRAME_FIRST_OF } from "../../../../src/link/frame.ts";
-import { RING_FIGURE } from "../../../../src/store/kernel/kernel-ring.ts";
+import { RING_COUNTER } from "../../../../src/store/kernel/kernel-ring.ts";
 import { parseOpenMetrics } from "../../../reference/open-metrics.ts";
 import { RingViewUnderTest, SINCE } from "../../ring/ring-view.ts";
 
@@ -36,11 +36,11 @@ const SHOWN_ELSEWHERE = ["bytesIn", "bytesOut", "slotRoom", "replyPages"];
 
 describe("what the kernel counts", () => {
   it.each(
-    Object.keys(RING_FIGURE).filter(
+    Object.keys(RING_COUNTER).filter(
       (name) => !SHOWN_ELSEWHERE.includes(name) && !name.startsWith("frames"),
     ),
   )("%s changes one metric", (name) => {
-    const samples = changed((ring) => ring.figures.set(`${name}+0`, 7));
+    const samples = changed((ring) => ring.counters.set(`${name}+0`, 7));
     expect(Object.values(samples)).toEqual([7]);
   });
 
@@ -49,8 +49,8 @@ describe("what the kernel counts", () => {
     (frame, type) => {
       const plus = type - FRAME_FIRST_OF.kernel;
       const samples = changed((ring) => {
-        ring.figures.set(`framesIn+${plus}`, 2);
-        ring.figures.set(`framesOut+${plus}`, 3);
+        ring.counters.set(`framesIn+${plus}`, 2);
+        ring.counters.set(`framesOut+${plus}`, 3);
       });
       expect(samples).toEqual({
         [`ringlet_ring_frames_total direction=in frame=${frame}`]: 2,

@@ -512,25 +512,25 @@ describe("operators", () => {
   it("see connections of one client each, bytes, and what waits", async () => {
     const node = await BackendNode.start();
     const [one, other] = [node.connect(), node.connect()];
-    const figure = async (name: string) => Number(await node.info(name));
-    const [sent, received] = [await figure("request_bytes"), await figure("response_bytes")];
+    const counter = async (name: string) => Number(await node.info(name));
+    const [sent, received] = [await counter("request_bytes"), await counter("response_bytes")];
     await one.ask("SET a 1");
-    expect(await figure("request_bytes")).toBe(
+    expect(await counter("request_bytes")).toBe(
       sent + "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n".length,
     );
-    expect(await figure("response_bytes")).toBe(received + "+OK\r\n".length);
+    expect(await counter("response_bytes")).toBe(received + "+OK\r\n".length);
     await one.ask("WATCH a");
-    expect(await figure("server_own_connections")).toBe(1);
-    expect(await figure("server_idle_connections")).toBe(0);
+    expect(await counter("server_own_connections")).toBe(1);
+    expect(await counter("server_idle_connections")).toBe(0);
     await one.ask("UNWATCH");
-    expect(await figure("server_idle_connections")).toBe(1);
+    expect(await counter("server_idle_connections")).toBe(1);
     await node.world.advance(31_000);
-    expect(await figure("server_own_connections")).toBe(0);
+    expect(await counter("server_own_connections")).toBe(0);
     for (const { stream } of node.server.connections) stream.pause();
     other.send(`SET long ${"x".repeat(5000)}`);
     await node.world.advance(10);
-    expect(await figure("in_queue_bytes")).toBeGreaterThan(5000);
-    expect(await figure("out_queue")).toBe(1);
+    expect(await counter("in_queue_bytes")).toBeGreaterThan(5000);
+    expect(await counter("out_queue")).toBe(1);
   });
 
   it("find all of it in the metrics", async () => {

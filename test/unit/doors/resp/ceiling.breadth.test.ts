@@ -18,7 +18,7 @@ describe("at the ceiling", () => {
       written += size;
     }
     expect(written).toBeGreaterThan(4 * CEILING_BYTES);
-    expect(node.served.node.store.figure("evicted")).toBeGreaterThan(1000);
+    expect(node.served.node.store.counter("evicted")).toBeGreaterThan(1000);
     expect(node.served.node.store.memory.bytes.length).toBeLessThanOrEqual(
       CEILING_BYTES + 2 * 1024 * 1024,
     );

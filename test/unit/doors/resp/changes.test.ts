@@ -182,7 +182,7 @@ describe("RINGLET CHANGES", () => {
   it("lets who has a ticket follow the keys that it may read, and no others", async () => {
     const { node, writer, reader } = following(["PREFIX", ""]);
     const grant = readGrant({ read: ["own:*"] }) as Grant;
-    const [, session] = [...node.served.commander.clients].map((client) => client.session);
+    const [, session] = [...node.served.dispatcher.clients].map((client) => client.session);
     session!.admit({ subject: "", expiresAt: Number.POSITIVE_INFINITY, grant, print: "" });
     const refused = { error: expect.stringMatching(/^NOPERM /) };
     for (const words of [

@@ -125,9 +125,9 @@ describe("CLIENT PAUSE", () => {
       "+PONG\r\n",
       "+OK\r\n",
     ]);
-    const before = node.served.commander.statistics.hostCommands.total;
+    const before = node.served.dispatcher.statistics.hostCommands.total;
     three.run("GET", "b");
-    expect(node.served.commander.statistics.hostCommands.total).toBe(before);
+    expect(node.served.dispatcher.statistics.hostCommands.total).toBe(before);
   });
 
   it("lets nothing expire while it lasts, though what has expired is not seen", async () => {
@@ -244,13 +244,13 @@ describe("a push", () => {
   it("that cannot be written closes its client, and nothing of it comes to others", () => {
     const node = new TestNode();
     const [one, two] = [node.connect(), node.connect()];
-    const handle = node.served.commander.clients.get(1)!;
+    const handle = node.served.dispatcher.clients.get(1)!;
     handle.push((push) => {
       push.push(2);
       throw new Error("no room");
     });
     expect([one.closed, one.take()]).toEqual([true, ""]);
-    node.served.commander.clients.get(2)!.push((push) => push.simple("whole"));
+    node.served.dispatcher.clients.get(2)!.push((push) => push.simple("whole"));
     expect(two.take()).toBe("+whole\r\n");
   });
 });

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
 import { encodeKeyedCommand } from "../../../../src/collections/keyed/command.ts";
 import { keyedMachines } from "../../../../src/collections/keyed/machine.ts";
-import { decodeFeedMessage, type FeedMessage } from "../../../../src/group/guests/messages.ts";
+import { decodeFeedMessage, type FeedMessage } from "../../../../src/group/observers/messages.ts";
 import { type Grant, readGrant } from "../../../../src/server/tickets/grant.ts";
 import { Tickets } from "../../../../src/server/tickets/tickets.ts";
 import type { Argument } from "../../store/harness.ts";
@@ -102,7 +102,7 @@ describe("a client with a ticket", () => {
 
   /** Has the client that came last in with a ticket of this claim. */
   function admit(node: TestNode, claim: object): void {
-    const sessions = [...node.served.commander.clients].map(({ session }) => session);
+    const sessions = [...node.served.dispatcher.clients].map(({ session }) => session);
     const grant = readGrant(claim) as Grant;
     sessions.at(-1)!.admit({ subject: "", expiresAt: Infinity, grant, print: "" });
   }

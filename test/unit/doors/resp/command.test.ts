@@ -24,7 +24,7 @@ describe("COMMAND", () => {
     expect(client.run("COMMAND", "COUNT")).toBe(all.length);
     expect(names.filter((name) => !name.includes("|"))).toEqual(all.map(([name]) => name));
     for (const name of KERNEL_COMMANDS.slice(1)) expect(names).toContain(name);
-    const { table } = new TestNode().served.commander;
+    const { table } = new TestNode().served.dispatcher;
     for (const row of table.allRows()) {
       expect([row.fullName, row.facts.summary]).toEqual([
         row.fullName,

@@ -165,7 +165,7 @@ describe("a failure of our own", () => {
   it("closes one connection, and the others go on", () => {
     const node = new TestNode();
     const [one, other] = [node.connect(), node.connect()];
-    node.served.commander.execute = () => {
+    node.served.dispatcher.execute = () => {
       throw new TypeError("as if a command were wrong");
     };
     one.send(["DBSIZE"]);
@@ -175,7 +175,7 @@ describe("a failure of our own", () => {
 
   it("does not hide a trap of the kernel", async () => {
     const node = new TestNode();
-    node.served.commander.execute = () => {
+    node.served.dispatcher.execute = () => {
       throw new WebAssembly.RuntimeError("unreachable");
     };
     const [one, other] = [node.connect(), node.connect()];

@@ -9,7 +9,7 @@ const ALL = readGrant({ admin: true });
 /** Has a client be somebody, as by a ticket. */
 function name(node: TestNode, subject: string): void {
   if (typeof ALL === "string") throw new Error(ALL);
-  const { session } = [...node.served.commander.clients].at(-1)!;
+  const { session } = [...node.served.dispatcher.clients].at(-1)!;
   session.admit({ subject, expiresAt: Infinity, grant: ALL, print: "" });
 }
 

@@ -4,13 +4,13 @@ import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
 import { SILENT } from "../../../../src/base/logger.ts";
 import { Settings } from "../../../../src/base/settings/settings.ts";
 import { RespWriter } from "../../../../src/codec/resp-writer.ts";
-import { encodeRequest, Feeder } from "../../../../src/engine/feeder.ts";
+import { encodeRequest, KernelDriver } from "../../../../src/engine/kernel-driver.ts";
 import type { HintsView } from "../../../../src/ring/hints/hints-view.ts";
 import { allCommands } from "../../../../src/server/all-commands.ts";
-import { Commander } from "../../../../src/server/commander.ts";
+import { ClientState } from "../../../../src/server/client-state.ts";
+import { Dispatcher } from "../../../../src/server/dispatcher.ts";
 import { ChangePushes } from "../../../../src/server/pushes/change-pushes.ts";
 import { type ClientsRing, RingClients } from "../../../../src/server/ring-clients.ts";
-import { Session } from "../../../../src/server/session.ts";
 import { ChangeStreams } from "../../../../src/store/changes/streams.ts";
 import { CONNECTION } from "../../../../src/store/kernel/kernel.ts";
 import { FakeCluster, type FakeNode, SIX_MEMBERS } from "../../ring/fake-cluster.ts";
@@ -31,11 +31,11 @@ const HINTS: HintsView = {
 
 /** A client of a member; every command goes to the host, as those do that the kernel hands over. */
 class RingClient {
-  readonly commander: Commander;
+  readonly dispatcher: Dispatcher;
   readonly ring: FakeNode &
     Pick<ClientsRing, "onRetry" | "onPeerCommand" | "replies" | "hints" | "capabilities">;
-  readonly session: Session;
-  readonly #feeder: Feeder;
+  readonly session: ClientState;
+  readonly #driver: KernelDriver;
 
   constructor(cluster: FakeCluster, node: FakeNode, settings = new Settings({})) {
     const replies = { isGated: () => false, settled: () => Promise.resolve() };
@@ -44,7 +44,7 @@ class RingClient {
       ...{ ...handlers, replies, hints: HINTS },
       capabilities: { with: () => [] },
     });
-    this.commander = new Commander({
+    this.dispatcher = new Dispatcher({
       store: node.store,
       commands: allCommands,
       settings,
@@ -67,8 +67,8 @@ class RingClient {
     const { kernel, memory } = node.store;
     const connection = kernel.connectionOpen() >>> 0;
     const facts = { id: 1, remoteAddress: "", localAddress: "", connectedAt: 0 };
-    this.session = new Session(node.store, connection, facts, true);
-    this.commander.clients.add({
+    this.session = new ClientState(node.store, connection, facts, true);
+    this.dispatcher.clients.add({
       session: this.session,
       ...{ inputBytes: 0, outputBytes: 0, pendingInputBytes: 0, pendingOutputBytes: 0 },
       ...{ lastInputAt: 0, kill: () => {}, finish: () => {}, explain: () => {} },
@@ -78,7 +78,7 @@ class RingClient {
       cutOff: () => {},
       ...{ unsentBytes: 0, push: () => {}, addPusher: () => () => {} },
     });
-    this.#feeder = new Feeder(node.store);
+    this.#driver = new KernelDriver(node.store);
     const toHost = kernel.connectionOpen() >>> 0;
     memory.words[toHost >>> 2] = CONNECTION.host;
     this.#toHost = toHost;
@@ -90,12 +90,12 @@ class RingClient {
     const request = encodeRequest(words.map(fromLatin1));
     const reply = new RespWriter();
     reply.protocol = this.session.protocol;
-    const { later } = this.#feeder.feed(
+    const { later } = this.#driver.feed(
       {
         kernelConnection: this.#toHost,
         ...{ protocol: this.session.protocol, closing: false, mustWait: false },
         mayReplyMuch: () => false,
-        execute: (args, writer) => this.commander.execute(this.session, args, writer),
+        execute: (args, writer) => this.dispatcher.execute(this.session, args, writer),
         send: (bytes) => reply.raw(bytes),
       },
       [request],
@@ -340,8 +340,8 @@ describe("what tells about the ring", () => {
     const { cluster, client: one } = client();
     await one.run("SET", "k", "text");
     await one.run("HSET", "k", "f", "v");
-    expect(one.commander.table.get("hset")!.counters.failed.total).toBe(1);
-    expect(one.commander.statistics.errors("ever").get("WRONGTYPE")).toBe(1);
+    expect(one.dispatcher.table.get("hset")!.counters.failed.total).toBe(1);
+    expect(one.dispatcher.statistics.errors("ever").get("WRONGTYPE")).toBe(1);
     expect(cluster.held("k")).toEqual(["text", "text", "text"]);
   });
 });

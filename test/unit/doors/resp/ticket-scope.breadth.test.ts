@@ -83,13 +83,13 @@ class Guarded extends TestNode {
   /** A client that has come in with a ticket of this claim. */
   enter(claim: object): TestClient {
     const client = this.connect();
-    const sessions = [...this.served.commander.clients].map(({ session }) => session);
+    const sessions = [...this.served.dispatcher.clients].map(({ session }) => session);
     sessions.at(-1)!.admit({ subject: "", expiresAt: Infinity, grant: grantOf(claim), print: "" });
     return client;
   }
 
   get rows(): readonly CommandRow[] {
-    return [...this.served.commander.table.allRows()];
+    return [...this.served.dispatcher.table.allRows()];
   }
 
   /** Writes a key that the client may not read, and takes it away again: who follows keys must not hear of it. */

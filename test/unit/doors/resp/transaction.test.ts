@@ -39,9 +39,9 @@ describe("EXEC", () => {
     client.send(["MULTI"], ["SET", "a", 1]);
     expect(node.connect().run("GET", "a")).toBe(null);
     client.run("EXEC");
-    const before = node.served.commander.statistics.hostCommands.total;
+    const before = node.served.dispatcher.statistics.hostCommands.total;
     client.run("GET", "a");
-    expect(node.served.commander.statistics.hostCommands.total).toBe(before);
+    expect(node.served.dispatcher.statistics.hostCommands.total).toBe(before);
   });
 
   it("works in one chunk, in the database and the protocol that it chooses itself", () => {

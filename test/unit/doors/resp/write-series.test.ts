@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { MAX_SERIES_WRITES } from "../../../../src/edge/protocol.ts";
 import {
   MAX_SERIES,
-  SERIES_KEPT_MS,
+  SERIES_RETENTION_MS,
   WriteSeriesTable,
 } from "../../../../src/server/write-series.ts";
 import type { Argument } from "../../store/harness.ts";
@@ -108,7 +108,7 @@ describe("the series of a node", () => {
     const [used, unused] = [table.resume(""), table.resume("")];
     await runtime.advance(1000);
     table.use(used);
-    await runtime.advance(SERIES_KEPT_MS - 1);
+    await runtime.advance(SERIES_RETENTION_MS - 1);
     expect(table.resume(used.name)).toBe(used);
     expect(table.resume(unused.name)).not.toBe(unused);
   });

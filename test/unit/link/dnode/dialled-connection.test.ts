@@ -101,11 +101,11 @@ describe("a Dynomite node that is slow", () => {
     ["5 s after a read elsewhere", false, false, 5000],
     ["20 s later after a write", true, true, 20_200],
     ["25 s after a write elsewhere", false, true, 25_000],
-  ])("is given up %s should have been answered", async (_, sameDc, writes, patience) => {
+  ])("is given up %s should have been answered", async (_, sameDc, writes, timeoutFactor) => {
     const { ask, letPass, outcomes, ends } = dialled({ sameDc });
     ask("a", 1000, writes);
     ask("b", 1_000_000);
-    await letPass(1000 + patience - 100);
+    await letPass(1000 + timeoutFactor - 100);
     expect([outcomes, ends]).toEqual([{ a: "DEADLINE" }, []]);
     await letPass(200);
     expect([outcomes, ends]).toEqual([{ a: "DEADLINE", b: "LINK_LOST" }, ["timeout"]]);

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { SILENT } from "../../../../src/base/logger.ts";
 import { Settings } from "../../../../src/base/settings/settings.ts";
 import { CatchingUp } from "../../../../src/ring/catch-up/catch-up-driver.ts";
-import type { KeptSince, NodeState } from "../../../../src/ring/peers/node-state.ts";
+import type { HintsSince, NodeState } from "../../../../src/ring/peers/node-state.ts";
 import { Peers } from "../../../../src/ring/peers/peers.ts";
 import { DATABASES } from "../../../../src/store/kernel/kernel.ts";
 import { LATEST_STAMP } from "../../../../src/store/kernel/kernel-ring.ts";
@@ -32,13 +32,13 @@ function open() {
     ...{
       pages: undefined,
       isOff: true,
-      keptSince: undefined,
+      hintsSince: undefined,
       brought: () => {},
       changed: () => {},
     },
   });
   const peer = peers.of(1)!;
-  const say = (seconds: number, kept?: KeptSince): void => {
+  const say = (seconds: number, kept?: HintsSince): void => {
     const state: NodeState = {
       ...{ epoch: "e", runId: "r", fenced: false, forgetful: false, coordinating: true },
       ...{ startedWith: [], known: {}, dropped: [], missed: undefined, brought: undefined },
@@ -63,7 +63,7 @@ function open() {
       catchingUp.opened(peer, peer.state!, before);
     },
     closed: () => catchingUp.closed(peer),
-    kept: (seconds: number): KeptSince => ({ epoch: ring.epoch, stamp: at(seconds) }),
+    kept: (seconds: number): HintsSince => ({ epoch: ring.epoch, stamp: at(seconds) }),
   };
 }
 

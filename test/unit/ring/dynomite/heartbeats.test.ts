@@ -2,7 +2,7 @@
 import { beforeEach, expect, it } from "vitest";
 import type { Logger } from "../../../../src/base/logger.ts";
 import { DNODE_TYPE } from "../../../../src/codec/dnode.ts";
-import type { Version1Session } from "../../../../src/link/dnode/dialled-connection.ts";
+import type { DnodeSession } from "../../../../src/link/dnode/dialled-connection.ts";
 import type { LinkSession } from "../../../../src/link/link.ts";
 import { Heartbeats } from "../../../../src/ring/dynomite/heartbeats.ts";
 import { Peers } from "../../../../src/ring/peers/peers.ts";
@@ -79,7 +79,7 @@ it("each GOSSIP_SYN is answered, and nothing else is", () => {
     tell: (type: number, text: Uint8Array) => told.push([type, new TextDecoder().decode(text)]),
     sendRouted() {},
   };
-  peers.version1(peers.of(1)!, session as unknown as Version1Session, now);
+  peers.dnode(peers.of(1)!, session as unknown as DnodeSession, now);
   send("10.0.0.2:8101");
   send("10.0.0.2:8101", gossipAck);
   expect(told).toEqual([[gossipAck, "10.0.0.1:8101"]]);

@@ -10,7 +10,7 @@ const documentOf = (name: string) => ({ version: 1, cluster: name }) as Topology
 /** Members that vote, each with a process that may end. */
 function electorate(size: number, next: () => number) {
   const members = Array.from({ length: size }, () => ({
-    voter: new Voter({ kept: { version: 0 }, keep: async () => {} }),
+    voter: new Voter({ persisted: { version: 0 }, keep: async () => {} }),
     run: 0,
     knows: {} as Record<string, string>,
   }));
@@ -44,7 +44,7 @@ function electorate(size: number, next: () => number) {
     forget: async (index: number) => {
       const member = members[index]!;
       member.run++;
-      member.voter = new Voter({ kept: undefined, keep: async () => {} });
+      member.voter = new Voter({ persisted: undefined, keep: async () => {} });
       const others = members.filter((other) => other !== member);
       for (const other of others) other.knows[index] = String(member.run);
       await member.voter.recover(

@@ -105,17 +105,17 @@ describe("a change of the members", () => {
   });
 
   it("can begin a rack and end one, one at a time", () => {
-    const wish = { ...WISH, rack: "r3" };
-    const third = toTheEnd(planned(cluster(), { comes: [wish], goes: [] }, BEGINNING));
+    const joining = { ...WISH, rack: "r3" };
+    const third = toTheEnd(planned(cluster(), { comes: [joining], goes: [] }, BEGINNING));
     expect(third.members[4]!.tokens).toEqual(["4294967295"]);
     const topology = topologyFrom(
-      nextStep(planned(cluster(), { comes: [wish], goes: [] }, BEGINNING)),
+      nextStep(planned(cluster(), { comes: [joining], goes: [] }, BEGINNING)),
       4,
     );
     expect(topology.datacenters[0]!.racks.map(({ name }) => name)).toEqual(["r1", "r2", "r3"]);
     const ending = { comes: [], goes: [4], copies: ["localdc/r3"] };
     expect(toTheEnd(planned(third, ending, BEGINNING)).members).toHaveLength(4);
-    const two = [wish, { address: { host: "10.0.0.10", port: 8101 }, rack: "r4" }];
+    const two = [joining, { address: { host: "10.0.0.10", port: 8101 }, rack: "r4" }];
     expect(() => planned(cluster(), { comes: two, goes: [] }, BEGINNING)).toThrow("one at a time");
   });
 
@@ -167,11 +167,11 @@ describe("a change of the members", () => {
       );
     for (let i = 0; i < 6; i++) {
       const before = inRack(document);
-      const wish = { address: { host: `10.9.0.${i}`, port: 8101 }, rack: "r0" };
+      const joining = { address: { host: `10.9.0.${i}`, port: 8101 }, rack: "r0" };
       const leaver = document.members.find(({ rack }) => rack === "r0")!;
       document = toTheEnd(
         i % 2 === 0
-          ? withMember(document, wish, BEGINNING)
+          ? withMember(document, joining, BEGINNING)
           : withoutMember(document, leaver, BEGINNING),
       );
       const after = inRack(document);

@@ -110,7 +110,7 @@ export class KeeperMember {
       },
       kept: document.version === 0 ? undefined : { document, self: index },
       votes: { version: 0 },
-      hindrance: () => undefined,
+      unavailableReason: () => undefined,
       refusalOf: () => undefined,
       requiresAuth: () => false,
       held: () => ({ keys: 0, bytes: 0, share: 1 }),

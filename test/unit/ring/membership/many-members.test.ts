@@ -35,9 +35,9 @@ it(`lets members come and go among ${MEMBERS}`, { timeout: 600_000 }, async () =
     { address: NEW, rack: "r0" },
     { address: HEIR, instead: nameOf(dead) },
   ];
-  await resolved(world, first.keeper.wishes.change({ adds, removes: [nameOf(leaving)] }));
+  await resolved(world, first.keeper.memberRequests.change({ adds, removes: [nameOf(leaving)] }));
   for (const { address } of adds) {
-    world.start(await resolved(world, first.keeper.wishes.join({ address })));
+    world.start(await resolved(world, first.keeper.memberRequests.join({ address })));
   }
   leaving.keeper.onLeave(() => {
     void leaving.keeper.letGo().then(() => world.stop(leaving.index));

@@ -33,7 +33,7 @@ class Links {
       },
       onRequest: () => {},
       request: (_member, _kind, body) => this.#answer(body),
-      version1: () => (this.isDynomite ? "up" : undefined),
+      dnode: () => (this.isDynomite ? "up" : undefined),
     };
     const { runtime, map } = this;
     this.links = new MapLinks({ ring, runtime, map, settings: new Settings() });

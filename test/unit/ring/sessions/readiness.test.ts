@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { SILENT } from "../../../../src/base/logger.ts";
 import { Settings } from "../../../../src/base/settings/settings.ts";
-import type { Version1Session } from "../../../../src/link/dnode/dialled-connection.ts";
+import type { DnodeSession } from "../../../../src/link/dnode/dialled-connection.ts";
 import type { LinkSession } from "../../../../src/link/link.ts";
 import { ClockWatch } from "../../../../src/ring/peers/clock-watch.ts";
 import { GuardedClock } from "../../../../src/ring/peers/guarded-clock.ts";
@@ -32,7 +32,7 @@ function start(wall: () => number = () => 0) {
   return {
     readiness,
     ofC(index: number): void {
-      peers.version1(peers.of(index)!, {} as Version1Session, 0);
+      peers.dnode(peers.of(index)!, {} as DnodeSession, 0);
       readiness.considerPeers();
     },
     ours(index: number): void {

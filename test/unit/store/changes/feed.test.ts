@@ -3,10 +3,10 @@ import { expect, it } from "vitest";
 import { latin1 } from "../../../../src/base/latin1.ts";
 import { frameHead } from "../../../../src/link/frame.ts";
 import { isChange, readChange } from "../../../../src/store/changes/change.ts";
-import { KeptStore, newDisk } from "../disk/kept.ts";
+import { newDisk, PersistedStore } from "../disk/persisted.ts";
 
 /** Follows a store; what it is told, in words. */
-function follow(kept: KeptStore): string[] {
+function follow(kept: PersistedStore): string[] {
   const told: string[] = [];
   kept.harness.store.changes.follow({
     later: (task) => kept.runtime.endOfTurn(task),
@@ -27,7 +27,7 @@ function follow(kept: KeptStore): string[] {
 
 it("tells each change once, while the disk has them all", async () => {
   const disk = newDisk();
-  const kept = new KeptStore({ disk });
+  const kept = new PersistedStore({ disk });
   await kept.begin();
   const told = follow(kept);
   const { harness, table } = kept;
@@ -47,5 +47,5 @@ it("tells each change once, while the disk has them all", async () => {
   ]);
   const content = kept.content();
   kept.kill();
-  expect(new KeptStore({ disk }).content()).toBe(content);
+  expect(new PersistedStore({ disk }).content()).toBe(content);
 });

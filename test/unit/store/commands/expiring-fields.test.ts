@@ -15,8 +15,9 @@ const alone = () => new Harness({ types: true });
 /** Gives another store all that one has. */
 function copyTable(from: Harness, to: Harness, isForDisk: boolean): void {
   const pages = new TablePages(from.store, 1 << 20);
-  const wishes = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: 1 << 20 };
-  for (const part of pages.read({ database: 0, cursor: 0 }, { ...wishes, isForDisk }).parts) {
+  const memberRequests = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: 1 << 20 };
+  for (const part of pages.read({ database: 0, cursor: 0 }, { ...memberRequests, isForDisk })
+    .parts) {
     for (let at = 0; at < part.length; ) {
       const { length } = frameHead(part, at);
       applyFrame(to.store, part.slice(at, at + length));
@@ -125,7 +126,7 @@ describe.each([
     expect(harness.database.size).toBe(0);
     while (store.free());
     expect(harness.database.withFieldsSize).toBe(0);
-    expect(store.figure("usedBytes")).toBe(0);
+    expect(store.counter("usedBytes")).toBe(0);
   });
 });
 

@@ -180,7 +180,7 @@ describe.each(["kernel", "host"] as const)("run by the %s", (runBy) => {
       expect(run("rename", "other", "string")).toBe("OK");
       expect(run("type", "string")).toBe("hash");
       run("del", "string");
-      expect(db.store.figure("liveBytes")).toBe(0);
+      expect(db.store.counter("liveBytes")).toBe(0);
     });
 
     test("move the hash object of a ring member, and free the one that it replaces", () => {
@@ -201,9 +201,9 @@ describe.each(["kernel", "host"] as const)("run by the %s", (runBy) => {
 
     test("count the bytes of a hash once", () => {
       run("del", "string");
-      const before = db.store.figure("usedBytes");
+      const before = db.store.counter("usedBytes");
       run("rename", "hash", "hsah");
-      expect(db.store.figure("usedBytes")).toBe(before);
+      expect(db.store.counter("usedBytes")).toBe(before);
     });
 
     test("leave a key alone that is renamed to itself", () => {
@@ -287,7 +287,7 @@ describe.each(["kernel", "host"] as const)("run by the %s", (runBy) => {
 
     test("is refused where there is no room, and changes nothing", () => {
       run("set", "long", "x".repeat(1_000_000));
-      db.store.setMaxMemory(db.store.figure("usedBytes") + 500_000, "noeviction");
+      db.store.setMaxMemory(db.store.counter("usedBytes") + 500_000, "noeviction");
       expect(run("copy", "long", "other")).toMatchObject({ error: expect.stringMatching(/^OOM /) });
       expect(run("exists", "other")).toBe(0);
     });

@@ -193,14 +193,14 @@ describe.each([
 
   test("the bytes of hashes count against maxmemory, and come back", () => {
     run("flushall");
-    const empty = db.store.figure("usedBytes");
+    const empty = db.store.counter("usedBytes");
     for (let i = 0; i < 1000; i++) run("hset", `h:${i % 10}`, `f:${i}`, "x".repeat(1000));
-    expect(db.store.figure("usedBytes")).toBeGreaterThan(empty + 1_000_000);
+    expect(db.store.counter("usedBytes")).toBeGreaterThan(empty + 1_000_000);
     db.store.setMaxMemory(1_000_000, "noeviction");
     expect(db.store.makeRoom(1)).toBe(false);
     for (let i = 0; i < 10; i++) run("del", `h:${i}`);
     const tombstoneBytes = inRing ? 10 * 56 : 0;
-    expect(db.store.figure("usedBytes")).toBe(empty + tombstoneBytes);
+    expect(db.store.counter("usedBytes")).toBe(empty + tombstoneBytes);
     expect(db.store.objects.count).toBe(0);
   });
 

@@ -80,7 +80,7 @@ describe("in steps, while others write,", () => {
     expect(all(harness)).toEqual(stored);
     harness.run("FLUSHALL");
     while (harness.store.free());
-    expect(harness.store.figure("usedBytes")).toBe(0);
+    expect(harness.store.counter("usedBytes")).toBe(0);
   });
 
   it("SORT looks at the keys of its patterns as they are at one moment", () => {
@@ -143,6 +143,6 @@ describe("what LPOP and its like take out in great number", () => {
     );
     harness.run("FLUSHALL");
     while (harness.store.free());
-    expect(harness.store.figure("usedBytes")).toBe(0);
+    expect(harness.store.counter("usedBytes")).toBe(0);
   });
 });

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { latin1 } from "../../../../src/base/latin1.ts";
 import { frameHead } from "../../../../src/link/frame.ts";
 import { isChange, readChange } from "../../../../src/store/changes/change.ts";
-import { KeptStore, newDisk } from "../disk/kept.ts";
+import { newDisk, PersistedStore } from "../disk/persisted.ts";
 import { type Argument, Harness } from "../harness.ts";
 
 const MANY = 4000;
@@ -73,7 +73,7 @@ describe.each([
     expect(added.length).toBeGreaterThan(20);
     harness.run("DEL", "a", "b", "to");
     while (harness.store.free());
-    expect(harness.store.figure("usedBytes")).toBe(0);
+    expect(harness.store.counter("usedBytes")).toBe(0);
   });
 });
 
@@ -86,7 +86,7 @@ describe("a command that stores a collection", () => {
 
   it.each(stores)("is one change: %s", async (...command) => {
     const disk = newDisk();
-    const kept = new KeptStore({ disk, types: true });
+    const kept = new PersistedStore({ disk, types: true });
     await kept.begin();
     const told: string[] = [];
     kept.harness.store.changes.follow({
@@ -129,7 +129,7 @@ describe("a command that stores a collection", () => {
     expect(told).toEqual(["deleted to"]);
     const content = kept.content();
     kept.kill();
-    expect(new KeptStore({ disk, types: true }).content()).toBe(content);
+    expect(new PersistedStore({ disk, types: true }).content()).toBe(content);
   });
 
   it.each(stores)("leaves what there was where memory ends: %s", (...command) => {
@@ -138,7 +138,7 @@ describe("a command that stores a collection", () => {
     add(harness, "b", 1000, 1000);
     add(harness, "sorted", 0, 2000, true);
     harness.run("SET", "to", "old");
-    harness.store.setMaxMemory(harness.store.figure("usedBytes") + 20_000, "noeviction");
+    harness.store.setMaxMemory(harness.store.counter("usedBytes") + 20_000, "noeviction");
     expect(harness.run(...command)).toEqual({
       error: "OOM command not allowed when used memory > 'maxmemory'.",
     });
@@ -235,7 +235,7 @@ it("SWAPDB swaps the keys of two databases, also those with the same name", () =
 
 it("SWAPDB moves everything, whatever others do with it afterwards, and a disk has it", async () => {
   const disk = newDisk();
-  const kept = new KeptStore({ disk, types: true });
+  const kept = new PersistedStore({ disk, types: true });
   await kept.begin();
   const { harness, table } = kept;
   const names = (from: number) => Array.from({ length: 3000 }, (_, i) => `name:${from + i}`);
@@ -269,7 +269,7 @@ it("SWAPDB moves everything, whatever others do with it afterwards, and a disk h
   table.flush();
   const before = kept.content();
   kept.kill();
-  expect(new KeptStore({ disk, types: true }).content()).toBe(before);
+  expect(new PersistedStore({ disk, types: true }).content()).toBe(before);
 });
 
 it("HSCAN and ZSCAN tell names alone", () => {

@@ -329,7 +329,7 @@ describe.each(["kernel", "host"] as const)("run by the %s", (runBy) => {
 
   test("a write at the memory limit is refused and changes nothing", () => {
     run("set", "k", "v");
-    db.store.setMaxMemory(db.store.figure("usedBytes") + 100_000, "noeviction");
+    db.store.setMaxMemory(db.store.counter("usedBytes") + 100_000, "noeviction");
     const refused = { error: "OOM command not allowed when used memory > 'maxmemory'." };
     expect(run("mset", "k", "w", "l", "x".repeat(200_000))).toEqual(refused);
     expect(run("mget", "k", "l")).toEqual(["v", null]);
@@ -339,7 +339,7 @@ describe.each(["kernel", "host"] as const)("run by the %s", (runBy) => {
 test("the kernel's APPEND begins anew where it evicts the very key", () => {
   const db = new Harness();
   db.run("set", "k", "a".repeat(150_000));
-  db.store.setMaxMemory(db.store.figure("usedBytes") + 600_000, "allkeys-random");
+  db.store.setMaxMemory(db.store.counter("usedBytes") + 600_000, "allkeys-random");
   expect(db.run("append", "k", "b".repeat(200_000))).toBe(200_000);
   expect(db.run("get", "k")).toBe("b".repeat(200_000));
 });
@@ -348,7 +348,7 @@ test("the kernel's APPEND needs no room where the value has some behind it", () 
   const db = new Harness();
   db.run("set", "k", "a".repeat(100_000));
   db.run("append", "k", "a".repeat(100));
-  db.store.setMaxMemory(db.store.figure("usedBytes") + 1000, "noeviction");
+  db.store.setMaxMemory(db.store.counter("usedBytes") + 1000, "noeviction");
   expect(db.run("append", "k", "a".repeat(50_000))).toBe(150_100);
 });
 

@@ -6,14 +6,14 @@ import type { SimDisk } from "../../../../src/sim/disk.ts";
 import { salvageTable } from "../../../../src/store/disk/salvage.ts";
 import { Harness } from "../harness.ts";
 import { RandomSource } from "../random-source.ts";
-import { KeptStore, newDisk, OWNER } from "./kept.ts";
+import { newDisk, OWNER, PersistedStore } from "./persisted.ts";
 
 const KEYS = 40;
 
 /** A disk with a table and changes behind it, and what the node had when it ended. */
 async function written(end: "in order" | "killed"): Promise<{ disk: SimDisk; content: string }> {
   const disk = newDisk();
-  const kept = new KeptStore({ disk });
+  const kept = new PersistedStore({ disk });
   await kept.begin();
   for (let i = 0; i < KEYS; i++) {
     kept.harness.raw("set", `key${i}`, `value${i}`);
@@ -40,7 +40,7 @@ const namesOf = (disk: SimDisk): string[] =>
 function found(disk: SimDisk): string {
   const before = new Set(namesOf(disk));
   try {
-    return new KeptStore({ disk }).content();
+    return new PersistedStore({ disk }).content();
   } catch (error) {
     return (error as { code: string }).code;
   } finally {
@@ -59,7 +59,7 @@ describe.each(["in order", "killed"] as const)("a folder of a node that ended %s
         if (left === undefined) disk.lose(name);
         else disk.shorten(name, left);
         const before = disk.files();
-        expect(() => new KeptStore({ disk }), `${name} with ${left} bytes`).toThrow(
+        expect(() => new PersistedStore({ disk }), `${name} with ${left} bytes`).toThrow(
           expect.objectContaining({
             code: "DATA_CORRUPT",
             message: expect.stringMatching(
@@ -107,9 +107,9 @@ test("a folder of a later release is refused with its version, and stays as it i
   const text = JSON.stringify({ version: 4, anything: {} });
   const line = `${crc32(fromLatin1(text)).toString(16).padStart(8, "0")} ${text}\n`;
   disk.lose("manifest");
-  disk.lend(new KeptStore().runtime).create("manifest").append(fromLatin1(line));
+  disk.lend(new PersistedStore().runtime).create("manifest").append(fromLatin1(line));
   const before = disk.files();
-  expect(() => new KeptStore({ disk })).toThrow(
+  expect(() => new PersistedStore({ disk })).toThrow(
     expect.objectContaining({
       code: "DATA_NEWER",
       message: expect.stringMatching(
@@ -126,7 +126,11 @@ test("what can be read of a damaged folder is had where its node shall go on wit
   disk.damage(name, disk.files()[name]!.length >> 1);
   const { store } = new Harness();
   const before = disk.files();
-  const { restored, losses } = salvageTable(() => store, disk.lend(new KeptStore().runtime), OWNER);
+  const { restored, losses } = salvageTable(
+    () => store,
+    disk.lend(new PersistedStore().runtime),
+    OWNER,
+  );
   expect(disk.files()).toEqual(before);
   expect(losses).toEqual([expect.stringMatching(/^changes-00000002: bytes \d+ to \d+$/)]);
   const keys = Array.from({ length: KEYS }, (_, i) => `key${i}`);
@@ -141,7 +145,7 @@ test("no end of a process and no loss of power looks like damage, wherever it co
     const disk = newDisk(String(seed));
     const fsync = random.pick(["always", "everysec", "no"] as const);
     for (let life = 0; life < 8; life++) {
-      const kept = new KeptStore({ disk, fsync, minChangedBytes: 2000 });
+      const kept = new PersistedStore({ disk, fsync, minChangedBytes: 2000 });
       let changesLeft = random.below(60);
       disk.onChange = () => {
         if (changesLeft-- === 0) kept.kill();

@@ -1,12 +1,12 @@
 /** What becomes of a kept table when its disk is full, fails, is damaged or is somebody else's, and when the power goes. */
 import { describe, expect, test } from "vitest";
 import type { Owner } from "../../../../src/store/disk/files.ts";
-import type { FsyncMode } from "../../../../src/store/disk/kept-table.ts";
+import type { FsyncMode } from "../../../../src/store/disk/persisted-table.ts";
 import { RandomSource } from "../random-source.ts";
-import { KeptStore, newDisk } from "./kept.ts";
+import { newDisk, PersistedStore } from "./persisted.ts";
 
 /** Writes as a client does that waits for its reply; whether it has come. */
-async function write(kept: KeptStore, ...words: string[]): Promise<boolean> {
+async function write(kept: PersistedStore, ...words: string[]): Promise<boolean> {
   kept.harness.raw(...words);
   let outcome: boolean | undefined;
   if (kept.table.isSettled) return kept.isAlive;
@@ -21,7 +21,7 @@ async function write(kept: KeptStore, ...words: string[]): Promise<boolean> {
 async function answeredAndLost(seed: number, fsync: FsyncMode): Promise<string[]> {
   const random = new RandomSource(seed);
   const disk = newDisk(String(seed));
-  const kept = new KeptStore({ disk, fsync, minChangedBytes: 3000 });
+  const kept = new PersistedStore({ disk, fsync, minChangedBytes: 3000 });
   await kept.begin();
   let untilLoss = random.below(120);
   disk.onChange = () => {
@@ -35,7 +35,7 @@ async function answeredAndLost(seed: number, fsync: FsyncMode): Promise<string[]
   kept.kill();
   disk.onChange = () => {};
   disk.losePower();
-  const next = new KeptStore({ disk, fsync });
+  const next = new PersistedStore({ disk, fsync });
   const missing: string[] = [];
   for (let i = Math.max(1, answered - KEYS + 1); i <= answered; i++) {
     if (!(Number(next.harness.run("get", `key${i % KEYS}`)) >= i)) missing.push(`write ${i}`);
@@ -63,14 +63,14 @@ describe("a loss of power", () => {
 
   test("may take the last second under everysec, and that is known", async () => {
     const disk = newDisk();
-    const kept = new KeptStore({ disk });
+    const kept = new PersistedStore({ disk });
     await kept.begin();
     await write(kept, "set", "old", "1");
     await kept.runtime.advance(1100);
     await write(kept, "set", "new", "x".repeat(5000));
     kept.kill();
     disk.losePower();
-    const next = new KeptStore({ disk });
+    const next = new PersistedStore({ disk });
     expect(next.restored.isWhole).toBe(false);
     expect(next.harness.run("get", "old")).toBe("1");
   });
@@ -80,12 +80,12 @@ describe("a loss of power", () => {
     async (fsync) => {
       for (const seed of SEEDS) {
         const disk = newDisk(String(seed));
-        const first = new KeptStore({ disk, fsync });
+        const first = new PersistedStore({ disk, fsync });
         await first.begin();
         const answered = await write(first, "set", "key", "x".repeat(2000));
         expect(answered).toBe(true);
         first.kill();
-        const second = new KeptStore({ disk, fsync });
+        const second = new PersistedStore({ disk, fsync });
         expect(second.restored.isWhole).toBe(true);
         let untilLoss = seed % 10;
         disk.onChange = () => {
@@ -99,7 +99,7 @@ describe("a loss of power", () => {
         second.kill();
         disk.onChange = () => {};
         disk.losePower();
-        const third = new KeptStore({ disk, fsync });
+        const third = new PersistedStore({ disk, fsync });
         const isThere = third.harness.run("strlen", "key") === 2000;
         if (isBegun || fsync === "always") expect(isThere, `seed ${seed}`).toBe(true);
         if (!isThere) expect(third.restored.isWhole).toBe(false);
@@ -109,12 +109,12 @@ describe("a loss of power", () => {
 
   test("takes nothing after an orderly stop", async () => {
     const disk = newDisk();
-    const kept = new KeptStore({ disk, fsync: "no" });
+    const kept = new PersistedStore({ disk, fsync: "no" });
     await kept.begin();
     await write(kept, "set", "a", "1");
     await kept.close();
     disk.losePower();
-    const next = new KeptStore({ disk });
+    const next = new PersistedStore({ disk });
     expect(next.restored.isWhole).toBe(true);
     expect(next.harness.run("get", "a")).toBe("1");
   });
@@ -123,7 +123,7 @@ describe("a loss of power", () => {
 describe("a disk that is full", () => {
   test("has writes refused while reads go on, and loses nothing that was answered", async () => {
     const disk = newDisk();
-    const kept = new KeptStore({ disk, reserveBytes: 20_000 });
+    const kept = new PersistedStore({ disk, reserveBytes: 20_000 });
     await kept.begin();
     disk.maxBytes = disk.usedBytes + 3000;
     let answered = 0;
@@ -137,7 +137,7 @@ describe("a disk that is full", () => {
     expect(kept.table.isSettled).toBe(true);
 
     kept.kill();
-    const next = new KeptStore({ disk, reserveBytes: 20_000 });
+    const next = new PersistedStore({ disk, reserveBytes: 20_000 });
     await next.begin();
     expect(next.harness.run("dbsize")).toBe(answered);
     expect(next.harness.store.refusal).toContain("MISCONF");
@@ -148,7 +148,7 @@ describe("a disk that is full", () => {
 
   test("ends who waits for what does not fit even into the reserve, and goes on answering reads", async () => {
     const disk = newDisk();
-    const kept = new KeptStore({ disk });
+    const kept = new PersistedStore({ disk });
     await kept.begin();
     disk.maxBytes = disk.usedBytes;
     expect(await write(kept, "set", "a", "v".repeat(50_000))).toBe(false);
@@ -157,14 +157,14 @@ describe("a disk that is full", () => {
     await kept.runtime.advance(1100);
     expect(await write(kept, "set", "b", "1")).toBe(true);
     kept.kill();
-    expect(new KeptStore({ disk }).harness.run("dbsize")).toBe(2);
+    expect(new PersistedStore({ disk }).harness.run("dbsize")).toBe(2);
   });
 });
 
 describe("a directory", () => {
   async function written(): Promise<ReturnType<typeof newDisk>> {
     const disk = newDisk();
-    const kept = new KeptStore({ disk });
+    const kept = new PersistedStore({ disk });
     await kept.begin();
     for (let i = 0; i < 20; i++) {
       await write(kept, "set", `key${i}`, "value");
@@ -181,34 +181,34 @@ describe("a directory", () => {
     for (const at of [3, 40, 100, 500, 900]) {
       disk.damage(name, at);
       const before = files();
-      expect(() => new KeptStore({ disk }), `byte ${at}`).toThrow(
+      expect(() => new PersistedStore({ disk }), `byte ${at}`).toThrow(
         expect.objectContaining({ code: at < 16 ? "DATA_FOREIGN" : "DATA_CORRUPT" }),
       );
       expect(files()).toEqual(before);
       disk.damage(name, at);
     }
-    expect(new KeptStore({ disk }).harness.run("dbsize")).toBe(20);
+    expect(new PersistedStore({ disk }).harness.run("dbsize")).toBe(20);
   });
 
   test("that is damaged where nothing was synced yet is refused while the machine has power, and cut off there after a loss", async () => {
     const disk = newDisk();
-    const kept = new KeptStore({ disk });
+    const kept = new PersistedStore({ disk });
     await kept.begin();
     const before = disk.files()["changes-00000001"]!.length;
     for (let i = 0; i < 3; i++) await write(kept, "set", `key${i}`, "value");
     kept.kill();
     disk.damage("changes-00000001", before + 40);
-    expect(() => new KeptStore({ disk })).toThrow(
+    expect(() => new PersistedStore({ disk })).toThrow(
       expect.objectContaining({ code: "DATA_CORRUPT" }),
     );
     disk.losePower();
-    expect(new KeptStore({ disk }).harness.run("dbsize")).toBe(0);
+    expect(new PersistedStore({ disk }).harness.run("dbsize")).toBe(0);
   });
 
   test("of another node is refused with both names", async () => {
     const disk = await written();
     const owner = { cluster: "shop", node: "the node dc1/r1 with the token 7" };
-    expect(() => new KeptStore({ disk, owner })).toThrow(
+    expect(() => new PersistedStore({ disk, owner })).toThrow(
       /a node that is alone.*the node dc1\/r1 with the token 7 of the cluster shop/,
     );
   });
@@ -219,12 +219,12 @@ describe("a directory", () => {
     const owners: readonly Owner[] = [member, { ...member, hash: "hsieh" }];
     for (const [i, owner] of owners.entries()) {
       const disk = newDisk();
-      const kept = new KeptStore({ disk, owner });
+      const kept = new PersistedStore({ disk, owner });
       await kept.begin();
       await write(kept, "set", "key", "value");
       await kept.close();
       const before = disk.files();
-      expect(() => new KeptStore({ disk, owner: owners[1 - i]! })).toThrow(
+      expect(() => new PersistedStore({ disk, owner: owners[1 - i]! })).toThrow(
         expect.objectContaining({
           code: "DATA_HASH",
           message: expect.stringMatching(
@@ -233,15 +233,15 @@ describe("a directory", () => {
         }),
       );
       expect(disk.files()).toEqual(before);
-      expect(new KeptStore({ disk, owner }).harness.run("dbsize")).toBe(1);
+      expect(new PersistedStore({ disk, owner }).harness.run("dbsize")).toBe(1);
     }
   });
 
   test("that lacks a file is refused", async () => {
     const disk = await written();
-    new KeptStore({ disk }).kill();
-    disk.lend(new KeptStore().runtime).remove("changes-00000001");
-    expect(() => new KeptStore({ disk })).toThrow(
+    new PersistedStore({ disk }).kill();
+    disk.lend(new PersistedStore().runtime).remove("changes-00000001");
+    expect(() => new PersistedStore({ disk })).toThrow(
       expect.objectContaining({ code: "DATA_CORRUPT" }),
     );
   });

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { breadth } from "../../../breadth.ts";
 import { type Command, countMissing, fill, type Load, SHAPES } from "../../../fill.ts";
-import { newDisk } from "./kept.ts";
+import { newDisk } from "./persisted.ts";
 import { type ProcessOptions, SimulatedProcess } from "./simulated-process.ts";
 
 const MIB = 1024 * 1024;
@@ -15,7 +15,7 @@ async function missingAfterFill(load: Load, rewrites: boolean, patch?: ProcessOp
   const first = await SimulatedProcess.start({ disk, settings, patch });
   const proofs = await fill(first.send, load);
   expect(proofs.length).toBeGreaterThan(0);
-  if (rewrites) await first.finish(first.node.kept!.writeTable());
+  if (rewrites) await first.finish(first.node.persisted!.writeTable());
   first.isAlive = false;
   disk.losePower();
   const second = await SimulatedProcess.start({ disk, settings });
@@ -62,7 +62,7 @@ describe("a node that is filled to its ceiling", () => {
     const disk = newDisk();
     const first = await SimulatedProcess.start({ disk, settings });
     await fill(first.send, { shape: "string", valueBytes: 1000, keys: 1, pipeline: 100 });
-    await first.finish(first.node.kept!.writeTable());
+    await first.finish(first.node.persisted!.writeTable());
     first.isAlive = false;
     const second = await SimulatedProcess.start({ disk, settings });
     for (const { node } of [first, second]) {

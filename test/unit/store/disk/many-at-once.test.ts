@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { breadth } from "../../../breadth.ts";
 import { RandomSource } from "../random-source.ts";
-import { KeptStore, newDisk } from "./kept.ts";
+import { newDisk, PersistedStore } from "./persisted.ts";
 
 const ranges: ((random: RandomSource) => (string | number)[])[] = [
   (random) => ["LTRIM", "list", random.below(900), -random.below(900) - 2],
@@ -23,7 +23,7 @@ test("ranges that go, and collections that are made aside, are on the disk as ot
     const random = new RandomSource(seed);
     const disk = newDisk(String(seed));
     let last = 0;
-    let kept = new KeptStore({ types: true, disk, minChangedBytes: 100_000 });
+    let kept = new PersistedStore({ types: true, disk, minChangedBytes: 100_000 });
     for (let life = 0; life < 3; life++) {
       await kept.begin();
       const { harness, table, runtime } = kept;
@@ -56,7 +56,7 @@ test("ranges that go, and collections that are made aside, are on the disk as ot
       table.flush();
       const before = kept.content();
       kept.kill();
-      kept = new KeptStore({ types: true, disk, minChangedBytes: 100_000 });
+      kept = new PersistedStore({ types: true, disk, minChangedBytes: 100_000 });
       expect(kept.content()).toBe(before);
     }
   }

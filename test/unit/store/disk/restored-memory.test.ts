@@ -1,13 +1,13 @@
 /** Memory of small collections that come from a disk. */
 import { expect, test } from "vitest";
-import { KeptStore, newDisk } from "./kept.ts";
+import { newDisk, PersistedStore } from "./persisted.ts";
 
 const KEYS = 50;
 const NAMES = Array.from({ length: 10 }, (_, i) => `element:${String(i).padStart(12, "0")}`);
 
 test("small collections take no more when their process has started anew", async () => {
   const options = { types: true, disk: newDisk() };
-  const kept = new KeptStore(options);
+  const kept = new PersistedStore(options);
   await kept.begin();
   for (let key = 0; key < KEYS; key++) {
     kept.harness.run("hset", `hash:${key}`, ...NAMES.flatMap((name) => [name, "xxx"]));
@@ -15,9 +15,9 @@ test("small collections take no more when their process has started anew", async
     kept.harness.run("zadd", `sorted:${key}`, ...NAMES.flatMap((name, i) => [i, name]));
     kept.harness.run("rpush", `list:${key}`, ...NAMES);
   }
-  const before = kept.harness.store.figure("usedBytes");
+  const before = kept.harness.store.counter("usedBytes");
   await kept.close();
-  const { harness } = new KeptStore(options);
+  const { harness } = new PersistedStore(options);
   expect(harness.database.size).toBe(4 * KEYS);
-  expect(harness.store.figure("usedBytes")).toBeLessThanOrEqual(before);
+  expect(harness.store.counter("usedBytes")).toBeLessThanOrEqual(before);
 });

@@ -18,12 +18,12 @@ it.each([
     from.run("hset", `hash:${i}`, "field", i);
   }
   const pages = new TablePages(from.store, PAGE_BYTES);
-  const wishes = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: PAGE_BYTES };
+  const memberRequests = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: PAGE_BYTES };
   let frames = 0;
   let place = { database: 0, cursor: 0 };
   for (let count = 0; place.database === 0; count++) {
     expect(count).toBeLessThan(100);
-    const { parts, next } = pages.read(place, { ...wishes, isForDisk: false });
+    const { parts, next } = pages.read(place, { ...memberRequests, isForDisk: false });
     for (const part of parts) {
       for (let at = 0; at < part.length; frames++) {
         const { length } = frameHead(part, at);

@@ -227,7 +227,7 @@ describe.each(Object.entries(models))("%s of very much", (_, make) => {
       // Nothing of what was kept for them is left.
       harness.run("DEL", "key", "other");
       while (harness.store.free());
-      expect(harness.store.figure("usedBytes")).toBe(0);
+      expect(harness.store.counter("usedBytes")).toBe(0);
     }
   });
 });
@@ -240,7 +240,7 @@ describe("a hash of which very much is told", () => {
   it("is told anew where the memory is needed that would have to be kept", () => {
     const harness = new Harness({ types: true });
     fill(harness, 10_000, "a".repeat(100));
-    harness.store.setMaxMemory(harness.store.figure("usedBytes") + 300_000, "noeviction");
+    harness.store.setMaxMemory(harness.store.counter("usedBytes") + 300_000, "noeviction");
     const work = harness.begin("HGETALL", "key");
     expect(work.step()).toBe(false);
     let isFull = false;
@@ -306,6 +306,6 @@ describe("COPY of a long collection", () => {
     expect([refused.reply(), harness.run("GET", "other")]).toEqual([0, "mine"]);
     harness.run("DEL", "key", "copy", "other");
     while (harness.store.free());
-    expect(harness.store.figure("usedBytes")).toBe(0);
+    expect(harness.store.counter("usedBytes")).toBe(0);
   });
 });

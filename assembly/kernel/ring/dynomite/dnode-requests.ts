@@ -1,0 +1,143 @@
+// Requests of Dynomite nodes, and of ours that speak as they do: GET and blind SET in REQ frames of the usual form are run here, with
+// a stamp minted on arrival, and answered at once. At the first that is anything else the host goes on.
+
+import { arenaMaintain } from "../../table/compaction";
+import { batchHash, batchLookUp, batchNote, batchSlot } from "../../batch";
+import { DONE, setDatabase } from "../../commands/command";
+import { GET, run, SET } from "../../generated/commands";
+import { identify } from "../../names";
+import { OUTPUT_BYTES } from "../../commands/get";
+import { isBlindSet } from "../../commands/set";
+import {
+  BATCH_ARGC,
+  BATCH_ARGV,
+  BATCH_COMMAND,
+  BATCH_COMMANDS,
+  BATCH_END,
+  BATCH_ENTRY_BYTES,
+  CTX_BATCH,
+  CTX_CONSUMED,
+  CTX_INDEX,
+  CTX_OUT_LENGTH,
+  CTX_OUTPUT,
+  CTX_RELEASED,
+} from "../../context";
+import { hasReleased } from "../../table/host-objects";
+import { MIN_ROOM, outEnd, outNext, setOutput, setProtocol } from "../../reply";
+import { keyHash } from "../../records/key-hash";
+import { tableHint, tableHome } from "../../table/table";
+import { parseRequest, REQUEST_COMPLETE, requestArgc, requestPos, requestResume } from "../../../codec/resp-request";
+import { isFenced } from "../limits";
+import {
+  FIELDS_OF_ANSWER,
+  FIELDS_OF_REQUEST,
+  lengthDigits,
+  MAGIC_BYTES,
+  readIdEnd,
+  readLength,
+  readPayload,
+  readDnode,
+  DNODE_HEADER_BYTES,
+  writeFields,
+  writeLength,
+} from "./dnode-frames";
+
+const STAR: u32 = 42;
+/** Arguments that the index must have room for. */
+const MOST_ARGUMENTS: u32 = 16;
+
+/**
+ * Runs the requests in `length` bytes at `input`, which lie in the context's input with DNODE_SLACK bytes behind them, as far as they
+ * are whole, in the usual form and simple, and their answers fit the output. Returns how many; CTX_CONSUMED is behind them.
+ */
+export function dnodeRequests(context: u32, input: u32, length: u32): u32 {
+  const output = load<u32>(context, CTX_OUTPUT);
+  setOutput(output, output + OUTPUT_BYTES);
+  setProtocol(false);
+  setDatabase(0, false);
+  store<u32>(context, input, CTX_CONSUMED);
+  let count: u32 = 0;
+  if (!isFenced()) {
+    const end = input + length;
+    while (true) {
+      const parsed = parseBatch(context, load<u32>(context, CTX_CONSUMED), end);
+      const done = runBatch(context, parsed);
+      count += done;
+      if (done != BATCH_COMMANDS) break;
+    }
+  }
+  store<u32>(context, outNext - output, CTX_OUT_LENGTH);
+  store<u32>(context, hasReleased() ? 1 : 0, CTX_RELEASED);
+  return count;
+}
+
+/** Parses up to 32 requests that are run here, and loads what they will look up; how many. */
+function parseBatch(context: u32, at: u32, end: u32): u32 {
+  let argv = load<u32>(context, CTX_INDEX);
+  let entry = context + CTX_BATCH;
+  let count: u32 = 0;
+  while (count < BATCH_COMMANDS && at < end) {
+    if (!readDnode(at, FIELDS_OF_REQUEST) || readPayload > end || end - readPayload < readLength) break;
+    const payload = readPayload;
+    const behind = payload + readLength;
+    if (readLength == 0 || <u32>load<u8>(payload) != STAR) break;
+    requestResume(payload, 0);
+    if (parseRequest(behind, argv, MOST_ARGUMENTS, false) != REQUEST_COMPLETE || requestPos != behind) break;
+    const argc = requestArgc;
+    if (argc == 0) break;
+    const command = identify(load<u32>(argv), load<u32>(argv, 4), argc);
+    if (command != GET && (command != SET || (argc != 3 && !isBlindSet(argv, argc)))) break;
+    store<u32>(entry, argv, BATCH_ARGV);
+    store<u32>(entry, argc, BATCH_ARGC);
+    store<u32>(entry, command, BATCH_COMMAND);
+    store<u32>(entry, behind, BATCH_END);
+    const hash = keyHash(load<u32>(argv, 8), load<u32>(argv, 12));
+    batchNote(context, count, hash, tableHome(0, hash));
+    entry += BATCH_ENTRY_BYTES;
+    argv += argc << 3;
+    count++;
+    at = behind;
+  }
+  batchLookUp(context, count);
+  return count;
+}
+
+/** Runs the first `count` requests of the batch as far as it can; how many. */
+function runBatch(context: u32, count: u32): u32 {
+  let entry = context + CTX_BATCH;
+  for (let i: u32 = 0; i < count; i++) {
+    if (outEnd - outNext < MIN_ROOM + DNODE_HEADER_BYTES) return i;
+    tableHint(batchSlot(context, i));
+    if (!answer(load<u32>(context, CTX_CONSUMED), entry, batchHash(context, i))) return i;
+    store<u32>(context, load<u32>(entry, BATCH_END), CTX_CONSUMED);
+    arenaMaintain();
+    entry += BATCH_ENTRY_BYTES;
+  }
+  return count;
+}
+
+/** Runs the request of the frame at `request` and writes its answer; false, with nothing done, when the host must. */
+// @ts-ignore: decorator
+@inline
+function answer(request: u32, entry: u32, hash: u32): bool {
+  const frame = outNext;
+  readDnode(request, FIELDS_OF_REQUEST);
+  const id = request + MAGIC_BYTES;
+  // same_dc is answered as it came.
+  const fields = FIELDS_OF_ANSWER - 0x0100000000000000 + (<u64>(load<u8>(readIdEnd, 7) & 1) << 56);
+  const lengthAt = writeFields(frame, id, readIdEnd - id, fields);
+  // Most replies are shorter than ten bytes, and stay where they are written.
+  const reply = lengthAt + 3;
+  setOutput(reply, outEnd);
+  if (run(load<u32>(entry, BATCH_COMMAND), load<u32>(entry, BATCH_ARGV), load<u32>(entry, BATCH_ARGC), hash) != DONE) {
+    setOutput(frame, outEnd);
+    return false;
+  }
+  const length = outNext - reply;
+  const digits = lengthDigits(length);
+  const payload = lengthAt + digits + 2;
+  if (payload != reply) memory.copy(payload, reply, length);
+  writeLength(lengthAt, length);
+  setOutput(payload + length, outEnd);
+  return true;
+}

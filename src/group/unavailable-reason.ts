@@ -1,0 +1,93 @@
+/**
+ * Explains why a group has no leader, and what its operator can do. `ringlet group recover` can lose
+ * acknowledged writes, so it is suggested only when every connected member confirms the outage.
+ */
+import { DEFAULT_GROUP } from "./default-group.ts";
+import type { GroupStatus } from "./status.ts";
+
+export interface GroupView {
+  readonly name: string;
+  /** Undefined: the group has not begun, as far as this node knows. */
+  readonly status: GroupStatus | undefined;
+  /** Connected members that are known to have a log, the newest log first. */
+  readonly holders: readonly string[];
+  /** Whether every connected member has reported that it has no leader either. */
+  readonly isConfirmed: boolean;
+  /** Nodes that have to be there for the group to begin. */
+  readonly awaited: readonly string[];
+  /** Members that are connected, with this one, and members that are not. */
+  readonly present: readonly string[];
+  readonly absent: readonly string[];
+  /** Whether the leader gives votes by itself, since members have joined or left. */
+  readonly followsMembers?: boolean;
+}
+
+/** Undefined: nothing is missing. */
+export function unavailableReasonOf(view: GroupView): string | undefined {
+  const { name, status, awaited, holders, absent } = view;
+  if (status === undefined) {
+    if (awaited.length === 0) return undefined;
+    // A node that reaches nobody cannot know whether the group is running elsewhere.
+    return view.present.length === 1
+      ? waitsForLeader(view)
+      : `the group ${name} has not started: it waits for ${listOf(awaited)}`;
+  }
+  if (status.leader !== undefined) return undefined;
+  if (!view.isConfirmed) return waitsForLeader(view);
+  const { all, needed } = status.votes;
+  // A member without a log knows only the first voters, and takes all that have restarted since
+  // then for members that have lost their votes.
+  const restarted = status.members
+    .filter(({ node, role }) => role === "returns" && !absent.includes(node))
+    .map(({ node }) => node);
+  const returned = restarted.filter((node) => status.knowsVoters || !holders.includes(node));
+  const present = status.votes.present + restarted.length - returned.length;
+  if (present >= needed) return `the group ${name} elects a leader`;
+  // Other voters than the first ones may have a majority, among the holders or the absent members.
+  const mayHaveMajority = holders.length >= needed || absent.length >= view.present.length;
+  if (!status.knowsVoters && mayHaveMajority) return waitsForLeader(view);
+  const votes = `the group ${name} has no majority: ${present} of ${all} voters are connected, ${needed} are needed`;
+  const lost =
+    returned.length === 0
+      ? ""
+      : `${listOf(returned)} restarted without the log, and so without ${returned.length === 1 ? "its vote" : "their votes"}. `;
+  return `${votes}. ${lost}${wayOut(view)}`;
+}
+
+function waitsForLeader({ name, absent }: GroupView): string {
+  const waits = `this member waits to hear from a leader of the group ${name}`;
+  return absent.length === 0 ? waits : `${waits}, and is not connected to ${listOf(absent)}`;
+}
+
+function wayOut({ name, holders: [newest], absent, followsMembers }: GroupView): string {
+  const recover = `\`ringlet group recover${name === DEFAULT_GROUP ? "" : ` --group ${commandNameOf(name)}`}\``;
+  if (newest === undefined) {
+    return absent.length === 0
+      ? "No member has the log. The group will start again empty in a moment"
+      : `Start ${listOf(absent)}, which may have the log. Only if the log is lost for good, run ${recover} at any other member: the group then starts again empty`;
+  }
+  const others =
+    followsMembers === true
+      ? "it then decides alone for a moment, and gives others a vote by itself"
+      : "it then decides alone until `ringlet group add` gives others a vote";
+  return absent.length === 0
+    ? `Run ${recover} at ${newest}, which has the newest log: ${others}`
+    : `Start or reconnect ${listOf(absent)}. Only if the data there is lost for good, run ${recover} at ${newest}, which has the newest log of the connected members: writes that are not in this log are lost, and ${others}`;
+}
+
+/** Explains why a member has left its group after an error, and what to do. */
+export function failureOf(name: string, error: unknown): string {
+  const group = name === STRICT_NAME ? `the ${name}` : `the group ${name}`;
+  const isFull = (error as { readonly code?: unknown } | undefined)?.code === "DISK_FULL";
+  return isFull
+    ? `this node has left ${group} because its disk is full: free disk space, then restart the node`
+    : `this node has left ${group} because of an error: fix the cause that is in its log, then restart the node`;
+}
+
+const STRICT_NAME = "strict databases";
+
+/** What names a group on the command line. */
+export const commandNameOf = (name: string): string => (name === STRICT_NAME ? "strict" : name);
+
+const listOf = (names: readonly string[]): string =>
+  names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;

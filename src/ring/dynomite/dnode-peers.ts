@@ -1,0 +1,186 @@
+// Peers that speak framing version 1 alone, Dynomite nodes: what this node does for those that dial it, and what becomes of
+// members that it has dialled.
+
+import type { Logger } from "../../base/logger.ts";
+import type { Runtime } from "../../base/runtime.ts";
+import type { Settings } from "../../base/settings/settings.ts";
+import type { Codec } from "../../codec/codec.ts";
+import type { DnodePeers } from "../../link/dnode/dialled-connections.ts";
+import type { DnodeOptions } from "../../link/dnode/dnode-options.ts";
+import { SESSION_KEY_BYTES } from "../../link/dnode/peer-key.ts";
+import {
+  dialledKey,
+  encryptsFor,
+  type PeerSecurity,
+  unwrapWith,
+} from "../../link/dnode/peer-security.ts";
+import type { ServeRequest } from "../../link/dnode/served-connection.ts";
+import type { ServedConnectionsOptions } from "../../link/dnode/served-connections.ts";
+import type { CatchingUp } from "../catch-up/catch-up-driver.ts";
+import { errorReply } from "../commands/reply-parts.ts";
+import type { StorageKind } from "../peers/peer-admission.ts";
+import type { Peers } from "../peers/peers.ts";
+import { memberName } from "../placement/member.ts";
+import type { RingPort } from "../ring-api.ts";
+import type { Readiness } from "../sessions/readiness.ts";
+import type { DnodeKernel } from "./dnode-kernel.ts";
+import type { Gossip } from "./gossip.ts";
+import type { Heartbeats } from "./heartbeats.ts";
+
+/** Runs a command of a version 1 peer: the reply in RESP 2. `isForwarded`: the other racks here are to get what it writes. */
+export type PeerCommandHandler = (
+  args: readonly Uint8Array[],
+  isForwarded: boolean,
+) => Uint8Array | Promise<Uint8Array>;
+
+/** Runs a request of a version 1 peer in the memcached text protocol: the reply, nothing where the peer wants none. */
+export type PeerItemHandler = (
+  request: Uint8Array,
+  isForwarded: boolean,
+) => Uint8Array | Promise<Uint8Array>;
+
+/** Who runs the requests of version 1 peers: set by who serves clients. */
+export interface PeerRequestHandlers {
+  onPeerCommand: PeerCommandHandler | undefined;
+  onPeerItem: PeerItemHandler | undefined;
+  /** Has the server that has all the data run any of them, in the protocol of that; undefined: there is none. */
+  onPassedRequest: ((request: Uint8Array) => Promise<Uint8Array>) | undefined;
+}
+
+export interface DnodeParts {
+  readonly codec: Codec;
+  readonly settings: Settings;
+  /** The cluster secret; a peer of version 1 cannot prove that it knows it, and is served where there is one only if it encrypts. */
+  readonly secret: string | undefined;
+  /** What decrypts connections of such peers; undefined: those that are encrypted are closed. */
+  readonly security: PeerSecurity | undefined;
+  readonly keptBy: StorageKind;
+  /** Takes what such peers tell of the members; undefined: nobody does. */
+  readonly gossip: Gossip | undefined;
+  readonly heartbeats: () => Heartbeats;
+  readonly handlers: PeerRequestHandlers;
+  readonly kernel: DnodeKernel;
+}
+
+/** How connections of version 1 peers are served. */
+export function servedDnode(parts: DnodeParts): ServedConnectionsOptions {
+  const { codec, settings, secret, security, keptBy, gossip, heartbeats, handlers, kernel } = parts;
+  const isSecured = secret !== undefined || settings.get("requireEncryption");
+  // Who can encrypt for the key of this node is one of those who were given it.
+  const isOpen = security !== undefined || !isSecured;
+  const mustEncrypt = isSecured || security?.option === "all";
+  const payload = { node: "either", server: "redis", memcached: "memcached" } as const;
+  const serve: ServeRequest = ({ payload: request, isForwarded }) => {
+    const { onPeerCommand, onPeerItem, onPassedRequest } = handlers;
+    if (onPassedRequest !== undefined) return onPassedRequest(request);
+    if (keptBy === "memcached" || (keptBy === "node" && !isRedisRequest(request))) {
+      return onPeerItem?.(request, isForwarded) ?? NO_ITEMS;
+    }
+    const args = codec.parseRequests(request).commands[0];
+    if (args === undefined || onPeerCommand === undefined) return errorReply(NOT_SERVED);
+    return onPeerCommand(args, isForwarded);
+  };
+  return {
+    codec,
+    serve,
+    payload: payload[keptBy],
+    gossip: (text, type) =>
+      heartbeats().received(text, type) || gossip === undefined || gossip.received(text),
+    passesOpenings: settings.get("linkFraming") === "1",
+    answerMany(input, send) {
+      const isKernels = keptBy === "node" && handlers.onPeerCommand !== undefined;
+      return isKernels ? kernel.answerMany(input, send) : { count: 0, end: 0 };
+    },
+    unwrapKey: security && unwrapWith(security, codec),
+    mustEncrypt,
+    limits: { maxPayloadBytes: settings.get("maxFrameBytes") },
+    maxWaitingBytes: () => settings.get("maxLinkQueueBytes"),
+    maxConnections: () => (isOpen ? settings.get("maxVersion1Connections") : 0),
+  };
+}
+
+/** Arrays, and PING, which is the one inline command between nodes. */
+function isRedisRequest([first = 0, second = 0]: Uint8Array): boolean {
+  return first === ASTERISK || ((first | CASE) === SMALL_P && (second | CASE) === SMALL_I);
+}
+
+const ASTERISK = 42;
+const CASE = 32;
+const SMALL_P = 112;
+const SMALL_I = 105;
+
+const NO_ITEMS = new TextEncoder().encode(
+  "SERVER_ERROR this node takes no memcached requests, and has done nothing: start it with --memcached-listen\r\n",
+);
+const NOT_SERVED =
+  "ERR Dynomite: Dynomite's current state does not allow this request (the node runs no commands now)";
+
+export interface DialledParts {
+  readonly dnode?: DnodeOptions | undefined;
+  readonly ring: Pick<RingPort, "topology">;
+  readonly runtime: Pick<Runtime, "now" | "randomBytes">;
+  readonly codec: Codec;
+  readonly settings: Settings;
+  readonly secret: string | undefined;
+  /** What encrypts for them; undefined: nothing does. */
+  readonly security: PeerSecurity | undefined;
+  readonly log: Logger;
+  readonly peers: Peers;
+  readonly catchingUp: CatchingUp;
+  readonly readiness: Readiness;
+  /** The kernel works for such members where its table holds this node's keys. */
+  readonly keptBy: StorageKind;
+  readonly kernel: DnodeKernel;
+}
+
+/** Most racks that a datacenter with a Dynomite node may have: it keeps three answers. */
+const MAX_RACKS_OF_C = 3;
+
+/** What becomes of members that show themselves to be Dynomite nodes. */
+export function dialledDnode(parts: DialledParts): DnodePeers {
+  const { ring, runtime, codec, settings, secret, security, keptBy } = parts;
+  const { log, peers, catchingUp, readiness, kernel } = parts;
+  const datacenterOf = (link: number) => ring.topology.memberAt(link)!.datacenter;
+  const mustEncrypt = secret !== undefined || settings.get("requireEncryption");
+  return {
+    means(link) {
+      const { self, memberAt } = ring.topology;
+      if (security === undefined || !encryptsFor(security, self, memberAt(link)!)) {
+        return mustEncrypt ? undefined : { key: undefined };
+      }
+      return { key: dialledKey(security, codec, runtime.randomBytes(SESSION_KEY_BYTES)) };
+    },
+    farMessagesPerSecond: parts.dnode?.farMessagesPerSecond ?? 0,
+    isNear: (link) => datacenterOf(link) === ring.topology.self.datacenter,
+    refusal(link) {
+      const { datacenters, hash } = ring.topology;
+      const datacenter = datacenterOf(link);
+      const { racks } = datacenters.find(({ name }) => name === datacenter)!;
+      if (racks.length > MAX_RACKS_OF_C) {
+        return `its datacenter ${datacenter} has ${racks.length} racks, and Dynomite overruns its memory with more than ${MAX_RACKS_OF_C}; take racks out, or replace it`;
+      }
+      if (hash === "hsieh_signed") {
+        return "hash is hsieh_signed, with which some keys have other owners than with Dynomite's hsieh; set another hash on all nodes";
+      }
+      if (hash !== "murmur3") return undefined;
+      return "hash is murmur3, with which Dynomite gives every key to the lowest token; set another hash on all nodes";
+    },
+    opened(session) {
+      const peer = peers.of(session.link)!;
+      peers.dnode(peer, session, runtime.now());
+      catchingUp.isDynomite(peer);
+      if (keptBy === "node" && this.isNear(session.link)) kernel.opened(session);
+      readiness.considerPeers();
+      readiness.publish();
+      log.info("A Dynomite node is up.", { node: memberName(peer.member) });
+      peers.tell("up", peer.member);
+    },
+    closed(session, reason) {
+      const peer = peers.of(session.link)!;
+      kernel.closed(session);
+      peers.dnode(peer, undefined, runtime.now(), reason);
+      log.warn("A Dynomite node is down.", { node: memberName(peer.member), reason });
+      peers.tell("down", peer.member);
+    },
+  };
+}

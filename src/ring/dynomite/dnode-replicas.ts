@@ -1,0 +1,307 @@
+// Commands on keys that a Dynomite node holds a replica of. It gets the client's command, as Dynomite would send it, and
+// its reply counts towards the quorum; nodes of ours get what the command has changed, with its stamp. A quorum has answered
+// when so many replies are the same.
+
+import { RingletError } from "../../base/errors.ts";
+import { isBlind, isRemoval } from "../commands/blind-writes.ts";
+import type { DynomiteReplicas } from "../commands/dynomite-replicas.ts";
+import { encodeExecute } from "../commands/execute-request.ts";
+import { KeyOrder } from "../commands/key-order.ts";
+import type { OwnCopy, ReplicaCommand, Run } from "../commands/own-copy.ts";
+import type { RingContext } from "../commands/ring-context.ts";
+import { notWithDnode } from "../commands/ring-error.ts";
+import type { Member, ReplicaSet } from "../placement/topology.ts";
+import { countsEveryDatacenter, neededReplicas } from "../quorum/levels.ts";
+import { QuorumFailure } from "../quorum/quorum.ts";
+import { framesOf } from "../quorum/replication-frames.ts";
+import { REQUEST_KIND } from "../ring-api.ts";
+import { requireTakenByDynomite } from "./dnode-commands.ts";
+import { DnodeRepair } from "./dnode-repair.ts";
+import { agreed, inProtocol } from "./dnode-replies.ts";
+
+export class DnodeReplicas implements DynomiteReplicas {
+  readonly #context: RingContext;
+  readonly #own: OwnCopy;
+  /** Writes of a key leave for the others in the order in which this node's own copy took them. */
+  readonly #order = new KeyOrder();
+  readonly #repair: DnodeRepair;
+
+  constructor(context: RingContext, own: OwnCopy) {
+    this.#context = context;
+    this.#own = own;
+    this.#repair = new DnodeRepair({
+      context,
+      isDynomite: (member) => this.#isDynomite(member),
+      ask: (member, command) => this.#ask(member, command),
+      send: (member, args, deadline) => context.port.sendDnode(member, args, false, deadline),
+      adopt: (command, isStill) =>
+        this.#order.run(command.keys, async () => {
+          if (await isStill()) await this.#run(command);
+        }),
+    });
+  }
+
+  /** Whether a member holds a replica that is known to be a Dynomite node, up or down; for a read, in this datacenter. */
+  concerns({ local, remote }: ReplicaSet, writes: boolean): boolean {
+    return (writes ? [...local, ...remote.flat()] : local).some((member) =>
+      this.#isDynomite(member),
+    );
+  }
+
+  /** Whether a replica in this datacenter is one of ours, and can be reached. */
+  hasOurs({ local }: ReplicaSet): boolean {
+    const { port } = this.#context;
+    return local.some((member) => !this.#isDynomite(member) && port.isUp(member));
+  }
+
+  /** Throws RingletError VERSION_1_PEER, with the reason, for a command that such replicas cannot be given. */
+  require({ args, keys, set, options }: ReplicaCommand): void {
+    const peer = [...set.local, ...set.remote.flat()].find((member) => this.#isDynomite(member))!;
+    if (options.database !== 0) throw notWithDnode("there is only database 0");
+    if (countsEveryDatacenter(options.level)) {
+      throw notWithDnode("its answers from other datacenters do not count towards this level");
+    }
+    const { dnodeKeyBytes } = this.#context.port;
+    requireTakenByDynomite(peer, this.#context.commands, args, keys, dnodeKeyBytes);
+  }
+
+  /** Throws QuorumFailure. */
+  async read(command: ReplicaCommand): Promise<Uint8Array> {
+    this.require(command);
+    const { found, set, options } = command;
+    const { self } = this.#context.port.topology;
+    const need = this.#requireReach(command);
+    // Two replicas give walks cursors of their own.
+    const isOfOne = found.command.cursor !== undefined || found.command.dynomite?.isRandom;
+    if (options.level === "DC_ONE" || isOfOne) {
+      return inProtocol(await this.#readOne(command), command);
+    }
+    // This node's own reply comes first: where no two agree, it is the one.
+    const others = set.local.filter((member) => member !== self);
+    const order = set.local.includes(self) ? [self, ...others] : others;
+    const replies = order.map((member) => this.#ask(member, command));
+    this.#repair.consider(command, order, replies);
+    return inProtocol(await agreed(command, replies, need), command);
+  }
+
+  /** Runs a write here, where this node is a replica, and at all others. Throws QuorumFailure. */
+  async write(command: ReplicaCommand): Promise<Uint8Array> {
+    this.require(command);
+    const { found, args, set, options } = command;
+    const { port } = this.#context;
+    const { self } = port.topology;
+    const need = this.#requireReach(command);
+    const isHere = set.local.includes(self) && port.isUp(self);
+    const runsHere = isHere && (!port.isFenced || isBlind(found, args));
+    const ours = set.local.filter((member) => member !== self && !this.#isDynomite(member));
+    if (runsHere && !isBlind(found, args)) await this.#readAmong(ours, command);
+    const { own, asked } = await this.#order.run(command.keys, async () => {
+      const ran = runsHere ? this.#run(command) : undefined;
+      const own = ran instanceof Promise ? await ran : ran;
+      return { own, asked: this.#sendAll(command, ours, own) };
+    });
+    if (options.level === "DC_ONE" && own !== undefined) {
+      for (const one of asked) one.catch(() => {});
+      return inProtocol(own.result, command);
+    }
+    return inProtocol(await agreed(command, asked, need), command);
+  }
+
+  /** Sends a write to all other replicas: what those of this datacenter answer, this node's own reply first. */
+  #sendAll(
+    command: ReplicaCommand,
+    ours: readonly Member[],
+    own: Run<Uint8Array> | undefined,
+  ): Promise<Uint8Array>[] {
+    const asked = command.set.local
+      .filter((member) => this.#isDynomite(member))
+      .map((member) => this.#send(member, command, false));
+    if (own !== undefined)
+      asked.unshift(Promise.resolve(own.result), ...this.#give(ours, own, command));
+    this.#spread(command, own);
+    return asked;
+  }
+
+  /** Throws QuorumFailure when fewer replicas can be reached than the level needs; returns how many that are. */
+  #requireReach({ set, options }: ReplicaCommand): number {
+    const { port } = this.#context;
+    const { local } = set;
+    const need = neededReplicas(options.level, local.length);
+    const reached = local.filter((member) => this.#isReached(member));
+    if (reached.length >= need) return need;
+    throw new QuorumFailure(
+      reached.includes(port.topology.self) ? 1 : 0,
+      need,
+      local.length,
+      false,
+    );
+  }
+
+  async #readOne(command: ReplicaCommand): Promise<Uint8Array> {
+    const { self } = this.#context.port.topology;
+    const distance = (member: Member): number =>
+      member === self ? 0 : member.rack === self.rack ? 1 : 2;
+    const order = [...command.set.local].sort((one, other) => distance(one) - distance(other));
+    let last: unknown;
+    for (const member of order) {
+      try {
+        return await this.#ask(member, command);
+      } catch (error) {
+        last = error;
+      }
+    }
+    throw last;
+  }
+
+  /** The reply of one replica to a read. Rejects where it has none. */
+  async #ask(member: Member, command: ReplicaCommand): Promise<Uint8Array> {
+    const { port, runtime } = this.#context;
+    const { args, deadline } = command;
+    const options = { ...command.options, protocol: 2, level: "DC_ONE" } as const;
+    if (this.#isDynomite(member)) return this.#send(member, command, false);
+    if (member === port.topology.self) {
+      if (port.isFenced) throw new RingletError("NOT_HERE", "this node is still copying its data");
+      return this.#own.read({ ...command, options });
+    }
+    const left = Math.max(0, deadline - runtime.monotonic());
+    return port.request(
+      member,
+      REQUEST_KIND.execute,
+      encodeExecute({ kind: "read", options, args }),
+      left,
+    );
+  }
+
+  #send(member: Member, { found, args, deadline }: ReplicaCommand, isForwarded: boolean) {
+    return this.#context.port.sendDnode(member, args, isForwarded, deadline, found.writes);
+  }
+
+  /**
+   * Gives what a command has changed to other replicas of ours: each resolves to the command's reply when that has it. Where one
+   * holds something newer, a blind write is run once more, so that all get it with a newer stamp.
+   */
+  #give(members: readonly Member[], own: Run<Uint8Array>, command: ReplicaCommand) {
+    const { found, args } = command;
+    let again: Promise<Run<Uint8Array>> | undefined;
+    const giveAgain = async (member: Member): Promise<Run<Uint8Array>> => {
+      const newer = await this.#run(command);
+      for (const other of members) {
+        if (other !== member) void this.#giveTo(other, newer, command);
+      }
+      return newer;
+    };
+    const give = async (member: Member): Promise<Uint8Array> => {
+      let outcome = await this.#giveTo(member, own, command);
+      if (outcome === "stale" && isBlind(found, args)) {
+        again ??= giveAgain(member);
+        outcome = await this.#giveTo(member, await again, command);
+      }
+      if (outcome === "ok") return own.result;
+      throw new RingletError("LINK_LOST", "a replica has not acknowledged the write");
+    };
+    return members.map(give);
+  }
+
+  async #giveTo(
+    member: Member,
+    { effects }: Run<Uint8Array>,
+    { deadline }: ReplicaCommand,
+  ): Promise<"ok" | "stale" | "failed"> {
+    const frames = effects.length === 0 ? [] : framesOf(effects, false);
+    const outcomes = await Promise.all(
+      frames.map((frame) => this.#own.send([member], frame, 1, { deadline })),
+    );
+    if (outcomes.every(({ ok }) => ok)) return "ok";
+    return outcomes.some(({ stale }) => stale) ? "stale" : "failed";
+  }
+
+  /** Has the newest that other replicas of ours hold in this node's own copy. */
+  async #readAmong(members: readonly Member[], { keys, deadline }: ReplicaCommand): Promise<void> {
+    const { port } = this.#context;
+    const among = members.filter((member) => port.isUp(member));
+    if (among.length === 0) return;
+    const quorumOptions = { deadline, among };
+    await Promise.all(
+      keys.map((key) => this.#own.readAround({ database: 0, key }, among.length, quorumOptions)),
+    );
+  }
+
+  #run(command: ReplicaCommand): Run<Uint8Array> | Promise<Run<Uint8Array>> {
+    return this.#own.write({
+      ...command,
+      options: { ...command.options, protocol: 2 },
+    });
+  }
+
+  /** Sends a write to one node of each other datacenter, which gives it to the other racks there; nobody waits for that. */
+  #spread(command: ReplicaCommand, own: Run<Uint8Array> | undefined): void {
+    for (const replicas of command.set.remote) {
+      const reached = replicas.filter((member) => this.#isReached(member));
+      // One of Dynomite gives it to all racks that it has dialled; one of ours only to those that are ours.
+      const ofC = reached.filter((member) => this.#isDynomite(member));
+      const isMixed = ofC.length < reached.length && own !== undefined;
+      const { port } = this.#context;
+      const isToEach =
+        isMixed ||
+        this.#isLostBehind(command) ||
+        ofC.some((member) => port.spreadsNothing?.(member) === true);
+      if (ofC.length > 0 && isToEach) this.#giveEach(reached, command, own);
+      else if (ofC.length > 0) void this.#forward(ofC, command);
+      else if (reached[0] !== undefined && own !== undefined && own.effects.length > 0) {
+        for (const frame of framesOf(own.effects, true))
+          void this.#own.send([reached[0]], frame, 0, {});
+      }
+    }
+  }
+
+  /** Whether a Dynomite node that spreads a command would lose it on the way to the others. */
+  #isLostBehind({ args }: ReplicaCommand): boolean {
+    const bytes = args.reduce((sum, { length }) => sum + length, 0);
+    return bytes > this.#context.port.maxRelayedBytes;
+  }
+
+  /** Gives a write to each replica of another datacenter, so that none of them has to spread it. */
+  #giveEach(
+    replicas: readonly Member[],
+    command: ReplicaCommand,
+    own: Run<Uint8Array> | undefined,
+  ): void {
+    this.give({ local: replicas, remote: [] }, command.args, command.deadline);
+    const ours = replicas.filter((member) => !this.#isDynomite(member));
+    for (const frame of framesOf(own?.effects ?? [], false)) {
+      if (ours.length > 0) void this.#own.send(ours, frame, 0, {});
+    }
+  }
+
+  /** Has the first of some Dynomite nodes that takes a write spread it; what one may have run, another gets where that is harmless. */
+  async #forward(members: readonly Member[], command: ReplicaCommand): Promise<void> {
+    const { found, args } = command;
+    for (const member of members) {
+      try {
+        await this.#send(member, command, true);
+        return;
+      } catch (error) {
+        const code = error instanceof RingletError ? error.code : "";
+        const isHarmless = isBlind(found, args) || isRemoval(found);
+        if (code !== "LINK_DOWN" && !(code === "LINK_LOST" && isHarmless)) return;
+      }
+    }
+  }
+
+  /** Gives a command to the Dynomite nodes among replicas, whatever they answer. */
+  give({ local }: ReplicaSet, args: readonly Uint8Array[], deadline: number): void {
+    const { port } = this.#context;
+    for (const member of local) {
+      if (this.#isDynomite(member)) port.sendDnode(member, args, false, deadline).catch(() => {});
+    }
+  }
+
+  #isDynomite(member: Member): boolean {
+    return this.#context.port.dnode(member) !== undefined;
+  }
+
+  #isReached(member: Member): boolean {
+    const { port } = this.#context;
+    return port.isUp(member) || port.dnode(member) === "up";
+  }
+}

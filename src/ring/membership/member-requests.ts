@@ -1,0 +1,245 @@
+/** What operators and new members want of the topology: each wish is checked, and begins a change or is refused with what to do. */
+import { RingletError } from "../../base/errors.ts";
+import { toHex } from "../../base/hex.ts";
+import { addressKey, formatHostPort, type HostPort, parseAddress } from "../../base/host-port.ts";
+import type { Member } from "../placement/topology.ts";
+import { ChangeChecks } from "./checks.ts";
+import { STEPS, type TopologyDocument } from "./document.ts";
+import { changeText, refused, requireQuiet, withoutChange } from "./edits.ts";
+import { forecastText } from "./forecast.ts";
+import type { DecidingKeeper, TopologyKeeperParts } from "./keeper-parts.ts";
+import type {
+  AcceptedLosses,
+  JoinRequest,
+  MemberChangeRequest,
+  TopologyAnswers,
+  WantedChange,
+} from "./messages.ts";
+import { type MemberPlan, planned } from "./plans.ts";
+
+/** How long members may take to start that an operator has announced, in ms. */
+const ANNOUNCED_MS = 600_000;
+
+const NO_AUTHENTICATION =
+  "the cluster requires clients to authenticate, and the new node has neither a password nor ticket keys, so it would serve all data without AUTH: start it with --requirepass (or RINGLET_REQUIREPASS) or --ticket-keys; in createNode(), set requirepass or ticketKeys";
+
+export class MemberRequests {
+  readonly #keeper: DecidingKeeper;
+  readonly #parts: TopologyKeeperParts;
+  readonly #checks: ChangeChecks;
+  /** What is to begin with commit(), and the version of the topology that it was made for. */
+  #plan: { readonly change: WantedChange; readonly version: number } | undefined;
+
+  constructor(keeper: DecidingKeeper, parts: TopologyKeeperParts) {
+    this.#keeper = keeper;
+    this.#parts = parts;
+    this.#checks = new ChangeChecks(keeper, parts);
+  }
+
+  /** Takes in a new member, or one that has lost what it knew; which it is, and the topology. Rejects with RING_BUSY and RING_REFUSED. */
+  async join({ requiresAuth, ...joining }: JoinRequest): Promise<TopologyAnswers["join"]> {
+    const name = formatHostPort(joining.address);
+    try {
+      const refusal = this.#parts.refusalOf(joining);
+      if (refusal !== undefined) throw refused(refusal);
+      const membersRequireAuth =
+        requiresAuth === false ? await this.#anyRequiresAuth() : this.#parts.requiresAuth();
+      const same = this.#memberAt(joining.address);
+      if (membersRequireAuth && requiresAuth !== true)
+        this.#checkUnprotected(name, same, requiresAuth);
+      if (same !== undefined) {
+        if (!this.#parts.peers.isUp(same))
+          return { document: this.#keeper.document, self: same.index, membersRequireAuth };
+        throw refused(
+          `${name} is the address of a member that is up: give the new one another (--dyn-listen, --dyn-advertise)`,
+        );
+      }
+      // Who comes with another change may not be up yet: that is no reason to refuse this one.
+      requireQuiet(this.#keeper.document);
+      await this.#checks.tidied();
+      this.#checks.requireAll();
+      const document = await this.#begin({ comes: [joining], goes: [] });
+      return { document, self: document.change!.comes[0]!, membersRequireAuth };
+    } catch (error) {
+      if (error instanceof RingletError && error.code === "RING_REFUSED") {
+        this.#parts.log.warn(`${name} is refused as a member: ${error.message}.`);
+      }
+      throw error;
+    }
+  }
+
+  /** Returns true if this member, or any other that answers, requires clients to authenticate. */
+  async #anyRequiresAuth(): Promise<boolean> {
+    if (this.#parts.requiresAuth()) return true;
+    const answers = await Promise.all(
+      this.#parts.peers.open.map(({ member }) =>
+        this.#keeper.ask(member.index, { type: "requires-auth" }),
+      ),
+    );
+    return answers.includes(true);
+  }
+
+  /**
+   * Throws RING_REFUSED for the first join of a node without authentication. A member that restarts
+   * is accepted, so that operators can remove the password with a rolling restart.
+   */
+  #checkUnprotected(name: string, same: Member | undefined, requiresAuth: unknown): void {
+    const { log } = this.#parts;
+    if (requiresAuth === undefined) {
+      log.warn(
+        `${name} asks to join, and runs an older release that does not report whether it requires authentication. Check that it has --requirepass or --ticket-keys: otherwise it serves all data without AUTH.`,
+      );
+      return;
+    }
+    // A member that an operator has announced is in the topology before its first start.
+    const isFirst = same === undefined || this.#keeper.document.change?.comes.includes(same.index);
+    if (isFirst) throw refused(NO_AUTHENTICATION);
+    log.warn(
+      `${name} restarts with neither --requirepass nor --ticket-keys, and serves all data without AUTH.`,
+    );
+  }
+
+  /** Begins to have a member go; what is under way then. Rejects with RING_BUSY and RING_REFUSED. */
+  async part({ action, member: wanted, accepts }: MemberChangeRequest): Promise<string> {
+    requireQuiet(this.#keeper.document);
+    const isUp = this.#parts.peers.isUp(this.#memberNamed(wanted));
+    if (action === "leave" && !isUp) {
+      throw refused(`${wanted} is down: start it again, or use ringlet member remove`);
+    }
+    if (action === "remove" && isUp) {
+      throw refused(`${wanted} is up: use ringlet member leave, so that it hands over its data`);
+    }
+    return this.change({ adds: [], removes: [wanted], accepts });
+  }
+
+  /** Begins a change of several members; what is under way then. Rejects with RING_BUSY and RING_REFUSED. */
+  async change(wanted: WantedChange): Promise<string> {
+    requireQuiet(this.#keeper.document);
+    const plan = this.#planOf(wanted);
+    const going = plan.goes.map((index) => this.#parts.ring.topology.memberAt(index)!);
+    await this.#checks.tidied();
+    this.#checks.requireAll(going);
+    const { writes = [] } = wanted.accepts ?? {};
+    const givenUp = this.#checks.requireWrites(going, writes).map(({ index }) => index);
+    // What is wrong with it is said before others are asked.
+    const next = planned(this.#present, plan, { id: "", since: 0 });
+    await this.#checks.requireNoLoss(next);
+    const { change } = await this.#begin({ ...plan, givenUp });
+    const waits = plan.comes.map(({ address }) => formatHostPort(address)).join(", ");
+    return waits === ""
+      ? changeText(change!)
+      : `${changeText(change!)}. Start ${waits} with --join within ${ANNOUNCED_MS / 60_000} minutes`;
+  }
+
+  /** What a change would move, and to whom; commit() begins it. Throws RING_BUSY and RING_REFUSED. */
+  plan(change: WantedChange): string {
+    const document = this.#present;
+    const next = planned(document, this.#planOf(change), { id: "", since: 0 });
+    this.#plan = { change, version: document.version };
+    return forecastText(document, next, this.#parts.held());
+  }
+
+  /** Begins what was planned last at this node. Rejects with RING_BUSY and RING_REFUSED. */
+  async commit(): Promise<string> {
+    const plan = this.#plan;
+    if (plan === undefined) {
+      throw refused("there is no plan at this node: make one here with ringlet ring plan");
+    }
+    if (plan.version !== this.#keeper.document.version) {
+      throw refused("the members have changed since the plan was made: make it again");
+    }
+    const text = await this.change(plan.change);
+    this.#plan = undefined;
+    return text;
+  }
+
+  /** Calls the present change off. Rejects with RING_REFUSED where it is too late. */
+  async cancel(): Promise<string> {
+    const { change } = this.#keeper.document;
+    const { members, self } = this.#parts.ring.topology;
+    if (change?.comes.includes(self.index) === true) {
+      // Who is out with the next version tells nobody of it, and who comes, too, would ask in turn.
+      const staying = members.filter(
+        ({ index, tokens }) => tokens.length > 0 && !change.comes.includes(index),
+      );
+      for (const { index } of staying) {
+        const text = await this.#keeper.ask(index, { type: "cancel" });
+        if (typeof text === "string") return text;
+      }
+      throw undecided(this.#keeper);
+    }
+    for (let left = STEPS.length; left > 0; left--) {
+      const next = withoutChange(this.#keeper.document);
+      const decided = await this.#keeper.decide(next);
+      if (decided === undefined) break;
+      // It may have gone a step further meanwhile.
+      if (decided.change?.id !== change?.id) return `called off: ${changeText(change!)}`;
+    }
+    throw undecided(this.#keeper);
+  }
+
+  #planOf({ adds, removes, accepts }: WantedChange): MemberPlan {
+    const going = [...removes, ...adds.flatMap(({ instead }) => instead ?? [])];
+    const goes = [...new Set(going.map((name) => this.#memberNamed(name).index))];
+    const comes = adds.map(({ instead, ...joining }) => ({
+      ...joining,
+      instead: instead === undefined ? undefined : this.#memberNamed(instead).index,
+    }));
+    const { groups, copies }: AcceptedLosses = accepts ?? {};
+    const patienceMs = comes.length === 0 ? undefined : ANNOUNCED_MS;
+    return { comes, goes, lost: groups, copies, patienceMs };
+  }
+
+  /** The present document with the addresses where members are now: they may have moved since they came. */
+  get #present(): TopologyDocument {
+    const { document } = this.#keeper;
+    const { memberAt } = this.#parts.ring.topology;
+    const members = document.members.map((member) => {
+      const { host, port } = memberAt(member.index)?.address ?? member.address;
+      return { ...member, address: { host, port } };
+    });
+    return { ...document, members };
+  }
+
+  #memberAt(at: HostPort): Member | undefined {
+    const { members } = this.#parts.ring.topology;
+    const key = addressKey(at);
+    return members.find(({ address }) => addressKey(address) === key);
+  }
+
+  /** By its address, or by its place. Throws RING_REFUSED. */
+  #memberNamed(name: string): Member {
+    const { topology } = this.#parts.ring;
+    const placed = this.#keeper.document.members.find(({ place }) => place === name);
+    const at = parseAddress(name);
+    const member = (at && this.#memberAt(at)) ?? (placed && topology.memberAt(placed.index));
+    if (member !== undefined) return member;
+    const known = topology.members.map(({ address }) => formatHostPort(address));
+    throw refused(`there is no member ${name}. There are ${known.join(", ")}`);
+  }
+
+  /** Has the members decide on a change, and resolves when it has begun. */
+  async #begin(plan: MemberPlan): Promise<TopologyDocument> {
+    const { runtime } = this.#parts;
+    const id = toHex(runtime.randomBytes(8));
+    const next = planned(this.#present, plan, { id, since: Math.floor(runtime.now()) });
+    const decided = await this.#keeper.decide(next);
+    if (decided?.change?.id === id) return decided;
+    // Somebody else was faster.
+    if (decided?.change !== undefined) {
+      throw new RingletError(
+        "RING_BUSY",
+        `another change is under way: ${changeText(decided.change)}. Wait for its end`,
+      );
+    }
+    throw undecided(this.#keeper);
+  }
+}
+
+const undecided = ({ decisions }: DecidingKeeper): RingletError =>
+  new RingletError(
+    "RING_UNDECIDED",
+    decisions.lacksVotes
+      ? "members that have started anew vote when they have heard from the others, and too few have: start those that are down, and try again"
+      : "fewer than half of the members have answered, so whether the change has begun is unknown: see ringlet status, and try again",
+  );

@@ -1,0 +1,59 @@
+/**
+ * What a member keeps of the topology from one process to the next: the newest document, which member it is, and its votes. Each is JSON behind
+ * a checksum of it; what is damaged counts as lost, and the others tell it again.
+ *
+ *   key     0 u8 AREA.topology   1 u8 1: document and number of the member, 2: votes
+ *   value   0 u32 checksum, little-endian   4 JSON, UTF-8
+ */
+import { crc32 } from "../../base/crc32.ts";
+import { AREA, type Persistence } from "../../store/persistence.ts";
+import type { Votes } from "./ballots.ts";
+import { readDocument, type TopologyDocument } from "./document.ts";
+
+/** Which member a process is, of which topology. */
+export interface PersistedTopology {
+  readonly document: TopologyDocument;
+  readonly self: number;
+}
+
+const DOCUMENT = Uint8Array.of(AREA.topology, 1);
+const VOTES = Uint8Array.of(AREA.topology, 2);
+
+/** Undefined: nothing is kept, or nothing that can be read. Rejects as Persistence.get() does. */
+export async function readTopology(
+  persistence: Persistence,
+): Promise<PersistedTopology | undefined> {
+  const persisted = (await read(persistence, DOCUMENT)) as Partial<PersistedTopology> | undefined;
+  const document = readDocument(persisted?.document);
+  const isMember = document?.members.some(({ index }) => index === persisted!.self);
+  return isMember === true ? { document: document!, self: persisted!.self! } : undefined;
+}
+
+export const keepTopology = (
+  persistence: Persistence,
+  persisted: PersistedTopology,
+): Promise<void> => write(persistence, DOCUMENT, persisted);
+
+export const readVotes = async (persistence: Persistence): Promise<Votes | undefined> =>
+  (await read(persistence, VOTES)) as Votes | undefined;
+
+export const keepVotes = (persistence: Persistence, votes: Votes): Promise<void> =>
+  write(persistence, VOTES, votes);
+
+async function read(persistence: Persistence, key: Uint8Array): Promise<unknown> {
+  const value = await persistence.get(key);
+  if (value === undefined || value.length < SUM_BYTES) return undefined;
+  const json = value.subarray(SUM_BYTES);
+  const sum = new DataView(value.buffer, value.byteOffset).getUint32(0, true);
+  return sum === crc32(json) ? JSON.parse(new TextDecoder().decode(json)) : undefined;
+}
+
+function write(persistence: Persistence, key: Uint8Array, content: unknown): Promise<void> {
+  const json = new TextEncoder().encode(JSON.stringify(content));
+  const value = new Uint8Array(SUM_BYTES + json.length);
+  value.set(json, SUM_BYTES);
+  new DataView(value.buffer).setUint32(0, crc32(json), true);
+  return persistence.write([{ kind: "put", key, value }], true);
+}
+
+const SUM_BYTES = 4;

@@ -1,0 +1,290 @@
+/** What the sessions with peers bring: their opening, what comes over them, and their end, each told to all parts that it concerns. */
+import { despiteTrap } from "../../base/despite-trap.ts";
+import type { Logger } from "../../base/logger.ts";
+import type { Runtime } from "../../base/runtime.ts";
+import type { Settings } from "../../base/settings/settings.ts";
+import { FRAME, FRAME_FIRST_OF } from "../../link/frame.ts";
+import type { HelloFacts, LinkEvents, LinkSession } from "../../link/link.ts";
+import type { LinkRequests } from "../../link/requests.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { LINK_FLAG } from "../../store/kernel/kernel-ring.ts";
+import { strictNameOf } from "../../store/strict-setting.ts";
+import type { AntiEntropy } from "../anti-entropy/anti-entropy.ts";
+import type { CatchingUp } from "../catch-up/catch-up-driver.ts";
+import { EndedEpochs } from "../catch-up/ended-epochs.ts";
+import type { Hints } from "../hints/hints.ts";
+import { writeTables } from "../kernel-setup.ts";
+import type { GuardedClock } from "../peers/guarded-clock.ts";
+import type { MemberLinks } from "../peers/member-links.ts";
+import { type NodeState, stateFromJson } from "../peers/node-state.ts";
+import {
+  type Admission,
+  type AgreedMembers,
+  admitPeer,
+  type StorageKind,
+} from "../peers/peer-admission.ts";
+import { PeerDriver } from "../peers/peer-driver.ts";
+import type { Peer, Peers } from "../peers/peers.ts";
+import { memberName } from "../placement/member.ts";
+import type { Placement } from "../placement/placement.ts";
+import type { Topology } from "../placement/topology.ts";
+import type { HeldBack } from "../quorum/backpressure.ts";
+import type { HostFrames } from "../quorum/host-frames.ts";
+import type { Outboxes } from "../quorum/outboxes.ts";
+import { raiseFloors } from "../stamps/floors.ts";
+import type { Readiness } from "./readiness.ts";
+import { readStatus, type Status } from "./status.ts";
+
+export interface PeerEventsParts {
+  /** `isClosed`: this node takes no sessions any more. */
+  readonly ring: {
+    readonly placement: Placement;
+    readonly topology: Topology;
+    readonly epoch: string;
+    readonly isClosed: boolean;
+    readonly antiEntropy: Pick<AntiEntropy, "hear"> | string;
+  };
+  readonly runtime: Runtime;
+  readonly clock: GuardedClock;
+  readonly store: EmbeddedStore;
+  readonly settings: Settings;
+  readonly log: Logger;
+  readonly peers: Peers;
+  readonly heldBack: HeldBack;
+  readonly hints: Hints;
+  readonly outboxes: Outboxes;
+  readonly catchingUp: CatchingUp;
+  readonly readiness: Readiness;
+  readonly status: Status;
+  readonly requests: LinkRequests;
+  readonly frames: HostFrames;
+  /** Where this node keeps its data. */
+  readonly keptBy: StorageKind;
+  /** What the members say of each other. */
+  readonly members: () => MemberLinks;
+  /** What the members have agreed on who they are. */
+  readonly keeper: () => AgreedTopology;
+  /** Something waits to be sent: it leaves at the end of this turn. */
+  touch(): void;
+}
+
+/** The topology as sessions need it. */
+export interface AgreedTopology {
+  /** What a hello says of it. */
+  readonly facts: Readonly<Record<string, unknown>>;
+  /** The link of a peer that is no member and wants to be one, and what it sends; undefined: it says that it is a member. */
+  visitorLink(facts: HelloFacts): number | undefined;
+  isVisitor(session: LinkSession): boolean;
+  visited(session: LinkSession): void;
+  visitorSent(session: LinkSession, bytes: Uint8Array): void;
+  /** Who a peer is; undefined: who it was configured as. */
+  membersFor(facts: HelloFacts): AgreedMembers | undefined;
+  /** A session has opened, and nothing has come over it; false: it is closed again. */
+  opened(session: LinkSession): boolean;
+  /** The kernel has a link for the session of a peer. */
+  greet(peer: Peer): void;
+}
+
+export class PeerEvents implements LinkEvents {
+  readonly #parts: PeerEventsParts;
+  readonly #driver: PeerDriver;
+  readonly #epochs: EndedEpochs;
+
+  constructor(parts: PeerEventsParts) {
+    const { ring, runtime, store } = parts;
+    this.#parts = parts;
+    this.#epochs = new EndedEpochs({ runtime, store, ring });
+    this.#driver = new PeerDriver(parts.store, {
+      begin: () => {
+        parts.store.setNow(parts.clock.now());
+        parts.touch();
+      },
+      isBrief: (bytes, at) => parts.requests.isBrief(bytes, at),
+      frame: (link, frame) => this.#takeFrame(link, frame),
+      flushLink: (link) => parts.outboxes.flushLink(link),
+    });
+  }
+
+  facts(): HelloFacts {
+    const { ring, runtime, settings, status, keptBy } = this.#parts;
+    const { self, cluster, digest } = ring.topology;
+    const strict = strictNameOf(settings.get("strictDatabases"));
+    return {
+      cluster,
+      datacenter: self.datacenter,
+      rack: self.rack,
+      tokens: self.tokenTexts,
+      epoch: ring.epoch,
+      now: runtime.now(),
+      state: {
+        ...status.forHello(),
+        ...this.#parts.keeper().facts,
+        topology: digest,
+        keptBy,
+        ...(strict && { strict }),
+      },
+    };
+  }
+
+  admit(facts: HelloFacts): Admission {
+    const { ring, runtime, settings, keptBy } = this.#parts;
+    const visitor = this.#parts.keeper().visitorLink(facts);
+    if (visitor !== undefined && facts.cluster === ring.topology.cluster) return { link: visitor };
+    return admitPeer(ring.topology, facts, {
+      now: runtime.now(),
+      maxAheadMs: settings.get("maxStampAheadMs"),
+      keptBy,
+      strict: strictNameOf(settings.get("strictDatabases")),
+      members: this.#parts.keeper().membersFor(facts),
+    });
+  }
+
+  opened(session: LinkSession): void {
+    const { ring, runtime, store, log, peers, heldBack, catchingUp, readiness, status } =
+      this.#parts;
+    if (this.#parts.keeper().isVisitor(session)) {
+      this.#parts.keeper().visited(session);
+      return;
+    }
+    // It may be by this session that this node hears who its peer is.
+    if (!ring.isClosed && !this.#parts.keeper().opened(session)) return;
+    const peer = peers.of(session.link);
+    const state = stateFromJson(session.peer.state);
+    if (peer === undefined || state === undefined || ring.isClosed) {
+      session.close("the hello lacks facts about the node");
+      return;
+    }
+    if (store.kernel.linkOpen(session.link) >>> 0 === 0) {
+      session.close("no memory for another link");
+      return;
+    }
+    const before = peer.state;
+    if (before !== undefined && before.epoch !== state.epoch)
+      this.#parts.hints.forget(session.link);
+    peers.opened(peer, session, runtime.now());
+    store.kernel.observeStamp(state.stamp);
+    status.helloHeard(session.link);
+    heldBack.opened(session.link);
+    this.#takeState(peer, state);
+    this.#epochs.opened(peer);
+    catchingUp.opened(peer, state, before);
+    readiness.considerPeers();
+    this.#chooseReceivers();
+    readiness.publish();
+    // Much may have changed since the hello: this node may answer reads now, and have told so to those that it had sessions with.
+    status.sayTo(peer);
+    this.#parts.keeper().greet(peer);
+    log.info("A node of the cluster is up.", { node: memberName(peer.member) });
+    peers.tell("up", peer.member);
+    catchingUp.begin();
+  }
+
+  received(session: LinkSession, bytes: Uint8Array): void {
+    const { peers } = this.#parts;
+    if (this.#parts.keeper().isVisitor(session)) {
+      this.#parts.keeper().visitorSent(session, bytes);
+      return;
+    }
+    if (peers.withSession(session) === undefined) return;
+    if (!this.#driver.feed(session.link, bytes))
+      session.reject("it sent something that is not a frame");
+    // What came behind its end is no beginning of what the next session brings.
+    else if (!session.isOpen) this.#driver.forget(session.link);
+  }
+
+  closed(session: LinkSession, reason: string): void {
+    const { ring, runtime, store, log, peers, heldBack, catchingUp, status, requests } =
+      this.#parts;
+    const peer = peers.withSession(session);
+    if (peer === undefined) {
+      requests.closed(session);
+      return;
+    }
+    peers.closed(peer, reason, runtime.now());
+    if (reason === "overflow") status.noteDropped(session.link);
+    this.#driver.forget(session.link);
+    despiteTrap(() => {
+      heldBack.closed(session);
+      store.kernel.linkDown(session.link);
+      this.#parts.hints.closed(peer);
+    });
+    requests.closed(session);
+    catchingUp.closed(peer);
+    this.#epochs.closed(peer);
+    this.#chooseReceivers();
+    this.#parts.touch();
+    if (ring.isClosed) return;
+    log.warn("A node of the cluster is down.", { node: memberName(peer.member), reason });
+    peers.tell("down", peer.member);
+  }
+
+  /** Tells the kernel whom to ask. */
+  setFlags({ member, session, state }: Peer): void {
+    if (session === undefined) return;
+    const fenced = state?.fenced === true ? LINK_FLAG.fenced : 0;
+    const doubted = this.#parts.members().isDoubted(member) ? LINK_FLAG.doubted : 0;
+    this.#parts.store.kernel.linkSetFlags(member.index, LINK_FLAG.up | fenced | doubted);
+  }
+
+  /** A node in each other datacenter is written to: one that is up. */
+  #chooseReceivers(): void {
+    const { ring, store, peers } = this.#parts;
+    const { placement } = ring;
+    if (placement.topology.datacenters.length > 1) writeTables(store, placement, peers);
+  }
+
+  #takeFrame(link: number, frame: Uint8Array): void {
+    const { peers, frames, requests } = this.#parts;
+    const peer = peers.of(link);
+    if (peer?.session === undefined) return;
+    const type = frame[4]!;
+    if (type < FRAME_FIRST_OF.kernel) peer.session.control(frame);
+    else if (type < FRAME_FIRST_OF.host) frames.handle(link, frame);
+    else if (type === FRAME.status) this.#takeStatus(peer, frame);
+    else if (type === FRAME.members) this.#parts.members().received(peer.member, frame);
+    else if (type === FRAME.request || type === FRAME.response) {
+      requests.handle(peer.session, frame);
+    } else peer.session.reject(`it sent a frame of the unknown type ${type}`);
+  }
+
+  #takeStatus(peer: Peer, frame: Uint8Array): void {
+    const state = readStatus(frame);
+    if (state === undefined) {
+      peer.session?.close("it sent an invalid status");
+      return;
+    }
+    this.#takeState(peer, state);
+    this.#parts.catchingUp.begin();
+  }
+
+  #takeState(peer: Peer, state: NodeState): void {
+    const { ring, store, peers, catchingUp, status } = this.#parts;
+    const before = peer.state;
+    peer.state = state;
+    if (this.#epochs.heard(peer, state)) {
+      status.sayToAll();
+      this.#parts.touch();
+    }
+    // What this node mints must not lie far behind what the peer holds: who copies from it asks for no older stamps. One clock that
+    // is wrong moves no other, but what half of them have seen is where the clock of the cluster is.
+    const isDoubtful = store.kernel.isTooFarAhead(state.stamp) !== 0;
+    store.kernel.observeStamp(isDoubtful ? commonStamp(peers) : state.stamp);
+    raiseFloors(store, state.floors);
+    if (typeof ring.antiEntropy !== "string") ring.antiEntropy.hear(state.graves);
+    this.setFlags(peer);
+    catchingUp.heard(peer, state);
+    if (before !== undefined && before.fenced !== state.fenced) {
+      peers.tell(state.fenced ? "fenced" : "caught-up", peer.member);
+    }
+  }
+}
+
+/**
+ * The newest stamp that half of all members have seen, and two at least, as far as those say that are up; 0n where fewer are. If it took more
+ * than half, two halves would refuse each other for as long as the clocks of one were ahead.
+ */
+function commonStamp({ open, all }: Peers): bigint {
+  const told = open.flatMap(({ state }) => state?.stamp ?? []);
+  told.sort((a, b) => (a < b ? 1 : a > b ? -1 : 0));
+  return told[Math.max(2, Math.ceil((all.length + 1) / 2)) - 1] ?? 0n;
+}

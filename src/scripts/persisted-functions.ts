@@ -1,0 +1,15 @@
+/** Keeps the functions of a node over its restarts, where it has a disk. */
+import { FieldReader, FieldWriter } from "../base/fields.ts";
+import { AREA, type Persistence } from "../store/persistence.ts";
+import type { Libraries } from "./libraries.ts";
+
+const KEY = Uint8Array.of(AREA.functions);
+
+export async function keepFunctions(libraries: Libraries, persistence: Persistence): Promise<void> {
+  const persisted = await persistence.get(KEY);
+  if (persisted !== undefined) libraries.remember(new FieldReader(persisted).list());
+  libraries.keptBy((codes) => {
+    const value = new FieldWriter().list(codes).done();
+    return persistence.write([{ kind: "put", key: KEY, value }], true);
+  });
+}

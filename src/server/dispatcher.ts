@@ -1,0 +1,416 @@
+// Runs the commands that the kernel hands over, if their clients may, and turns what goes wrong into error replies.
+
+import { toHex } from "../base/hex.ts";
+import { fromLatin1 } from "../base/latin1.ts";
+import type { Logger } from "../base/logger.ts";
+import type { Runtime } from "../base/runtime.ts";
+import type { Settings } from "../base/settings/settings.ts";
+import { ReplyTooLong, RespWriter } from "../codec/resp-writer.ts";
+import { fitsArity } from "../engine/catalogue.ts";
+import { type CommandRow, CommandTable } from "../engine/command-table.ts";
+import { errorText } from "../engine/error-text.ts";
+import {
+  ComesAgain,
+  type LaterReply,
+  laterBytes,
+  type Outcome,
+  writeWhole,
+} from "../engine/kernel-driver.ts";
+import { KeyspaceCall } from "../engine/keyspace-call.ts";
+import { RequestReader } from "../engine/request-reader.ts";
+import { SlicedReply } from "../engine/sliced-reply.ts";
+import { followStoreSettings } from "../engine/store-settings.ts";
+import type { EntropyChannel } from "../entropy/channel.ts";
+import type { GroupsOfNode } from "../group/groups.ts";
+import type { Scripts } from "../scripts/scripts.ts";
+import type { Arguments } from "../store/arguments.ts";
+import type { Backend } from "../store/backend/backend.ts";
+import { wrongArity } from "../store/commands/command.ts";
+import { replyNothing } from "../store/commands/waiting.ts";
+import type { PersistedTable } from "../store/disk/persisted-table.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { replyTooLong } from "../store/reply.ts";
+import { Slicer } from "../store/slices/slicer.ts";
+import { type LongWork, runNow } from "../store/slices/steps.ts";
+import type { WaitRequest } from "../store/waits/wait-request.ts";
+import { Access } from "./access.ts";
+import { requireAdmission, sizeOf } from "./admission.ts";
+import { BlockedCommands } from "./blocked-commands.ts";
+import type { ClientState } from "./client-state.ts";
+import { ClientRegistry } from "./clients.ts";
+import { Clustering } from "./clustering/clustering.ts";
+import type { CommandsToCome } from "./command-set.ts";
+import type { DispatcherParts } from "./dispatcher-parts.ts";
+import { followRefusals } from "./host-only.ts";
+import { Channels } from "./messages/channels.ts";
+import type { Migrate } from "./migration.ts";
+import { Monitors } from "./monitors.ts";
+import { Pause } from "./pause.ts";
+import type { ChangePushes } from "./pushes/change-pushes.ts";
+import { MembersNews } from "./pushes/members-news.ts";
+import { QueuedCommands } from "./queued-commands.ts";
+import type { ClientsParts, RingClients } from "./ring-clients.ts";
+import { ServingState } from "./serving-state.ts";
+import type { CommandHost, NodeFacts } from "./session-command.ts";
+import { silently } from "./silent-replies.ts";
+import { Statistics } from "./statistics.ts";
+import type { StrictDoor } from "./strict-door.ts";
+import { WriteSeriesTable } from "./write-series.ts";
+
+export class Dispatcher implements CommandHost {
+  readonly store: EmbeddedStore;
+  readonly settings: Settings;
+  readonly runtime: Runtime;
+  readonly log: Logger;
+  readonly facts: NodeFacts;
+  readonly shutdown: (() => void) | undefined;
+  readonly clients = new ClientRegistry();
+  readonly table: CommandTable;
+  readonly access: Access;
+  readonly statistics: Statistics;
+  readonly pause: Pause;
+  readonly state = new ServingState();
+  readonly membersNews: MembersNews;
+  readonly writeSeries: WriteSeriesTable;
+  readonly ring: RingClients | undefined;
+  readonly backend: Backend | undefined;
+  readonly entropy: EntropyChannel | undefined;
+  readonly groups: GroupsOfNode | undefined;
+  readonly persisted: PersistedTable | undefined;
+  readonly changes: ChangePushes;
+  readonly channels: Channels;
+  readonly strict: StrictDoor | undefined;
+  readonly clustering: Clustering;
+  readonly monitors: Monitors;
+  readonly runId: string;
+  readonly startedAt: number;
+  /** Gives long commands their time. */
+  readonly slicer: Slicer;
+  /** Made with the commands that need them. */
+  scripts: Scripts | undefined;
+  readonly migrate: Migrate | undefined;
+  readonly #late: CommandsToCome | undefined;
+  readonly #queued: QueuedCommands;
+  readonly #blocked: BlockedCommands;
+  readonly #call: KeyspaceCall;
+  #inTransaction = false;
+
+  constructor(parts: DispatcherParts) {
+    this.store = parts.store;
+    this.settings = parts.settings;
+    this.runtime = parts.runtime;
+    this.log = parts.log;
+    const { keyspace, session, late, scripts } = parts.commands;
+    this.table = new CommandTable(keyspace, session);
+    this.#late = late?.(this);
+    this.facts = parts.facts;
+    this.shutdown = parts.shutdown;
+    this.migrate = parts.migrate;
+    this.backend = parts.backend;
+    this.entropy = parts.entropy;
+    this.groups = parts.groups;
+    this.persisted = parts.persisted;
+    const { settings, runtime, log, tickets } = parts;
+    this.access = new Access({ settings, runtime, log, clients: this.clients, tickets });
+    this.changes = parts.changes;
+    this.channels = new Channels({
+      ...{ runtime, elsewhere: parts.messages },
+      limitBytes: () => settings.get("subscriberLimitBytes") || Number.POSITIVE_INFINITY,
+    });
+    this.strict = parts.strict;
+    this.strict?.onMessage((...message) => void this.channels.tell(...message));
+    this.statistics = new Statistics(parts.store, this.clients, this.strict?.counters);
+    this.pause = new Pause(parts.runtime, this.clients, (held) =>
+      parts.store.kernel.holdExpiry(held ? 1 : 0),
+    );
+    followRefusals(parts.store, this.state, this.clients);
+    const { strict } = parts;
+    const isStrict = (index: number) => strict!.covers(index);
+    if (strict !== undefined) this.clients.onAdd(({ session }) => session.keepStrict(isStrict));
+    this.monitors = new Monitors(runtime, settings, this.clients);
+    this.startedAt = parts.runtime.monotonic();
+    this.runId = toHex(parts.runtime.randomBytes(20));
+    this.membersNews = new MembersNews(parts.members);
+    this.writeSeries = new WriteSeriesTable(parts.runtime);
+    this.#queued = new QueuedCommands(parts.store);
+    this.#blocked = new BlockedCommands({
+      store: parts.store,
+      clients: this.clients,
+      runtime,
+      queued: this.#queued,
+    });
+    this.#call = new KeyspaceCall(parts.store);
+    this.slicer = new Slicer(runtime, parts.store);
+    this.ring = parts.ring?.(this.#clientsParts());
+    followStoreSettings(settings, parts.store);
+    settings.onChange("password", () => {
+      if (!this.access.isOpen) return;
+      for (const { session } of this.clients) session.admit(undefined);
+    });
+    this.scripts = scripts?.(this);
+    this.clustering = new Clustering({
+      ...{ runtime, clients: this.clients, channels: this.channels, strict, runId: this.runId },
+      ...{ members: parts.members, clientAddress: parts.clientAddress },
+      name: this.ring?.ring.topology.cluster,
+      isEnabled: settings.get("clusterEnabled"),
+      port: () => parts.facts.port(),
+    });
+  }
+
+  #clientsParts(): ClientsParts {
+    const { store, settings, runtime, log, clients, slicer, strict, persisted } = this;
+    const reader = new RequestReader(store);
+    const parse = (request: Uint8Array) =>
+      reader.read(request, (args) => ({ name: this.table.find(args).fullName }));
+    const codeOf = (digest: string) => this.scripts?.show(digest) ?? this.strict?.codeOf(digest);
+    return { store, settings, runtime, log, clients, slicer, strict, persisted, codeOf, parse };
+  }
+
+  /** The work of every tick: samples for the rates, and tickets that have expired. */
+  tick(): void {
+    this.access.tick();
+    this.statistics.sample(this.runtime.monotonic());
+    this.clustering.tick();
+  }
+
+  /** Whether a command runs now that was queued. */
+  get isInTransaction(): boolean {
+    return this.#inTransaction;
+  }
+
+  /** Runs one command of a client: writes its reply, or returns a promise of it, or what it has to wait for first. */
+  execute(session: ClientState, args: Arguments, reply: RespWriter): Outcome {
+    const missing = this.#late?.awaits(args);
+    if (missing !== undefined) return new ComesAgain(missing);
+    if (session.replies === "on") return this.#perform(session, args, reply);
+    return silently(session, reply, () => this.#perform(session, args, reply));
+  }
+
+  /** Whether the reply to a command may be large: one that reads values, or runs others. */
+  mayReplyMuch(args: Arguments): boolean {
+    try {
+      const row = this.table.find(args);
+      return row.fullName === "exec" || (row.keyspace !== undefined && !row.write);
+    } catch {
+      return false;
+    }
+  }
+
+  runTransaction(session: ClientState, queued: readonly Uint8Array[][], reply: RespWriter): void {
+    this.#inTransaction = true;
+    try {
+      this.store.waits.asOne(() => {
+        for (const command of queued) this.#runQueuedCommand(session, command, reply);
+      });
+    } finally {
+      this.#inTransaction = false;
+    }
+  }
+
+  runQueued(session: ClientState, command: readonly Uint8Array[], reply: RespWriter): void {
+    this.#inTransaction = true;
+    try {
+      this.#runQueuedCommand(session, command, reply);
+    } finally {
+      this.#inTransaction = false;
+    }
+  }
+
+  async runWithin(session: ClientState, command: readonly Uint8Array[]): Promise<Uint8Array> {
+    const reply = new RespWriter();
+    reply.protocol = session.protocol;
+    const later = this.#runQueuedCommand(session, command, reply);
+    if (later !== undefined) await writeWhole(later, reply);
+    return reply.view().slice();
+  }
+
+  /** Runs a command that was kept; in a ring all of it here, where its reply is caught, and not in the kernel. */
+  #runQueuedCommand(
+    session: ClientState,
+    command: readonly Uint8Array[],
+    reply: RespWriter,
+  ): LaterReply | undefined {
+    const inRing = this.ring !== undefined;
+    if (inRing) session.setHostOnly("queued", true);
+    try {
+      return this.#queued.run(session, command, reply, (args, writer) =>
+        this.#perform(session, args, writer),
+      );
+    } finally {
+      if (inRing) session.setHostOnly("queued", false);
+    }
+  }
+
+  /** Checks that a command may run, in the order of Redis, and runs it. */
+  #perform(session: ClientState, args: Arguments, reply: RespWriter): LaterReply | undefined {
+    let row: CommandRow | undefined;
+    try {
+      row = this.table.find(args);
+      if (!fitsArity(row.facts, args.length)) throw wrongArity(row.fullName);
+      requireAdmission(this, session, row, args);
+    } catch (error) {
+      this.#refuse(session, row, error, reply);
+      return undefined;
+    }
+    if (!this.#inTransaction && this.pause.holds(session, row, args, this))
+      return this.#holdBack(session, args);
+    if (this.monitors.areThere && !this.#inTransaction) this.monitors.tell(session, row, args);
+    if (session.transaction !== undefined && !row.facts.isRunInMulti) {
+      session.transaction.add(row, args, sizeOf(args));
+      reply.simple("QUEUED");
+      return undefined;
+    }
+    return this.#run(session, row, args, reply);
+  }
+
+  /** Answers a command that may not run: a transaction that it was to be part of cannot be run either. */
+  #refuse(
+    session: ClientState,
+    row: CommandRow | undefined,
+    error: unknown,
+    reply: RespWriter,
+  ): void {
+    if (row !== undefined) row.counters.rejected.total++;
+    const before = reply.length;
+    const text = this.#textOf(error, row);
+    if (row?.fullName === "exec" && session.transaction !== undefined) {
+      session.endTransaction();
+      reply.error(`EXECABORT Transaction discarded because of: ${text.replace(/^ERR /, "")}`);
+    } else {
+      session.transaction?.break();
+      reply.error(text);
+    }
+    this.statistics.countError(reply.view().subarray(before));
+  }
+
+  #run(
+    session: ClientState,
+    row: CommandRow,
+    args: Arguments,
+    reply: RespWriter,
+  ): LaterReply | undefined {
+    const before = reply.length;
+    const start = this.runtime.monotonic();
+    this.statistics.hostCommands.total++;
+    row.counters.calls.total++;
+    session.lastCommand = row.fullName;
+    session.lastCommandAt = this.store.now;
+    reply.limitBytes = this.store.replyLimitBytes;
+    let later: LaterReply | undefined;
+    try {
+      if (row.keyspace !== undefined && this.strict?.covers(session.database) === true) {
+        later = this.strict.run(session, row, args, this.clients);
+      } else if (row.keyspace !== undefined) {
+        this.store.countsAccesses = !session.noTouch || row.fullName === "touch";
+        this.store.countsHits = row.reads;
+        const inRing = this.ring?.run(session, row, args, this.clustering.shares);
+        if (inRing !== undefined) later = this.#whenAnswered(row, inRing);
+        else {
+          const call = this.#call.of(session, args, reply);
+          call.run(row.keyspace);
+          if (call.work !== undefined) later = this.#goOn(call.work, row, reply);
+          else if (call.waitRequest !== undefined)
+            later = this.#wait(session, row, call, call.waitRequest);
+        }
+      } else {
+        const inTransaction = this.#inTransaction;
+        later = row.session!.run({ host: this, session, args, reply, inTransaction });
+      }
+    } catch (error) {
+      const isTooLong = error instanceof ReplyTooLong;
+      reply.errorInstead(before, isTooLong ? replyTooLong(reply) : this.#textOf(error, row));
+    }
+    this.store.countsHits = false;
+    row.counters.microseconds.total += (this.runtime.monotonic() - start) * 1000;
+    if (reply.length !== before) this.#countFailure(row, reply, before);
+    return later;
+  }
+
+  /** Does what a command has left: at once within a transaction, else while others come in between. */
+  #goOn(work: LongWork, row: CommandRow, reply: RespWriter): LaterReply | undefined {
+    if (this.#inTransaction) {
+      runNow(work.steps(reply));
+      return undefined;
+    }
+    const { slicer } = this;
+    const textOf = (error: unknown) =>
+      error instanceof ReplyTooLong ? replyTooLong(reply) : this.#textOf(error, row);
+    return new SlicedReply({ slicer, work, reply, textOf }).begin(reply);
+  }
+
+  /** Has a client wait for what a command has not found; within a transaction, it hears that there is nothing. */
+  #wait(
+    session: ClientState,
+    row: CommandRow,
+    { args, reply }: KeyspaceCall,
+    waitRequest: WaitRequest,
+  ): LaterReply | undefined {
+    if (this.#inTransaction) {
+      replyNothing(reply, waitRequest);
+      return undefined;
+    }
+    const waiting = this.#blocked.begin(session, args, waitRequest, (again, later) => {
+      const call = this.#call.of(session, again, later);
+      try {
+        call.run(row.keyspace!);
+        if (call.work !== undefined) runNow(call.work.steps(later));
+      } catch (error) {
+        later.errorInstead(0, this.#textOf(error, row));
+      }
+      return call.waitRequest !== undefined;
+    });
+    return waiting.then((write) => {
+      const counted = (later: RespWriter) => {
+        const before = later.length;
+        write(later);
+        if (later.length !== before) this.#countFailure(row, later, before);
+      };
+      return Object.assign(counted, { rest: write.rest });
+    });
+  }
+
+  /** Counts a command that other nodes have part in when its reply is there. */
+  #whenAnswered(row: CommandRow, reply: Promise<Uint8Array>): LaterReply {
+    const start = this.runtime.monotonic();
+    const counted = reply.then((whole) => {
+      // Each owner limits only its own part. A single value is sent whatever its length.
+      const limitBytes = this.store.replyLimitBytes;
+      const isTooLong = whole.length > limitBytes && whole[0] !== DOLLAR;
+      const bytes = isTooLong ? fromLatin1(`-${replyTooLong({ limitBytes })}\r\n`) : whole;
+      row.counters.microseconds.total += (this.runtime.monotonic() - start) * 1000;
+      if (bytes[0] === MINUS) {
+        row.counters.failed.total++;
+        this.statistics.countError(bytes);
+      }
+      return bytes;
+    });
+    return laterBytes(counted);
+  }
+
+  #countFailure(row: CommandRow, reply: RespWriter, before: number): void {
+    const written = reply.view();
+    if (written[before] !== MINUS) return;
+    row.counters.failed.total++;
+    this.statistics.countError(written.subarray(before));
+  }
+
+  /** Keeps a command until the pause is over, and runs it then. */
+  async #holdBack(session: ClientState, args: Arguments): LaterReply {
+    const { id } = session.facts;
+    const command = Array.from({ length: args.length }, (_, index) => args.bytes(index));
+    this.clients.setWaiting(id, () => false);
+    await this.pause.over;
+    this.clients.setWaiting(id, undefined);
+    if (this.clients.get(id)?.session !== session) return () => {};
+    this.store.setNow(this.runtime.now());
+    const held = await this.runWithin(session, command);
+    return (reply) => reply.raw(held);
+  }
+
+  #textOf(error: unknown, row: CommandRow | undefined): string {
+    return errorText(error, row?.fullName ?? "", this.log);
+  }
+}
+
+const MINUS = 45;
+const DOLLAR = 36;

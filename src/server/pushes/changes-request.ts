@@ -1,0 +1,38 @@
+// What a client asks for with RINGLET CHANGES.
+
+import type { Arguments } from "../../store/arguments.ts";
+import type { FollowedKeys } from "../../store/changes/followers.ts";
+import { syntaxError } from "../../store/commands/command.ts";
+
+export interface ChangesRequest {
+  readonly followed: FollowedKeys;
+  readonly withValues: boolean;
+  /** Where it goes on; undefined: from now on. */
+  readonly from: string | undefined;
+}
+
+/** Whether it asks for no more changes. */
+export const endsFollowing = (args: Arguments): boolean =>
+  args.length === 3 && args.word(2) === "off";
+
+/** Throws CommandError. */
+export function readChangesRequest(args: Arguments, database: number): ChangesRequest {
+  const keys: Uint8Array[] = [];
+  const prefixes: Uint8Array[] = [];
+  let from: string | undefined;
+  let withValues = false;
+  for (let i = 2; i < args.length; i++) {
+    const word = args.word(i);
+    if (word === "values") {
+      withValues = true;
+      continue;
+    }
+    if (++i === args.length) throw syntaxError();
+    if (word === "key") keys.push(args.bytes(i));
+    else if (word === "prefix") prefixes.push(args.bytes(i));
+    else if (word === "from") from = args.text(i);
+    else throw syntaxError();
+  }
+  if (keys.length + prefixes.length === 0) throw syntaxError();
+  return { followed: { database, keys, prefixes }, withValues, from };
+}

@@ -1,0 +1,28 @@
+/** Requests of a history as a member takes them, and its replies as texts. */
+import { encodeRequest } from "../../engine/kernel-driver.ts";
+import type { Proposal } from "../../strict/entry.ts";
+import { decodeReplies, encodeTransaction } from "../../strict/transaction.ts";
+import type { Request } from "./requests.ts";
+
+const ENCODER = new TextEncoder();
+const DECODER = new TextDecoder();
+const MINUS = 45;
+
+export function proposalOf({
+  words,
+  isTwice = false,
+}: Pick<Request, "words" | "isTwice">): Proposal {
+  const request = encodeRequest(words.map((word) => ENCODER.encode(word)));
+  const command = { database: 0, request };
+  return {
+    ...{ database: 0, protocol: 2, noTouch: false, isTransaction: isTwice },
+    isRead: words[0]!.endsWith("GET"),
+    bytes: isTwice ? encodeTransaction({ commands: [command, command] }) : request,
+  };
+}
+
+/** Of a transaction: its replies, one behind the other. */
+export function answerOf({ isTwice }: Pick<Request, "isTwice">, reply: Uint8Array): string {
+  const replies = isTwice === true && reply[0] !== MINUS ? decodeReplies(reply)! : [reply];
+  return replies.map((one) => DECODER.decode(one)).join("");
+}

@@ -1,0 +1,206 @@
+// What the STORE forms of commands write: a whole collection in the place of what was at a key.
+
+import { latin1 } from "../../base/latin1.ts";
+import { Arguments } from "../arguments.ts";
+import type { Database, Key } from "../database.ts";
+import type { EmbeddedStore } from "../embedded-store.ts";
+import { ANEW, GIVEN_NUMBERS } from "../kernel/kernel-types.ts";
+import type { Computation } from "../slices/computation.ts";
+import { StagingKey } from "../slices/staging-key.ts";
+import type { Call } from "./command.ts";
+import { runPart } from "./kernel-words.ts";
+import type { Combination } from "./sources.ts";
+
+const PAGE_BYTES = 65536;
+/** An argument in linear memory: its address and its length. */
+const PLACE_BYTES = 8;
+/** A number as the kernel takes it from the host: a 0, and its 8 bytes. */
+const NUMBER_BYTES = 9;
+/** Elements that come to their key without a way aside. */
+const STEP_ELEMENTS = 500;
+
+/** Elements of a collection, in their order. Names have one character per byte. */
+export interface NewElements {
+  readonly names: readonly string[];
+  /** Of a sorted set. */
+  readonly scores?: readonly number[];
+}
+
+/** Which collection is made: the command that adds elements to it. */
+export type Adding = "sadd" | "rpush" | "zadd";
+
+/** Some of the elements at a time. */
+export type ElementParts = Generator<NewElements, void, void>;
+
+/** A collection that is about to come to a key. It must be put there or released. */
+export class Made {
+  readonly #store: EmbeddedStore;
+  readonly #adding: Adding;
+  readonly #names: string[] = [];
+  readonly #scores: number[] = [];
+  /** Where it is, if it is a long one. */
+  #staging: StagingKey | undefined;
+  /** Different elements so far, once they are somewhere. */
+  size = 0;
+
+  constructor(store: EmbeddedStore, adding: Adding) {
+    this.#store = store;
+    this.#adding = adding;
+  }
+
+  /** Adds elements; a set may have had them already. Throws OutOfMemory. */
+  add({ names, scores }: NewElements): void {
+    for (const name of names) this.#names.push(name);
+    if (scores !== undefined) for (const score of scores) this.#scores.push(score);
+    if (this.#names.length > STEP_ELEMENTS) this.#putAside();
+  }
+
+  /** Gives it to a key, whatever was there, as one change; without elements, the key is removed. Throws OutOfMemory, with nothing changed. */
+  putAt(database: Database, key: Uint8Array): void {
+    if (this.#staging !== undefined) {
+      if (this.#names.length > 0) this.#putAside();
+      this.#staging.moveTo(database, key);
+    } else if (this.#names.length === 0) {
+      database.remove(this.#store.place(key));
+    } else {
+      this.#putAnew(database, key);
+    }
+  }
+
+  release(): void {
+    this.#staging?.release();
+  }
+
+  #putAside(): void {
+    this.#staging ??= new StagingKey(this.#store);
+    this.#add(this.#store.staging, this.#staging.key, GIVEN_NUMBERS);
+    this.#names.length = 0;
+    this.#scores.length = 0;
+  }
+
+  #putAnew(database: Database, key: Uint8Array): void {
+    const store = this.#store;
+    const before = stampOf(database, store.place(key));
+    try {
+      this.#add(database, store.place(key), ANEW | GIVEN_NUMBERS);
+    } catch (error) {
+      // Where memory ends on the way, nothing is left of it.
+      if (stampOf(database, store.place(key)) !== before) database.remove(store.place(key));
+      throw error;
+    }
+  }
+
+  #add(database: Database, key: Key, flags: number): void {
+    const elements =
+      this.#adding === "zadd"
+        ? { names: this.#names, scores: this.#scores }
+        : { names: this.#names };
+    const reply = add(this.#store, database, key, this.#adding, elements, flags);
+    const count = Number(latin1(reply.subarray(1, -2)));
+    this.size = this.#adding === "rpush" ? count : this.size + count;
+  }
+}
+
+/** How a command tells what it has made: it goes to the key that an argument is, and the reply is its size. */
+export function writing(
+  { args, database }: Pick<Call, "args" | "database">,
+  index: number,
+): Pick<Combination<Made>, "tell" | "target" | "release"> {
+  const target = args.bytes(index);
+  return {
+    target,
+    tell(made, reply) {
+      try {
+        made.putAt(database, target);
+      } finally {
+        made.release();
+      }
+      reply.integer(made.size);
+    },
+    release: (made) => made.release(),
+  };
+}
+
+/** Makes a collection of elements that come some at a time: a long one in steps. Throws OutOfMemory. */
+export function* make(
+  store: EmbeddedStore,
+  adding: Adding,
+  parts: Iterable<NewElements>,
+): Computation<Made> {
+  const made = new Made(store, adding);
+  let isMade = false;
+  try {
+    for (const part of parts) {
+      made.add(part);
+      yield;
+    }
+    isMade = true;
+  } finally {
+    if (!isMade) made.release();
+  }
+  return made;
+}
+
+/** Runs the command that adds elements to a key; its reply. */
+function add(
+  store: EmbeddedStore,
+  database: Database,
+  key: Key,
+  adding: Adding,
+  { names, scores }: NewElements,
+  flags: number,
+): Uint8Array {
+  const { kernel, memory } = store;
+  const added = names.length;
+  const first = scores === undefined ? 0 : longestOf(names);
+  const count = 2 + added * (scores === undefined ? 1 : 2);
+  let length = count * PLACE_BYTES + adding.length + key.length;
+  for (let i = 0; i < added; i++) length += names[i]!.length;
+  if (scores !== undefined) length += added * NUMBER_BYTES;
+  const pages = Math.ceil(length / PAGE_BYTES);
+  const argv = kernel.takePages(pages, 1) >>> 0;
+  if (argv === 0) throw store.outOfMemory();
+  try {
+    const { bytes, data, words } = memory;
+    let place = argv >>> 2;
+    let at = argv + count * PLACE_BYTES;
+    const put = (length: number) => {
+      words[place++] = at;
+      words[place++] = length;
+      at += length;
+    };
+    const putText = (text: string) => {
+      for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
+      put(text.length);
+    };
+    putText(adding);
+    bytes.copyWithin(at, key.pointer, key.pointer + key.length);
+    put(key.length);
+    for (let i = 0; i < added; i++) {
+      const index = (first + i) % added;
+      if (scores !== undefined) {
+        bytes[at] = 0;
+        data.setFloat64(at + 1, scores[index]!, true);
+        put(NUMBER_BYTES);
+      }
+      putText(names[index]!);
+    }
+    return runPart(store, database, new Arguments(memory).point(argv, count), flags);
+  } finally {
+    kernel.freePages(argv, pages);
+  }
+}
+
+/** The index of the longest name. It comes first, since it decides on the encoding, and that on whether a score can be -0. */
+function longestOf(names: readonly string[]): number {
+  let longest = 0;
+  for (let i = 1; i < names.length; i++) {
+    if (names[i]!.length > names[longest]!.length) longest = i;
+  }
+  return longest;
+}
+
+function stampOf(database: Database, key: Key): bigint | undefined {
+  const entry = database.peek(key);
+  return entry === 0 ? undefined : database.stamp(entry);
+}

@@ -1,0 +1,466 @@
+/**
+ * A table that outlives its process: what changes in it goes to a file before anybody hears of it, and now and then the whole table goes
+ * to another, so that the changes before it are needed no more.
+ *
+ * The feed of the store (changes/feed.ts) gathers what changes. Before something leaves the node, flush() writes that in one call: once
+ * for all that a turn of the event loop has changed.
+ *
+ * If there was no memory to record a change, the changes have a *gap*. Nothing more is appended then,
+ * and replies wait until the whole table has been written in a single step.
+ */
+import { RingletError } from "../../base/errors.ts";
+import type { Logger } from "../../base/logger.ts";
+import type { Runtime, Timer } from "../../base/runtime.ts";
+import { type EmbeddedStore, OutOfMemory } from "../embedded-store.ts";
+import { ENTRY_HEADER_BYTES } from "../kernel/kernel-disk.ts";
+import { KernelTrap } from "../kernel/trap-guard.ts";
+import type { Disk } from "./disk.ts";
+import { endFrame, type Owner } from "./files.ts";
+import type { Settling } from "./held-stream.ts";
+import { putValuesIn } from "./host-values.ts";
+import { Reserve } from "./reserve.ts";
+import type { Restored } from "./restore.ts";
+import { type MemberFacts, TableFiles } from "./table-files.ts";
+import { writeWholeTable } from "./table-writer.ts";
+import { Waiting } from "./waiting.ts";
+
+/** When written changes are synced: before anybody hears of them, every second, or when the system likes. */
+export type FsyncMode = "always" | "everysec" | "no";
+
+export interface PersistedTableParts {
+  readonly store: EmbeddedStore;
+  readonly disk: Disk;
+  readonly runtime: Runtime;
+  readonly log: Logger;
+  readonly owner: Owner;
+  readonly fsync: () => FsyncMode;
+  /** The whole table is written when the changes are longer than it was the last time, and than this. */
+  readonly minChangedBytes: () => number;
+  /** Room that is kept for what has changed when the disk is full. */
+  readonly reserveBytes: number;
+}
+
+/** Between two syncs of "everysec", in ms. */
+const SYNC_MS = 1000;
+/** How long the node waits before it tries again to write the table, in ms. */
+const RETRY_MS = 10_000;
+/** The pause after each page of a table that is written in the background, in ms. */
+const PAGE_PAUSE_MS = 1;
+
+export class PersistedTable implements Settling {
+  readonly #parts: PersistedTableParts;
+  readonly #files: TableFiles;
+  readonly #reserve: Reserve;
+  readonly #waiting = new Waiting();
+  #timer: Timer | undefined;
+  /** Changes since the table was written: bytes in all files. */
+  #changedBytes: number;
+  #tableBytes: number;
+  #isScheduled = false;
+  #isSyncing = false;
+  /** What has changed could not be written, or synced: nobody waits for it any more. */
+  #isStuck = false;
+  /** A sync has failed: what the system says of the file then is worth nothing. */
+  #isDoubtful = false;
+  /** "open": the files lack a change. "closing": a table file has it, and is being synced. */
+  #gap: "none" | "open" | "closing" = "none";
+  #isRecovering = false;
+  #writingTable: Promise<void> | undefined;
+  #notBefore = 0;
+  #isClosed = false;
+  readonly #mustRewrite: boolean;
+  /** For those who look after the node. */
+  readonly counters = {
+    writtenBytes: 0,
+    entries: 0,
+    syncs: 0,
+    /** When that was last, in ms since the epoch; 0: not yet. */
+    syncedAt: 0,
+    failures: 0,
+    /** When the whole table was written last, in ms since the epoch; 0: not by this process. */
+    tableWrittenAt: 0,
+    /** Whether the last try to write the whole table has worked. */
+    tableIsWell: true,
+  };
+
+  /** Keeps what restoreTable() has given from now on. Throws RingletError DISK_FULL, DISK_FAILED, and OutOfMemory. */
+  constructor(parts: PersistedTableParts, restored: Restored, member: MemberFacts) {
+    const { disk, store, owner } = parts;
+    this.#parts = parts;
+    this.#reserve = new Reserve(disk, parts.reserveBytes);
+    this.#mustRewrite = restored.isDamaged === true;
+    this.#changedBytes = restored.changedBytes;
+    this.#tableBytes = restored.tableBytes;
+    const own = {
+      ...{ store, disk, owner, isSafe: () => this.#isSafe },
+      releaseReserve: () => this.#reserve.release(),
+    };
+    store.kernel.reserveForDisk();
+    this.#files = new TableFiles(own, restored, member);
+    if (!store.changes.keep()) throw store.outOfMemory();
+    store.changes.onRelease(() => this.#settle());
+  }
+
+  /** Resolves when the disk has its file. Rejects with RingletError DISK_FAILED. */
+  async begin(): Promise<void> {
+    this.#timer = this.#parts.runtime.every(SYNC_MS, () => this.#tick());
+    await this.#files.begin();
+    // Where the disk does not take the manifest, the next one is written with the table.
+    await this.#files.list().catch((error: unknown) => {
+      const reason = textOf(error);
+      this.#parts.log.warn(
+        "The node could not write the manifest of its data. It tries again when it rewrites the data.",
+        { reason },
+      );
+      this.#files.tellFacts();
+    });
+    if (this.#mustRewrite) {
+      this.#parts.log.error("The node rewrites its data on the disk.", {
+        reason: "its files were damaged",
+      });
+      this.writeTable().catch(() => {});
+    }
+    if (!this.#reserve.fill()) this.#refuse("there is too little room on the disk");
+  }
+
+  /** Whether nothing may leave the node now before it is synced. */
+  get #isSafe(): boolean {
+    return this.#parts.fsync() === "always";
+  }
+
+  // ---- What leaves the node waits for ---------------------------------------------------------------------------------
+
+  /** Whether all that has changed is as safe as it is to be before somebody hears of it. */
+  get isSettled(): boolean {
+    // Who is answered meanwhile hears of nothing that has changed.
+    if (this.#isStuck || this.#parts.store.changes.isHeld) return true;
+    if (this.#gap !== "none" || this.#parts.store.kernel.changesWait() !== 0) return false;
+    return this.#files.changes.isSynced || !(this.#files.changes.mustSync || this.#isSafe);
+  }
+
+  whenSettled(task: (round: number, isKept: boolean) => void): number {
+    if (!this.#isScheduled) {
+      this.#isScheduled = true;
+      this.#parts.runtime.endOfTurn(() => {
+        this.#isScheduled = false;
+        this.#settle();
+      });
+    }
+    return this.#waiting.add(task);
+  }
+
+  /** Writes what has changed, and lets go of what has waited for it. */
+  #settle(): void {
+    if (this.#parts.store.changes.isHeld) return;
+    if (!this.flush()) this.#giveUp();
+    else if (this.isSettled) this.#waiting.endRound()(true);
+    else if (!this.#isSyncing) this.#syncRounds();
+  }
+
+  /** One sync after the other, each for all who have come during the one before. */
+  async #syncRounds(): Promise<void> {
+    this.#isSyncing = true;
+    try {
+      while (!this.#waiting.isEmpty) {
+        if (!this.flush()) {
+          this.#giveUp();
+          return;
+        }
+        const letGo = this.#waiting.endRound();
+        letGo(await this.#sync());
+      }
+    } catch (error) {
+      // The trap guard closes the node, and with it the connections that wait.
+      if (!(error instanceof KernelTrap)) throw error;
+    } finally {
+      this.#isSyncing = false;
+    }
+  }
+
+  /** Writes what has changed to the file; false: it could not, or a gap has to be closed first. */
+  flush(): boolean {
+    const { store } = this.#parts;
+    const { kernel, changes } = store;
+    if (kernel.changesWait() === 0 || changes.isHeld) return this.#gap === "none";
+    changes.gather();
+    if (this.#gap === "closing") return false;
+    if (this.#gap === "open" || !this.#completeFrames()) {
+      // Incomplete frames could store a part of a transaction.
+      changes.forget();
+      this.#openGap();
+      return false;
+    }
+    const bytes = kernel.changesSeal(this.#files.changes.synced) >>> 0;
+    const address = (kernel.changesFrames() >>> 0) - ENTRY_HEADER_BYTES;
+    if (!this.#append(store.memory.bytes.subarray(address, address + bytes))) return false;
+    changes.taken();
+    return true;
+  }
+
+  /** Adds the values that the kernel has left out. False: there was no memory for some change. */
+  #completeFrames(): boolean {
+    const { store } = this.#parts;
+    try {
+      if (store.changes.isComplete && store.kernel.changesLeftOut() !== -1) putValuesIn(store);
+    } catch (error) {
+      if (error instanceof OutOfMemory) return false;
+      throw error;
+    }
+    return store.changes.isComplete;
+  }
+
+  #openGap(): void {
+    if (this.#gap === "open") return;
+    this.#gap = "open";
+    this.#parts.log.warn(
+      "More data changed at once than the node has memory to record. It writes all its data to the disk instead, and clients wait meanwhile. Raise --memory-ceiling if this happens often.",
+    );
+    this.writeTable().catch(() => {});
+  }
+
+  #append(entry: Uint8Array): boolean {
+    try {
+      this.#files.changes.append(entry);
+    } catch (error) {
+      this.counters.failures++;
+      this.#refuse(textOf(error));
+      // What is kept free for this moment takes what has happened already; nothing more is begun.
+      if (!this.#reserve.release()) return false;
+      try {
+        this.#files.changes.append(entry);
+      } catch {
+        return false;
+      }
+    }
+    this.#changedBytes += entry.length;
+    this.counters.writtenBytes += entry.length;
+    this.counters.entries++;
+    return true;
+  }
+
+  /** Makes all changes until now survive a loss of power. Resolves to false if they may not. */
+  async sync(): Promise<boolean> {
+    if (this.flush()) return (await this.#sync()) && !this.#isDoubtful;
+    if (this.#gap === "none") return false;
+    return this.writeTable().then(
+      () => true,
+      () => false,
+    );
+  }
+
+  async #sync(): Promise<boolean> {
+    try {
+      await this.#files.changes.sync();
+      this.counters.syncs++;
+      this.counters.syncedAt = this.#parts.runtime.now();
+      return true;
+    } catch (error) {
+      this.counters.failures++;
+      this.#isDoubtful = true;
+      this.#isStuck = true;
+      this.#refuse(textOf(error));
+      return false;
+    }
+  }
+
+  // ---- A disk that is full or fails -----------------------------------------------------------------------------------
+
+  /** Nobody can be promised that what has changed is kept; what waits for that ends without an answer. */
+  #giveUp(): void {
+    // The table file that closes the gap releases those who wait.
+    if (this.#gap !== "none" && this.isWritingTable) return;
+    this.#isStuck = true;
+    this.#waiting.endRound()(false);
+  }
+
+  #refuse(reason: string): void {
+    const { store, log } = this.#parts;
+    if (store.refusal !== undefined) return;
+    log.error(
+      "The disk accepts no writes. The node refuses writes until it does, and still answers reads.",
+      { reason },
+    );
+    store.refuseWrites(REFUSAL);
+  }
+
+  /** Takes writes again when the disk does. */
+  async #recover(): Promise<void> {
+    const { store, log, runtime } = this.#parts;
+    if (this.#isRecovering || !this.#reserve.fits) return;
+    this.#isRecovering = true;
+    try {
+      // After a failed sync nothing is known of the changes: the whole table is written instead.
+      const isGapDue = this.#gap === "open" && runtime.monotonic() >= this.#notBefore;
+      if (this.#isDoubtful || isGapDue) await this.writeTable();
+      if (this.#isDoubtful || !this.flush() || !this.#reserve.fill()) return;
+      this.#isStuck = false;
+      store.refuseWrites(undefined);
+      log.info("The disk accepts writes again.");
+    } catch {
+      // writeTable() has said why.
+    } finally {
+      this.#isRecovering = false;
+    }
+  }
+
+  #tick(): void {
+    if (this.#isClosed) return;
+    const { store, runtime, fsync, minChangedBytes } = this.#parts;
+    this.#files.noteLength();
+    if (store.refusal !== undefined) this.#recover();
+    else if (this.flush() && (fsync() !== "no" || this.#files.changes.mustSync)) this.#sync();
+    const isLong = this.#changedBytes > Math.max(minChangedBytes(), this.#tableBytes);
+    const isOfOtherMode = this.#files.changes.isSafe !== this.#isSafe;
+    if ((isLong || isOfOtherMode) && runtime.monotonic() >= this.#notBefore) {
+      this.writeTable().catch(() => {});
+    }
+  }
+
+  // ---- The whole table ------------------------------------------------------------------------------------------------
+
+  get isWritingTable(): boolean {
+    return this.#writingTable !== undefined;
+  }
+
+  /** Bytes that a start has to read. */
+  get keptBytes(): number {
+    return this.#tableBytes + this.#changedBytes;
+  }
+
+  /** Whether all changes would survive a loss of power. */
+  get isSaved(): boolean {
+    if (this.#gap !== "none" || this.#isDoubtful) return false;
+    return this.unsyncedBytes === 0 && this.#parts.store.kernel.changesWait() === 0;
+  }
+
+  /** Changes that are not synced yet, in bytes. */
+  get unsyncedBytes(): number {
+    return this.#files.changes.written - this.#files.changes.synced;
+  }
+
+  /** Writes the whole table, and removes the changes before it. Rejects as writeWholeTable() does. */
+  writeTable(): Promise<void> {
+    this.#writingTable ??= this.#writeUntilNoGap();
+    return this.#writingTable;
+  }
+
+  async #writeUntilNoGap(): Promise<void> {
+    const { runtime, log } = this.#parts;
+    try {
+      do {
+        await this.#writeTable().catch((error: unknown) => {
+          if (error !== OVERTAKEN) throw error;
+        });
+        this.flush();
+      } while (this.#gap === "open");
+      this.counters.tableIsWell = true;
+    } catch (error) {
+      this.counters.tableIsWell = false;
+      this.#notBefore = runtime.monotonic() + RETRY_MS;
+      const reason = textOf(error);
+      if (error instanceof KernelTrap) throw error;
+      if (this.#gap !== "none") {
+        this.#isStuck = true;
+        this.#refuse(reason);
+      } else if (!this.#isClosed) {
+        log.warn(
+          "The node could not rewrite its data on the disk. It keeps the files that it has, and nothing is lost.",
+          { reason },
+        );
+      }
+      throw error;
+    } finally {
+      this.#writingTable = undefined;
+      if (!this.#waiting.isEmpty) this.#settle();
+    }
+  }
+
+  async #writeTable(): Promise<void> {
+    const { disk, store, runtime } = this.#parts;
+    const before = this.#changedBytes;
+    const wasDoubtful = this.#isDoubtful;
+    await this.#files.turnOver({
+      flush: () => this.flush() || this.#gap === "open",
+      isDoubtful: () => this.#isDoubtful,
+    });
+    while (store.changes.isHeld) await this.#pause();
+    const { number } = this.#files.changes;
+    const write = async (pause?: () => Promise<void>) => {
+      const { facts } = this.#files;
+      const bytes = await writeWholeTable({ store, disk, facts, pause }, number);
+      await this.#files.tableWritten(number, bytes);
+      this.#tableBytes = bytes;
+    };
+    if (this.#gap === "open") await this.#closeGap(write);
+    else await write(() => this.#betweenPages());
+    this.#changedBytes -= before;
+    if (wasDoubtful) this.#isDoubtful = false;
+    this.counters.tableWrittenAt = runtime.now();
+  }
+
+  /** `write` copies the table as it is now. Later changes stay in memory until that copy is safe. */
+  async #closeGap(write: () => Promise<void>): Promise<void> {
+    // Discards the recorded changes, which the copy contains.
+    this.flush();
+    this.#gap = "closing";
+    this.#files.tellFacts();
+    const release = this.#waiting.endRound();
+    try {
+      await write();
+    } catch (error) {
+      this.#gap = "open";
+      release(false);
+      throw error;
+    }
+    this.#gap = "none";
+    release(true);
+  }
+
+  /** Pages are of different moments, so they are only valid together with all changes between them. */
+  async #betweenPages(): Promise<void> {
+    do await this.#pause();
+    while (this.#parts.store.changes.isHeld);
+    this.flush();
+    if (this.#gap === "open") throw OVERTAKEN;
+  }
+
+  async #pause(): Promise<void> {
+    await new Promise<void>((done) => this.#parts.runtime.after(PAGE_PAUSE_MS, done));
+    if (this.#isClosed) throw new RingletError("NODE_CLOSED", "the node closes; the changes stay");
+  }
+
+  /** What this member of a ring holds has become something else; that is written before anything else leaves the node. */
+  note(member: MemberFacts): void {
+    this.#files.note(member);
+  }
+
+  /** Writes and syncs what is left, and ends. */
+  async close(): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    await this.#writingTable?.catch(() => {});
+    try {
+      const isKept = await this.sync();
+      if (isKept) {
+        this.#parts.store.changes.put(endFrame());
+        if (this.flush()) await this.#sync();
+      }
+      this.#waiting.endRound()(isKept);
+    } catch (error) {
+      // After a trap, only what was written before it is synced.
+      await this.#sync();
+      throw error;
+    } finally {
+      await this.#files.close();
+    }
+  }
+}
+
+/** Cancels a table file that is written in the background, because a gap has opened. */
+const OVERTAKEN = Symbol("overtaken");
+
+const REFUSAL =
+  "MISCONF the disk of this node accepts no more data; nothing was written. Reads still work, except in strict databases. Free space on the disk, or see the log of the node";
+
+const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -1,0 +1,490 @@
+/** Runs what clients want on the state of this member, by the code that a node alone has. */
+import type { Logger } from "../base/logger.ts";
+import { ReplyTooLong, type RespWriter, tooLong } from "../codec/resp-writer.ts";
+import { fitsArity } from "../engine/catalogue.ts";
+import type { CommandRow, CommandTable } from "../engine/command-table.ts";
+import { type FeedOutcome, KernelDriver, type LaterReply } from "../engine/kernel-driver.ts";
+import { KeyspaceCall } from "../engine/keyspace-call.ts";
+import { SlicedReply } from "../engine/sliced-reply.ts";
+import { internalError } from "../ring/quorum/error-texts.ts";
+import type { Arguments } from "../store/arguments.ts";
+import { CommandError, wrongArity } from "../store/commands/command.ts";
+import { replyNothing } from "../store/commands/waiting.ts";
+import { type EmbeddedStore, OutOfMemory } from "../store/embedded-store.ts";
+import { CONNECTION } from "../store/kernel/kernel.ts";
+import { MAX_REPLY_BYTES, replyTooLong } from "../store/reply.ts";
+import type { Slicer } from "../store/slices/slicer.ts";
+import { runNow, type Steps } from "../store/slices/steps.ts";
+import type { WaitRequest } from "../store/waits/wait-request.ts";
+import type { Proposal } from "./entry.ts";
+import { LUA_COMMANDS } from "./lua-commands.ts";
+import { NumberedWrites } from "./numbered-writes.ts";
+import { mayStopEarly, ReplyCollector } from "./reply-limit.ts";
+import { countTaken, setMarks, takeMarks } from "./reply-marks.ts";
+import type { Pause, RunSteps, ScriptRun } from "./script-run.ts";
+import type { EntryScripts } from "./script-writes.ts";
+import type { LogScripts } from "./scripts.ts";
+import type { HearError } from "./table-counters.ts";
+import { decodeTransaction, encodeReplies, type StrictTransaction } from "./transaction.ts";
+import type { Waiting, Wanted } from "./waiting-lines.ts";
+import { type PlacedKey, Watches } from "./watches.ts";
+
+/** Takes the bytes of replies, which are only there until it returns. */
+export type TakeReply = (bytes: Uint8Array) => void;
+
+const IGNORED: TakeReply = () => {};
+/** In log version 1, scripts by their texts are run by every member, which remembers them. */
+const BY_DIGEST = "evalsha";
+const OF_SCRIPT = { protocol: 2, noTouch: false, isRead: false } as const;
+/** Stops a feed after the command that returns it. */
+const INTERRUPTED: LaterReply = Promise.resolve(() => {});
+const MINUS = 45;
+const TEXT = new TextEncoder();
+
+interface Missing {
+  readonly waitRequest: WaitRequest;
+  readonly wanted: Wanted;
+}
+
+export class ProposalRunner {
+  readonly #store: EmbeddedStore;
+  readonly #table: CommandTable;
+  readonly #log: Logger;
+  readonly #driver: KernelDriver;
+  readonly #call: KeyspaceCall;
+  readonly #client;
+  readonly watches: Watches;
+  readonly numbered = new NumberedWrites();
+  /** Hears of the attempts of clients that may wait. */
+  onAttempt: Waiting["hear"] = () => {};
+  /** Hears of the errors that the host makes for who wants the replies. */
+  onError: HearError = () => {};
+  /** Whether somebody wants the replies to what runs. */
+  #isHeard = false;
+  /** Whether the running unit only reads, and what collects its replies if it is a transaction. */
+  #isRead = false;
+  #collector: ReplyCollector | undefined;
+  /** What the last command would wait for. */
+  #missing: Missing | undefined;
+  /** Of the entry that is applied, and how many were run. */
+  #scripts: EntryScripts | undefined;
+  #scriptsDone = 0;
+  /** Handles the commands that run Lua, in log version 2. Undefined while they only read. */
+  #run: ScriptRun | undefined;
+  #sharesReplies = false;
+  /** The command at which the last feed was interrupted. */
+  #unfinished: { readonly name: string; readonly steps: RunSteps<Uint8Array> } | undefined;
+  /** Does what scripts have written. */
+  #within: ProposalRunner | undefined;
+  #isWithin = false;
+  /** Undefined: commands that go over very much are done in one go. */
+  #slicer: Slicer | undefined;
+
+  /** Throws OutOfMemory. */
+  constructor(store: EmbeddedStore, table: CommandTable, log: Logger) {
+    this.#store = store;
+    this.#table = table;
+    this.#log = log;
+    this.#driver = new KernelDriver(store);
+    this.#call = new KeyspaceCall(store);
+    this.watches = new Watches(store);
+    const kernelConnection = store.kernel.connectionOpen() >>> 0;
+    if (kernelConnection === 0) throw store.outOfMemory();
+    this.#client = {
+      kernelConnection,
+      protocol: 2 as 2 | 3,
+      database: 0,
+      noTouch: false,
+      closing: false,
+      mustWait: false,
+      mayReplyMuch: () => false,
+      execute: (args: Arguments, reply: RespWriter) => this.#execute(args, reply),
+      send: IGNORED,
+    };
+  }
+
+  /** An entry begins, with what is known of its scripts; undefined: it is over. */
+  setScripts(scripts: EntryScripts | undefined): void {
+    this.#scripts = scripts;
+    this.#scriptsDone = 0;
+    const { lua } = this.#lua ?? {};
+    if (lua !== undefined) lua.notesWrites = scripts?.noted !== undefined;
+  }
+
+  /**
+   * Runs all of a unit; `take` gets the replies, and its `ends` become theirs. Only scripts make it
+   * pause. Of the attempt of a client that may wait (BLPOP …), returns what for; undefined: nothing.
+   */
+  *steps(proposal: Proposal, take: TakeReply = IGNORED): RunSteps<WaitRequest | undefined> {
+    const { waits } = this.#store;
+    const transaction = proposal.isTransaction ? decodeTransaction(proposal.bytes) : undefined;
+    const { lua } = this.#lua ?? {};
+    if (lua !== undefined) lua.rights.isFull = proposal.isFull === true;
+    this.#missing = undefined;
+    this.#isHeard = take !== IGNORED;
+    this.#run = proposal.isRead ? undefined : this.#scripts?.run;
+    this.#sharesReplies = !this.#isHeard || transaction?.once !== undefined;
+    // Nobody is served in between.
+    waits.hold(true);
+    try {
+      if (transaction !== undefined) yield* this.#runTransaction(proposal, transaction, take);
+      else if (proposal.isEviction === true) yield* this.#evict(proposal, take);
+      else yield* this.#feedAll(proposal, proposal.database, proposal.bytes, take);
+    } finally {
+      waits.hold(false);
+      this.#run = undefined;
+    }
+    // The type checker does not see that the feed sets it.
+    const missing = this.#missing as Missing | undefined;
+    const waiter = transaction?.waiter;
+    if (waiter !== undefined) {
+      // Who has found nothing may have noted that it asked, which is nothing for others, and would go on for ever.
+      if (missing !== undefined) waits.passOver();
+      this.onAttempt(waiter, missing?.wanted);
+    }
+    waits.serve();
+    return waiter && missing?.waitRequest;
+  }
+
+  /**
+   * Runs what changes nothing. The reply to a command that goes over very much comes later and part by part, and what is behind that command was
+   * not run.
+   */
+  read(proposal: Proposal, take: TakeReply, slicer: Slicer | undefined): FeedOutcome {
+    this.#slicer = slicer;
+    this.#isHeard = true;
+    try {
+      return this.#feed(proposal, proposal.database, proposal.bytes, take);
+    } finally {
+      this.#slicer = undefined;
+    }
+  }
+
+  /** Those who listen hear that the keys were evicted, and of no command. */
+  *#evict(proposal: Proposal, take: TakeReply): RunSteps<void> {
+    const store = this.#store;
+    const { watch } = store;
+    store.watch = undefined;
+    store.types!.setEvicting(1);
+    try {
+      yield* this.#feedAll(proposal, proposal.database, proposal.bytes, take);
+    } finally {
+      store.types!.setEvicting(0);
+      store.watch = watch;
+    }
+  }
+
+  *#runTransaction(
+    proposal: Proposal,
+    transaction: StrictTransaction,
+    take: TakeReply,
+  ): RunSteps<void> {
+    const { watched, commands, watch, release, once, resume } = transaction;
+    const before = once && this.numbered.replyTo(once.series, once.number);
+    if (resume !== undefined || before !== undefined) {
+      take(encodeReplies([before ?? this.#resume(resume!)]));
+      return;
+    }
+    const hasChanged = watched.some((one) => this.versionOf(one) !== one.version);
+    for (const key of release) this.watches.end(key);
+    if (watch.length !== 0) {
+      for (const key of watch) this.watches.begin(key);
+      take(encodeReplies(watch.map((key) => TEXT.encode(this.versionOf(key)))));
+      return;
+    }
+    if (hasChanged) {
+      take(encodeReplies(undefined));
+      return;
+    }
+    // A remembered reply is part of the state, so it must not depend on this member's settings.
+    const collector = new ReplyCollector(once ? MAX_REPLY_BYTES : this.#store.replyLimitBytes);
+    const replies: Uint8Array[] = [];
+    for (const { database, request } of commands) {
+      yield* this.#feedAll(proposal, database, request, collector.take, collector);
+      replies.push(joined(collector.end()));
+    }
+    // A command that only claims its number has no reply here.
+    if (once !== undefined) this.numbered.remember(once.series, once.number, joined(replies));
+    take(encodeReplies(replies));
+  }
+
+  #resume({ name, fresh }: NonNullable<StrictTransaction["resume"]>): Uint8Array {
+    return TEXT.encode(this.numbered.resume(name, fresh));
+  }
+
+  /**
+   * What tells whether a key has changed meanwhile, the same on every member. Of a missing key how often it was made since somebody watches
+   * it; "" where nobody does.
+   */
+  versionOf(placed: PlacedKey): string {
+    const { database, key } = placed;
+    const table = this.#store.databases[database]!;
+    const entry = table.peek(this.#store.place(key));
+    if (entry !== 0) return String(table.version(entry));
+    const made = this.watches.madeOf(placed);
+    return made === undefined ? "" : `made ${made}`;
+  }
+
+  /** Feeds requests, and goes on after each script that interrupts the feed. */
+  *#feedAll(
+    proposal: Proposal,
+    database: number,
+    requests: Uint8Array,
+    take: TakeReply,
+    collector?: ReplyCollector,
+  ): RunSteps<void> {
+    const { ends } = proposal;
+    const { memory } = this.#store;
+    const { fields } = this.#driver;
+    // Marks count from the end of the input, so they stay valid when the rest of it is fed.
+    if (ends !== undefined) setMarks(memory.words, fields, ends);
+    try {
+      for (let rest = requests; rest.length !== 0; ) {
+        const { consumed } = this.#feed(proposal, database, rest, take, collector);
+        const unfinished = this.#unfinished;
+        if (unfinished === undefined) return;
+        this.#unfinished = undefined;
+        let reply = yield* unfinished.steps;
+        if (reply.length > this.#leftBytes) {
+          reply = TEXT.encode(`-${this.#textOf(tooLong(this.#leftBytes), unfinished.name)}\r\n`);
+        }
+        // A script that was suspended has released the table.
+        this.#store.hold(true);
+        this.#store.afterCommand();
+        if (this.#isHeard && reply[0] === MINUS) this.onError(reply, unfinished.name);
+        countTaken(memory.words, fields, reply.length);
+        take(reply);
+        rest = rest.subarray(consumed);
+      }
+    } finally {
+      if (ends !== undefined) takeMarks(memory.words, fields, ends);
+    }
+  }
+
+  #feed(
+    { protocol, noTouch, isRead }: Pick<Proposal, "protocol" | "noTouch" | "isRead">,
+    database: number,
+    requests: Uint8Array,
+    take: TakeReply,
+    collector?: ReplyCollector,
+  ): FeedOutcome {
+    this.#isRead = isRead;
+    this.#collector = collector;
+    const client = this.#client;
+    const { words } = this.#store.memory;
+    const at = client.kernelConnection >>> 2;
+    words[at] =
+      (protocol === 3 ? CONNECTION.resp3 : 0) |
+      (noTouch ? CONNECTION.noTouch : 0) |
+      (this.#isHeard ? 0 : CONNECTION.unheard) |
+      (this.#store.watch === undefined ? 0 : CONNECTION.host);
+    words[at + 1] = database;
+    client.protocol = protocol;
+    client.database = database;
+    client.noTouch = noTouch;
+    client.send = take;
+    try {
+      return this.#driver.feed(client, [requests], requests.length);
+    } finally {
+      client.send = IGNORED;
+    }
+  }
+
+  #execute(args: Arguments, reply: RespWriter): LaterReply | undefined {
+    const store = this.#store;
+    const before = reply.length;
+    let name = "";
+    const limitBytes = this.#leftBytes;
+    try {
+      if (this.#isWithin && this.#lua!.applyEffect(args, this.#client)) {
+        store.memory.words[(this.#client.kernelConnection >>> 2) + 1] = this.#client.database;
+        return undefined;
+      }
+      const row = this.#table.find(args);
+      name = row.fullName;
+      if (!fitsArity(row.facts, args.length)) throw wrongArity(name);
+      reply.limitBytes = this.#isRead || mayStopEarly(row) ? limitBytes : MAX_REPLY_BYTES;
+      store.countsAccesses = !this.#client.noTouch || name === "touch";
+      store.countsHits = row.reads;
+      if (this.#run !== undefined && LUA_COMMANDS.has(name)) {
+        const later = this.#perform(this.#run, row, args, reply);
+        if (later !== undefined) return later;
+      } else if (name !== BY_DIGEST || !this.#hasWritten()) {
+        const later = this.#runCommand(row, args, reply);
+        if (later !== undefined) return later;
+      }
+      if (reply.length - before > limitBytes) throw tooLong(limitBytes);
+    } catch (error) {
+      reply.errorInstead(before, this.#textOf(error, name));
+    } finally {
+      store.countsAccesses = true;
+      store.countsHits = false;
+      if (name === BY_DIGEST) this.#noteScript();
+    }
+    const written = this.#isHeard ? reply.view() : undefined;
+    if (written?.[before] === MINUS) this.onError(written.subarray(before), name);
+    return undefined;
+  }
+
+  #runCommand(row: CommandRow, args: Arguments, reply: RespWriter): LaterReply | undefined {
+    const call = this.#call.of(this.#client, args, reply);
+    call.run(row.keyspace!);
+    const { work } = call;
+    const slicer = this.#slicer;
+    if (work !== undefined && slicer !== undefined) {
+      const textOf = (error: unknown): string => {
+        const text = this.#textOf(error, row.fullName);
+        this.onError(TEXT.encode(`-${text}`), row.fullName);
+        return text;
+      };
+      return new SlicedReply({ slicer, work, reply, textOf }).begin(reply);
+    }
+    if (work !== undefined) runNow(work.steps(reply));
+    if (call.waitRequest !== undefined) this.#hasFoundNothing(call.waitRequest, args, reply);
+    return undefined;
+  }
+
+  /** Hands a command that runs Lua to the entry's run. Interrupts the feed if the run pauses. */
+  #perform(
+    run: ScriptRun,
+    row: CommandRow,
+    args: Arguments,
+    reply: RespWriter,
+  ): LaterReply | undefined {
+    const { fullName: name } = row;
+    if (name === "eval") this.#remember(args);
+    const { protocol, database } = this.#client;
+    const steps = run.perform({
+      protocol,
+      database,
+      isFunction: name.startsWith("fcall"),
+      sharesReply: this.#sharesReplies,
+      execute: (own) => this.#startLua(row, args, own),
+      write: (commands, selected) => this.#write(commands, selected),
+    });
+    let result: Uint8Array;
+    if (steps instanceof Uint8Array) result = steps;
+    else {
+      const first = steps.next();
+      if (first.done !== true) {
+        this.#unfinished = { name, steps: continued(first.value, steps) };
+        return INTERRUPTED;
+      }
+      result = first.value;
+    }
+    // A transaction may remember its replies, also where no client waits for them.
+    if (this.#isHeard || this.#collector !== undefined) reply.raw(result);
+    return undefined;
+  }
+
+  /** Every member remembers the script of EVAL, whether it runs it or not. */
+  #remember(args: Arguments): void {
+    try {
+      this.#lua?.load(args, 1);
+    } catch (error) {
+      // The runner meets the same error again, and replies with it.
+      if (!(error instanceof CommandError)) throw error;
+    }
+  }
+
+  /** See LuaCommand.execute(). */
+  #startLua(row: CommandRow, args: Arguments, reply: RespWriter): Steps | undefined {
+    const fail = (error: unknown) => reply.errorInstead(0, this.#textOf(error, row.fullName));
+    reply.limitBytes = MAX_REPLY_BYTES;
+    const call = this.#call.of(this.#client, args, reply);
+    try {
+      call.run(row.keyspace!);
+    } catch (error) {
+      fail(error);
+      return undefined;
+    }
+    return call.work && catching(call.work.steps(reply), fail);
+  }
+
+  /** See LuaCommand.write(). */
+  #write(commands: Uint8Array, database: number): number {
+    this.#within ??= new ProposalRunner(this.#store, this.#table, this.#log);
+    this.#within.#isWithin = true;
+    this.#within.#feed(OF_SCRIPT, database, commands, IGNORED);
+    return this.#within.#client.database;
+  }
+
+  /** Bytes that the reply of the running command may have. */
+  get #leftBytes(): number {
+    return this.#collector?.leftBytes ?? this.#store.replyLimitBytes;
+  }
+
+  get #lua(): LogScripts | undefined {
+    return this.#store.scripts as LogScripts | undefined;
+  }
+
+  #hasFoundNothing(waitRequest: WaitRequest, args: Arguments, reply: RespWriter): void {
+    const keys = waitRequest.keys.map((index) => args.bytes(index));
+    const wanted = {
+      database: this.#client.database,
+      keys,
+      type: waitRequest.type,
+      group: waitRequest.group,
+    };
+    this.#missing = { waitRequest, wanted };
+    replyNothing(reply, waitRequest);
+  }
+
+  /** Log version 1: does what the next script has written, where that is known; whether it is. */
+  #hasWritten(): boolean {
+    const { lua } = this.#lua ?? {};
+    const writes = this.#scripts?.told?.[this.#scriptsDone];
+    // Who listens to commands hears those of scripts, too.
+    if (writes === undefined || lua === undefined || this.#store.watch !== undefined) {
+      lua?.forgetWrites();
+      return false;
+    }
+    lua.drawSeed();
+    if (writes.length !== 0) this.#write(writes, this.#client.database);
+    return true;
+  }
+
+  #noteScript(): void {
+    this.#scriptsDone++;
+    this.#scripts?.noted?.push(this.#lua?.lua.takeWrites());
+  }
+
+  #textOf(error: unknown, command: string): string {
+    if (error instanceof WebAssembly.RuntimeError) throw error;
+    if (error instanceof CommandError) return error.message;
+    if (error instanceof ReplyTooLong) {
+      const limitBytes = this.#collector?.limitBytes ?? this.#store.replyLimitBytes;
+      return replyTooLong({ limitBytes });
+    }
+    if (error instanceof OutOfMemory) return `${error.code} ${error.message}`;
+    const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    this.#log.error(`a command failed because of an internal error: ${detail}`, { command });
+    return internalError(command);
+  }
+}
+
+function* catching(steps: Steps, fail: (error: unknown) => void): Steps {
+  try {
+    yield* steps;
+  } catch (error) {
+    fail(error);
+  }
+}
+
+/** Steps whose first pause has already been taken from them. */
+function* continued<Result>(first: Pause, steps: RunSteps<Result>): RunSteps<Result> {
+  yield first;
+  return yield* steps;
+}
+
+/** One behind the other; the only one as it is. */
+export function joined(parts: readonly Uint8Array[]): Uint8Array {
+  if (parts.length === 1) return parts[0]!;
+  const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const part of parts) {
+    bytes.set(part, at);
+    at += part.length;
+  }
+  return bytes;
+}

@@ -1,0 +1,282 @@
+/** Runs what clients of this member want of strict databases: reads here, where this member leads, and all else by the log. */
+import type { Runtime } from "../base/runtime.ts";
+import type { Settings } from "../base/settings/settings.ts";
+import type { SessionClient } from "../server/strict-door.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { Slicer } from "../store/slices/slicer.ts";
+import type { WaitRequest } from "../store/waits/wait-request.ts";
+import type { Proposal } from "./entry.ts";
+import { notRun, StrictError } from "./error.ts";
+import { mayEvict, usedAfterFreeing } from "./eviction.ts";
+import type { StrictMachine } from "./machine.ts";
+import type { StrictMember } from "./member.ts";
+import { admissionLimit } from "./memory-limits.ts";
+import { type Asker, Replies } from "./replies.ts";
+import { NeedsLog } from "./script-time-limit.ts";
+import type { LongRead, ProposalTaker } from "./strict-driver.ts";
+
+/** What came of a unit. */
+export interface Done {
+  readonly replies: Uint8Array;
+  /** What its command would wait for: it has found nothing. */
+  readonly waitRequest: WaitRequest | undefined;
+}
+
+export interface ProposalsParts {
+  readonly member: StrictMember;
+  readonly machine: StrictMachine;
+  readonly settings: Settings;
+  /** Lets others come in between while a read goes over very much; left out: they wait. */
+  readonly runtime?: Pick<Runtime, "after" | "monotonic" | "nextTurn">;
+}
+
+const LIMITS = ["maxBulkBytes", "maxMemoryBytes", "ceilingBytes", "requestTimeoutMs"] as const;
+/** How old the time of the log may be for reads of databases with keys that expire, in ms. */
+const FRESH_MS = 5;
+const TEXT = new TextEncoder();
+
+export class Proposals implements ProposalTaker {
+  readonly #parts: ProposalsParts;
+  /** Of the last read here, and what is still to come of it. */
+  readonly #replies = new Replies();
+  #long: LongRead | undefined;
+  /** For the table that was read last. */
+  #slicer: { readonly store: EmbeddedStore; readonly slicer: Slicer } | undefined;
+  /** Settings that are needed for every chunk. */
+  readonly #limits: Record<(typeof LIMITS)[number], number>;
+
+  constructor(parts: ProposalsParts) {
+    this.#parts = parts;
+    const { settings } = parts;
+    const of = (name: (typeof LIMITS)[number]) => settings.get(name);
+    this.#limits = {
+      maxBulkBytes: of("maxBulkBytes"),
+      maxMemoryBytes: of("maxMemoryBytes"),
+      ceilingBytes: of("ceilingBytes"),
+      requestTimeoutMs: of("requestTimeoutMs"),
+    };
+    for (const name of LIMITS) {
+      settings.onChange(name, (value) => {
+        this.#limits[name] = value;
+      });
+    }
+  }
+
+  get maxBulkBytes(): number {
+    return this.#limits.maxBulkBytes;
+  }
+
+  /** Whether there is memory for a write of so many bytes. */
+  hasRoom(bytes: number): boolean {
+    const { store } = this.#parts.machine;
+    if (store === undefined) return true;
+    const { maxMemoryBytes: most, ceilingBytes } = this.#limits;
+    // The request is copied into the kernel's memory, and its data is stored from there.
+    if (store.kernel.shrinkTo(admissionLimit(ceilingBytes) - 2 * bytes) === 0) return false;
+    if (most === 0) return true;
+    const used = usedAfterFreeing(store, most - bytes) + bytes;
+    return used <= most || this.#isEvicted(store, bytes, used - most);
+  }
+
+  /** Whether the leader evicts keys for a write: until then, all that waits for the log may come on top. */
+  #isEvicted(store: EmbeddedStore, bytes: number, over: number): boolean {
+    const { settings } = this.#parts;
+    if (bytes > this.#limits.maxMemoryBytes || over > settings.get("groupMaxWaitingBytes"))
+      return false;
+    return mayEvict(store, settings.get("maxMemoryPolicy"));
+  }
+
+  serve(client: SessionClient, proposal: Proposal, count: number): boolean | LongRead {
+    try {
+      return this.#serve(client, proposal, count);
+    } catch (error) {
+      return this.#serve(client, throughLog(proposal, error), count);
+    }
+  }
+
+  #serve(client: SessionClient, proposal: Proposal, count: number): boolean | LongRead {
+    const { member } = this.#parts;
+    if (this.#isLocal(proposal)) return this.#send(client, this.#read(proposal, this.#slicerNow()));
+    const { outageReason } = member;
+    if (outageReason !== undefined) {
+      client.send(this.errorReplies(notRun(outageReason), count));
+      return true;
+    }
+    if (this.#needsNoLog(proposal)) {
+      const replies = this.#readNow(proposal, this.#slicerNow());
+      if (replies !== undefined) return this.#send(client, replies);
+      this.#answerLater(client, proposal, count);
+      return false;
+    }
+    const asker = new ClientAsker(this, client, count, !proposal.isRead);
+    const refusal = member.order(proposal, asker, this.#limits.requestTimeoutMs);
+    if (refusal === undefined) client.awaitAnswer();
+    else client.send(this.errorReplies(refusal, count));
+    return refusal !== undefined;
+  }
+
+  /** The reply to each of `count` requests that has failed, which counts as so many errors. Throws any other error than StrictError. */
+  errorReplies(error: unknown, count: number): Uint8Array {
+    if (!(error instanceof StrictError)) throw error;
+    const replies = TEXT.encode(`-${error.message.replace(/[\r\n]/g, " ")}\r\n`.repeat(count));
+    for (let left = count; left > 0; left--) this.#parts.machine.onError(replies);
+    return replies;
+  }
+
+  #send(client: SessionClient, replies: Uint8Array): true | LongRead {
+    const long = this.#long;
+    if (replies.length !== 0) client.send(replies);
+    return long ?? true;
+  }
+
+  /** Runs a unit of one request: its reply, or a promise of it. What goes wrong is the reply. */
+  perform(proposal: Proposal): Uint8Array | Promise<Uint8Array> {
+    try {
+      return this.#perform(proposal);
+    } catch (error) {
+      return this.#perform(throughLog(proposal, error));
+    }
+  }
+
+  #perform(proposal: Proposal): Uint8Array | Promise<Uint8Array> {
+    if (this.#isLocal(proposal)) return this.#read(proposal).slice();
+    const { outageReason } = this.#parts.member;
+    if (outageReason !== undefined) return this.errorReplies(notRun(outageReason), 1);
+    const isRead = this.#needsNoLog(proposal);
+    const replies = isRead ? this.#readNow(proposal) : undefined;
+    if (replies !== undefined) return replies.slice();
+    const later = isRead
+      ? this.#readLater(proposal)
+      : this.propose(proposal).then((done) => done.replies);
+    return later.catch((error: unknown) => this.errorReplies(error, 1));
+  }
+
+  /** Has the log run a unit. Rejects with StrictError. */
+  propose(proposal: Proposal): Promise<Done> {
+    const { member } = this.#parts;
+    const { outageReason } = member;
+    if (outageReason !== undefined) return Promise.reject(notRun(outageReason));
+    return new Promise((resolve, fail) => {
+      const answer = (replies: Uint8Array, waitRequest: WaitRequest | undefined): void =>
+        resolve({ replies: replies.slice(), waitRequest });
+      const asker = { writes: !proposal.isRead, answer, fail };
+      const isFull =
+        !proposal.isRead && proposal.isEviction !== true && !this.hasRoom(proposal.bytes.length);
+      const refusal = member.order({ ...proposal, isFull }, asker, this.#limits.requestTimeoutMs);
+      if (refusal !== undefined) fail(refusal);
+    });
+  }
+
+  /** Resolves when this member is as new as anything that was answered before. Rejects with StrictError. */
+  async catchUp(): Promise<void> {
+    const { member } = this.#parts;
+    try {
+      await member.catchUp(this.#limits.requestTimeoutMs);
+    } catch {
+      throw member.busy ?? notRun(member.reason);
+    }
+  }
+
+  /** The replies to what changes nothing, until the next read; undefined: this member does not lead, and others must be heard first. */
+  #readNow(proposal: Proposal, slicer?: Slicer): Uint8Array | undefined {
+    const { member } = this.#parts;
+    if (!member.wasNewest) return undefined;
+    const replies = this.#read(proposal, slicer);
+    // This process may have stood still in between, and another one may have led. What is still to come is of this moment, too.
+    if (member.wasNewest) return replies;
+    this.#long?.later.then((write) => write.rest?.abandon());
+    return undefined;
+  }
+
+  #answerLater(client: SessionClient, proposal: Proposal, count: number): void {
+    client.awaitAnswer();
+    this.#readLater(proposal)
+      .catch((error: unknown) => this.errorReplies(error, count))
+      .then((replies) => client.answer(replies));
+  }
+
+  async #readLater(proposal: Proposal): Promise<Uint8Array> {
+    // The bytes of a socket are there in this turn only.
+    const kept = { ...proposal, bytes: proposal.bytes.slice() };
+    const { member } = this.#parts;
+    await this.catchUp();
+    try {
+      return await member.whenSettled(
+        () => this.#read(kept).slice(),
+        this.#limits.requestTimeoutMs,
+      );
+    } catch (error) {
+      return (await this.propose(throughLog(kept, error))).replies;
+    }
+  }
+
+  #read(proposal: Proposal, slicer?: Slicer): Uint8Array {
+    this.#replies.clear();
+    const outcome = this.#parts.machine.read(proposal, this.#replies.take, slicer);
+    this.#long =
+      outcome?.later === undefined
+        ? undefined
+        : { consumed: outcome.consumed, later: outcome.later };
+    return this.#replies.all;
+  }
+
+  /** The time of the table stays that of the log. */
+  #slicerNow(): Slicer | undefined {
+    const { machine, runtime } = this.#parts;
+    const { store } = machine;
+    if (store === undefined || runtime === undefined) return undefined;
+    if (this.#slicer?.store !== store) {
+      const time = {
+        now: () => store.now,
+        monotonic: () => runtime.monotonic(),
+        after: runtime.after.bind(runtime),
+        ...(runtime.nextTurn && { nextTurn: runtime.nextTurn.bind(runtime) }),
+      };
+      this.#slicer = { store, slicer: new Slicer(time, store) };
+    }
+    return this.#slicer.slicer;
+  }
+
+  /** Whether a unit is answered by what this member has, however old. */
+  #isLocal({ isRead, reads }: Proposal): boolean {
+    const { machine, member } = this.#parts;
+    if (!isRead || reads !== "here" || !machine.isSettled) return false;
+    return machine.store !== undefined && member.hasState && member.checks?.isWrong !== true;
+  }
+
+  /** Whether a unit can be read from the state of a member; if it depends on the time, that of the log must be new enough. */
+  #needsNoLog({ database, isRead, reads, readsClock }: Proposal): boolean {
+    const { member, machine } = this.#parts;
+    if (!isRead || reads === "logged" || machine.store === undefined) return false;
+    return (readsClock !== true && !machine.hasVolatile(database)) || member.age < FRESH_MS;
+  }
+}
+
+/** Returns the unit for the log if `error` says that its script needs that. Throws any other. */
+function throughLog(proposal: Proposal, error: unknown): Proposal {
+  if (error instanceof NeedsLog) return { ...proposal, reads: "logged" };
+  throw error;
+}
+
+/** Requests of a client that came together. */
+class ClientAsker implements Asker {
+  readonly #proposals: Proposals;
+  readonly #client: SessionClient;
+  readonly #count: number;
+  readonly writes: boolean;
+
+  constructor(proposals: Proposals, client: SessionClient, count: number, writes: boolean) {
+    this.#proposals = proposals;
+    this.#client = client;
+    this.#count = count;
+    this.writes = writes;
+  }
+
+  answer(replies: Uint8Array): void {
+    this.#client.answer(replies);
+  }
+
+  fail(error: StrictError): void {
+    this.#client.answer(this.#proposals.errorReplies(error, this.#count));
+  }
+}

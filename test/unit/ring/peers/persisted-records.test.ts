@@ -1,0 +1,93 @@
+/** What a node remembers of the members: it is there in the next process, and a disk that fails stops nobody. */
+import { expect, it } from "vitest";
+import { latin1 } from "../../../../src/base/latin1.ts";
+import { type LogFields, SILENT } from "../../../../src/base/logger.ts";
+import { encodeRecord } from "../../../../src/members/member-record.ts";
+import { MemberTable, type OwnFacts } from "../../../../src/members/member-table.ts";
+import { PersistedRecords } from "../../../../src/ring/peers/persisted-records.ts";
+import { MemoryPersistence } from "../../../../src/store/memory-persistence.ts";
+import { AREA } from "../../../../src/store/persistence.ts";
+
+const NOW = 1_700_000_000_000;
+
+const factsOf = (id: string): OwnFacts => ({
+  ...{ cluster: "c", id, name: id, addresses: [], datacenter: "dc", rack: "r" },
+  ...{ tokens: ["1"], capabilities: [], state: "active", epoch: "e" },
+});
+
+/** A process of the member "one" that begins at `now`. */
+async function run(persistence: MemoryPersistence, now = NOW) {
+  const warnings: (LogFields | undefined)[] = [];
+  const log = { ...SILENT, warn: (_: string, fields?: LogFields) => void warnings.push(fields) };
+  const table = new MemberTable({
+    ...{ self: factsOf("one"), incarnation: 1, now, maxAheadMs: 1000, maxMembers: 10 },
+  });
+  const kept = new PersistedRecords({ table, persistence, log });
+  await kept.load(() => now);
+  return { table, kept, warnings };
+}
+
+const other = (host: string, sequence: number) =>
+  encodeRecord({
+    ...{ ...factsOf("two"), addresses: [{ host, port: 1 }], incarnation: 3, sequence },
+    ...{ since: NOW, writtenAt: NOW },
+  });
+
+it("remembers the last record of each member, and begins above its own", async () => {
+  const persistence = new MemoryPersistence();
+  const first = await run(persistence);
+  expect(first.table.merge(other("10.0.0.1", 1), NOW)).toBe("taken");
+  first.kept.save();
+  expect(first.table.merge(other("10.0.0.2", 2), NOW)).toBe("taken");
+  await first.kept.close();
+
+  const second = await run(persistence, NOW + 1);
+  expect(second.table.get("two")).toMatchObject({
+    ...{ incarnation: 3, sequence: 2, addresses: [{ host: "10.0.0.2", port: 1 }] },
+  });
+  expect(second.table.self.incarnation).toBe(2);
+  await second.kept.close();
+  expect((await run(persistence, NOW + 2)).table.self.incarnation).toBe(3);
+});
+
+it("passes over a record that has changed since it was written, whichever bit it is", async () => {
+  const persistence = new MemoryPersistence();
+  const first = await run(persistence);
+  first.table.merge(other("10.0.0.1", 1), NOW);
+  await first.kept.close();
+  const records = await persistence.scan(
+    Uint8Array.of(AREA.members),
+    Uint8Array.of(AREA.members + 1),
+  );
+  const { value } = records.find(({ key }) => latin1(key, 1) === "two")!;
+  for (let at = 0; at < value.length; at++) {
+    value[at]! ^= 1;
+    expect((await run(persistence)).table.get("two"), `byte ${at}`).toBeUndefined();
+    value[at]! ^= 1;
+  }
+  expect((await run(persistence)).table.get("two")).toBeDefined();
+});
+
+it("forgets a member that is none any more", async () => {
+  const persistence = new MemoryPersistence();
+  const first = await run(persistence);
+  first.table.merge(other("10.0.0.1", 1), NOW);
+  await first.kept.close();
+  const second = await run(persistence);
+  second.table.forget("two");
+  await second.kept.close();
+  expect((await run(persistence)).table.get("two")).toBeUndefined();
+});
+
+it("goes on when the disk is full, says so once, and writes when there is room", async () => {
+  const persistence = new MemoryPersistence(10);
+  const { table, kept, warnings } = await run(persistence);
+  table.merge(other("10.0.0.1", 1), NOW);
+  await kept.close();
+  await kept.close();
+  expect(warnings).toHaveLength(1);
+  expect(table.get("two")).toBeDefined();
+  persistence.maxBytes = 10_000;
+  await kept.close();
+  expect((await run(persistence)).table.get("two")).toBeDefined();
+});
