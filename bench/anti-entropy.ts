@@ -47,7 +47,10 @@ export async function antiEntropyBench(): Promise<BenchSection> {
           return { cancel: () => {} };
         },
       },
-      ...{ ranges: 1, settleMs: 60_000, pageBytes: () => 262_144, holds: () => true },
+      ranges: 1,
+      settleMs: 60_000,
+      pageBytes: () => 262_144,
+      holds: () => true,
       refused: () => {},
       pages: { apply: (frames) => frames.map((frame) => applyFrame(store, frame)) },
     });
@@ -58,7 +61,13 @@ export async function antiEntropyBench(): Promise<BenchSection> {
   const write = (key: Uint8Array, to: readonly (typeof here)[]): void => {
     const value = new Uint8Array(3);
     const frame = encodeWrite({
-      ...{ database: 0, flags: 0, stamp: ++stamp, node: 0, expiry: 0n, key, value },
+      database: 0,
+      flags: 0,
+      stamp: ++stamp,
+      node: 0,
+      expiry: 0n,
+      key,
+      value,
     });
     for (const { store } of to) applyFrame(store, frame);
   };
@@ -84,7 +93,9 @@ export async function antiEntropyBench(): Promise<BenchSection> {
     });
     const [outcome] = await comparison.run([RANGE]);
     return {
-      ...{ roundTrips, bytes, ms },
+      roundTrips,
+      bytes,
+      ms,
       visited: here.records.visited + there.records.visited - visited,
       repaired: outcome!.repairedHere + outcome!.repairedThere,
     };

@@ -73,7 +73,8 @@ async function onDisk(
       const ratio = median(runs.map(({ perSecond, syncs }) => perSecond / syncs));
       const goal: Goal = {
         what: `changes on disk of ${CLIENTS} clients, ${pipeline} each at a time, over single syncs`,
-        ...{ value: ratio.toFixed(1), limit: `≥ ${GOAL_OVER_SYNCS}` },
+        value: ratio.toFixed(1),
+        limit: `≥ ${GOAL_OVER_SYNCS}`,
         met: ratio >= GOAL_OVER_SYNCS,
       };
       // The goal is for clients that do not wait for each change.
@@ -143,10 +144,9 @@ async function inMemory(
       const perSecond = median(runs.map((run) => run.perSecond));
       const goal = note({
         what: `compareAndSet of ${CLIENTS} clients, ${pipeline} each at a time`,
-        ...{
-          value: `${(perSecond / 1000).toFixed(1)} k/s`,
-          limit: `≥ ${GOAL_PER_SECOND / 1000} k/s`,
-        },
+
+        value: `${(perSecond / 1000).toFixed(1)} k/s`,
+        limit: `≥ ${GOAL_PER_SECOND / 1000} k/s`,
         met: perSecond >= GOAL_PER_SECOND,
       });
       const latencies = (["p50Ms", "p99Ms"] as const).map((counter) =>
@@ -159,7 +159,8 @@ async function inMemory(
     const ratio = single.changeMs / single.requestMs;
     const overRequest = note({
       what: "p50 of one compareAndSet at a time, over that of a bare request on the same link",
-      ...{ value: ratio.toFixed(2), limit: `≤ ${GOAL_OVER_REQUEST}` },
+      value: ratio.toFixed(2),
+      limit: `≤ ${GOAL_OVER_REQUEST}`,
       met: ratio <= GOAL_OVER_REQUEST,
     });
     say("groups: leaders are killed");
@@ -167,14 +168,16 @@ async function inMemory(
     const slowest = Math.max(...kills);
     const leader = note({
       what: "the first change behind the death of a leader, the slowest",
-      ...{ value: `${slowest.toFixed(0)} ms`, limit: `≤ ${GOAL_LEADER_MS} ms` },
+      value: `${slowest.toFixed(0)} ms`,
+      limit: `≤ ${GOAL_LEADER_MS} ms`,
       met: slowest <= GOAL_LEADER_MS,
     });
     say("groups: one comes late");
     const lateMs = await voters.comeLate(map, options.quick ? ENTRIES / 10 : ENTRIES);
     const late = note({
       what: "a node that lacks everything has it, while changes go on",
-      ...{ value: `${lateMs.toFixed(0)} ms`, limit: `≤ ${GOAL_LATE_MS} ms` },
+      value: `${lateMs.toFixed(0)} ms`,
+      limit: `≤ ${GOAL_LATE_MS} ms`,
       met: lateMs <= GOAL_LATE_MS,
     });
     return {
@@ -270,7 +273,11 @@ class Voters {
       ...(folder === undefined ? {} : { dataFolder: join(folder, "0") }),
       listen: { host: "127.0.0.1", port: 0 },
       cluster: {
-        ...{ name: "bench", datacenter: "dc1", rack: "r0", tokens: "0", seeds },
+        name: "bench",
+        datacenter: "dc1",
+        rack: "r0",
+        tokens: "0",
+        seeds,
         listen: { host: "127.0.0.1", port: ports[0]! },
       },
     });

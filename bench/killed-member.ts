@@ -52,10 +52,9 @@ export async function killedMemberBench(
       });
       const goal = {
         what: `a killed member that starts again ${how} is equal`,
-        ...{
-          value: `${found.isEqual ? "" : "above "}${(found.ms / 1000).toFixed(1)} s`,
-          limit: `≤ ${GOAL_MS / 1000} s`,
-        },
+
+        value: `${found.isEqual ? "" : "above "}${(found.ms / 1000).toFixed(1)} s`,
+        limit: `≤ ${GOAL_MS / 1000} s`,
         met: found.isEqual && found.ms <= GOAL_MS,
       };
       goals.push(goal);

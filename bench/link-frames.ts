@@ -50,7 +50,8 @@ export async function linkFramesBench(
   const millions = (rate: number) => (rate / 1e6).toFixed(1);
   const goal = {
     what: `frames of ${FRAME_BYTES} B over a WebSocket`,
-    ...{ value: `${millions(perSecond)} M/s`, limit: `≥ ${millions(LIMIT_PER_SECOND)} M/s` },
+    value: `${millions(perSecond)} M/s`,
+    limit: `≥ ${millions(LIMIT_PER_SECOND)} M/s`,
     met: perSecond >= LIMIT_PER_SECOND,
   };
   const row = [millions(median(rates.TCP)), millions(perSecond), goalCell(goal)];

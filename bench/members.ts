@@ -177,7 +177,9 @@ function crashTimes(members: number, crashes: number): number[] {
     let died = Number.POSITIVE_INFINITY;
     let world: MemberWorld | undefined;
     world = new MemberWorld({
-      ...{ seed: `crash ${members} ${crash}`, members, loss: 0.01 },
+      seed: `crash ${members} ${crash}`,
+      members,
+      loss: 0.01,
       onHealth: ({ of, health }) => {
         if (health === "dead" && of === 0) times.push(world!.nowMs - died);
       },
@@ -195,7 +197,9 @@ function heldForDeadWhenPaused(pauses: number): number {
   let dead = 0;
   const { members, loss, forMs } = PAUSES;
   const world = new MemberWorld({
-    ...{ seed: "pauses", members, loss },
+    seed: "pauses",
+    members,
+    loss,
     onHealth: ({ health }) => {
       if (health === "dead") dead++;
     },
@@ -212,7 +216,9 @@ function heldForDead(memberHours: number): number {
   let dead = 0;
   const { members, loss } = FALSE;
   const world = new MemberWorld({
-    ...{ seed: "false", members, loss },
+    seed: "false",
+    members,
+    loss,
     onHealth: ({ health }) => {
       if (health === "dead") dead++;
     },

@@ -74,8 +74,10 @@ export async function memcachedBench(
       return { name, connections, pipeline, keysPerGet: 1 };
     };
     const many = {
-      ...{ name: `${MANY_KEYS} keys per get`, connections: CONNECTIONS },
-      ...{ pipeline: MANY_KEYS, keysPerGet: MANY_KEYS },
+      name: `${MANY_KEYS} keys per get`,
+      connections: CONNECTIONS,
+      pipeline: MANY_KEYS,
+      keysPerGet: MANY_KEYS,
     };
     const over = (ringlet: Side, what: string, cells: readonly Cell[]) =>
       compare(processes, options, say, { memcached, ringlet, what, cells });

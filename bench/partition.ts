@@ -46,7 +46,9 @@ export async function partitionBench(
   const p99 = quantile(secondsUntilEqual, 0.99);
   const goal = {
     what: `equal after a partition of ${PARTITION_SECONDS / 60} minutes, p99`,
-    ...{ value: `${p99.toFixed(1)} s`, limit: `≤ ${LIMIT_SECONDS} s`, met: p99 <= LIMIT_SECONDS },
+    value: `${p99.toFixed(1)} s`,
+    limit: `≤ ${LIMIT_SECONDS} s`,
+    met: p99 <= LIMIT_SECONDS,
   };
   const row = (what: string, values: readonly number[], digits: number): string[] => [
     what,
@@ -98,8 +100,10 @@ async function healOnce(seed: string): Promise<Healing> {
   const world = new World({ seed, settle: eventLoopTurns() });
   const network = new Network(world, { path: () => CALM_PATH });
   const platform = {
-    ...{ takeKernel: loadKernel, releaseKernel: () => {} },
-    ...{ codec: loadCodec(), crypto: nodeLinkCrypto },
+    takeKernel: loadKernel,
+    releaseKernel: () => {},
+    codec: loadCodec(),
+    crypto: nodeLinkCrypto,
   };
   const cluster = new SimCluster(world, network, platform, {
     places: places({ dc1: 3 }),
@@ -131,7 +135,13 @@ async function healOnce(seed: string): Promise<Healing> {
       const stamp = BigInt.asUintN(64, kernel.hostMint());
       frames.push(
         encodeWrite({
-          ...{ database: 0, flags: 0, stamp, node: kernel.hostNode(), expiry: 0n, key, value },
+          database: 0,
+          flags: 0,
+          stamp,
+          node: kernel.hostNode(),
+          expiry: 0n,
+          key,
+          value,
         }),
       );
     }

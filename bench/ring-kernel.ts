@@ -135,9 +135,12 @@ function run(
 ): Costs {
   const [coordinator, ...replicas] = nodes as [RingNode, ...RingNode[]];
   const spent = {
-    ...{ feed: [], replicas: [], release: [] },
+    feed: [],
+    replicas: [],
+    release: [],
     // Those of the first link decide the requests, those of the second come when they are decided.
-    ...{ firstAcks: [], lateAcks: [] },
+    firstAcks: [],
+    lateAcks: [],
   } as Record<string, number[]>;
   const time = (step: string, work: () => void): void => {
     const began = performance.now();

@@ -70,7 +70,10 @@ export async function strictBench(
     const [first] = ROWS;
     const synced = await withSides(processes, folder, (sides) =>
       measureAll(processes, sides, {
-        ...{ options, goals, say, what: "synced" },
+        options,
+        goals,
+        say,
+        what: "synced",
         rows: [{ ...first!, limits: SYNCED, isForRings: false }],
       }),
     );
@@ -174,10 +177,10 @@ async function measureAll(
         limit === undefined
           ? undefined
           : {
-              ...{
-                what: `${name}, ${what}, pipeline ${pipeline}: strict databases over redis-server`,
-              },
-              ...{ value: ratio.toFixed(2), limit: `≥ ${limit}`, met: ratio >= limit },
+              what: `${name}, ${what}, pipeline ${pipeline}: strict databases over redis-server`,
+              value: ratio.toFixed(2),
+              limit: `≥ ${limit}`,
+              met: ratio >= limit,
             };
       if (goal !== undefined) goals.push(goal);
       const rate = (side: string): string => {

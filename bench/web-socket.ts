@@ -63,7 +63,9 @@ export async function webSocketBench(
       const ratio = perSecond("WebSocket") / perSecond("TCP");
       const goal: Goal = {
         what: `${command} over a WebSocket, over TCP`,
-        ...{ value: ratio.toFixed(2), limit: `≥ ${GOAL}`, met: ratio >= GOAL },
+        value: ratio.toFixed(2),
+        limit: `≥ ${GOAL}`,
+        met: ratio >= GOAL,
       };
       goals.push(goal);
       const thousands = (name: keyof typeof ways) => (perSecond(name) / 1000).toFixed(0);

@@ -151,11 +151,17 @@ async function joined(entries, entryFileNames, groups, plugins) {
   });
   try {
     const { output } = await bundle.generate({
-      ...{ dir: dist, format: "esm", sourcemap: true, comments: { jsdoc: false } },
-      ...{ entryFileNames, chunkFileNames: "lib/[name]-[hash].js" },
+      dir: dist,
+      format: "esm",
+      sourcemap: true,
+      comments: { jsdoc: false },
+      entryFileNames,
+      chunkFileNames: "lib/[name]-[hash].js",
       codeSplitting: {
         groups: groups.map(({ name, modules }, at) => ({
-          ...{ name, test: (id) => modules.has(id), priority: groups.length - at },
+          name,
+          test: (id) => modules.has(id),
+          priority: groups.length - at,
         })),
       },
     });

@@ -28,7 +28,10 @@ export function atLevel(log: Logger, first: LogLevel): Logger & { readonly level
       if (LOG_LEVELS.indexOf(kind) >= LOG_LEVELS.indexOf(level)) log[kind](message, fields);
     };
   return {
-    ...{ debug: pass("debug"), info: pass("info"), warn: pass("warn"), error: pass("error") },
+    debug: pass("debug"),
+    info: pass("info"),
+    warn: pass("warn"),
+    error: pass("error"),
     get level() {
       return level;
     },

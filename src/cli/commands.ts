@@ -37,8 +37,16 @@ export const COMMANDS = {
     summary: "Run a node. SIGINT and SIGTERM stop it gently.",
     flags: FLAGS,
     first: [
-      ...["listen", "data", "requirepass", "maxmemory", "conf-file", "stats-listen"],
-      ...["tokens", "rack", "dyn-listen", "dyn-seeds"],
+      "listen",
+      "data",
+      "requirepass",
+      "maxmemory",
+      "conf-file",
+      "stats-listen",
+      "tokens",
+      "rack",
+      "dyn-listen",
+      "dyn-seeds",
     ],
     alsoCalled: ["start", "run", "server", "node"],
     examples: [

@@ -27,7 +27,8 @@ export function unknownVariables(environment: Environment, command: CommandName)
   const withVariable = flags.filter(({ flagOnly }) => flagOnly !== true);
   const known = new Set([
     ...withVariable.map(({ name }) => variableOf(name)),
-    ...[SECRET_VARIABLE, PASSWORD_VARIABLE],
+    SECRET_VARIABLE,
+    PASSWORD_VARIABLE,
   ]);
   // One is for who asks a node, the other for who runs one.
   const passwords = [PASSWORD_VARIABLE, variableOf("requirepass")];

@@ -34,7 +34,9 @@ export function readGroup(action: string, given: GivenFlags): GroupOptions {
     node: readHostPort(given.lastOrDefault(node)),
     password: given.variable(PASSWORD_VARIABLE)?.value,
     words: [
-      ...[action, ...(isOnMember ? [who!.value] : []), given.lastOrDefault(group).value],
+      action,
+      ...(isOnMember ? [who!.value] : []),
+      given.lastOrDefault(group).value,
       ...(action === "recover" && given.last(acceptsLoss) !== undefined ? [ACCEPTS_LOSS] : []),
     ],
   };

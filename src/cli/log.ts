@@ -27,7 +27,10 @@ export function openLog(level: LogLevel): LevelledLog {
       if (LOG_LEVELS.indexOf(kind) >= LOG_LEVELS.indexOf(wanted)) log()[kind](fields, message);
     };
   return {
-    ...{ debug: say("debug"), info: say("info"), warn: say("warn"), error: say("error") },
+    debug: say("debug"),
+    info: say("info"),
+    warn: say("warn"),
+    error: say("error"),
     get level() {
       return wanted;
     },

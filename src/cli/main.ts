@@ -107,7 +107,11 @@ async function run(invocation: Invocation): Promise<number> {
 /** Whether an error says in one line what the user can do. */
 function isExpected(error: unknown): error is Error {
   return [
-    ...[UsageError, CannotServeError, CannotStartError, CannotAskError],
-    ...[CannotSnapshotError, CannotManageError],
+    UsageError,
+    CannotServeError,
+    CannotStartError,
+    CannotAskError,
+    CannotSnapshotError,
+    CannotManageError,
   ].some((type) => error instanceof type);
 }

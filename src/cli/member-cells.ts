@@ -6,9 +6,13 @@ import type { TableOptions } from "./text-table.ts";
 
 /** The colours of states. */
 const STATES: Readonly<Record<string, Colour>> = {
-  ...{ up: "green", alive: "green" },
-  ...{ fenced: "yellow", "catching-up": "yellow", suspect: "yellow" },
-  ...{ down: "red", dead: "red" },
+  up: "green",
+  alive: "green",
+  fenced: "yellow",
+  "catching-up": "yellow",
+  suspect: "yellow",
+  down: "red",
+  dead: "red",
 };
 
 export function painted(paint: Paint): TableOptions {

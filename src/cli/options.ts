@@ -156,6 +156,7 @@ function readDev(given: GivenFlags): DevOptions {
     nodes: readNumber(nodes!, demo === "none" ? 1 : LEAST_DEMO_NODES, MAX_DEV_NODES),
     port: readNumber(port!, 1, 65_535),
     logLevel: readChoice(logLevel!, LOG_LEVELS),
-    ...{ demo, isStrict },
+    demo,
+    isStrict,
   };
 }

@@ -12,8 +12,12 @@ export function ringText(ring: RingDescription, paint: Paint = PLAIN): string {
   const racks = new Set(ring.members.map(({ datacenter, rack }) => `${datacenter} ${rack}`));
   const head = `${ring.cluster}: ${count(ring.members.length, "member")} in ${count(racks.size, "rack")}, ${ring.distribution}, hash ${ring.hash}${tag}\n`;
   const rows = ring.members.map((member) => [
-    ...[member.datacenter, member.rack, nameOf(member, ring)],
-    ...[tokensOf(member), percent(member.share), member.state],
+    member.datacenter,
+    member.rack,
+    nameOf(member, ring),
+    tokensOf(member),
+    percent(member.share),
+    member.state,
   ]);
   const columns = ["DATACENTER", "RACK", "MEMBER", "TOKENS", "SHARE", "STATE"];
   return `${wrap(head)}\n${textTable(columns, rows, painted(paint))}`;

@@ -142,13 +142,11 @@ async function exportTo(
   });
   let refusal: RingletError | undefined;
   const receiver = new EntropyReceiver({
-    ...{
-      runtime: nodeRuntime,
-      codec,
-      cipher,
-      sink: new InTurn().sink(writer),
-      openScratch: scratchFiles(""),
-    },
+    runtime: nodeRuntime,
+    codec,
+    cipher,
+    sink: new InTurn().sink(writer),
+    openScratch: scratchFiles(""),
     allowPlain: settings.get("entropyAllowPlain"),
     limits: {
       maxConnections: EXPORT_CONNECTIONS,
@@ -268,7 +266,12 @@ async function send(
   { codec, cipher, settings }: Parts,
 ): Promise<string> {
   const { streams, taken } = await sendSnapshot(to, {
-    ...{ runtime: nodeRuntime, transport: tcpTransport(), settings, codec, cipher, source },
+    runtime: nodeRuntime,
+    transport: tcpTransport(),
+    settings,
+    codec,
+    cipher,
+    source,
   });
   if (taken === undefined) {
     throw new EntropyError(

@@ -13,8 +13,12 @@ import { wrap } from "./wrap.ts";
 export function statusText(ring: RingDescription, now: number, paint: Paint = PLAIN): string {
   const head = `${ring.cluster}, as ${addressOf(ring, ring.self)} sees it: ${coordination(ring)}\n`;
   const rows = ring.members.map((member) => [
-    ...[nameOf(member, ring), member.rack, member.datacenter, member.state],
-    ...[age(now - member.since), member.life ?? "-"],
+    nameOf(member, ring),
+    member.rack,
+    member.datacenter,
+    member.state,
+    age(now - member.since),
+    member.life ?? "-",
   ]);
   const columns = ["MEMBER", "RACK", "DATACENTER", "STATE", "FOR", "LIFE"];
   const table = textTable(columns, rows, painted(paint));
@@ -77,9 +81,13 @@ function linksText({ members, self }: RingDescription, paint: Paint): string {
   const rows = members
     .filter(({ index }) => index !== self)
     .map((member) => [
-      ...[member.address, member.health ?? "-", surprise(member.phi), millis(member.rttMs)],
+      member.address,
+      member.health ?? "-",
+      surprise(member.phi),
+      millis(member.rttMs),
       offset(member.clockOffsetMs),
-      ...[plain(member.pendingRequests), plain(member.queuedBytes)],
+      plain(member.pendingRequests),
+      plain(member.queuedBytes),
     ]);
   if (rows.length === 0) return "";
   const columns = ["LINK TO", "HEALTH", "PHI", "RTT", "CLOCK", "PENDING", "QUEUED"];

@@ -49,7 +49,8 @@ export class ChangeSource implements AsyncIterableIterator<Change> {
     this.#position = options.from;
     const { runtime, connect } = parts;
     this.#connection = new StandingConnection({
-      ...{ runtime, connect },
+      runtime,
+      connect,
       begin: (opened) => this.#begin(opened),
       lost: (error) => this.#lost(error),
       failed: (error) => this.#end(error),
@@ -137,7 +138,8 @@ export class ChangeSource implements AsyncIterableIterator<Change> {
   #command(): CommandArgument[] {
     const { prefix = [], keys = [], values = false } = this.#options;
     return [
-      ...["RINGLET", "CHANGES"],
+      "RINGLET",
+      "CHANGES",
       ...(this.#position === undefined ? [] : ["FROM", this.#position]),
       ...(values ? ["VALUES"] : []),
       ...prefix.flatMap((each) => ["PREFIX", each]),

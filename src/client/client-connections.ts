@@ -92,7 +92,9 @@ export class ClientConnections {
 
   close(): void {
     const all = new Set([
-      ...[...this.#shared.values(), ...this.#lent, ...this.#idle.values()],
+      ...this.#shared.values(),
+      ...this.#lent,
+      ...this.#idle.values(),
       ...this.#parted,
     ]);
     for (const some of [this.#shared, this.#lent, this.#idle, this.#parted]) some.clear();

@@ -4,7 +4,9 @@ import { CodecError } from "../codec/codec-error.ts";
 
 /** Codes of the codec for what is longer than a node takes. */
 const LONG: ReadonlySet<string> = new Set([
-  ...["RESP_TOO_MANY_ARGUMENTS", "RESP_LONG_ARGUMENT", "RESP_LONG_COMMAND"],
+  "RESP_TOO_MANY_ARGUMENTS",
+  "RESP_LONG_ARGUMENT",
+  "RESP_LONG_COMMAND",
 ]);
 
 /** TOO_LONG or BAD_ARGUMENT, of what writeRequest() has thrown. */

@@ -38,9 +38,11 @@ const ASK_AGAIN_MS = 1000;
 export class RemoteRequests {
   readonly #parts: RemoteRequestsParts;
   readonly #limits = {
-    ...{ maxBatchBytes: MAX_BATCH_BYTES, maxWaitingBytes: MAX_WAITING_BYTES },
+    maxBatchBytes: MAX_BATCH_BYTES,
+    maxWaitingBytes: MAX_WAITING_BYTES,
     // Until a member says what its group takes.
-    ...{ maxCommandBytes: 1024 * 1024, timeoutMs: 5000 },
+    maxCommandBytes: 1024 * 1024,
+    timeoutMs: 5000,
   };
   readonly #proposals: Proposals;
   readonly #reads = new ReadRequests();

@@ -42,7 +42,8 @@ export class Subscription implements AsyncIterableIterator<Message> {
     this.#wanted = wanted;
     const { runtime, connect } = parts;
     this.#connection = new StandingConnection({
-      ...{ runtime, connect },
+      runtime,
+      connect,
       begin: (opened) => this.#begin(opened),
       lost: (error) => this.#lost(error),
       failed: (error) => this.#end(error),
@@ -138,7 +139,8 @@ export class Subscription implements AsyncIterableIterator<Message> {
   }): void {
     const { pattern } = told;
     const message = {
-      ...{ channel: UTF8.decode(bytesOf(told.channel)), message: bytesOf(told.text).slice() },
+      channel: UTF8.decode(bytesOf(told.channel)),
+      message: bytesOf(told.text).slice(),
       ...(pattern === undefined ? {} : { pattern: UTF8.decode(bytesOf(pattern)) }),
     };
     if (this.#listeners.size !== 0) {

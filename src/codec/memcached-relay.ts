@@ -90,8 +90,18 @@ export class MemcachedRelay {
   readonly #instance: CodecInstance<MemcachedRelayExports>;
   readonly #result: number;
   readonly #run: MemcachedRun = {
-    ...{ status: "end", end: 0, answered: 0, isMarked: false, versions: 0, joined: NONE },
-    ...{ stop: { kind: "quit" }, stopEnd: 0, wanted: 0, left: 0, resumeAt: 0, block: undefined },
+    status: "end",
+    end: 0,
+    answered: 0,
+    isMarked: false,
+    versions: 0,
+    joined: NONE,
+    stop: { kind: "quit" },
+    stopEnd: 0,
+    wanted: 0,
+    left: 0,
+    resumeAt: 0,
+    block: undefined,
   };
 
   constructor(instance: CodecInstance<MemcachedRelayExports>) {
@@ -139,7 +149,10 @@ export class MemcachedRelay {
     return Array.from({ length: count }, (_, i) => {
       const word = (index: number) => data.getUint32(groups + i * GROUP_BYTES + index * 4, true);
       return {
-        ...{ start: word(0) - input, end: word(1) - input, gets: word(2), before: word(3) },
+        start: word(0) - input,
+        end: word(1) - input,
+        gets: word(2),
+        before: word(3),
         line: this.#instance.copy(word(4), word(5)),
       };
     });
@@ -151,7 +164,10 @@ export class MemcachedRelay {
     const state = memcachedReplyState() >>> 0;
     const result = this.#result;
     return new ReplyCutter(this.#instance, {
-      ...{ state, stateBytes: STATE_BYTES, result, run: memcachedReplyRun },
+      state,
+      stateBytes: STATE_BYTES,
+      result,
+      run: memcachedReplyRun,
       part: (...args) => memcachedPartReply(...args, state, result),
     });
   }

@@ -204,7 +204,8 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
       },
       changesSince: (place) =>
         collection.machine.changesSince(place) as readonly Commit<ChangeOf<M>>[] | undefined,
-      ...{ freeze, isWanted },
+      freeze,
+      isWanted,
       until: (isMet, options) => collection.until(isMet, options),
       catchUp: (options) => collection.catchUp(options),
     };

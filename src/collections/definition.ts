@@ -128,7 +128,8 @@ export function define<M extends CollectionMachine, Writer extends Collection<M,
   }
 
   return {
-    ...{ name, groupId },
+    name,
+    groupId,
     writer: (node, options = {}) => open(node, options, true),
     reader: (node, options = {}) => open(node, options, false),
   };

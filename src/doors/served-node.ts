@@ -119,7 +119,12 @@ export class ServedNode {
     this.ring = report;
     this.#said = new RepeatedLog(log);
     this.dispatcher = new Dispatcher({
-      ...{ store, settings, runtime, log, tickets, strict },
+      store,
+      settings,
+      runtime,
+      log,
+      tickets,
+      strict,
       facts: { ...facts, port: () => this.clientPort },
       ring:
         member &&
@@ -141,7 +146,8 @@ export class ServedNode {
       clientAddress: () => this.#clientAddress,
       changes: new ChangePushes(node.changes, node.changeRelay),
       messages: node.messages,
-      ...{ commands: parts.commands, migrate: parts.migrate },
+      commands: parts.commands,
+      migrate: parts.migrate,
       ...(shutdown === undefined ? {} : { shutdown }),
     });
     const { dispatcher, metrics } = this;

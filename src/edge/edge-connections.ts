@@ -61,7 +61,9 @@ export class EdgeConnections {
   open(introduce: (opened: FreshConnection) => void): NodeConnection {
     const { runtime, codec } = this.#parts;
     const connection: ResumedConnection = new ResumedConnection({
-      ...{ runtime, codec, introduce },
+      runtime,
+      codec,
+      introduce,
       dial: () => this.#dial(),
       changed: (reason) => this.#changed(connection, reason),
     });

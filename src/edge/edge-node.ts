@@ -38,7 +38,7 @@ export class EdgeNode extends NodeClient {
     const connections = new EdgeConnections(parts);
     const { runtime, password } = parts;
     const connect = connections.open.bind(connections);
-    super({ ...{ runtime, password, connect }, name: "edge" });
+    super({ runtime, password, connect, name: "edge" });
     this.#connections = connections;
     this.#runtime = runtime;
     connections.onMain({

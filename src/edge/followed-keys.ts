@@ -73,7 +73,8 @@ export class FollowedKeys implements Disposable {
     this.#changes = parts.openChanges({
       ...(prefix === undefined ? {} : { prefix }),
       ...(keys === undefined ? {} : { keys }),
-      ...{ database, values: true },
+      database,
+      values: true,
       signal: signal === undefined ? this.#signal : AbortSignal.any([this.#signal, signal]),
     });
     this.ready = new Promise((resolve, reject) => {
@@ -232,8 +233,11 @@ function readTexts(given: unknown, name: string): readonly string[] {
 }
 
 const READERS: OptionReaders<FollowOptions> = {
-  ...{ prefix: readTexts, keys: readTexts, maxBytes: readNumber },
-  ...{ database: readDatabase, signal: readSignal },
+  prefix: readTexts,
+  keys: readTexts,
+  maxBytes: readNumber,
+  database: readDatabase,
+  signal: readSignal,
 };
 
 const UTF8 = new TextDecoder();

@@ -87,10 +87,14 @@ function readMember(value: RespValue): EdgeMemberView {
   const health = text("health");
   return {
     member: {
-      ...{ index: number("index"), id: text("id")!, datacenter: text("datacenter")! },
-      ...{ rack: text("rack")!, address: parseHostPort(text("address")!)! },
+      index: number("index"),
+      id: text("id")!,
+      datacenter: text("datacenter")!,
+      rack: text("rack")!,
+      address: parseHostPort(text("address")!)!,
     },
-    ...{ state: text("state") as EdgeMemberState, since: number("since") },
+    state: text("state") as EdgeMemberState,
+    since: number("since"),
     life: text("life") as MemberView["life"],
     finding:
       health === undefined

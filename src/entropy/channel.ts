@@ -88,7 +88,12 @@ export class EntropyChannel {
     }
     this.#peers = readPeers(settings.get("entropyPeers"));
     this.#receiver = new EntropyReceiver({
-      ...{ runtime, codec, sink, cipher, allowPlain, openScratch },
+      runtime,
+      codec,
+      sink,
+      cipher,
+      allowPlain,
+      openScratch,
       limits: receiverLimits(settings),
       taken: (from, taken) => {
         this.streamsTaken++;

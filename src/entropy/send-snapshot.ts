@@ -68,7 +68,8 @@ async function send(
   checkTotal(stream.size);
   const connection = await transport.dial(to, timeoutMs);
   const bytes = sealStream(codec, stream, {
-    ...{ cipher, headerBytes },
+    cipher,
+    headerBytes,
     bufferBytes: settings.get("entropyBufferBytes"),
   });
   return await sendStream(connection, bytes, { runtime, timeoutMs });

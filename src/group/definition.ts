@@ -37,7 +37,10 @@ const MAX_FULL_BYTES = 255;
 const MIN_FULL_BYTES = MAX_NAME_BYTES + 1;
 
 const READERS = {
-  ...{ name: text, members: texts, readers: texts, tickets: truth },
+  name: text,
+  members: texts,
+  readers: texts,
+  tickets: truth,
   ...OWN_SETTING_READERS,
 };
 

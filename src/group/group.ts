@@ -97,8 +97,11 @@ export class Group {
     };
     return new OwnMember(
       {
-        ...{ ...this.#parts, linkName: name, texts },
-        ...{ store: this.#store, states: this.#transfer },
+        ...this.#parts,
+        linkName: name,
+        texts,
+        store: this.#store,
+        states: this.#transfer,
       },
       {
         emptyState: () => this.#applied.emptyState,
@@ -257,7 +260,9 @@ export class Group {
     const { runtime, settings, links } = this.#parts;
     this.#host = new MemberHost(
       {
-        ...{ raft, runtime, store: this.#store },
+        raft,
+        runtime,
+        store: this.#store,
         send: (message) => {
           if (message.type === "snapshot") this.#transfer.counts.offers++;
           this.own.sendMessage(message);

@@ -181,7 +181,7 @@ export class Groups {
     let links: TicketedLinks | undefined;
     if (options.tickets === true && all.members.length > 1) {
       if (tickets === undefined) throw noTicket(name);
-      links = new TicketedLinks({ ...{ links: parts.links, group: name, tickets, runtime, log } });
+      links = new TicketedLinks({ links: parts.links, group: name, tickets, runtime, log });
     }
     const refusal = () => links?.refusal;
     const group = new Group({ ...parts, links: links ?? parts.links, fullName, refusal });

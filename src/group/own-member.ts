@@ -111,24 +111,43 @@ export class OwnMember {
     const touch = () => owner.touch();
     this.#founding = new Founding(
       {
-        ...{ self, who, send, now: monotonic, mayBegin },
+        self,
+        who,
+        send,
+        now: monotonic,
+        mayBegin,
         begins: () => log.info(texts.begins(who().founders)),
       },
       memberId(self, runtime.randomBytes(LIFE_BYTES)),
     );
     const founding = this.#founding;
     this.#standstill = new Standstill({
-      ...{ name, self, who, log, founding, raft, monotonic },
+      name,
+      self,
+      who,
+      log,
+      founding,
+      raft,
+      monotonic,
       now: () => runtime.now(),
       send: (message) => this.sendMessage(message),
     });
     this.#operator = new Operator({
-      ...{ who, runtime, send, raft, touch },
+      who,
+      runtime,
+      send,
+      raft,
+      touch,
       present: () => founding.present,
     });
     this.#received = new Received({
-      ...{ log, founding, states, raft, touch },
-      ...{ standstill: this.#standstill, operator: this.#operator },
+      log,
+      founding,
+      states,
+      raft,
+      touch,
+      standstill: this.#standstill,
+      operator: this.#operator,
       foreign: (node) => texts.foreign(node),
       append: (batch, from) => owner.append(batch, from),
       written: (entry) => owner.written?.(entry),
@@ -293,7 +312,14 @@ export class OwnMember {
     const seed = new DataView(random.buffer, random.byteOffset).getUint32(4);
     const limits = { ...limitsOf(settings), ...this.#parts.limits };
     this.#raft = new Raft({
-      ...{ id, seed, lease, memory, state, snapshot, entries, limits },
+      id,
+      seed,
+      lease,
+      memory,
+      state,
+      snapshot,
+      entries,
+      limits,
       isVolatile: store === undefined,
     });
     this.#owner.joined(this.#raft);

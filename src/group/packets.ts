@@ -54,8 +54,17 @@ const PACKET_TYPES = [
 const NOTHING = new Uint8Array(0);
 const ACTIONS = ["add", "remove", "lead"] as const;
 const MESSAGE_TYPES = [
-  ...["append", "appended", "mismatch", "heartbeat", "alive", "snapshot"],
-  ...["ask-vote", "vote", "take-over", "ask-read", "read"],
+  "append",
+  "appended",
+  "mismatch",
+  "heartbeat",
+  "alive",
+  "snapshot",
+  "ask-vote",
+  "vote",
+  "take-over",
+  "ask-read",
+  "read",
 ] as readonly Message["type"][];
 const ENTRY_KINDS = ["command", "configuration", "empty"] as const;
 

@@ -76,7 +76,10 @@ export class Proposals {
     return new Promise((resolve, reject) => {
       this.#waitingBytes += length;
       this.#waiting.set(this.#nextNumber++, {
-        ...{ ...command, resolve, reject, deadline },
+        ...command,
+        resolve,
+        reject,
+        deadline,
         wasSent: false,
       });
     });
@@ -100,8 +103,11 @@ export class Proposals {
     if (commands.length === 0) return undefined;
     this.#since ??= applied;
     return {
-      ...{ session: this.#session, since: this.#since, floor: this.#floor },
-      ...{ first, commands },
+      session: this.#session,
+      since: this.#since,
+      floor: this.#floor,
+      first,
+      commands,
     };
   }
 

@@ -49,7 +49,9 @@ export class Standstill {
     const raft = this.#parts.raft();
     const { present, presentNames } = founding;
     return unavailableReasonOf({
-      ...{ name, awaited: founding.missing, present: presentNames },
+      name,
+      awaited: founding.missing,
+      present: presentNames,
       absent: who().members.filter((member) => !presentNames.includes(member)),
       status: raft && statusOf(raft, raft.log.applied, present),
       holders: raft === undefined ? [] : this.#holders.among(raft, present),

@@ -73,10 +73,18 @@ export class StateReceiver {
       return;
     }
     this.#wanted = {
-      ...{ message, from, hashes: undefined, parts: [], missing: 0, open: [] },
-      ...{ partAt: now, since: now },
-      ...{ asked: new Map(), heard: new Map() },
-      ...{ silent: new Set(), useless: new Set() },
+      message,
+      from,
+      hashes: undefined,
+      parts: [],
+      missing: 0,
+      open: [],
+      partAt: now,
+      since: now,
+      asked: new Map(),
+      heard: new Map(),
+      silent: new Set(),
+      useless: new Set(),
     };
     this.#askForHashes(this.#wanted, now);
   }

@@ -46,7 +46,11 @@ export function statusOf(raft: Raft, applied: LogIndex, present: readonly NodeId
     .filter((id, at) => !ids.slice(at + 1).some((later) => isSameNode(id, later)))
     .sort((one, other) => (nodeOf(one) < nodeOf(other) ? -1 : 1));
   return {
-    ...{ self: nodeOf(raft.id), role: roleOf(raft.id), term, applied, committed: log.committed },
+    self: nodeOf(raft.id),
+    role: roleOf(raft.id),
+    term,
+    applied,
+    committed: log.committed,
     leader: leader === undefined ? undefined : nodeOf(leader),
     members: members.map((id) => ({
       node: nodeOf(id),

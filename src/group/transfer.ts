@@ -39,7 +39,12 @@ export interface TransferCounts {
 
 export class StateTransfer {
   readonly counts: TransferCounts = {
-    ...{ offers: 0, sentBytes: 0, receivedBytes: 0, taken: 0, takenMs: 0, damagedParts: 0 },
+    offers: 0,
+    sentBytes: 0,
+    receivedBytes: 0,
+    taken: 0,
+    takenMs: 0,
+    damagedParts: 0,
   };
   readonly #host: TransferParts;
   readonly #sender: StateSender;
@@ -55,7 +60,10 @@ export class StateTransfer {
       () => settings.get("groupSyncKeepMs"),
     );
     this.#receiver = new StateReceiver({
-      ...{ settings, send: host.send, peers: host.peers, hash: host.hash },
+      settings,
+      send: host.send,
+      peers: host.peers,
+      hash: host.hash,
       damaged: (from) => {
         this.counts.damagedParts++;
         host.damaged(from);

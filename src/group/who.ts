@@ -55,7 +55,11 @@ export function whoIsIn(
   const founders = foundersAmong(candidates, settings.get("groupVoters"));
   const before = foundersAmong(without(coming), settings.get("groupVoters"));
   return {
-    ...{ members, readers, candidates, founders, followsMembers: haveChanged },
+    members,
+    readers,
+    candidates,
+    founders,
+    followsMembers: haveChanged,
     isChanging: founders.join("\n") !== before.join("\n"),
     mayVote: (node) =>
       (options.members === undefined || isNamed(node, options.members)) && !isNamed(node, reading),
@@ -64,8 +68,13 @@ export function whoIsIn(
 
 /** All of them vote, for ever if `haveChanged` is left out. */
 export const onlyWith = (members: readonly string[], haveChanged = false): GroupWho => ({
-  ...{ members, readers: [], candidates: members, founders: members },
-  ...{ isChanging: false, followsMembers: haveChanged, mayVote: () => true },
+  members,
+  readers: [],
+  candidates: members,
+  founders: members,
+  isChanging: false,
+  followsMembers: haveChanged,
+  mayVote: () => true,
 });
 
 /** whoIsIn() for the places as they are at each call; `places` returns another object when they have changed. */

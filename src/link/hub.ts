@@ -71,7 +71,9 @@ export class LinkHub {
     };
     this.#said = new RepeatedLog(log);
     this.#dnode = options.dnodeConnections?.(options, {
-      ...{ limits: this.limits, counters: this.counters, said: this.#said },
+      limits: this.limits,
+      counters: this.counters,
+      said: this.#said,
       isClosed: () => this.#isClosed,
       dialLater: (peer) => this.#dialler.dialLater(peer),
       failed: (peer, why) => {

@@ -250,9 +250,16 @@ export class FailureDetector {
 
   #watch(id: string, incarnation: number, now: number): Watched {
     const watched: Watched = {
-      ...{ id, phi: new Phi(this.#options.periodMs(), now), incarnation },
-      ...{ health: "alive", since: now, reason: "", heardAt: undefined, silentSince: undefined },
-      ...{ accusers: [], accusedSince: 0 },
+      id,
+      phi: new Phi(this.#options.periodMs(), now),
+      incarnation,
+      health: "alive",
+      since: now,
+      reason: "",
+      heardAt: undefined,
+      silentSince: undefined,
+      accusers: [],
+      accusedSince: 0,
     };
     this.#watched.set(id, watched);
     this.#order = undefined;

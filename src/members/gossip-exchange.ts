@@ -66,7 +66,12 @@ export class GossipExchange implements StreamHandler {
     const { map, codec, limits, runtime, refused } = parts;
     this.#parts = parts;
     this.#reader = new GossipJsonPeer({
-      ...{ map, codec, limits, refused, now: () => runtime.now(), counted: () => undefined },
+      map,
+      codec,
+      limits,
+      refused,
+      now: () => runtime.now(),
+      counted: () => undefined,
       answered: (message) => this.#answered(message),
     });
   }

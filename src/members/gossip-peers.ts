@@ -93,7 +93,10 @@ export class GossipPeers {
 
   get all(): readonly GossipPeerView[] {
     return [...this.#targets.values()].map(({ name, view, pending, refused }) => ({
-      ...{ address: name, ...view, pending: pending.size, refused: refused.size },
+      address: name,
+      ...view,
+      pending: pending.size,
+      refused: refused.size,
     }));
   }
 
@@ -105,8 +108,16 @@ export class GossipPeers {
     const name = formatHostPort(address);
     if (this.#targets.has(name)) return;
     this.#targets.set(name, {
-      ...{ address, name, pending: new Set(), refused: new Set(), backoff: new Backoff(RETRY_MS) },
-      ...{ isDialling: false, exchange: undefined, pingAt: 0, allAt: 0, retryAt: 0 },
+      address,
+      name,
+      pending: new Set(),
+      refused: new Set(),
+      backoff: new Backoff(RETRY_MS),
+      isDialling: false,
+      exchange: undefined,
+      pingAt: 0,
+      allAt: 0,
+      retryAt: 0,
       view: { name: undefined, state: "new", error: undefined },
     });
     this.#unwatch ??= this.#parts.map.onChange((entry) => this.#changed(entry));
@@ -187,7 +198,11 @@ export class GossipPeers {
   #begin(target: Target, stream: Awaited<ReturnType<Transport["dial"]>>): void {
     const { map, codec, runtime, settings, refusals } = this.#parts;
     target.exchange = new GossipExchange({
-      ...{ stream, map, codec, runtime, limits: this.#limits },
+      stream,
+      map,
+      codec,
+      runtime,
+      limits: this.#limits,
       timeoutMs: settings.get("requestTimeoutMs"),
       next: () => this.#next(target),
       answered: (key, isHeld) => {

@@ -65,9 +65,15 @@ export class MapReplication {
   /** A member is reached. */
   up(link: number): void {
     this.#peers.set(link, {
-      ...{ pending: new Set(), lacking: new Set(), flight: undefined },
-      ...{ asks: true, isCompared: false, differed: undefined, sentAllFor: undefined },
-      ...{ waits: false, untilRoom: 0 },
+      pending: new Set(),
+      lacking: new Set(),
+      flight: undefined,
+      asks: true,
+      isCompared: false,
+      differed: undefined,
+      sentAllFor: undefined,
+      waits: false,
+      untilRoom: 0,
     });
   }
 

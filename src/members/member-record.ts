@@ -82,9 +82,21 @@ export function decodeRecord(bytes: Uint8Array): MemberRecord | undefined {
   if (!isCount(incarnation) || !isCount(sequence)) return undefined;
   const clients = isText(fields.clients) ? parseHostPort(fields.clients) : undefined;
   return {
-    ...{ cluster, id, name, addresses, datacenter, rack, tokens, capabilities },
+    cluster,
+    id,
+    name,
+    addresses,
+    datacenter,
+    rack,
+    tokens,
+    capabilities,
     ...(clients && { clients }),
-    ...{ state, since, writtenAt, epoch, incarnation, sequence },
+    state,
+    since,
+    writtenAt,
+    epoch,
+    incarnation,
+    sequence,
   };
 }
 

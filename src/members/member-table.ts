@@ -59,7 +59,13 @@ export interface MemberTableOptions {
 export class MemberTable {
   /** Records that were not taken, by reason. */
   readonly refused: Record<RecordRefusal, number> = {
-    ...{ backwards: 0, cluster: 0, future: 0, oversized: 0, malformed: 0, full: 0, gone: 0 },
+    backwards: 0,
+    cluster: 0,
+    future: 0,
+    oversized: 0,
+    malformed: 0,
+    full: 0,
+    gone: 0,
   };
   readonly #maxAheadMs: number;
   readonly #maxMembers: number;

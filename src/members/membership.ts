@@ -73,7 +73,11 @@ export class Membership {
     this.#gossip = new RecordGossip({ table, draw, fanout, send });
     this.detector = new FailureDetector(
       {
-        ...{ self: table.self.id, draw, fanout, send, periodMs: probeMs },
+        self: table.self.id,
+        draw,
+        fanout,
+        send,
+        periodMs: probeMs,
         nameOf: (id) => table.get(id)?.name ?? id,
         reaches: (id) => this.#reached.has(id),
         accused: (incarnation) => {

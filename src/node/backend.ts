@@ -49,7 +49,9 @@ export class ServerBehind {
       );
     }
     const backend = new Backend({
-      ...{ ...parts, runtime, log },
+      ...parts,
+      runtime,
+      log,
       timeoutMs: () => settings.get("requestTimeoutMs"),
       greet: async (connection, isOwn) =>
         isOwn

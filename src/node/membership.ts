@@ -123,8 +123,14 @@ export class Membership {
     const { options, crypto, codec, transport, capabilities, dynomite } = this.#parts;
     return new Ring({
       ...this.#node,
-      ...{ clock: this.#clock, placement: this.#placement },
-      ...{ store, persistence, server, keptBy, crypto, codec },
+      clock: this.#clock,
+      placement: this.#placement,
+      store,
+      persistence,
+      server,
+      keptBy,
+      crypto,
+      codec,
       transport: wrapStreams(transport, (stream) => {
         const contained = new ContainedStream(stream, traps);
         return keeper === undefined
@@ -134,7 +140,8 @@ export class Membership {
       listen: options.listen,
       secret: options.secret,
       security: options.security,
-      ...{ dynomite, dnode: options.version1 },
+      dynomite,
+      dnode: options.version1,
       program: capabilities,
       memory: keeper?.memory,
       persisted: this.#parts.persisted,

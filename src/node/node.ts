@@ -142,14 +142,18 @@ export class RingletNode {
     const node = { runtime, log, settings, store, traps, topology: member?.topology };
     this.persisted = keeper?.table;
     const changes = new ChangeStreams({
-      ...{ store, runtime },
+      store,
+      runtime,
       maxBytes: () => settings.get("changesBufferBytes"),
     });
     this.changes = changes;
     this.behind = parts.backend?.(node);
     const { backend, redis, memcached } = this.behind ?? {};
     this.ring = member?.join({
-      ...{ store, persistence, keeper, traps },
+      store,
+      persistence,
+      keeper,
+      traps,
       server: redis ?? memcached,
       keptBy: STORAGE_KINDS[backend?.options.kind ?? "embedded"],
     });
@@ -165,7 +169,7 @@ export class RingletNode {
       peers: parts.gossip?.({ runtime, log, settings }),
     });
     this.agreeing = ring === undefined ? ALONE : member!.groupLinks(ring);
-    this.groups = parts.groups?.({ ...{ runtime, log, settings, persistence }, ...this.agreeing });
+    this.groups = parts.groups?.({ runtime, log, settings, persistence, ...this.agreeing });
     if (this.groups !== undefined) ring?.keeper.followers.add(this.groups);
     if (ring !== undefined) this.behind?.join(ring);
     this.entropy = parts.entropy?.(this);

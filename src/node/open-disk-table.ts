@@ -52,7 +52,12 @@ function openTable(disk: Disk, parts: Keeping): PersistedStore {
   const owner = ownerOf(topology);
   const startedAt = runtime.monotonic();
   const { store, restored } = restoredTable({
-    ...{ disk, owner, runtime, log, makeStore, isBackedUp },
+    disk,
+    owner,
+    runtime,
+    log,
+    makeStore,
+    isBackedUp,
     limits: loadLimits(parts),
     acceptsLoss: settings.get("acceptDataLoss"),
   });
@@ -64,7 +69,11 @@ function openTable(disk: Disk, parts: Keeping): PersistedStore {
   const member = memberFacts(restored, ranges);
   const table = new PersistedTable(
     {
-      ...{ store, disk, runtime, log, owner },
+      store,
+      disk,
+      runtime,
+      log,
+      owner,
       fsync: () => settings.get("fsync"),
       minChangedBytes: () => settings.get("rewriteMinBytes"),
       reserveBytes: settings.get("diskReserveBytes"),
@@ -123,7 +132,8 @@ function ownerOf(topology: Topology | undefined): Owner {
   // Its tokens change when others join and leave, its name does not.
   const first = placeName(self).slice(datacenter.length + rack.length + 2);
   return {
-    ...{ cluster, node: `the node ${datacenter}/${rack} with the token ${first}` },
+    cluster,
+    node: `the node ${datacenter}/${rack} with the token ${first}`,
     hash: hash === "hsieh" ? hash : undefined,
   };
 }

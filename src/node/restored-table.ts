@@ -53,7 +53,9 @@ function salvagedTable(parts: TableParts, reason: string): RestoredTable {
   const { records } = restored;
   const givenUp = losses.length === 0 ? "what is missing" : losses.join(", ");
   parts.log.error("The data is damaged. This node continues with the part that can be read.", {
-    ...{ reason, records, givenUp },
+    reason,
+    records,
+    givenUp,
   });
   return { store, restored };
 }
@@ -65,6 +67,12 @@ function emptyStore({ makeStore, runtime }: TableParts): EmbeddedStore {
 }
 
 const NOTHING: Restored = {
-  ...{ facts: undefined, isWhole: false, number: 0, before: 0, unused: [] },
-  ...{ records: 0, tableBytes: 0, changedBytes: 0 },
+  facts: undefined,
+  isWhole: false,
+  number: 0,
+  before: 0,
+  unused: [],
+  records: 0,
+  tableBytes: 0,
+  changedBytes: 0,
 };

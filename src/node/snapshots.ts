@@ -78,8 +78,12 @@ export const entropyChannel =
     const sink = parts.sink === undefined ? sinkOf(node, staging, parts) : programSink(parts.sink);
     const isOwnTable = parts.source === undefined && node.backend === undefined;
     return new EntropyChannel({
-      ...{ runtime, log, settings, ...parts },
-      ...{ source, sink },
+      runtime,
+      log,
+      settings,
+      ...parts,
+      source,
+      sink,
       isForNodes: () => isOwnTable && settings.get("entropyFormat") === "records",
     });
   };
@@ -135,7 +139,13 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
   const lacked = isRing ? commands.filter((command) => command.ring?.lacks) : [];
   const refused = new Set(lacked.map(({ name }) => name));
   const replay = {
-    ...{ runtime, log, codec, connect, ask, limits, refused },
+    runtime,
+    log,
+    codec,
+    connect,
+    ask,
+    limits,
+    refused,
     now: () => runtime.now(),
     takesAll: isStrict,
   };

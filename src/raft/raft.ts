@@ -67,7 +67,11 @@ export class Raft {
     this.#snapshot = snapshot;
     this.log = new Log(snapshot, entries, state.committed, isVolatile, memory);
     const member = {
-      ...{ id, seed, lease, limits: this.limits, log: this.log },
+      id,
+      seed,
+      lease,
+      limits: this.limits,
+      log: this.log,
       send: (to: NodeId, body: MessageBody) => this.send(to, body),
       reply: (message: Message) => this.#outbox.reply(message),
       elected: (anew: NewLog | undefined) => this.#lead(anew),
@@ -368,8 +372,10 @@ export class Raft {
     if (role.is !== "follower" || role.leader === undefined) return;
     const { configuration, durable } = this.log;
     const index = agreedByTwo(configuration, {
-      ...{ leader: role.leader, leaderHolds: role.leaderHolds },
-      ...{ member: this.id, memberHolds: durable },
+      leader: role.leader,
+      leaderHolds: role.leaderHolds,
+      member: this.id,
+      memberHolds: durable,
     });
     // Entries of this term are the leader's own, so both hold the same.
     if (this.log.termAt(index) === term) this.log.commit(index);

@@ -82,7 +82,12 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   const touch = (): void => turns.touch();
   const replies = new ReplyGates(store);
   const catchingUp = new CatchingUp({
-    ...{ ring, runtime, store, settings, log, peers },
+    ring,
+    runtime,
+    store,
+    settings,
+    log,
+    peers,
     pages: parts.server?.pages(ring),
     isOff: parts.server?.catchUpOff !== undefined,
     takesRecords: () => parts.server?.takesRecords ?? true,
@@ -91,7 +96,10 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     changed: ring.fenceChanged,
   });
   const heldBack = new HeldBack({
-    ...{ runtime, store, settings, log },
+    runtime,
+    store,
+    settings,
+    log,
     nameOf: (link) => memberName(topology.memberAt(link)!),
     stampBefore: (ageMs) => catchingUp.stampBefore(ageMs),
     keep: (link, frame) => hints.keep(link, frame),
@@ -99,7 +107,12 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
       requests.request(session, REQUEST_KIND.missed, encodeMissed(since), PATIENT_MS),
   });
   const hints = new Hints({
-    ...{ runtime, store, settings, log, placement, peers },
+    runtime,
+    store,
+    settings,
+    log,
+    placement,
+    peers,
     persistence: parts.persistence ?? new MemoryPersistence(),
     isEmbedded: parts.server === undefined,
     takesAll: (link) => heldBack.takesAll(link),
@@ -108,12 +121,21 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   });
   const outboxes = new Outboxes({ store, peers, heldBack, touch });
   const quorums = new QuorumRequests({
-    ...{ runtime, store, settings, peers, heldBack, outboxes, touch },
+    runtime,
+    store,
+    settings,
+    peers,
+    heldBack,
+    outboxes,
+    touch,
   });
   const knowsParts = ({ index }: Member) =>
     peers.of(index)?.session?.capability(PART_READS.name) === 1;
   const longHashes = new LongHashes({
-    ...{ ring, store, outboxes, knowsParts },
+    ring,
+    store,
+    outboxes,
+    knowsParts,
     apply: (frame) => frames.apply(frame),
     leftMs: (deadline) =>
       deadline === undefined
@@ -121,7 +143,14 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
         : Math.max(0, deadline - runtime.monotonic()),
   });
   const frames: HostFrames = new HostFrames({
-    ...{ ring, store, log, outboxes, quorums, refused, knowsParts, longHashes },
+    ring,
+    store,
+    log,
+    outboxes,
+    quorums,
+    refused,
+    knowsParts,
+    longHashes,
   });
   const taken = new TakenHints({ store, refused, passOn: (frame) => frames.passOn(frame) });
   requests.onRequest(REQUEST_KIND.hints, ({ body }) => {
@@ -144,44 +173,78 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   });
   const clockWatch = new ClockWatch({ clock: parts.clock, settings, log, peers });
   const readiness = new Readiness({
-    ...{ ring, store, peers, clock: clockWatch },
+    ring,
+    store,
+    peers,
+    clock: clockWatch,
     hasTriedAll: () => hub.hasTriedAll,
     hasLeft: () => keeper.isOut,
   });
   const gossiping = dynomite?.gossipOf({ ...parts, codec: dynomite.codec }, peers, () => hub);
   const sessions = new PeerEvents({
-    ...{ ring, runtime, clock: parts.clock, store, settings, log, peers, heldBack },
-    ...{ hints, frames },
-    ...{ outboxes, catchingUp, readiness },
-    ...{ status, requests, touch },
+    ring,
+    runtime,
+    clock: parts.clock,
+    store,
+    settings,
+    log,
+    peers,
+    heldBack,
+    hints,
+    frames,
+    outboxes,
+    catchingUp,
+    readiness,
+    status,
+    requests,
+    touch,
     keptBy: parts.keptBy,
     members: () => members,
     keeper: () => keeper.messenger,
   });
   const dnode = new DnodeKernel({ runtime, clock: parts.clock, store, settings, touch });
   const hub = ringLinks(topology, {
-    ...{ ...parts, events: sessions },
+    ...parts,
+    events: sessions,
     dnodeConnections: dynomite?.connections,
     dnode: dynomite?.servedDnode({
-      ...{ ...parts, codec: dynomite.codec, gossip: gossiping?.gossip, kernel: dnode },
+      ...parts,
+      codec: dynomite.codec,
+      gossip: gossiping?.gossip,
+      kernel: dnode,
       heartbeats: () => heartbeats,
       handlers: ring,
     }),
     dnodePeers: dynomite?.dialledDnode({
-      ...{ ...parts, codec: dynomite.codec, ring, peers, catchingUp, readiness },
+      ...parts,
+      codec: dynomite.codec,
+      ring,
+      peers,
+      catchingUp,
+      readiness,
       kernel: dnode,
     }),
   });
   const heartbeats = new Heartbeats({
-    ...{ topology, peers, runtime, log },
+    topology,
+    peers,
+    runtime,
+    log,
     rest: ({ index }, ms) => hub.rest(index, ms),
     dial: ({ index, address }) => hub.moveTo(index, address),
   });
   const capabilities = new MemberCapabilities({
-    ...{ registry: hub.capabilities, topology, peers },
+    registry: hub.capabilities,
+    topology,
+    peers,
   });
   const members = new MemberLinks({
-    ...{ ring, peers, runtime, settings, log, capabilities: hub.capabilities.names },
+    ring,
+    peers,
+    runtime,
+    settings,
+    log,
+    capabilities: hub.capabilities.names,
     persistence: parts.persistence,
     moved: ({ index, address }) => hub.moveTo(index, address),
     doubted: ({ index }) => {
@@ -193,7 +256,14 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   setUpKernel(store, settings, placement);
   writeTables(store, placement, peers);
   const compared = {
-    ...{ ring, runtime, store, settings, log, placement, peers, refused },
+    ring,
+    runtime,
+    store,
+    settings,
+    log,
+    placement,
+    peers,
+    refused,
     pages: catchingUp.pages,
     isServers: parts.server !== undefined,
     isBehind: () => catchingUp.isBehind,
@@ -201,7 +271,15 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   const antiEntropy = antiEntropyOf(compared);
   const foreign = new ForeignRecords({ runtime, store, mayCome: () => keeper.mayLag });
   const installation = new Installation({
-    ...{ placement, store, log, peers, outboxes, hints, catchingUp, readiness, foreign },
+    placement,
+    store,
+    log,
+    peers,
+    outboxes,
+    hints,
+    catchingUp,
+    readiness,
+    foreign,
     hashKey: parts.codec.hashKey,
     hub: () => hub,
     copies: () => copies,
@@ -212,12 +290,17 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     lose: (reason) => ring.lose(reason),
   });
   const keeper: TopologyKeeper = new TopologyKeeper({
-    ...{ ring, runtime, log, peers, requests, outboxes, foreign },
-    ...{
-      persisted: parts.persisted?.topology,
-      votes: parts.persisted?.votes,
-      persistence: parts.persistence,
-    },
+    ring,
+    runtime,
+    log,
+    peers,
+    requests,
+    outboxes,
+    foreign,
+
+    persisted: parts.persisted?.topology,
+    votes: parts.persisted?.votes,
+    persistence: parts.persistence,
     copies: () => copies,
     unavailableReason: () => unavailableReasonIn(parts),
     refusalOf: (joining) => otherStrict(parts, joining),
@@ -230,7 +313,12 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     install: (document, before) => installation.install(document, before),
   });
   const copies: MovingCopies = new MovingCopies({
-    ...{ ring, runtime, store, log, peers, pages: catchingUp.pages },
+    ring,
+    runtime,
+    store,
+    log,
+    peers,
+    pages: catchingUp.pages,
     bytesPerSecond: () => settings.get("moveBytesPerSecond"),
     noRoom: (reason) => {
       log.error(
@@ -258,29 +346,46 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     installation.begin(parts.persisted.topology.document);
   }
   const hostRequests = new HostRequests({
-    ...{ peers, requests, heldBack, outboxes, codec: parts.codec },
+    peers,
+    requests,
+    heldBack,
+    outboxes,
+    codec: parts.codec,
   });
   const turns = new Turns({
-    ...{ runtime, store, outboxes, hints, dnode, quorums, replies },
+    runtime,
+    store,
+    outboxes,
+    hints,
+    dnode,
+    quorums,
+    replies,
     retryHandler: ring.retryHandler,
     isClosed: () => ring.isClosed,
   });
   return {
-    ...{ peers, replies, catchingUp, heldBack, hints, outboxes, quorums, frames, status },
-    ...{
-      clockWatch,
-      readiness,
-      gossiping,
-      heartbeats,
-      hub,
-      capabilities,
-      members,
-      antiEntropy,
-      keeper,
-      copies,
-      turns,
-      hostRequests,
-    },
+    peers,
+    replies,
+    catchingUp,
+    heldBack,
+    hints,
+    outboxes,
+    quorums,
+    frames,
+    status,
+
+    clockWatch,
+    readiness,
+    gossiping,
+    heartbeats,
+    hub,
+    capabilities,
+    members,
+    antiEntropy,
+    keeper,
+    copies,
+    turns,
+    hostRequests,
   };
 }
 

@@ -77,10 +77,14 @@ export class RingCommands {
     const runner = items?.runner ?? this.#executor;
     this.#forwarding = new Forwarding(this.#context);
     this.#parts = new PartRunner(port, {
-      ...{ runner, executor: this.#executor, forwarding: this.#forwarding },
+      runner,
+      executor: this.#executor,
+      forwarding: this.#forwarding,
     });
     this.#scripts = new RingScripts(this.#context, {
-      ...{ codeOf, parts: this.#parts, dnode },
+      codeOf,
+      parts: this.#parts,
+      dnode,
     });
     const remembered = new RememberedWrites(rememberedWrites);
     new ExecuteServer(this.#context, runner, this.#executor, remembered);

@@ -137,8 +137,11 @@ export class Libraries {
     const [flags = "", told = "-"] = facts.split("\0");
     const flagNames = flags === "" ? [] : flags.split(",");
     loading.set(name.toLowerCase(), {
-      ...{ name, reference, instance: this.#lua.instance },
-      ...{ flagNames, flags: scriptFlags(flagNames) },
+      name,
+      reference,
+      instance: this.#lua.instance,
+      flagNames,
+      flags: scriptFlags(flagNames),
       description: told.startsWith("+") ? told.slice(1) : undefined,
     });
     return 0;

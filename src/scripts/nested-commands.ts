@@ -372,7 +372,10 @@ export class NestedCommands {
 
 /** Reads that draw random numbers, so that what is drawn behind them depends on them. */
 export const DRAWING: ReadonlySet<string> = new Set([
-  ...["hrandfield", "randomkey", "srandmember", "zrandmember"],
+  "hrandfield",
+  "randomkey",
+  "srandmember",
+  "zrandmember",
 ]);
 
 /** See assembly/scripts/kernel-call.ts; `ofHost`: the host runs it. */

@@ -81,8 +81,15 @@ function requireScriptOf(
 
 /** What a client may send that has subscribed in protocol 2. */
 const OF_LISTENERS: ReadonlySet<string> = new Set([
-  ...["subscribe", "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "sunsubscribe"],
-  ...["ping", "quit", "reset"],
+  "subscribe",
+  "psubscribe",
+  "ssubscribe",
+  "unsubscribe",
+  "punsubscribe",
+  "sunsubscribe",
+  "ping",
+  "quit",
+  "reset",
 ]);
 
 const onlyListens = (name: string): CommandError =>

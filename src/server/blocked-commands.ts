@@ -69,7 +69,10 @@ export class BlockedCommands {
       defer: probePeer && probeFirst,
     };
     const waiting: WaitingClient = new WaitingClient({
-      ...{ clients, runtime, id: session.facts.id, timeoutMs: waitRequest.timeoutMs },
+      clients,
+      runtime,
+      id: session.facts.id,
+      timeoutMs: waitRequest.timeoutMs,
       timedOut: (reply) => reply.nullArray(),
       ended: store.waits.begin(wait),
     });

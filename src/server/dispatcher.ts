@@ -114,7 +114,8 @@ export class Dispatcher implements CommandHost {
     this.access = new Access({ settings, runtime, log, clients: this.clients, tickets });
     this.changes = parts.changes;
     this.channels = new Channels({
-      ...{ runtime, elsewhere: parts.messages },
+      runtime,
+      elsewhere: parts.messages,
       limitBytes: () => settings.get("subscriberLimitBytes") || Number.POSITIVE_INFINITY,
     });
     this.strict = parts.strict;
@@ -149,8 +150,13 @@ export class Dispatcher implements CommandHost {
     });
     this.scripts = scripts?.(this);
     this.clustering = new Clustering({
-      ...{ runtime, clients: this.clients, channels: this.channels, strict, runId: this.runId },
-      ...{ members: parts.members, clientAddress: parts.clientAddress },
+      runtime,
+      clients: this.clients,
+      channels: this.channels,
+      strict,
+      runId: this.runId,
+      members: parts.members,
+      clientAddress: parts.clientAddress,
       name: this.ring?.ring.topology.cluster,
       isEnabled: settings.get("clusterEnabled"),
       port: () => parts.facts.port(),

@@ -18,7 +18,17 @@ import { select } from "./commands/select.ts";
 export const firstCommands: CommandSet = {
   keyspace: [flushall, flushdb],
   session: [
-    ...[auth, client, hello, info, ping, quit, select],
-    ...[publish, psubscribe, subscribe, punsubscribe, unsubscribe],
+    auth,
+    client,
+    hello,
+    info,
+    ping,
+    quit,
+    select,
+    publish,
+    psubscribe,
+    subscribe,
+    punsubscribe,
+    unsubscribe,
   ],
 };

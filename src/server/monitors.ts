@@ -91,8 +91,13 @@ export class Monitors {
 }
 
 const ESCAPED: Readonly<Record<string, string>> = {
-  ...{ "\\": "\\\\", '"': '\\"', "\n": "\\n", "\r": "\\r", "\t": "\\t" },
-  ...{ "\x07": "\\a", "\b": "\\b" },
+  "\\": "\\\\",
+  '"': '\\"',
+  "\n": "\\n",
+  "\r": "\\r",
+  "\t": "\\t",
+  "\x07": "\\a",
+  "\b": "\\b",
 };
 
 /** A text with one character per byte as Redis shows it: all in one line. */

@@ -28,7 +28,11 @@ export type MakeScripts = (dispatcher: ScriptDispatcher) => Scripts;
 export function makeScripts(dispatcher: ScriptDispatcher, modules: () => LuaModules): Scripts {
   const { store, runtime, log, settings, clients, state } = dispatcher;
   const scripts = new Scripts({
-    ...{ store, log, modules, host: new DoorCommands(dispatcher), redisVersion: REDIS_VERSION },
+    store,
+    log,
+    modules,
+    host: new DoorCommands(dispatcher),
+    redisVersion: REDIS_VERSION,
     monotonic: () => runtime.monotonic(),
     nextTurn: () =>
       new Promise((resolve) => {

@@ -30,7 +30,11 @@ export function untilHeld(call: SessionCall, request: ReplicationTarget): LaterR
   };
   const asking: Asking = host.ring!.holders.ask(session, request.onDisk, look);
   waiting = new WaitingClient({
-    ...{ clients, runtime, id: session.facts.id, timeoutMs: request.timeoutMs, timedOut: write },
+    clients,
+    runtime,
+    id: session.facts.id,
+    timeoutMs: request.timeoutMs,
+    timedOut: write,
     ended: () => asking.end(),
   });
   void request.here?.then(() => {

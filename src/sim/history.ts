@@ -92,8 +92,12 @@ export function outcomeOfError(text: string): Outcome {
 const PARTLY = ["unknown", "have been written"];
 /** Parts of the errors of what surely was not done. */
 const SURE_FAILURES = [
-  ...["Failed to achieve Quorum", "Peer Node is not connected", "Peer Node refused connection"],
-  ...["WRONGTYPE", "not an integer", "nothing was"],
+  "Failed to achieve Quorum",
+  "Peer Node is not connected",
+  "Peer Node refused connection",
+  "WRONGTYPE",
+  "not an integer",
+  "nothing was",
 ];
 
 /** How often each text was answered as an error, its numbers left out. */

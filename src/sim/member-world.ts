@@ -70,8 +70,13 @@ export class MemberWorld {
 
   constructor(options: MemberWorldOptions) {
     this.#options = {
-      ...{ loss: 0, delayMs: [1, 20] as const, gossipMs: 200, probeMs: 1000, fanout: "sqrt" },
-      ...{ acquainted: true, ...options },
+      loss: 0,
+      delayMs: [1, 20] as const,
+      gossipMs: 200,
+      probeMs: 1000,
+      fanout: "sqrt",
+      acquainted: true,
+      ...options,
     };
     const random = new Random(`members/${options.seed}`);
     this.#random = random;
@@ -148,8 +153,13 @@ export class MemberWorld {
 
   #add(index: number): void {
     const member: WorldMember = {
-      ...{ index, id: idOf(index), membership: this.#membershipOf(index, {}, 1), isAlive: true },
-      ...{ stillUntil: 0, sentBytes: 0, sentMessages: 0 },
+      index,
+      id: idOf(index),
+      membership: this.#membershipOf(index, {}, 1),
+      isAlive: true,
+      stillUntil: 0,
+      sentBytes: 0,
+      sentMessages: 0,
     };
     this.members.push(member);
     const tick = () => {
@@ -166,16 +176,31 @@ export class MemberWorld {
     const { wallMs } = this.moment;
     const id = idOf(index);
     const self: OwnFacts = {
-      ...{ cluster: "sim", id, name: `n${index}`, datacenter: "dc1", rack: `r${index % 3}` },
-      ...{ addresses: [{ host: `10.0.${index >> 8}.${index & 255}`, port: 8101 }] },
-      ...{ tokens: [String(index)], capabilities: [], state: "active", epoch: "e", ...changes },
+      cluster: "sim",
+      id,
+      name: `n${index}`,
+      datacenter: "dc1",
+      rack: `r${index % 3}`,
+      addresses: [{ host: `10.0.${index >> 8}.${index & 255}`, port: 8101 }],
+      tokens: [String(index)],
+      capabilities: [],
+      state: "active",
+      epoch: "e",
+      ...changes,
     };
     const table = new MemberTable({
-      ...{ self, incarnation, now: wallMs, maxAheadMs: 10_000, maxMembers: 4096 },
+      self,
+      incarnation,
+      now: wallMs,
+      maxAheadMs: 10_000,
+      maxMembers: 4096,
     });
     return new Membership(
       {
-        ...{ table, seed: this.#random.u32(), gossipMs: () => gossipMs, probeMs: () => probeMs },
+        table,
+        seed: this.#random.u32(),
+        gossipMs: () => gossipMs,
+        probeMs: () => probeMs,
         fanout: () => fanout,
         changed: (other, health, before) =>
           onHealth?.({ by: index, of: indexOf(other), health, before }),

@@ -223,7 +223,8 @@ export class SimNode {
         log: this.#logger(),
         settings: { protectedMode: false, ...facts.settings },
         cluster: this.#membership(links, persisted),
-        ...{ table: disk && keptOn(disk), groups: collections },
+        table: disk && keptOn(disk),
+        groups: collections,
         persistence: this.#records && new DiskInTime(this.#records, process),
       });
       if (node.ring !== undefined) sabotage?.ring?.(node.ring);

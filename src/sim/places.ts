@@ -15,7 +15,9 @@ export interface NodePlace {
 
 /** Where clients reach the node of a place, also before there is one. */
 export const targetAt = ({ host, datacenter }: NodePlace): ClientTarget => ({
-  ...{ name: host, datacenter, address: { host, port: CLIENT_PORT } },
+  name: host,
+  datacenter,
+  address: { host, port: CLIENT_PORT },
 });
 
 /** Places for racks in datacenters, one node in each rack, each node owning all of its rack's keys. */

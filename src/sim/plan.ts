@@ -97,8 +97,11 @@ export function drawPlan(seed: string, options: PlanOptions = {}): RunPlan {
   const clients = drawClients(random.fork("clients"), staying, focus);
   const faultRandom = random.fork("faults");
   const around: FaultSurroundings = {
-    ...{ places: at, clients: clients.length, durationMs },
-    ...{ kinds: focus.faults, intensity: focus.intensity },
+    places: at,
+    clients: clients.length,
+    durationMs,
+    kinds: focus.faults,
+    intensity: focus.intensity,
   };
   const diskRandom = random.fork("disks");
   const disks = focus.disks ?? (options.focus === undefined && diskRandom.chance(0.3));
@@ -147,12 +150,13 @@ function drawClocks(
 /** Two datacenters of three racks, mostly. */
 function drawPlaces(random: Random): NodePlace[] {
   const shape = random.pick([
-    ...[
-      { east: 3, west: 3 },
-      { east: 3, west: 3 },
-      { east: 3, west: 3 },
-    ],
-    ...[{ east: 3 }, { east: 5 }, { east: 1, west: 3 }, { east: 2, west: 3 }],
+    { east: 3, west: 3 },
+    { east: 3, west: 3 },
+    { east: 3, west: 3 },
+    { east: 3 },
+    { east: 5 },
+    { east: 1, west: 3 },
+    { east: 2, west: 3 },
   ]);
   const whole = places(shape as Readonly<Record<string, number>>);
   return random.chance(0.3) ? twoInEachRack(whole) : whole;

@@ -35,19 +35,32 @@ const BUSY = {
 const FEW_KEYS = { registers: 2, valueBytes: 100 };
 /** Members that are apart again and again, each time for long enough to be noticed, and find each other soon. */
 const APART = {
-  ...{ faults: ["partition", "cut"], intensity: 2, shape: { east: 3 } },
+  faults: ["partition", "cut"],
+  intensity: 2,
+  shape: { east: 3 },
   settings: {
-    ...{ pingIntervalMs: 50, linkTimeoutMs: 200, reconnectMinMs: 10, reconnectMaxMs: 100 },
+    pingIntervalMs: 50,
+    linkTimeoutMs: 200,
+    reconnectMinMs: 10,
+    reconnectMaxMs: 100,
     requestTimeoutMs: 1000,
   },
 } as const satisfies Focus;
 
 /** Members join each rack and leave, and nothing but the change itself brings replicas what they lack. */
 const CHANGING = {
-  ...{ ...BUSY, faults: [], skewMs: 0, shape: { east: 3 }, changes: "plain", disks: false },
+  ...BUSY,
+  faults: [],
+  skewMs: 0,
+  shape: { east: 3 },
+  changes: "plain",
+  disks: false,
   settings: {
-    ...{ repairIntervalMs: 0, pingIntervalMs: 100, linkTimeoutMs: 1500 },
-    ...{ reconnectMinMs: 10, reconnectMaxMs: 100 },
+    repairIntervalMs: 0,
+    pingIntervalMs: 100,
+    linkTimeoutMs: 1500,
+    reconnectMinMs: 10,
+    reconnectMaxMs: 100,
   },
   // So many that most are written before a change, and read after it.
   workload: { registers: 1000, valueBytes: 50 },
@@ -97,8 +110,12 @@ export const SABOTAGES = {
       skewMs: 0,
       shape: { east: 3 },
       settings: {
-        ...{ pingIntervalMs: 1000, linkTimeoutMs: 3000, reconnectMinMs: 10, reconnectMaxMs: 100 },
-        ...{ requestTimeoutMs: 1000, copyPageBytes: 4096 },
+        pingIntervalMs: 1000,
+        linkTimeoutMs: 3000,
+        reconnectMinMs: 10,
+        reconnectMaxMs: 100,
+        requestTimeoutMs: 1000,
+        copyPageBytes: 4096,
       },
       // Copying takes so long that much is read meanwhile.
       path: { latencyMs: 5, jitterMs: 0.5, tailChance: 0, bandwidth: 300, windowBytes: 65_536 },
@@ -132,7 +149,11 @@ export const SABOTAGES = {
     kernel: forgetReads,
     checker: "pipelines",
     focus: {
-      ...{ ...BUSY, faults: [], skewMs: 0, shape: { east: 3 }, sharedRacks: true },
+      ...BUSY,
+      faults: [],
+      skewMs: 0,
+      shape: { east: 3 },
+      sharedRacks: true,
       durationMs: 8000,
       path: { latencyMs: 0.3, jitterMs: 5, tailChance: 0.3, tailMs: 60 },
       clients: { count: 12, thinkMs: 1 },

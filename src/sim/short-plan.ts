@@ -21,8 +21,14 @@ const SAME_TIME_MS = 60;
 
 /** Members notice soon that a link is dead, and nothing but the change itself brings replicas what they lack. */
 const QUICK: Partial<SettingValues> = {
-  ...{ pingIntervalMs: 200, linkTimeoutMs: 400, dialTimeoutMs: 300, handshakeTimeoutMs: 1000 },
-  ...{ reconnectMinMs: 10, reconnectMaxMs: 100, requestTimeoutMs: 1000, repairIntervalMs: 0 },
+  pingIntervalMs: 200,
+  linkTimeoutMs: 400,
+  dialTimeoutMs: 300,
+  handshakeTimeoutMs: 1000,
+  reconnectMinMs: 10,
+  reconnectMaxMs: 100,
+  requestTimeoutMs: 1000,
+  repairIntervalMs: 0,
 };
 
 const COMMANDS: readonly (readonly CommandKind[])[] = [
@@ -48,9 +54,14 @@ export function drawShortPlan(seed: string): RunPlan {
   const hosts = at.map(({ host }) => host).filter((host) => !going.includes(host));
   const workload = drawWorkload(random.fork("workload"), random.pick(COMMANDS));
   return {
-    ...{ places: at, cluster: { hash: "murmur" }, disks, changes, durationMs: DURATION_MS },
+    places: at,
+    cluster: { hash: "murmur" },
+    disks,
+    changes,
+    durationMs: DURATION_MS,
     settings: {
-      ...{ ...QUICK, copyPageBytes: random.pick([4096, 65_536]) },
+      ...QUICK,
+      copyPageBytes: random.pick([4096, 65_536]),
       ...(disks && { fsync: "always", rewriteMinBytes: 65_536, diskReserveBytes: 4096 }),
     },
     paths: { near: CALM_PATH, far: CALM_PATH, client: CALM_PATH },
@@ -138,8 +149,12 @@ function drawClients(random: Random, hosts: readonly string[]): ClientPlan[] {
     ...(["DC_SAFE_QUORUM", "DC_EACH_SAFE_QUORUM"] as const),
   ]);
   return [0, 1, 2].map((i) => ({
-    ...{ host: `10.8.0.${i + 1}`, targets: [hosts[i % hosts.length]!] },
-    ...{ levels: { read: level, write: level }, thinkMs: 45, roamChance: 0 },
-    ...{ pipeline: random.pick([1, 3]), unanswered: random.pick([1, 4]) },
+    host: `10.8.0.${i + 1}`,
+    targets: [hosts[i % hosts.length]!],
+    levels: { read: level, write: level },
+    thinkMs: 45,
+    roamChance: 0,
+    pipeline: random.pick([1, 3]),
+    unanswered: random.pick([1, 4]),
   }));
 }

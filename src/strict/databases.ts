@@ -126,7 +126,8 @@ export class StrictDatabases implements StrictDoor {
     this.#transactions = new ClientTransactions({ ...parts, proposals: this.#proposals });
     const { machine, member, runtime, settings } = parts;
     this.changes = new ChangeStreams({
-      ...{ store: machine.store, runtime },
+      store: machine.store,
+      runtime,
       maxBytes: () => settings.get("changesBufferBytes"),
     });
     this.#lines = new WaitingLines({
@@ -248,12 +249,10 @@ export class StrictDatabases implements StrictDoor {
   ): LaterReply {
     if (row.facts.flags.includes("blocking")) {
       const parts = {
-        ...{
-          lines: this.#lines,
-          runtime: this.#parts.runtime,
-          clients,
-          proposals: this.#proposals,
-        },
+        lines: this.#lines,
+        runtime: this.#parts.runtime,
+        clients,
+        proposals: this.#proposals,
         member: this.group,
         failed: (line: Uint8Array) => this.counters.countError(line, row.fullName),
       };

@@ -376,7 +376,8 @@ export class LogHost {
     }
     try {
       return await store.compact({
-        ...{ from, parts: parts() },
+        from,
+        parts: parts(),
         delay: () => (machine.isSettled || isInVain() ? undefined : machine.nextChance()),
         end: () => {
           const snapshot = isInVain() ? undefined : this.position;

@@ -6,7 +6,13 @@ import { decodeTransaction } from "./transaction.ts";
 
 /** FUNCTION is among them because loading a library runs its code. */
 export const LUA_COMMANDS: ReadonlySet<string> = new Set([
-  ...["eval", "eval_ro", "evalsha", "evalsha_ro", "fcall", "fcall_ro", "function"],
+  "eval",
+  "eval_ro",
+  "evalsha",
+  "evalsha_ro",
+  "fcall",
+  "fcall_ro",
+  "function",
 ]);
 
 /** Bytes at the start of a request that are enough to hold any of these names. */
@@ -29,13 +35,47 @@ const ORDERED_GROUPS: ReadonlySet<CommandFacts["group"]> = new Set([
 ]);
 const UNORDERED = /^(?:zscan|zrandmember|xinfo\|.*)$/;
 const OTHERS: ReadonlySet<string> = new Set([
-  ...["echo", "ping", "publish", "select", "spublish", "time"],
-  ...["copy", "del", "exists", "move", "rename", "renamenx", "touch", "type", "unlink"],
-  ...["expire", "expireat", "expiretime", "persist", "pexpire", "pexpireat", "pexpiretime"],
-  ...["pttl", "ttl"],
-  ...["hdel", "hexists", "hget", "hincrby", "hincrbyfloat", "hlen", "hmget", "hmset", "hset"],
-  ...["hsetnx", "hstrlen"],
-  ...["sadd", "scard", "sismember", "smismember", "smove", "srem"],
+  "echo",
+  "ping",
+  "publish",
+  "select",
+  "spublish",
+  "time",
+  "copy",
+  "del",
+  "exists",
+  "move",
+  "rename",
+  "renamenx",
+  "touch",
+  "type",
+  "unlink",
+  "expire",
+  "expireat",
+  "expiretime",
+  "persist",
+  "pexpire",
+  "pexpireat",
+  "pexpiretime",
+  "pttl",
+  "ttl",
+  "hdel",
+  "hexists",
+  "hget",
+  "hincrby",
+  "hincrbyfloat",
+  "hlen",
+  "hmget",
+  "hmset",
+  "hset",
+  "hsetnx",
+  "hstrlen",
+  "sadd",
+  "scard",
+  "sismember",
+  "smismember",
+  "smove",
+  "srem",
 ]);
 
 /**

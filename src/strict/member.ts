@@ -128,7 +128,12 @@ export class StrictMember {
     return new OwnMember(
       {
         ...this.#parts,
-        ...{ linkName: fullName, lease, states, texts, memory: this.#memory, limits: LIMITS },
+        linkName: fullName,
+        lease,
+        states,
+        texts,
+        memory: this.#memory,
+        limits: LIMITS,
         mayBegin: () => store?.hasUnsure !== true,
       },
       {
@@ -341,7 +346,11 @@ export class StrictMember {
   #joined(raft: Raft): void {
     const { links, runtime, machine, maxLogBytes, store } = this.#parts;
     this.#host = new LogHost({
-      ...{ raft, machine, runtime, store, maxLogBytes },
+      raft,
+      machine,
+      runtime,
+      store,
+      maxLogBytes,
       arrivals: this.#requests,
       send: (message) => {
         this.#scriptEntries.beforeSending(message);

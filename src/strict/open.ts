@@ -75,7 +75,11 @@ export function openStrict(parts: OpeningParts): StrictDatabases | undefined {
   const guard = new CrossDatabaseGuard(databases);
   let opened: StrictDatabases | undefined;
   const machine = new StrictMachine({
-    ...{ makeKernel, table, log, ceilingBytes, maxBulkBytes },
+    makeKernel,
+    table,
+    log,
+    ceilingBytes,
+    maxBulkBytes,
     addScripts: (store) => {
       store.valueFormat = node.store.valueFormat;
       addLogScripts(store, log, guard, parts.lua, (...message) => {
@@ -88,8 +92,16 @@ export function openStrict(parts: OpeningParts): StrictDatabases | undefined {
   node.messages?.follow(messages);
   const store = storeOf(parts, isAlone({ links, who }));
   const member = new StrictMember({
-    ...{ name: NAME, fullName: FULL_NAME, links: new OwnLinks(links, FULL_NAME, who) },
-    ...{ runtime, log, settings, who, machine, store, traps },
+    name: NAME,
+    fullName: FULL_NAME,
+    links: new OwnLinks(links, FULL_NAME, who),
+    runtime,
+    log,
+    settings,
+    who,
+    machine,
+    store,
+    traps,
   });
   node.ring?.keeper.followers.add({
     objectionTo: ({ lost, ...departure }) =>
@@ -101,11 +113,20 @@ export function openStrict(parts: OpeningParts): StrictDatabases | undefined {
   const freshness = new Freshness({ runtime, member });
   const codeOf = (digest: string) => (machine.store?.scripts as Scripts | undefined)?.show(digest);
   const all = new StrictDatabases({
-    ...{ member, machine, runtime, settings, databases, codeOf, freshness, disk: store },
+    member,
+    machine,
+    runtime,
+    settings,
+    databases,
+    codeOf,
+    freshness,
+    disk: store,
   });
   opened = all;
   const eviction = new Eviction({
-    ...{ settings, member, order: all.order },
+    settings,
+    member,
+    order: all.order,
     store: () => machine.store,
   });
   member.onApplied = eviction.look;
@@ -133,8 +154,14 @@ function storeOf({ node, disk }: OpeningParts, alone: boolean): StrictStore | un
     fsync = mode;
   });
   return new StrictStore({
-    ...{ disk: disk.disk, persistence: disk.persistence, fullName: FULL_NAME, runtime, log },
-    ...{ fsync: () => fsync, isAlone: alone, acceptsLoss: settings.get("acceptDataLoss") },
+    disk: disk.disk,
+    persistence: disk.persistence,
+    fullName: FULL_NAME,
+    runtime,
+    log,
+    fsync: () => fsync,
+    isAlone: alone,
+    acceptsLoss: settings.get("acceptDataLoss"),
   });
 }
 

@@ -120,7 +120,10 @@ export class LogScripts extends Scripts {
   ) {
     const supervisor = new Supervisor(store);
     super({
-      ...{ store, log, modules, redisVersion: REDIS_VERSION },
+      store,
+      log,
+      modules,
+      redisVersion: REDIS_VERSION,
       host: new LogCommands(store, guard, tell, supervisor),
       maxBytes: MAX_BYTES,
       ofLog: supervisor,

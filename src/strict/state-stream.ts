@@ -178,7 +178,13 @@ export class StateStream implements States {
         return;
       }
       this.#giving = {
-        ...{ to, at, state, parts: state.parts(), sent: 0, taken: 0, heardAt: this.#now },
+        to,
+        at,
+        state,
+        parts: state.parts(),
+        sent: 0,
+        taken: 0,
+        heardAt: this.#now,
         pace: new CopyPace(this.#now, machine.index),
         part: new GrowingBytes(),
         isResting: false,
@@ -271,7 +277,12 @@ export class StateStream implements States {
       asked.size === 0 && message !== undefined && from === nodeOf(message.from);
     if (asked.has(from)) asked.clear();
     const taking = {
-      ...{ message, asked, at: undefined, taker: undefined, taken: 0, isComplete: false },
+      message,
+      asked,
+      at: undefined,
+      taker: undefined,
+      taken: 0,
+      isComplete: false,
     };
     if (mayBetterWait && hasThird(message)) {
       asked.add(NOBODY);

@@ -52,7 +52,11 @@ export class StrictDriver implements RequestDriver {
   readonly #behind: KernelDriver;
   readonly #scanner: RequestScanner;
   readonly #outcome: FeedOutcome = {
-    ...{ consumed: 0, later: undefined, wanted: 0, stopped: false, again: undefined },
+    consumed: 0,
+    later: undefined,
+    wanted: 0,
+    stopped: false,
+    again: undefined,
     broken: false,
   };
   #requests = 0;

@@ -250,8 +250,16 @@ export class WaitingLines implements Waiting {
       retry,
     });
     const line: Line = {
-      ...{ name, database, key, type, group, unwatch },
-      ...{ waiters: new Set(), hasNews: false, turn: undefined, writers: [] },
+      name,
+      database,
+      key,
+      type,
+      group,
+      unwatch,
+      waiters: new Set(),
+      hasNews: false,
+      turn: undefined,
+      writers: [],
     };
     this.#lines.set(name, line);
     return line;

@@ -33,7 +33,9 @@ it("without disks begin anew only where nobody has the log, and end well", async
 /** Rules that are broken on purpose, each with a seed that shows it. */
 const BROKEN: Record<string, Change & { readonly seed: string; readonly changes?: boolean }> = {
   "voters before and after a change decide separately": {
-    ...{ seed: "4", changes: true, file: "raft/configuration.ts" },
+    seed: "4",
+    changes: true,
+    file: "raft/configuration.ts",
     from: "const outgoing = added + removed > 1 ? from.voters : [];",
     to: "const outgoing: readonly NodeId[] = [];",
   },

@@ -73,7 +73,8 @@ it("BullMQ loses no job while members are killed, and does none twice without a 
     return one;
   };
   const connectionOf = (at: number) => ({
-    ...{ ...addressOf(at), maxRetriesPerRequest: null },
+    ...addressOf(at),
+    maxRetriesPerRequest: null,
     // By default, BullMQ waits for seconds.
     retryStrategy: () => 50,
   });
@@ -104,7 +105,8 @@ it("BullMQ loses no job while members are killed, and does none twice without a 
       return ids.at(-1)!;
     };
     const job = (name: string, options: object = {}) => ({
-      ...{ name, data: {} },
+      name,
+      data: {},
       opts: { ...options, jobId: jobId() },
     });
     const plain = Array.from({ length: 20 }, () => job("plain"));
@@ -232,7 +234,8 @@ it.each(["fixedWindow", "slidingWindow", "tokenBucket"])(
     const [, url] = /web on (http:\S+?)[,.]? /.exec(node.stdout)!;
     const redis = new Redis({ url, token: "secret", enableTelemetry: false });
     const limit = new Ratelimit({
-      ...{ redis, enableTelemetry: false },
+      redis,
+      enableTelemetry: false,
       // A time that does not begin anew while the test runs.
       limiter:
         limiter === "tokenBucket"

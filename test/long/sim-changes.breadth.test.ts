@@ -12,12 +12,24 @@ const platform = platformUnderTest();
 
 /** Each client writes often, and mostly keys that nobody else writes at that moment. */
 const CALM: Focus = {
-  ...{ level: "DC_QUORUM", durationMs: 4000, clients: { count: 6, thinkMs: 6 }, changes: true },
-  ...{ faults: [], skewMs: 0, shape: { east: 3 }, disks: false, commands: ["set", "get"] },
+  level: "DC_QUORUM",
+  durationMs: 4000,
+  clients: { count: 6, thinkMs: 6 },
+  changes: true,
+  faults: [],
+  skewMs: 0,
+  shape: { east: 3 },
+  disks: false,
+  commands: ["set", "get"],
   path: { latencyMs: 0.1, jitterMs: 0.2, tailChance: 0, bandwidth: 100_000, windowBytes: 262_144 },
   settings: {
-    ...{ pingIntervalMs: 100, linkTimeoutMs: 1500, reconnectMinMs: 10, reconnectMaxMs: 100 },
-    ...{ requestTimeoutMs: 3000, maxPendingRequests: 100_000, maxLinkPendingRequests: 65_536 },
+    pingIntervalMs: 100,
+    linkTimeoutMs: 1500,
+    reconnectMinMs: 10,
+    reconnectMaxMs: 100,
+    requestTimeoutMs: 3000,
+    maxPendingRequests: 100_000,
+    maxLinkPendingRequests: 65_536,
   },
   workload: { registers: 2000, valueBytes: 50 },
 };

@@ -87,17 +87,21 @@ const BROKEN: Record<
   Change & Partial<Record<"changes" | "scripts" | "isWide" | "isOld", boolean>>
 > = {
   "the time of the log is the wall clock of the leader": {
-    ...{ isWide: true, file: "strict/log-clock.ts" },
+    isWide: true,
+    file: "strict/log-clock.ts",
     from: "if (this.#isOld) this.#time = Math.max",
     to: "if (true) this.#time = Math.max",
   },
   "members do what the scripts of another entry have written": {
-    ...{ scripts: true, isOld: true, file: "strict/script-writes.ts" },
+    scripts: true,
+    isOld: true,
+    file: "strict/script-writes.ts",
     from: "if (first.at.index === index && first.at.term === term) scripts",
     to: "scripts",
   },
   "voters before and after a change decide separately": {
-    ...{ changes: true, file: "raft/configuration.ts" },
+    changes: true,
+    file: "raft/configuration.ts",
     from: "const outgoing = added + removed > 1 ? from.voters : [];",
     to: "const outgoing: readonly NodeId[] = [];",
   },
@@ -185,8 +189,14 @@ async function votesTwice(Store: typeof StrictStore): Promise<boolean> {
   const founders = { voters: ["a", "b", "c"], outgoing: [], learners: [] };
   const open = () =>
     new Store({
-      ...{ disk: disk.lend(nodeRuntime), persistence, fullName: "strict", runtime: nodeRuntime },
-      ...{ log: SILENT, fsync: () => "always", isAlone: false, acceptsLoss: false },
+      disk: disk.lend(nodeRuntime),
+      persistence,
+      fullName: "strict",
+      runtime: nodeRuntime,
+      log: SILENT,
+      fsync: () => "always",
+      isAlone: false,
+      acceptsLoss: false,
     });
   const voteOf = async (candidate: string): Promise<boolean> => {
     const store = open();

@@ -18,10 +18,13 @@ it(
     const levels = { readConsistency: "dc_quorum", writeConsistency: "dc_quorum" } as const;
     const secret = "a secret that both members have";
     const more = Array.from({ length: 50 }, (_, i) => ({
-      ...{ name: `feature ${i}`, supportedValues: [false, true] },
+      name: `feature ${i}`,
+      supportedValues: [false, true],
     }));
     const node = await createNode({
-      ...{ listen: "127.0.0.1:0", statsListen: "127.0.0.1:0", ...levels },
+      listen: "127.0.0.1:0",
+      statsListen: "127.0.0.1:0",
+      ...levels,
       cluster: { tokens: "0", rack: "r1", listen: { port: one }, seeds, secret },
       capabilities: [{ name: "colour", supportedValues: ["red", "blue"] }, ...more],
     });

@@ -45,8 +45,11 @@ it("examples/worker-durable-object is a member of a ring with Node.js, and comes
       port: third.port,
     },
     {
-      ...{ HOST: third.host, PORT: String(third.port), SEEDS: seeds },
-      ...{ CLUSTER_SECRET: secret, PASSWORD: "pass" },
+      HOST: third.host,
+      PORT: String(third.port),
+      SEEDS: seeds,
+      CLUSTER_SECRET: secret,
+      PASSWORD: "pass",
     },
   );
   const first = started(start);
@@ -230,7 +233,8 @@ function keptBy(url: string): Persistence {
 
 function clientOf(port: number, password: string | (() => string) = "pass"): NodeClient {
   return clientMaker(loadCodec)({
-    ...{ url: `ws://127.0.0.1:${port}/client`, password },
+    url: `ws://127.0.0.1:${port}/client`,
+    password,
     WebSocket: WebSocket as unknown as typeof globalThis.WebSocket,
   });
 }

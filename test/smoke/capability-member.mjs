@@ -3,7 +3,8 @@ import { createNode } from "ringlet";
 
 const [port, seeds, peerTransport] = process.argv.slice(2);
 await createNode({
-  ...{ listen: "127.0.0.1:0", peerTransport },
+  listen: "127.0.0.1:0",
+  peerTransport,
   cluster: { rack: "rack2", tokens: "0", listen: { port: Number(port) }, seeds },
   capabilities: [{ name: "colour", supportedValues: ["red", "green", "blue"] }],
 });

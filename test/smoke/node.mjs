@@ -17,7 +17,9 @@ export async function smoke(entry, ports) {
       createNode({
         listen: { host, port: 0 },
         cluster: { rack: `rack${i}`, tokens: "0", listen: { host, port }, seeds, secret: SECRET },
-        ...{ peerTransport, readConsistency: "dc_quorum", writeConsistency: "dc_quorum" },
+        peerTransport,
+        readConsistency: "dc_quorum",
+        writeConsistency: "dc_quorum",
       });
     const members = await Promise.all(ports.map(start));
     try {

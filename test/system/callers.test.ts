@@ -31,7 +31,8 @@ const CLIENTS: Readonly<Record<string, (node: Node) => Caller | Promise<Caller>>
   "createNode()": (node) => node,
   "createClient() of ringlet/web": ({ webAddress }) => {
     const client = clientMaker(loadCodec)({
-      ...{ url: `ws://127.0.0.1:${webAddress!.port}`, password: "secret" },
+      url: `ws://127.0.0.1:${webAddress!.port}`,
+      password: "secret",
       WebSocket: webSocketClass,
     });
     onTestFinished(() => client.close());
@@ -39,7 +40,9 @@ const CLIENTS: Readonly<Record<string, (node: Node) => Caller | Promise<Caller>>
   },
   "an edge node": async ({ webAddress }) => {
     const node = await edgeNodeMaker(loadCodec)({
-      ...{ role: "edge", connect: `ws://127.0.0.1:${webAddress!.port}`, password: "secret" },
+      role: "edge",
+      connect: `ws://127.0.0.1:${webAddress!.port}`,
+      password: "secret",
       WebSocket: webSocketClass,
     });
     onTestFinished(() => node.close());
@@ -116,7 +119,9 @@ describe("with a Redis server behind the node", () => {
   async function begin(context: TestContext, ...flags: string[]) {
     const server = await RestartableServer.redis(context, undefined, ...flags);
     const node = await createNode({
-      ...{ listen: free, webListen: free, password: "secret" },
+      listen: free,
+      webListen: free,
+      password: "secret",
       backend: { kind: "redis", address: { host: "127.0.0.1", port: server.port } },
     });
     onTestFinished(() => node.close());
@@ -195,7 +200,8 @@ it("of a transaction over HTTP nothing is run when a part of it cannot be", asyn
   onTestFinished(() => node.close());
   const post = (value: string) =>
     fetch(`http://127.0.0.1:${node.webAddress!.port}/multi-exec`, {
-      ...{ method: "POST", headers: { "content-type": "application/json" } },
+      method: "POST",
+      headers: { "content-type": "application/json" },
       body: JSON.stringify([
         ["SET", "a", "1"],
         ["SET", "b", value],

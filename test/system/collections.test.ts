@@ -18,7 +18,8 @@ it("all answer and hold what plain ones do, on every node", async () => {
   await linked(nodes);
   const collections = await Promise.all(
     CONTRACTS.map(async (contract) => ({
-      ...{ contract, model: contract.newModel() },
+      contract,
+      model: contract.newModel(),
       writers: await Promise.all(nodes.map((node) => contract.definition.writer(node))),
     })),
   );

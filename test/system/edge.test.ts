@@ -29,7 +29,9 @@ afterAll(() => member.close());
 /** An edge node of what listens on the ports. */
 async function edgeOf(...ports: readonly number[]) {
   const node = await createEdge({
-    ...{ role: "edge", connect: ports.map((port) => `ws://${host}:${port}`), password: "secret" },
+    role: "edge",
+    connect: ports.map((port) => `ws://${host}:${port}`),
+    password: "secret",
     WebSocket: webSocketClass,
   });
   onTestFinished(() => node.close());
@@ -113,7 +115,8 @@ describe("an edge node", () => {
       const quick = (ms: number) => (ms === LOOK_MS ? ms / 100 : ms / 20);
       const node = new EdgeNode({
         addresses: [`ws://${host}:${proxy.port}`],
-        ...{ codec: loadCodec(), password: () => "secret" },
+        codec: loadCodec(),
+        password: () => "secret",
         dial: (url) => dialWebSocket(url, webSocketClass),
         runtime: {
           ...webRuntime,
@@ -156,7 +159,9 @@ describe("an edge node", () => {
       code: "TIMEOUT",
     });
     const late = await createNode({
-      ...{ listen: free, password: "secret", webListen: { host, port: port! } },
+      listen: free,
+      password: "secret",
+      webListen: { host, port: port! },
     });
     onTestFinished(() => late.close());
     await node.ready();
@@ -277,9 +282,14 @@ describe("the members of a cluster", () => {
     const seeds = racks.map((rack, i) => `${host}:${ports[i]}:${rack}:dc1:0`);
     const start = async (i: number) => {
       const started = await createNode({
-        ...{ listen: free, webListen: free, password: "secret" },
+        listen: free,
+        webListen: free,
+        password: "secret",
         cluster: {
-          ...{ datacenter: "dc1", rack: racks[i]!, tokens: "0", seeds },
+          datacenter: "dc1",
+          rack: racks[i]!,
+          tokens: "0",
+          seeds,
           listen: { host, port: ports[i]! },
         },
       });

@@ -93,13 +93,22 @@ it("/info has the fields of Dynomite beside ours", async () => {
   await redis.hset("h", "f", "v");
   const info = JSON.parse((await page(node, "/info")).replace("200 ", ""));
   expect(info).toMatchObject({
-    ...{ service: "ringlet", source: hostname(), rack: "localrack", dc: "localdc" },
+    service: "ringlet",
+    source: hostname(),
+    rack: "localrack",
+    dc: "localdc",
     uptime: expect.any(Number),
     dyn_o_mite: {
-      ...{ client_connections: 1, client_read_requests: 2, client_write_requests: 2 },
+      client_connections: 1,
+      client_read_requests: 2,
+      client_write_requests: 2,
       embedded: {
-        ...{ read_requests: 2, write_requests: 2, redis_req_get: 2, redis_req_set: 1 },
-        ...{ redis_req_hashes: 1, redis_req_other: 0 },
+        read_requests: 2,
+        write_requests: 2,
+        redis_req_get: 2,
+        redis_req_set: 1,
+        redis_req_hashes: 1,
+        redis_req_other: 0,
       },
     },
     server: { ringlet_version: info.version },

@@ -10,7 +10,10 @@ let map;
 async function start({ dataFolder, ports, index }) {
   const log = { debug() {}, info() {}, warn() {}, error: (reason) => process.send({ reason }) };
   const cluster = ports && {
-    ...{ name: "bits", datacenter: "dc", rack: `rack${index}`, tokens: "0" },
+    name: "bits",
+    datacenter: "dc",
+    rack: `rack${index}`,
+    tokens: "0",
     seeds: ports.map((port, rack) => `${HOST}:${port}:rack${rack}:dc:0`),
     listen: { host: HOST, port: ports[index] },
   };

@@ -8,7 +8,9 @@ import { startNode } from "./harness.ts";
 import { newDirectory } from "./killed-under-load.ts";
 
 const load = (shape: Load["shape"], valueBytes: number, keys = 1): Load => ({
-  ...{ shape, valueBytes, keys },
+  shape,
+  valueBytes,
+  keys,
   pipeline: Math.max(4, Math.floor(400_000 / valueBytes)),
 });
 const everySize = (shapes: readonly Load["shape"][]) =>

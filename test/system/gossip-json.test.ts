@@ -170,7 +170,8 @@ it("answers the messages byte for byte, and tells what it holds", async () => {
   expect(await program.ask(replicate(crc32(alpha)))).toBe(acknowledgement("alone", true));
   expect(await program.ask(replicate(3_735_928_559))).toBe(acknowledgement("alone", false));
   expect(await mapOf(node)).toEqual({
-    ...{ size: 1, deleted: 0 },
+    size: 1,
+    deleted: 0,
     entries: { alpha: { value: "99", version: "7", writer: "node-1" } },
   });
   expect(await metric(node, 'ringlet_gossip_json_messages_total{type="Gossip"}')).toBe(1);
@@ -306,7 +307,11 @@ it("is shared by programs that embed nodes, and by those that speak JSON to one 
   onTestFinished(() => Promise.all(nodes.map((node) => node.close())).then(() => {}));
   for (const [i, port] of ports.entries()) {
     const cluster = {
-      ...{ name: "map", datacenter: "dc", rack: `rack${i}`, tokens: "0", seeds },
+      name: "map",
+      datacenter: "dc",
+      rack: `rack${i}`,
+      tokens: "0",
+      seeds,
       listen: { host, port },
     };
     const free = { host, port: 0 };

@@ -8,9 +8,14 @@ export const GROUP_HOST = "127.0.0.1";
 export function startMember(ports: readonly number[], i: number, dataFolder = ""): Promise<Node> {
   return createNode({
     ...ELECTION,
-    ...{ listen: { host: GROUP_HOST, port: 0 }, dataFolder, groupSnapshotEntries: 100 },
+    listen: { host: GROUP_HOST, port: 0 },
+    dataFolder,
+    groupSnapshotEntries: 100,
     cluster: {
-      ...{ name: "group", datacenter: "dc", rack: `rack${i}`, tokens: "0" },
+      name: "group",
+      datacenter: "dc",
+      rack: `rack${i}`,
+      tokens: "0",
       seeds: ports.map((port, rack) => `${GROUP_HOST}:${port}:rack${rack}:dc:0`),
       listen: { host: GROUP_HOST, port: ports[i]! },
     },

@@ -61,7 +61,8 @@ function simulatedStage(): Stage {
 function scripted(runtime: Runtime, name: string): Runtime {
   const random = new Random(name);
   return {
-    ...{ now: () => 1_800_000_000_000, monotonic: () => 0 },
+    now: () => 1_800_000_000_000,
+    monotonic: () => 0,
     randomBytes: (length) => random.bytes(length),
     after: (delayMs, task) => runtime.after(delayMs, task),
     every: (periodMs, task) => runtime.every(periodMs, task),
@@ -100,7 +101,12 @@ class Peer implements LinkEvents {
     this.hub = new LinkHub({
       runtime: scripted(runtime, `peer ${link}`),
       transport: recording(transport, this.written),
-      ...{ codec, crypto: nodeLinkCrypto, log: SILENT, self: link, peers: [], events: this },
+      codec,
+      crypto: nodeLinkCrypto,
+      log: SILENT,
+      self: link,
+      peers: [],
+      events: this,
       ...(secret === undefined ? {} : { secret }),
       limits: LIMITS,
     });

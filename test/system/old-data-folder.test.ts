@@ -43,7 +43,10 @@ async function contentOf(node: Node) {
 }
 
 const CONTENT = {
-  ...{ keys: 40, some: ["changed", undefined, "value39"], hash: 2, cell: "last" },
+  keys: 40,
+  some: ["changed", undefined, "value39"],
+  hash: 2,
+  cell: "last",
   map: Array.from({ length: 10 }, (_, i) => 110 + i),
 };
 

@@ -28,12 +28,14 @@ async function cluster(count: number, optionsOf: (i: number) => CreateNodeOption
   const seeds = ports.map((port, i) => `${host}:${port}:rack${i}:dc:0`);
   const start = (i: number) =>
     createNode({
-      ...{
-        listen: free,
-        cluster: {
-          ...{ name: "groups", datacenter: "dc", rack: `rack${i}`, tokens: "0", seeds },
-          listen: { host, port: ports[i]! },
-        },
+      listen: free,
+      cluster: {
+        name: "groups",
+        datacenter: "dc",
+        rack: `rack${i}`,
+        tokens: "0",
+        seeds,
+        listen: { host, port: ports[i]! },
       },
       ...optionsOf(i),
     });

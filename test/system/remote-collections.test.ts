@@ -18,7 +18,8 @@ const free = { host: "127.0.0.1", port: 0 };
 
 const overWebSocket = ({ webAddress }: Node): NodeClient =>
   clientMaker(() => codec)({
-    ...{ url: `ws://127.0.0.1:${webAddress!.port}`, password: "secret" },
+    url: `ws://127.0.0.1:${webAddress!.port}`,
+    password: "secret",
     WebSocket: webSocketClass,
   });
 
@@ -58,7 +59,9 @@ describe("a page beside three members", () => {
     const connect = web.map((port) => `ws://127.0.0.1:${port}`);
     const open = async (addresses: readonly string[]) => {
       const node = await edgeNodeMaker(() => codec)({
-        ...{ role: "edge", connect: addresses, WebSocket: webSocketClass },
+        role: "edge",
+        connect: addresses,
+        WebSocket: webSocketClass,
       });
       onTestFinished(() => node.close());
       return node;

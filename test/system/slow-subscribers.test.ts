@@ -81,8 +81,12 @@ it("in a ring, whose messages come from another member", async () => {
   const [one, other] = await Promise.all(
     ports.map((port, at) =>
       start({
-        ...{ clusterName: "slow", datacenter: "dc1", rack: `r${at}`, tokens: "0" },
-        ...{ dynListen: `${HOST}:${port}`, dynSeeds: [seeds[1 - at]!] },
+        clusterName: "slow",
+        datacenter: "dc1",
+        rack: `r${at}`,
+        tokens: "0",
+        dynListen: `${HOST}:${port}`,
+        dynSeeds: [seeds[1 - at]!],
       }),
     ),
   );

@@ -36,7 +36,8 @@ function directory(): Place {
   const iv = Buffer.from(IV).toString("base64");
   writeFileSync(file("iv"), `-----BEGIN IV-----\n${iv}\n-----END IV-----\n`);
   return {
-    ...{ path, file },
+    path,
+    file,
     key: ["--recon-key-file", file("key"), "--recon-iv-file", file("iv")],
   };
 }

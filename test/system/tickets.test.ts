@@ -56,7 +56,8 @@ describe("a client with a ticket reads and writes what that allows, and nothing 
 
   it("node-redis, which shows it with HELLO", async () => {
     const client = createClient({
-      ...{ RESP: 3, password: await ticketFor(60) },
+      RESP: 3,
+      password: await ticketFor(60),
       socket: { port: node.address.port },
     });
     onTestFinished(() => client.destroy());

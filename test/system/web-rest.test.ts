@@ -10,7 +10,10 @@ let url: string;
 
 beforeAll(async () => {
   node = await createNode({
-    ...{ listen: free, webListen: free, password: "secret", webMessageBytes: 65_536 },
+    listen: free,
+    webListen: free,
+    password: "secret",
+    webMessageBytes: 65_536,
     webOrigins: "https://shop.example",
   });
   url = `http://127.0.0.1:${node.webAddress!.port}`;

@@ -23,8 +23,12 @@ const log = {
 
 async function startNode(options: CreateNodeOptions = {}): Promise<Node> {
   return createNode({
-    ...{ listen: free, webListen: free, statsListen: free, webMessageBytes: MESSAGE_BYTES },
-    ...{ log: log as Logger, ...options },
+    listen: free,
+    webListen: free,
+    statsListen: free,
+    webMessageBytes: MESSAGE_BYTES,
+    log: log as Logger,
+    ...options,
   });
 }
 

@@ -16,8 +16,12 @@ let url: string;
 
 beforeAll(async () => {
   node = await createNode({
-    ...{ listen: free, webListen: free, statsListen: free, password: "secret" },
-    ...{ webOrigins: "https://shop.example", webMessageBytes: 65_536 },
+    listen: free,
+    webListen: free,
+    statsListen: free,
+    password: "secret",
+    webOrigins: "https://shop.example",
+    webMessageBytes: 65_536,
   });
   url = `http://127.0.0.1:${node.webAddress!.port}`;
 });
@@ -202,7 +206,10 @@ it("speaks TLS with a certificate, and lets nobody in who is not trusted", async
   const authority = new Authority(testDirectory(), "ca");
   const [server, client] = [authority.issue("node"), authority.issue("client")];
   const served = await createNode({
-    ...{ listen: free, webListen: free, tlsCertFile: server.cert, tlsKeyFile: server.key },
+    listen: free,
+    webListen: free,
+    tlsCertFile: server.cert,
+    tlsKeyFile: server.key,
     tlsCaFile: authority.file,
   });
   onTestFinished(() => served.close());
@@ -222,7 +229,9 @@ describe("createClient() of ringlet/web", () => {
   const open = (options: object = {}) => {
     const own = WebSocket as unknown as typeof globalThis.WebSocket;
     const client = createClient({
-      ...{ url: url.replace("http", "ws"), password: "secret", WebSocket: own },
+      url: url.replace("http", "ws"),
+      password: "secret",
+      WebSocket: own,
       ...options,
     });
     onTestFinished(() => client.close());

@@ -88,8 +88,12 @@ async function waitForRing(nodes: readonly DevNode[]): Promise<void> {
 
 function introduction(nodes: readonly DevNode[]): string {
   const rows = nodes.map(({ plan: { number, rack, ports }, pid }) => [
-    ...[String(number), rack, `${DEV_HOST}:${ports.clients}`],
-    ...[`${DEV_HOST}:${ports.peers}`, `http://${DEV_HOST}:${ports.stats}`, String(pid ?? "ended")],
+    String(number),
+    rack,
+    `${DEV_HOST}:${ports.clients}`,
+    `${DEV_HOST}:${ports.peers}`,
+    `http://${DEV_HOST}:${ports.stats}`,
+    String(pid ?? "ended"),
   ]);
   const columns = ["NODE", "RACK", "CLIENTS", "PEERS", "HTTP", "PID"];
   const table = textTable(columns, rows, { paint: paintOf(process.stdout) });

@@ -54,7 +54,9 @@ export class GossipJsonDoor implements GossipJsonOwner {
     }
     this.accepted++;
     const peer = new GossipJsonPeer({
-      ...{ map: this.#node.map.shared, codec: this.#codec, limits: this.#limits },
+      map: this.#node.map.shared,
+      codec: this.#codec,
+      limits: this.#limits,
       now: () => this.now(),
       counted: (type) => countOne(this.messages, type),
       refused: (why, entry) => this.#refusedEntry(stream.remoteAddress, why, entry),

@@ -30,8 +30,14 @@ export async function listenStats(served: ServedNode, listen: ListenHttp): Promi
       strictView: () => dispatcher.strict?.describe(dispatcher),
       askServer: async () => node.behind?.askTrouble(SERVER_TIMEOUT_MS),
       timeoutFactor: new TimeoutFactor(settings),
-      ...{ metrics, settings, ring, groups, backend, log },
-      ...{ map: map.shared, gossip: map },
+      metrics,
+      settings,
+      ring,
+      groups,
+      backend,
+      log,
+      map: map.shared,
+      gossip: map,
     }),
   );
   served.addListener(listener);

@@ -27,7 +27,9 @@ function describeMap({ map, gossip }: StatsSource): unknown {
   const peers = gossip?.peers() ?? [];
   const refused = gossip?.refused() ?? [];
   return {
-    ...{ size: map.size, deleted: map.deletedKeys, entries: Object.fromEntries(entries) },
+    size: map.size,
+    deleted: map.deletedKeys,
+    entries: Object.fromEntries(entries),
     ...(peers.length === 0 ? {} : { peers }),
     ...(refused.length === 0
       ? {}
@@ -36,7 +38,9 @@ function describeMap({ map, gossip }: StatsSource): unknown {
 }
 
 const describeEntry = ({ value, version, writer, isDeleted }: MapEntry) => ({
-  ...{ value: isDeleted ? null : String(value), version: String(version), writer },
+  value: isDeleted ? null : String(value),
+  version: String(version),
+  writer,
 });
 
 function answerKey(

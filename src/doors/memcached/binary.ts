@@ -41,8 +41,17 @@ export function binaryRun(at: number, limit: number): MemcachedRun {
   const missing = BINARY_HEADER_BYTES - (limit - at);
   const isWhole = missing <= 0;
   return {
-    ...{ status: isWhole ? "stop" : "incomplete", stop: { kind: "binary" }, stopEnd: limit },
-    ...{ end: at, answered: 0, isMarked: false, versions: 0, joined: [], block: undefined },
-    ...{ wanted: isWhole ? 0 : missing, left: 0, resumeAt: at },
+    status: isWhole ? "stop" : "incomplete",
+    stop: { kind: "binary" },
+    stopEnd: limit,
+    end: at,
+    answered: 0,
+    isMarked: false,
+    versions: 0,
+    joined: [],
+    block: undefined,
+    wanted: isWhole ? 0 : missing,
+    left: 0,
+    resumeAt: at,
   };
 }

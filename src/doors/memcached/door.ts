@@ -60,8 +60,13 @@ export class MemcachedDoor implements MemcachedOwner {
     );
     const commandsOn = (items: Items) =>
       new MemcachedCommands({
-        ...{ items, runtime, log, statistics: this.statistics, port: parts.port },
-        ...{ pause: dispatcher.pause, state: dispatcher.state },
+        items,
+        runtime,
+        log,
+        statistics: this.statistics,
+        port: parts.port,
+        pause: dispatcher.pause,
+        state: dispatcher.state,
         measure: () => this.#measure(),
       });
     this.commands = commandsOn(this.#items);
@@ -109,7 +114,8 @@ export class MemcachedDoor implements MemcachedOwner {
     const { state } = dispatcher;
     const parts = { backend: behind.backend, state, maxValueBytes: () => store.maxBulkBytes };
     return new BackendStream({
-      ...{ stream, limits },
+      stream,
+      limits,
       requests: (client) => new RelayedRequests(client, parts),
       later: (task) => runtime.endOfTurn(task),
     });
@@ -190,10 +196,13 @@ export class MemcachedDoor implements MemcachedOwner {
       outputBytes += connection.outputBytes;
     }
     return {
-      ...{ store: dispatcher.strict?.storeOf(0) ?? node.store },
-      ...{ settings: node.settings, facts: dispatcher.facts },
-      ...{ connections: this.#open.all.size, items: this.#items.count },
-      ...{ inputBytes, outputBytes },
+      store: dispatcher.strict?.storeOf(0) ?? node.store,
+      settings: node.settings,
+      facts: dispatcher.facts,
+      connections: this.#open.all.size,
+      items: this.#items.count,
+      inputBytes,
+      outputBytes,
       upSeconds: (node.runtime.monotonic() - dispatcher.startedAt) / 1000,
     };
   }

@@ -168,7 +168,8 @@ export class Items {
   ): Promise<Uint8Array> {
     const client = {
       ...({ database: DATABASE, protocol: 3, noTouch: false } as const),
-      ...{ readLevel: read, writeLevel: write },
+      readLevel: read,
+      writeLevel: write,
     };
     return ring.commands.run({ name, args, client })!;
   }

@@ -33,7 +33,11 @@ interface MetaFlag {
  */
 const KNOWN = "bcfklOqstvTCDFJM";
 const KNOWN_BESIDE: Readonly<Record<MetaRequest["command"], string>> = {
-  ...{ mg: "", md: "", me: "", ms: "N", ma: "N" },
+  mg: "",
+  md: "",
+  me: "",
+  ms: "N",
+  ma: "N",
 };
 
 /** Flags that take an argument: a number of 64 bits, of 32 bits, seconds, or anything. */
@@ -41,7 +45,11 @@ const NUMBERS = "CDJ";
 const SECONDS = "NT";
 
 const MODES: Readonly<Record<string, StoreMode>> = {
-  ...{ S: "set", E: "add", A: "append", P: "prepend", R: "replace" },
+  S: "set",
+  E: "add",
+  A: "append",
+  P: "prepend",
+  R: "replace",
 };
 const COUNT_MODES: Readonly<Record<string, boolean>> = { I: false, "+": false, D: true, "-": true };
 

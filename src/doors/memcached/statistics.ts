@@ -9,11 +9,27 @@ export const MEMCACHED_VERSION = "1.6.18";
 
 /** What is counted, by the names that "stats" gives it. */
 const COUNTERS = [
-  ...["cmd_get", "cmd_set", "cmd_flush", "cmd_touch", "cmd_meta"],
-  ...["get_hits", "get_misses", "delete_misses", "delete_hits"],
-  ...["incr_misses", "incr_hits", "decr_misses", "decr_hits"],
-  ...["cas_misses", "cas_hits", "cas_badval", "touch_hits", "touch_misses"],
-  ...["total_connections", "rejected_connections", "total_items"],
+  "cmd_get",
+  "cmd_set",
+  "cmd_flush",
+  "cmd_touch",
+  "cmd_meta",
+  "get_hits",
+  "get_misses",
+  "delete_misses",
+  "delete_hits",
+  "incr_misses",
+  "incr_hits",
+  "decr_misses",
+  "decr_hits",
+  "cas_misses",
+  "cas_hits",
+  "cas_badval",
+  "touch_hits",
+  "touch_misses",
+  "total_connections",
+  "rejected_connections",
+  "total_items",
 ] as const;
 
 export type CounterName = (typeof COUNTERS)[number];

@@ -10,7 +10,9 @@ import type { TransferCounts } from "../../group/transfer.ts";
 export function addGroupMetrics(metrics: MetricRegistry, groups: GroupsByName): void {
   for (const [name, { help, of }] of Object.entries(GROUP_GAUGES)) {
     metrics.add({
-      ...{ name: `ringlet_group_${name}`, type: "gauge", help },
+      name: `ringlet_group_${name}`,
+      type: "gauge",
+      help,
       read: () =>
         [...groups.all].map(([group, held]) => ({ labels: { group }, value: Number(of(held)) })),
     });
@@ -18,18 +20,22 @@ export function addGroupMetrics(metrics: MetricRegistry, groups: GroupsByName): 
   for (const family of SNAPSHOT_COUNTERS) {
     const { of, ...facts } = family;
     metrics.add({
-      ...{ ...facts, type: "counter" },
+      ...facts,
+      type: "counter",
       read: () => inAll(groups, ({ transferCounts }) => of(transferCounts)),
     });
   }
   for (const [name, { help, of }] of Object.entries(COLLECTION_GAUGES)) {
     metrics.add({
-      ...{ name: `ringlet_collection_${name}`, type: "gauge", help },
+      name: `ringlet_collection_${name}`,
+      type: "gauge",
+      help,
       read: () => inAll(groups, (held) => sizesOf(held, of)),
     });
   }
   metrics.add({
-    ...{ name: "ringlet_collection_commands", type: "counter" },
+    name: "ringlet_collection_commands",
+    type: "counter",
     help: "Operations on a collection on this node, and whether they changed something.",
     read: () => inAll(groups, commandsOf),
   });
@@ -77,7 +83,8 @@ const SNAPSHOT_COUNTERS: readonly SnapshotCounter[] = [
     of: ({ offers }) => [{ value: offers }],
   },
   {
-    ...{ name: "ringlet_group_snapshot_bytes", unit: "bytes" },
+    name: "ringlet_group_snapshot_bytes",
+    unit: "bytes",
     help: "Bytes of whole states that this node has sent, or received because it lacked too much of the log.",
     of: ({ sentBytes, receivedBytes }) => [
       { labels: { direction: "sent" }, value: sentBytes },
@@ -90,7 +97,8 @@ const SNAPSHOT_COUNTERS: readonly SnapshotCounter[] = [
     of: ({ taken }) => [{ value: taken }],
   },
   {
-    ...{ name: "ringlet_group_snapshot_duration_seconds", unit: "seconds" },
+    name: "ringlet_group_snapshot_duration_seconds",
+    unit: "seconds",
     help: "Total time that they took.",
     of: ({ takenMs }) => [{ value: takenMs / 1000 }],
   },
@@ -117,7 +125,8 @@ function inAll(groups: GroupsByName, read: (group: Group) => readonly Sample[]):
 
 function sizesOf({ state }: Group, of: Gauge<Machine>["of"]): readonly Sample[] {
   return state.machines.map(({ identity, machine }) => ({
-    ...{ labels: labelsOf(identity), value: Number(of(machine)) },
+    labels: labelsOf(identity),
+    value: Number(of(machine)),
   }));
 }
 
@@ -125,7 +134,8 @@ function commandsOf({ state }: Group): readonly Sample[] {
   return state.machines.flatMap(({ identity }) =>
     [...state.counts.of(identity.name)].flatMap(([op, counts]) =>
       Object.entries(counts).map(([result, value]) => ({
-        ...{ labels: { ...labelsOf(identity), op, result }, value },
+        labels: { ...labelsOf(identity), op, result },
+        value,
       })),
     ),
   );

@@ -8,13 +8,19 @@ export function addStrictMetrics(
 ): void {
   for (const [name, { help, of, type = "gauge" }] of Object.entries(OF_GROUP)) {
     metrics.add({
-      ...{ name: `ringlet_strict_${name}`, type, help, ...unitOf(name) },
+      name: `ringlet_strict_${name}`,
+      type,
+      help,
+      ...unitOf(name),
       read: () => samplesOf(view(), (group) => [{ value: Number(of(group)) }]),
     });
   }
   for (const [name, { help, of }] of Object.entries(OF_MEMBERS)) {
     metrics.add({
-      ...{ name: `ringlet_strict_${name}`, type: "gauge", help, ...unitOf(name) },
+      name: `ringlet_strict_${name}`,
+      type: "gauge",
+      help,
+      ...unitOf(name),
       read: () =>
         samplesOf(view(), ({ members }) =>
           members.flatMap((member) => {

@@ -19,7 +19,11 @@ export async function listenWeb(
   const { node, dispatcher, metrics, requestLimits: limits } = served;
   const { settings, log, runtime } = node;
   const door = new WebDoor({
-    ...{ settings, log, runtime, codec, limits },
+    settings,
+    log,
+    runtime,
+    codec,
+    limits,
     accept: (stream) => served.accept(stream),
     isOpen: () => dispatcher.access.isOpen,
   });

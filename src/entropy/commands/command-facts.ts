@@ -66,7 +66,9 @@ function factsOf(row: RespValue): CommandFacts {
     return [name.slice(name.indexOf("|") + 1), factsOf(sub)] as const;
   });
   return {
-    ...{ arity: numberOf(arity), first: numberOf(first), last: numberOf(last) },
+    arity: numberOf(arity),
+    first: numberOf(first),
+    last: numberOf(last),
     step: numberOf(step),
     flags: new Set(itemsOf(flags).map(textOf)),
     subcommands: new Map(subs),

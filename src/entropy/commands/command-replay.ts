@@ -117,7 +117,8 @@ export async function runAll(
     const { name, reason } = refusal;
     log.warn("Commands of a snapshot were about keys that have expired.", {
       refused,
-      ...{ name, reason },
+      name,
+      reason,
     });
   }
   return { records: total, applied: total - refused, refused, elsewhere: 0 };
@@ -161,4 +162,4 @@ function isOverwriting(name: string, command: Command): boolean {
   return name === "set" ? command.length === 3 : OVERWRITING.has(name);
 }
 
-const OVERWRITING: ReadonlySet<string> = new Set([...["setex", "psetex", "mset", "del", "unlink"]]);
+const OVERWRITING: ReadonlySet<string> = new Set(["setex", "psetex", "mset", "del", "unlink"]);

@@ -57,9 +57,18 @@ function commandsOfGroup(key: Uint8Array, group: ToldGroup): Command[] {
     ...consumers.map((consumer) => words(["XGROUP", "CREATECONSUMER", key, name, consumer])),
     ...pending.map(({ id, consumer, deliveredMs, deliveries }) =>
       words([
-        ...["XCLAIM", key, name, consumer, "0", id],
-        ...["TIME", String(deliveredMs), "RETRYCOUNT", String(deliveries)],
-        ...["JUSTID", "FORCE"],
+        "XCLAIM",
+        key,
+        name,
+        consumer,
+        "0",
+        id,
+        "TIME",
+        String(deliveredMs),
+        "RETRYCOUNT",
+        String(deliveries),
+        "JUSTID",
+        "FORCE",
       ]),
     ),
   ];

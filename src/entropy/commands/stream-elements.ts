@@ -56,7 +56,10 @@ function addToGroups(groups: Map<number, GroupElements>, name: Uint8Array, value
   if (name[ID_BYTES] === OF_GROUPS.group) {
     const read = data.getFloat64(20, true);
     groups.set(data.getUint32(0, true), {
-      ...{ name: rest, lastId: idAt(value, 4), consumers: [], pending: [] },
+      name: rest,
+      lastId: idAt(value, 4),
+      consumers: [],
+      pending: [],
       entriesRead: read < 0 ? undefined : read,
     });
     return;

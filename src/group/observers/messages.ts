@@ -103,8 +103,10 @@ function readMessage(reader: FieldReader, type: FeedMessage["type"]): FeedMessag
   switch (type) {
     case "opened":
       return {
-        ...{ type, origin: reader.text() },
-        ...{ maxCommandBytes: reader.integer(), timeoutMs: reader.integer() },
+        type,
+        origin: reader.text(),
+        maxCommandBytes: reader.integer(),
+        timeoutMs: reader.integer(),
       };
     case "part":
       return { type, bytes: reader.bytes() };

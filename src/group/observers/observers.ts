@@ -51,7 +51,10 @@ export class Observers {
     const { group, settings, runtime, log } = this.#parts;
     let visited: Visited | undefined;
     const observer = new Observer({
-      ...{ ...visit, group, settings, waiting: this.#waiting },
+      ...visit,
+      group,
+      settings,
+      waiting: this.#waiting,
       visit: (machine) => {
         visited = this.#visit(machine);
         visited.observers.add(observer);

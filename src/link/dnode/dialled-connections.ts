@@ -68,7 +68,12 @@ export class DialledConnections {
     let isInUse = false;
     let nextId = 1n;
     const connection = new DialledConnection({
-      ...{ link, stream, codec, runtime, payload: "redis", counters: this.#counters },
+      link,
+      stream,
+      codec,
+      runtime,
+      payload: "redis",
+      counters: this.#counters,
       limits: { ...DNODE_LIMITS, maxPayloadBytes: limits.maxFrameBytes },
       sameDc: peers.isNear(link),
       rate: isBounded ? new MessageRate(peers.farMessagesPerSecond) : undefined,

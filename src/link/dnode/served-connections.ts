@@ -43,7 +43,12 @@ export class ServedConnections {
     if (!this.#makeRoom()) return undefined;
     const { codec, unwrapKey, mustEncrypt, passesOpenings, answerMany } = this.#options;
     const connection = new ServedConnection({
-      ...{ stream, codec, unwrapKey, mustEncrypt, passesOpenings, answerMany },
+      stream,
+      codec,
+      unwrapKey,
+      mustEncrypt,
+      passesOpenings,
+      answerMany,
       payload: this.#options.payload ?? "redis",
       limits: { ...DNODE_LIMITS, ...this.#options.limits },
       counters: this.#counters,

@@ -27,7 +27,9 @@ export function serveFromBehind(
   const later = (task: () => void) => runtime.endOfTurn(task);
   return (stream, session) =>
     new BackendStream({
-      ...{ stream, limits, later },
+      stream,
+      limits,
+      later,
       requests: (client) => {
         const setWaiting = (release: Release | undefined) =>
           dispatcher.clients.setWaiting(session.facts.id, release);
@@ -38,7 +40,11 @@ export function serveFromBehind(
           ring === undefined || redis === undefined
             ? new BackendRequests(client, common)
             : new RingRequests(client, {
-                ...{ ...common, runtime, ring, later, commands: redis.commands },
+                ...common,
+                runtime,
+                ring,
+                later,
+                commands: redis.commands,
                 blockedRetryMs: () => settings.get("blockedRetryMs"),
                 maxTransactionBytes: () => settings.get("maxRequestBytes"),
               });

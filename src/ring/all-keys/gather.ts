@@ -141,7 +141,9 @@ export class Gather {
       at === undefined
         ? SCAN_START
         : cursors.encode({
-            ...{ member: at.member.index, mark: walk.markOf(at, marks), local: next },
+            member: at.member.index,
+            mark: walk.markOf(at, marks),
+            local: next,
           });
     return written(protocol, (reply) => {
       reply.array(2);

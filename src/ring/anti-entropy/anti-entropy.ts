@@ -91,7 +91,11 @@ export class AntiEntropy {
   #ranges: readonly Range[];
   #records: TableRecords;
   readonly counters: AntiEntropyCounters = {
-    ...{ rounds: 0, failedRounds: 0, bytes: 0, repairedHere: 0, repairedThere: 0 },
+    rounds: 0,
+    failedRounds: 0,
+    bytes: 0,
+    repairedHere: 0,
+    repairedThere: 0,
   };
   /** By the other member's index, and the range's number. */
   readonly #proofs = new Map<number, Map<number, Proof>>();

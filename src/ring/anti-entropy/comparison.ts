@@ -90,9 +90,12 @@ export class Comparison {
     await records.count();
     const sums = ranges.map(({ number }) => records.sums(number, bits));
     const answer = await this.#ask({
-      ...{ kind: "sums", bits, asItIs },
+      kind: "sums",
+      bits,
+      asItIs,
       ranges: ranges.map(({ name, number }, i) => ({
-        ...{ name, sum: sums[i]!.all },
+        name,
+        sum: sums[i]!.all,
         horizon: records.horizon(number),
       })),
     });
@@ -213,8 +216,12 @@ export class Comparison {
       const page = here === undefined ? NO_PAGE : await records.read(leaves, lacking, here);
       const answer = decodeRecordsAnswer(
         await this.#ask({
-          ...{ kind: "records", name, leaves, elements: wanted },
-          ...{ from: there, frames: page.frames },
+          kind: "records",
+          name,
+          leaves,
+          elements: wanted,
+          from: there,
+          frames: page.frames,
         }),
       );
       const applied = records.apply(answer.frames);

@@ -28,7 +28,13 @@ export function antiEntropyOf(parts: SetUpParts): AntiEntropy | string {
   if (settings.get("cache")) return "the ring is a cache, whose members evict by themselves";
   const ranges = rangesOf(placement).own;
   return new AntiEntropy({
-    ...{ ring, runtime, store, settings, log, peers, ranges },
+    ring,
+    runtime,
+    store,
+    settings,
+    log,
+    peers,
+    ranges,
     records: recordsOf(parts, ranges.length),
     isBehind: parts.isBehind,
   });
@@ -43,7 +49,11 @@ export function compareAgain(antiEntropy: AntiEntropy, parts: SetUpParts): void 
 function recordsOf(parts: SetUpParts, ranges: number): TableRecords {
   const { ring, store, runtime, pages, refused, settings } = parts;
   return new TableRecords({
-    ...{ store, runtime, pages, refused, ranges },
+    store,
+    runtime,
+    pages,
+    refused,
+    ranges,
     settleMs: settings.get("repairSettleMs"),
     pageBytes: () => settings.get("copyPageBytes"),
     holds: (key) => ring.holds(key),

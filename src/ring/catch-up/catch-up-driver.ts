@@ -97,12 +97,15 @@ export class CatchingUp {
     this.pages =
       parts.pages ??
       new EmbeddedPages({
-        ...{ ring, store },
+        ring,
+        store,
         pageBytes: () => settings.get("copyPageBytes"),
         refused: (stamp) => this.noteRefusedStamp(stamp),
       });
     this.#copies = new Copies({
-      ...{ ring, log, pages: this.pages },
+      ring,
+      log,
+      pages: this.pages,
       catchUp: this.#catchUp,
       timeoutMs: PATIENT_MS,
       brought: (oldest) => parts.brought(oldest),

@@ -123,7 +123,11 @@ export class ExecuteServer {
     const keys = parts.flatMap((part) => part.keys);
     const set = this.#setOf(keys);
     return {
-      ...{ found, args, keys, options, deadline },
+      found,
+      args,
+      keys,
+      options,
+      deadline,
       set: options.isOfDatacenter ? withinDatacenter(set) : set,
     };
   }

@@ -12,7 +12,10 @@ export function errorText(error: RingletError): string {
 
 /** Errors whose message begins with a code word of Redis already. */
 const HAS_CODE_WORD: ReadonlySet<string> = new Set([
-  ...["NOT_COORDINATING", "OUT_OF_MEMORY", "SERVER_TROUBLE", "TRANSACTION_REFUSED"],
+  "NOT_COORDINATING",
+  "OUT_OF_MEMORY",
+  "SERVER_TROUBLE",
+  "TRANSACTION_REFUSED",
 ]);
 
 /** This node may not coordinate now; nothing was done. `text`: with its code word. */

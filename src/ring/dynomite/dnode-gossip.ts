@@ -43,7 +43,11 @@ export function gossipOf(
   }
   let sender: GossipSender | undefined;
   const gossip = new Gossip({
-    ...{ topology, peers, runtime, log, intervalMs },
+    topology,
+    peers,
+    runtime,
+    log,
+    intervalMs,
     maxAheadMs: () => settings.get("maxStampAheadMs"),
     maxTextBytes: maxGossipBytes(dnode?.mbufBytes ?? DEFAULT_MBUF_BYTES),
     send(text, to) {
@@ -54,7 +58,8 @@ export function gossipOf(
       )
         return;
       sender ??= new GossipSender({
-        ...{ codec, transport },
+        codec,
+        transport,
         dialTimeoutMs: settings.get("dialTimeoutMs"),
         counters: hub().counters.dnode,
       });

@@ -43,7 +43,10 @@ const wordsOf = (command: string, expires: boolean): string[] =>
 
 /** What stands for something in them, in a script: ARGV has what is held as it was seen, what is to be held, the time to live, and `arg`. */
 const IN_SCRIPT: Readonly<Record<string, string>> = {
-  ...{ key: "KEYS[1]", value: "value", ttl: "ARGV[3]", arg: "ARGV[4]" },
+  key: "KEYS[1]",
+  value: "value",
+  ttl: "ARGV[3]",
+  arg: "ARGV[4]",
 };
 
 function call(words: readonly string[]): string {

@@ -8,7 +8,11 @@ const connections: MakeHubConnections = (options, hub) => new HubConnections(opt
 
 /** `codec`: whole, since such nodes have ciphers of their own. */
 export const dynomitePeers = (codec: Codec) => ({
-  ...{ codec, connections, gossipOf, dialledDnode, servedDnode },
+  codec,
+  connections,
+  gossipOf,
+  dialledDnode,
+  servedDnode,
 });
 
 export type DynomitePeers = ReturnType<typeof dynomitePeers>;

@@ -122,7 +122,11 @@ export class Heartbeats {
     let heard = this.#heard.get(member);
     if (heard === undefined) {
       heard = {
-        ...{ member, health: "dead", since: runtime.now(), reason: "", heardAt: now },
+        member,
+        health: "dead",
+        since: runtime.now(),
+        reason: "",
+        heardAt: now,
         phi: undefined,
       };
       this.#heard.set(member, heard);
@@ -142,7 +146,11 @@ export class Heartbeats {
   #goes(member: Member): void {
     const { runtime, rest } = this.#parts;
     const heard: Heard = this.#heard.get(member) ?? {
-      ...{ member, health: "alive", since: 0, reason: "", heardAt: runtime.monotonic() },
+      member,
+      health: "alive",
+      since: 0,
+      reason: "",
+      heardAt: runtime.monotonic(),
       phi: undefined,
     };
     this.#heard.set(member, heard);
@@ -155,7 +163,9 @@ export class Heartbeats {
     const { peers, runtime, log } = this.#parts;
     Object.assign(heard, { health, reason, since: runtime.now() });
     log.info("The state of a member is known from its heartbeats.", {
-      ...{ node: memberName(heard.member), health, reason },
+      node: memberName(heard.member),
+      health,
+      reason,
     });
     peers.tell(health, heard.member);
   }

@@ -31,5 +31,9 @@ export interface Owner {
 
 /** A member for which nothing is kept yet. */
 export const newOwner = (name: string): Owner => ({
-  ...{ name, ranges: new Map(), hints: 0, bytes: 0, isFull: false },
+  name,
+  ranges: new Map(),
+  hints: 0,
+  bytes: 0,
+  isFull: false,
 });

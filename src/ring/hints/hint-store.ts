@@ -121,8 +121,13 @@ export class HintStore {
         const { hints, writtenAt } = head;
         const oldestMs = Number(head.oldest >> 16n);
         range.pages.push({
-          ...{ number: name.page, writtenAt, hints, bytes, oldestMs },
-          ...{ open: undefined, isSaved: true },
+          number: name.page,
+          writtenAt,
+          hints,
+          bytes,
+          oldestMs,
+          open: undefined,
+          isSaved: true,
         });
         this.#count(owner, hints, bytes);
       }
@@ -234,7 +239,10 @@ export class HintStore {
     }
     const parts = pages.map(({ number }) => sound.get(number)!);
     return {
-      ...{ link, range, pages, parts },
+      link,
+      range,
+      pages,
+      parts,
       hints: pages.reduce((sum, page) => sum + page.hints, 0),
       bytes: parts.reduce((sum, part) => sum + part.length, 0),
     };
@@ -293,7 +301,9 @@ export class HintStore {
     const page: Page = {
       number: range.next++,
       writtenAt: this.#parts.now(),
-      ...{ hints: 0, bytes: HINT_HEAD_BYTES + PAGE_OVERHEAD_BYTES, oldestMs },
+      hints: 0,
+      bytes: HINT_HEAD_BYTES + PAGE_OVERHEAD_BYTES,
+      oldestMs,
       open: new Uint8Array(Math.max(FIRST_PAGE_BYTES, HINT_HEAD_BYTES + length)),
       isSaved: false,
     };

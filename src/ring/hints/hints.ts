@@ -68,7 +68,9 @@ export class Hints implements HintsView {
       lacks: (link, oldest) => parts.lacks(link, oldest),
     });
     this.#delivery = new HintDelivery({
-      ...{ runtime, log, hints: this.#hints },
+      runtime,
+      log,
+      hints: this.#hints,
       isFree: (link) => peers.of(link)?.session !== undefined && parts.takesAll(link),
       isBusy: () => store.kernel.ringCounter(RING_COUNTER.pendingSlots) > 0,
       bytesPerSecond: () => settings.get("hintBytesPerSecond"),

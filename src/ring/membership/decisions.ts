@@ -127,7 +127,8 @@ export class Decisions {
     // Who asks for a promise must hear what was accepted before; all others need no document.
     const isHeard = message.type === "promise" && given !== undefined;
     return {
-      ...{ isGiven: given !== undefined, run: ring.runId },
+      isGiven: given !== undefined,
+      run: ring.runId,
       // Of a thousand members each would tell 25 KB.
       ...(message.knows !== this.#digest && { runs: this.#runs }),
       votes: isHeard ? votes : { version: votes.version, promised: votes.promised },

@@ -27,14 +27,23 @@ export const refused = (message: string): RingletError => new RingletError("RING
 export function firstDocument(topology: Topology): TopologyDocument {
   const { cluster, hash, hashTag, digest, members } = topology;
   return {
-    ...{ version: 0, cluster, hash, hashTag: String.fromCharCode(...(hashTag ?? [])) },
+    version: 0,
+    cluster,
+    hash,
+    hashTag: String.fromCharCode(...(hashTag ?? [])),
     origin: digest,
     members: members.map((member) => ({
-      ...{ index: member.index, id: member.id, place: placeName(member), address: member.address },
-      ...{ datacenter: member.datacenter, rack: member.rack, tokens: member.tokenTexts },
+      index: member.index,
+      id: member.id,
+      place: placeName(member),
+      address: member.address,
+      datacenter: member.datacenter,
+      rack: member.rack,
+      tokens: member.tokenTexts,
     })),
     next: members.at(-1)!.index + 1,
-    ...{ began: 0, gone: [] },
+    began: 0,
+    gone: [],
   };
 }
 
@@ -63,7 +72,8 @@ export function withoutChange(document: TopologyDocument): TopologyDocument {
   }
   const isNew = ({ index }: DocumentMember) => change.comes.includes(index);
   return {
-    ...{ ...rest, version: document.version + 1 },
+    ...rest,
+    version: document.version + 1,
     members: members.filter((member) => !isNew(member)),
     gone: goneOf(document, members.filter(isNew)),
   };
@@ -78,7 +88,8 @@ export function nextStep(document: TopologyDocument): TopologyDocument {
   if (step === undefined) {
     const leaves = ({ index }: DocumentMember) => change.goes.includes(index);
     return {
-      ...{ ...rest, version },
+      ...rest,
+      version,
       members: members.filter((member) => !leaves(member)),
       gone: goneOf(document, members.filter(leaves)),
     };
@@ -91,7 +102,9 @@ export function nextStep(document: TopologyDocument): TopologyDocument {
     ),
   );
   return {
-    ...{ ...document, version, change: { ...change, step, beside } },
+    ...document,
+    version,
+    change: { ...change, step, beside },
     members: members.map((member) => ({
       ...member,
       tokens: change.beside[member.index] ?? member.tokens,
@@ -119,7 +132,9 @@ export function begun(
 ): TopologyDocument {
   const version = document.version + 1;
   const next = {
-    ...{ ...document, version, began: version },
+    ...document,
+    version,
+    began: version,
     change: { ...beginning, ...change, step: change.comes.length === 0 ? WRITING : STEPS[0] },
   };
   const most = Math.max(...Object.values(change.beside).map(({ length }) => length));

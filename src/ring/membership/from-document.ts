@@ -28,7 +28,10 @@ export function topologyFrom(
   );
   const { change, hashTag } = document;
   return {
-    ...{ cluster: document.cluster, hash, distribution: "vnode", slices: [] },
+    cluster: document.cluster,
+    hash,
+    distribution: "vnode",
+    slices: [],
     hashTag: hashTag === "" ? undefined : [hashTag.charCodeAt(0), hashTag.charCodeAt(1)],
     members,
     // Those that have left are still spoken of for a while.
@@ -54,7 +57,11 @@ export function haveSameOwners(one: TopologyDocument, other: TopologyDocument): 
 
 /** Steps with the same number have the same owners, and the same members beside them. */
 const SHARES: Readonly<Record<Step, number>> = {
-  ...{ waiting: 0, writing: 1, copying: 1, reading: 2, settling: 2 },
+  waiting: 0,
+  writing: 1,
+  copying: 1,
+  reading: 2,
+  settling: 2,
 };
 
 /** The ranges that members have beside what is read there, of the racks in which any are others than those. */
@@ -85,8 +92,15 @@ function memberOf(member: DocumentMember, hash: HashName, before: Member | undef
       ? before.tokens
       : member.tokens.map((token) => parseToken(token, wordsOf(hash)));
   return {
-    ...{ index, id, place, address, datacenter, rack, tokens },
-    ...{ tokenTexts: member.tokens, firstToken: undefined },
+    index,
+    id,
+    place,
+    address,
+    datacenter,
+    rack,
+    tokens,
+    tokenTexts: member.tokens,
+    firstToken: undefined,
   };
 }
 

@@ -104,14 +104,24 @@ function visit(
   let hub: LinkHub;
   const session = new Promise<LinkSession>((resolve, reject) => {
     hub = new LinkHub({
-      ...{ runtime, transport, codec, crypto, self: 1, peers: [{ link: 0, address: member }] },
+      runtime,
+      transport,
+      codec,
+      crypto,
+      self: 1,
+      peers: [{ link: 0, address: member }],
       ...(parts.secret === undefined ? {} : { secret: parts.secret }),
       requireEncryption: parts.requireEncryption === true,
       log: { ...log, info() {}, warn() {} },
       limits: { dialTimeoutMs: DIAL_MS },
       events: {
         facts: () => ({
-          ...{ cluster, datacenter: "", rack: "", tokens: [], epoch: visitor, now: runtime.now() },
+          cluster,
+          datacenter: "",
+          rack: "",
+          tokens: [],
+          epoch: visitor,
+          now: runtime.now(),
           state: { visitor },
         }),
         admit: (facts) =>

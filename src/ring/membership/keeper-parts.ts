@@ -81,7 +81,11 @@ export function underWay(
   if (change === undefined) return undefined;
   const { what, since, step } = change;
   return {
-    ...{ what, since, step, version, copiedRecords },
+    what,
+    since,
+    step,
+    version,
+    copiedRecords,
     ...(leftMs !== undefined && { leftMs }),
     ...(waitsFor !== undefined && { waitsFor }),
   };

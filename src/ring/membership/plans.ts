@@ -60,7 +60,9 @@ export function planned(
   requireCopies(document, after, goes, copies);
   const racks = new Map([...come, ...going].map((member) => [rackOf(member), member]));
   return begun(after, beginning, {
-    ...{ what: textOf(come, going, heirs), comes: come.map(({ index }) => index), goes },
+    what: textOf(come, going, heirs),
+    comes: come.map(({ index }) => index),
+    goes,
     ...(lost.length > 0 && { lost }),
     ...(givenUp.length > 0 && { givenUp }),
     ...(patienceMs !== undefined && { patienceMs }),
@@ -106,7 +108,11 @@ function memberOf(
   }
   const { datacenter, rack } = placeFor(document, comer, goes);
   return {
-    ...{ index, datacenter, rack, address: comer.address, tokens: [] },
+    index,
+    datacenter,
+    rack,
+    address: comer.address,
+    tokens: [],
     id: digestOf([["ringlet member 2", cluster, String(index), beginning.id]]),
     place: `${datacenter}/${rack}/member${index}`,
   };

@@ -63,11 +63,16 @@ export class MemcachedRing implements KeyServer {
   join(port: RingPort): void {
     const { runtime } = this.#parts;
     const requests = new ItemRequests({
-      ...{ port, runtime, items: this.#items },
+      port,
+      runtime,
+      items: this.#items,
       settle: (key) => replicas.settle(key),
     });
     const replicas = new ComparedReplicas({
-      ...{ port, runtime, requests, items: this.#items },
+      port,
+      runtime,
+      requests,
+      items: this.#items,
       deadline: () => this.#deadline(),
     });
     this.#port = port;

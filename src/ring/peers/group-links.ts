@@ -185,8 +185,11 @@ export function groupPlaces({ keeper, topology }: ChangingMembers): () => GroupP
     const namesOf = (indexes: readonly number[] = []) =>
       topology.members.filter(({ index }) => indexes.includes(index)).map(placeName);
     return {
-      ...{ self: placeName(topology.self), order: votingOrder(topology), haveChanged: version > 0 },
-      ...{ coming: namesOf(change?.comes), going: namesOf(change?.goes) },
+      self: placeName(topology.self),
+      order: votingOrder(topology),
+      haveChanged: version > 0,
+      coming: namesOf(change?.comes),
+      going: namesOf(change?.goes),
       isWaiting: change?.step === "waiting",
     };
   }

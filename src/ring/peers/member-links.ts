@@ -79,8 +79,12 @@ export class MemberLinks {
   /** Those with a session that carries messages about members, by id. */
   readonly #linked = new Map<string, Linked>();
   readonly #counts = {
-    ...{ messagesOut: 0, bytesOut: 0, messagesIn: 0, bytesIn: 0 },
-    ...{ foundSuspect: 0, foundDead: 0 },
+    messagesOut: 0,
+    bytesOut: 0,
+    messagesIn: 0,
+    bytesIn: 0,
+    foundSuspect: 0,
+    foundDead: 0,
   };
   #savedAt = 0;
 
@@ -90,10 +94,16 @@ export class MemberLinks {
     this.#parts = parts;
     const table = new MemberTable({
       self: {
-        ...{ cluster, id: self.id, name: formatHostPort(self.address), state: "joining" },
-        ...{ datacenter: self.datacenter, rack: self.rack, tokens: self.tokenTexts },
+        cluster,
+        id: self.id,
+        name: formatHostPort(self.address),
+        state: "joining",
+        datacenter: self.datacenter,
+        rack: self.rack,
+        tokens: self.tokenTexts,
         addresses: isAnywhere(self.address.host) || self.address.port === 0 ? [] : [self.address],
-        ...{ capabilities: parts.capabilities, epoch: ring.epoch },
+        capabilities: parts.capabilities,
+        epoch: ring.epoch,
       },
       incarnation: 1,
       now: this.#moment().wallMs,
@@ -114,7 +124,9 @@ export class MemberLinks {
       this.#moment(),
     );
     this.#addresses = new MemberAddresses({
-      ...{ peers, log, moved },
+      peers,
+      log,
+      moved,
       now: () => runtime.monotonic(),
       recordOf: ({ id }) => table.get(id),
     });
@@ -140,7 +152,8 @@ export class MemberLinks {
     const record = this.#table.get(id);
     const finding = this.membership.find(id, moment);
     return {
-      ...{ life: record?.state, clients: record?.clients },
+      life: record?.state,
+      clients: record?.clients,
       finding: finding && {
         ...finding,
         since: moment.wallMs - (moment.monotonicMs - finding.since),

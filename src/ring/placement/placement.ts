@@ -95,7 +95,10 @@ export function buildPlacement(topology: Topology, hashKey: HashKey): Placement 
   const rangeOf = (key: Uint8Array): Interval =>
     rangeOfToken(intervals, hashKey(topology.hash, hashedPart(key, topology.hashTag)));
   return {
-    ...{ topology, intervals, sets, rangeOf },
+    topology,
+    intervals,
+    sets,
+    rangeOf,
     replicasOf: (key) => sets[rangeOf(key).set]!,
   };
 }

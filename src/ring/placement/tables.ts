@@ -54,8 +54,13 @@ export function writeRingTables(
   const view = new DataView(bytes.buffer);
   const [open, close] = topology.hashTag ?? [0, 0];
   const header = [
-    ...[hashKind(topology), open, close],
-    ...[intervals.length, sets.length, HEADER_BYTES, setsAt],
+    hashKind(topology),
+    open,
+    close,
+    intervals.length,
+    sets.length,
+    HEADER_BYTES,
+    setsAt,
   ];
   for (const [i, word] of header.entries()) view.setUint32(4 * i, word, true);
   let at = HEADER_BYTES;

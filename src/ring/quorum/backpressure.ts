@@ -57,7 +57,10 @@ export class HeldBack {
   opened(link: number): void {
     const openedAt = this.#parts.runtime.monotonic();
     Object.assign(this.#loadOf(link), {
-      ...{ openedAt, isBehind: false, takesAll: true, emptyAt: openedAt },
+      openedAt,
+      isBehind: false,
+      takesAll: true,
+      emptyAt: openedAt,
     });
   }
 
@@ -185,8 +188,13 @@ export class HeldBack {
     let load = this.#loads.get(link);
     if (load === undefined) {
       load = {
-        ...{ openedAt: 0, isBehind: false, takesAll: true, emptyAt: 0 },
-        ...{ missed: undefined, ripening: undefined, telling: undefined },
+        openedAt: 0,
+        isBehind: false,
+        takesAll: true,
+        emptyAt: 0,
+        missed: undefined,
+        ripening: undefined,
+        telling: undefined,
       };
       this.#loads.set(link, load);
     }

@@ -32,7 +32,9 @@ export class DataRequests {
 
   constructor(ring: DataRing, runtime: Runtime) {
     this.#batches = new RequestBatches({
-      ...{ ring, runtime, kind: REQUEST_KIND.data },
+      ring,
+      runtime,
+      kind: REQUEST_KIND.data,
       failed({ index }, frame, { code }) {
         if (code === "LINK_BUSY" && frameHead(frame).type === FRAME.write) {
           ring.noteMissed(index, frame);

@@ -206,7 +206,10 @@ export class DnodeComparison {
     const [state, kind, value, left] = await this.#ask(from, ["EVAL", TAKE, "1", key]);
     if (textOf(state!) !== theirs || value?.type !== "bulk") return false;
     const taken: TakenValue = {
-      ...{ state: theirs, kind: textOf(kind!), value: value.bytes, left: textOf(left!) },
+      state: theirs,
+      kind: textOf(kind!),
+      value: value.bytes,
+      left: textOf(left!),
     };
     return this.#parts.store.adopt(key, own, taken, this.#parts.writesAtQuorum());
   }

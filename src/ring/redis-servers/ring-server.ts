@@ -85,7 +85,9 @@ export class RingServer {
     this.#parts = parts;
     this.#scripts = new ServerScripts(backend.codec);
     this.#health = new ServerHealth({
-      ...{ backend, runtime, log },
+      backend,
+      runtime,
+      log,
       meanwhile: "commands use the other replicas of its keys, and it catches up afterwards",
       changed: () => {
         this.#considerMaster();
@@ -94,7 +96,10 @@ export class RingServer {
       },
     });
     this.store = new StampedStore({
-      ...{ backend, node, scripts: this.#scripts, health: this.#health },
+      backend,
+      node,
+      scripts: this.#scripts,
+      health: this.#health,
       mint: () => {
         clock.setNow(runtime.now());
         return clock.kernel.hostMint();
@@ -138,7 +143,8 @@ export class RingServer {
   pages(port: RingPort): RecordPages {
     const { settings } = this.#parts;
     return new ServerPages({
-      ...{ port, store: this.store },
+      port,
+      store: this.store,
       pageBytes: () => settings.get("copyPageBytes"),
     });
   }
@@ -159,7 +165,9 @@ export class RingServer {
     new DataServer({ ring, store, requests });
     this.#ring = ring;
     this.#copy = new ServerCopy({
-      ...{ port: ring, store, requests },
+      port: ring,
+      store,
+      requests,
       walker: () => this.#walkerIn(ring),
       deadline: () => runtime.monotonic() + settings.get("requestTimeoutMs"),
     });
@@ -172,7 +180,11 @@ export class RingServer {
     const { commands } = this;
     this.#wide = new ServerWide({ ring, store, runtime, functions, holders, commands });
     const comparison = new DnodeComparison({
-      ...{ ring, store, runtime, log, codec: backend.codec },
+      ring,
+      store,
+      runtime,
+      log,
+      codec: backend.codec,
       writesAtQuorum: () => parseLevel(settings.get("writeConsistency")) !== "DC_ONE",
     });
     this.#comparison = comparison;

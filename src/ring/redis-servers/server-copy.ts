@@ -80,7 +80,8 @@ export class ServerCopy implements OwnCopy {
   }: ReplicaTransaction): Promise<Run<TransactionReplies>> {
     this.#requireReadable();
     const stamped = commands.map(({ found, args, keys }) => ({
-      ...{ args, keys },
+      args,
+      keys,
       leaves: whatItLeaves(found, args),
     }));
     const { store } = this.#parts;
@@ -100,8 +101,11 @@ export class ServerCopy implements OwnCopy {
     const { port, store, requests } = this.#parts;
     const { stamp } = await this.#orElsewhere(store.read(key, NEWEST));
     const frame = encodeRead({
-      ...{ database: 0, flags: 0, key },
-      ...{ stamp: timeOf(stamp), node: nodeOf(stamp) },
+      database: 0,
+      flags: 0,
+      key,
+      stamp: timeOf(stamp),
+      node: nodeOf(stamp),
     });
     const known = new Map<Member, Stamp>();
     let newest = stamp;

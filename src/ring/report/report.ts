@@ -193,9 +193,11 @@ export class RingReport implements RingView {
     const shares = this.#shares.all;
     return {
       ...counters,
-      ...{ visitedEntries, collectedTombstones },
+      visitedEntries,
+      collectedTombstones,
       ranges: report.map(({ range: { members, number }, equalAt }) => ({
-        ...{ members, equalAt },
+        members,
+        equalAt,
         share: shares[number]!,
       })),
     };
@@ -213,7 +215,8 @@ export class RingReport implements RingView {
       since: startedAt,
       ...this.#refusalOf(self, catchUpOff),
       epoch,
-      ...{ hints: undefined, link: undefined },
+      hints: undefined,
+      link: undefined,
     };
   }
 

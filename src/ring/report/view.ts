@@ -229,7 +229,8 @@ export function describeRing(view: RingView): RingDescription {
         share: shares.get(member)!,
         state,
         since,
-        ...{ reason: reason ?? null, refuses },
+        reason: reason ?? null,
+        refuses,
         epoch: epoch ?? null,
         life: life ?? null,
         health: finding?.health ?? null,
@@ -251,7 +252,8 @@ export function describeRing(view: RingView): RingDescription {
     ...(view.change && { change: view.change }),
     repairOff: isOff ? repairs : "",
     ranges: (isOff ? [] : repairs.ranges).map(({ members, share, equalAt }) => ({
-      ...{ members: members.map(({ index }) => index), share },
+      members: members.map(({ index }) => index),
+      share,
       equalAt: equalAt ?? null,
     })),
   };

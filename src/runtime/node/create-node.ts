@@ -149,7 +149,9 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     given.cluster &&
     (await import("./member.ts").then(async ({ memberOf }) =>
       memberOf(given.cluster!, wanted, {
-        ...{ codec: await loadCodec(), log, capabilities: given.capabilities },
+        codec: await loadCodec(),
+        log,
+        capabilities: given.capabilities,
       }),
     ));
   const clientTls = await tlsOf(wanted, log);
@@ -201,11 +203,13 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
       entropyListen === undefined && wanted.get("entropyPeers") === ""
         ? undefined
         : (await import("./entropy.ts")).entropyOf(wanted, {
-            ...{ codec: await loadCodec(), listen: entropyListen },
+            codec: await loadCodec(),
+            listen: entropyListen,
             // Snapshots come when the node is served.
             connect: () =>
               new ClientConnections({ ...served.clientParts(codec), name: "snapshot" }).open({}),
-            ...{ source: given.snapshotSource, sink: given.snapshotSink },
+            source: given.snapshotSource,
+            sink: given.snapshotSink,
             strict: () => strict,
           }),
   };
@@ -242,8 +246,15 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     return move({ runtime: nodeRuntime, codec, dial: dialPrograms(), connect }, migration);
   };
   const served = new ServedNode({
-    ...{ node, facts: PROCESS_FACTS, commands, shutdown, strict, migrate },
-    ...{ tickets: ticketKeys?.tickets, member: member?.doors, behind: behind?.serve },
+    node,
+    facts: PROCESS_FACTS,
+    commands,
+    shutdown,
+    strict,
+    migrate,
+    tickets: ticketKeys?.tickets,
+    member: member?.doors,
+    behind: behind?.serve,
   });
   const keepAlive = () => node.settings.get("tcpKeepalive");
   const listenFor = ({ host, port }: ListenAddress): Listen =>
@@ -296,7 +307,9 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     const web =
       webListen &&
       (await http!.listenForWeb(served, webListen, {
-        ...{ codec: await loadCodec(), keepAlive, tls: clientTls },
+        codec: await loadCodec(),
+        keepAlive,
+        tls: clientTls,
       }));
     const stats = statsListen && (await http!.listenForOperators(served, statsListen, clientTls));
     if (traps.failure !== undefined) throw traps.failure;

@@ -127,7 +127,11 @@ async function openLocked(
   const known = found.state === "whole" ? found.contents.records?.transaction : undefined;
   let hasBegun = false;
   const persistence = await openRecords({
-    ...{ folder, log, acceptsLoss, transaction: known, isBackedUp: hasOthers },
+    folder,
+    log,
+    acceptsLoss,
+    transaction: known,
+    isBackedUp: hasOthers,
     closed: async () => {
       // The manifest says less where the disk does not take that.
       if (hasBegun) await noteTransaction(folder).catch(() => {});
@@ -144,7 +148,9 @@ async function openLocked(
     tellOfMissingTable(folder, log, mayGoOn);
   }
   return {
-    ...{ disk, persistence, table: keptOn(disk) },
+    disk,
+    persistence,
+    table: keptOn(disk),
     refuseStrict: () => refuseLeftOut(persistence),
     keepFunctions: (libraries) => keepFunctions(libraries, persistence),
     begun: async () => {

@@ -39,7 +39,8 @@ export function listenForOperators(
   const { settings } = served.node;
   return listenStats(served, (handler) =>
     listenHttp(address, handler, {
-      ...{ tls: statsTls(settings, tls), nextRequestMs: nextRequestMs(settings) },
+      tls: statsTls(settings, tls),
+      nextRequestMs: nextRequestMs(settings),
     }),
   );
 }
@@ -49,8 +50,11 @@ const nextRequestMs = (settings: Settings) => settings.get("httpKeepAliveSeconds
 function webOptions(door: WebDoor, settings: Settings, tls: TlsOptions | undefined): HttpOptions {
   const maxBytes = settings.get("webMessageBytes");
   return {
-    ...{ tls, maxBodyBytes: maxBytes, maxConnections: settings.get("maxClients") },
-    ...{ nextRequestMs: nextRequestMs(settings), refuse: door.refuse.bind(door) },
+    tls,
+    maxBodyBytes: maxBytes,
+    maxConnections: settings.get("maxClients"),
+    nextRequestMs: nextRequestMs(settings),
+    refuse: door.refuse.bind(door),
     sockets: {
       maxMessageBytes: maxBytes,
       refuse: door.refuseSocket.bind(door),

@@ -105,9 +105,12 @@ function makeServer({ tls, maxBodyBytes = 0, nextRequestMs }: HttpOptions) {
   if (tls === undefined) return { server: createServer(limits), release: () => {} };
   const { identity, authentication, handshakeTimeoutMs } = tls;
   const options = {
-    ...{ ...limits, ...identity.options, handshakeTimeout: handshakeTimeoutMs },
+    ...limits,
+    ...identity.options,
+    handshakeTimeout: handshakeTimeoutMs,
     // Who is not trusted is refused by answer(), with the reason.
-    ...{ requestCert: authentication !== "no", rejectUnauthorized: false },
+    requestCert: authentication !== "no",
+    rejectUnauthorized: false,
   };
   const server = createSecureServer(options);
   return { server, release: identity.onReload((loaded) => server.setSecureContext(loaded)) };
@@ -156,7 +159,9 @@ async function answer(
   if (outgoing.socket === null) socket.setMaxListeners(0).once("close", abort);
   if (socket.destroyed) abort();
   const request = new Request(`${tls === undefined ? "http" : "https"}://localhost${target}`, {
-    ...{ method, headers, signal: gone.signal },
+    method,
+    headers,
+    signal: gone.signal,
     ...(body.length === 0 || method === "GET" || method === "HEAD" ? {} : { body }),
   });
   const response = await handler(request, {

@@ -56,7 +56,7 @@ export async function openLmdbFile(
     const database = lmdb.open({
       path,
       // The package's types leave this option out.
-      ...{ permissionsMode: 0o600 },
+      permissionsMode: 0o600,
       keyEncoding: "binary",
       encoding: "binary",
       // Its own batch of a turn makes a promise that nobody can catch when a transaction fails.

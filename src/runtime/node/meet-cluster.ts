@@ -55,12 +55,19 @@ function join(
   }
   const { security, secret = security?.key.secret } = options;
   return joinCluster({
-    ...{ transport, crypto, codec, log, cluster, runtime: nodeRuntime },
+    transport,
+    crypto,
+    codec,
+    log,
+    cluster,
+    runtime: nodeRuntime,
     ...(secret === undefined ? {} : { secret }),
     requireEncryption: settings.get("requireEncryption"),
     members: members.map(addressOf),
     joining: {
-      ...{ address, datacenter: options.datacenter, rack: options.rack },
+      address,
+      datacenter: options.datacenter,
+      rack: options.rack,
       strict: strictNameOf(settings.get("strictDatabases")),
       requiresAuth: requiresAuth(settings),
     },

@@ -108,8 +108,17 @@ export function readNodeOptions(given: unknown): NodeOptions {
   const { memcachedListen, gossipJsonListen, webListen, statsListen, entropyListen } = options;
   const { snapshotSource, snapshotSink } = options;
   return {
-    ...{ listen, memcachedListen, gossipJsonListen, webListen, statsListen, entropyListen },
-    ...{ backend, capabilities, shutdown, snapshotSource, snapshotSink },
+    listen,
+    memcachedListen,
+    gossipJsonListen,
+    webListen,
+    statsListen,
+    entropyListen,
+    backend,
+    capabilities,
+    shutdown,
+    snapshotSource,
+    snapshotSink,
     cluster: clusterAmong(options),
     log: logLevel === undefined ? (log ?? SILENT) : atLevel(log ?? console, logLevel),
     settings: settingsAmong(options),
@@ -158,7 +167,8 @@ const NAMING = {
   alsoCalled: {
     ...REDIS_NAMES,
     ...Object.fromEntries(LISTEN_FLAGS[0].alsoCalled.map((name) => [name, "listen"])),
-    ...{ connect: 'role: "edge", too', seeds: "dynSeeds" },
+    connect: 'role: "edge", too',
+    seeds: "dynSeeds",
   },
   hint: "options are named as the flags of `ringlet serve --help all`, in camel case",
 };

@@ -46,7 +46,9 @@ export async function openRecords(options: RecordsOptions): Promise<Persistence>
     const changes = entries.map((entry) => ({ kind: "put", ...entry }) as const);
     await persistence.write(changes, true);
     log.error("The collections are damaged. This node continues with the part that can be read.", {
-      ...{ reason, records: entries.length, givenUp: losses.join(", ") },
+      reason,
+      records: entries.length,
+      givenUp: losses.join(", "),
     });
     return persistence;
   }

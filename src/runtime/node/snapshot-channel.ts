@@ -119,7 +119,11 @@ function channelOf(options: Readonly<Record<string, unknown>>, ends: Ends): Entr
   const staging = new Staging({ limitBytes: () => Number.POSITIVE_INFINITY, openScratch });
   const { source = NOTHING, sink = NOTHING, listen, sendAddress = "" } = ends;
   return new EntropyChannel({
-    ...{ runtime: nodeRuntime, settings, codec: loadCodec(), openScratch, listen },
+    runtime: nodeRuntime,
+    settings,
+    codec: loadCodec(),
+    openScratch,
+    listen,
     log: (options.log as Logger | undefined) ?? SILENT,
     transport: tcpTransport(readSendAddress(sendAddress)),
     cipher: cipherOf(options, settings),
@@ -167,22 +171,28 @@ const SETTING_OF = {
 const setting = (option: keyof typeof SETTING_OF) => SETTING_READERS[SETTING_OF[option]]!;
 
 const COMMON_READERS = {
-  ...{ key: material, iv: material, keyFile: setting("keyFile"), ivFile: setting("ivFile") },
-  ...{ allowPlain: setting("allowPlain"), timeoutMs: setting("timeoutMs") },
+  key: material,
+  iv: material,
+  keyFile: setting("keyFile"),
+  ivFile: setting("ivFile"),
+  allowPlain: setting("allowPlain"),
+  timeoutMs: setting("timeoutMs"),
   folder: setting("folder"),
 };
 
 const SEND_READERS = {
-  ...{ to: address, sendAddress: text, ...COMMON_READERS },
-  ...{ bufferBytes: setting("bufferBytes"), headerBytes: setting("headerBytes") },
+  to: address,
+  sendAddress: text,
+  ...COMMON_READERS,
+  bufferBytes: setting("bufferBytes"),
+  headerBytes: setting("headerBytes"),
 };
 
 const RECEIVE_READERS = {
-  ...{
-    listen: address,
-    ...COMMON_READERS,
-    log: callable<Logger>("debug", "info", "warn", "error"),
-  },
-  ...{ maxStreamBytes: setting("maxStreamBytes"), maxStagedBytes: setting("maxStagedBytes") },
+  listen: address,
+  ...COMMON_READERS,
+  log: callable<Logger>("debug", "info", "warn", "error"),
+  maxStreamBytes: setting("maxStreamBytes"),
+  maxStagedBytes: setting("maxStagedBytes"),
   maxConnections: setting("maxConnections"),
 };

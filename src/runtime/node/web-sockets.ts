@@ -38,8 +38,11 @@ export function takeWebSockets(
 ): void {
   const { maxMessageBytes, refuse, accept, distrust, closed } = admission;
   const sockets = new WebSocketServer({
-    ...{ noServer: true, maxPayload: maxMessageBytes, perMessageDeflate: false },
-    ...{ maxFragments: MAX_FRAGMENTS, clientTracking: false },
+    noServer: true,
+    maxPayload: maxMessageBytes,
+    perMessageDeflate: false,
+    maxFragments: MAX_FRAGMENTS,
+    clientTracking: false,
   });
   server.on("upgrade", (incoming, socket, head) => {
     // Until the WebSocket is open, its errors have nobody else.
@@ -69,7 +72,9 @@ export function openWebSocket(
   timeoutMs: number,
 ): Promise<WebSocketStream> {
   const webSocket = new WebSocket(`ws://${hostPort(host, port)}/`, {
-    ...{ handshakeTimeout: timeoutMs, perMessageDeflate: false, maxPayload: MESSAGE_BYTES },
+    handshakeTimeout: timeoutMs,
+    perMessageDeflate: false,
+    maxPayload: MESSAGE_BYTES,
   });
   return new Promise((resolve, reject) => {
     let socket: SocketAddresses = { remoteAddress: host, remotePort: port };

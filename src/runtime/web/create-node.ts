@@ -30,7 +30,10 @@ export function edgeNodeMaker(loadCodec: () => ClientCodec): CreateEdgeNode {
     const { WebSocket = globalThis.WebSocket } = options;
     if (WebSocket === undefined) throw noWebSocket();
     return new EdgeNode({
-      ...{ runtime: webRuntime, codec: loadCodec(), addresses, onWake },
+      runtime: webRuntime,
+      codec: loadCodec(),
+      addresses,
+      onWake,
       dial: (address) => dialWebSocket(address, WebSocket),
       password,
     });

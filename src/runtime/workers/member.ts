@@ -72,7 +72,9 @@ function join(given: unknown, capabilities: unknown): MemberParts {
     name: cluster.name,
     cluster: membership({
       options: { ...cluster, tokens, listen: advertise },
-      ...{ transport, codec, crypto: nodeLinkCrypto },
+      transport,
+      codec,
+      crypto: nodeLinkCrypto,
       capabilities:
         capabilities === undefined ? undefined : capabilityList(capabilities, "capabilities"),
     }),

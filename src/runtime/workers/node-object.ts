@@ -138,7 +138,9 @@ async function start(
     new RingletNode({
       runtime: RUNTIME,
       kernel: instantiate<KernelExports>(kernel),
-      ...{ log, share, groups },
+      log,
+      share,
+      groups,
       settings: { ...DEFAULTS, ...settings },
       table: keptOn(new SqlDisk(storage)),
       persistence: new SqlPersistence(storage),
@@ -152,7 +154,11 @@ async function start(
     throw error;
   }
   const served = new ServedNode({
-    ...{ node, facts: FACTS, commands: allCommands, tickets, member: member?.doors },
+    node,
+    facts: FACTS,
+    commands: allCommands,
+    tickets,
+    member: member?.doors,
   });
   try {
     await node.start();
@@ -231,7 +237,9 @@ const RUNTIME: Runtime = {
 const NOWHERE = { host: "", port: 0, close: async () => {} };
 
 const FACTS = {
-  ...{ version: RINGLET_VERSION, platform: "Workers", processId: 0 },
+  version: RINGLET_VERSION,
+  platform: "Workers",
+  processId: 0,
   residentBytes: () => 0,
   cpuSeconds: () => ({ user: 0, system: 0 }),
 };

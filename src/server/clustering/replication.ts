@@ -73,7 +73,9 @@ export class Replication {
     const offset = status?.applied ?? 0;
     if (!group.leads) {
       return {
-        ...{ role: "slave", leader: serving.leaderAmong(all), offset },
+        role: "slave",
+        leader: serving.leaderAmong(all),
+        offset,
         isCopying: group.leader !== undefined && !group.isReady,
         leaderlessSeconds: secondsOf(runtime.monotonic() - this.#ledAt),
       };

@@ -102,15 +102,15 @@ export class ServingMembers {
     if (own === undefined) return [];
     return [
       {
-        ...{
-          id: runId,
-          address: placed(own, local),
-          peerPort: 0,
-          datacenter: "",
-          rack: "",
-          place: "",
-        },
-        ...{ isSelf: true, isUp: true, since: 0 },
+        id: runId,
+        address: placed(own, local),
+        peerPort: 0,
+        datacenter: "",
+        rack: "",
+        place: "",
+        isSelf: true,
+        isUp: true,
+        since: 0,
       },
     ];
   }
@@ -177,14 +177,13 @@ function memberOf(
     {
       id: member.id.repeat(Math.ceil(ID_DIGITS / member.id.length)).slice(0, ID_DIGITS),
       address: placed(told, isSelf && isAnywhere(host) ? local : host),
-      ...{
-        peerPort: port,
-        datacenter: member.datacenter,
-        rack: member.rack,
-        place: placeName(member),
-        isSelf,
-        since,
-      },
+
+      peerPort: port,
+      datacenter: member.datacenter,
+      rack: member.rack,
+      place: placeName(member),
+      isSelf,
+      since,
       isUp: (isSelf || state !== "down") && life !== "leaving" && life !== "left",
     },
   ];

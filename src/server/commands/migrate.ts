@@ -79,7 +79,13 @@ function readMigration(args: Arguments, database: number): Migration {
   const port = Number(readInteger(args, 2));
   if (port < 1 || port > 65_535) throw new CommandError("ERR Invalid TCP port specified");
   return {
-    ...{ to: { host: args.text(1), port }, toDatabase, database, keys, copies, replaces, password },
+    to: { host: args.text(1), port },
+    toDatabase,
+    database,
+    keys,
+    copies,
+    replaces,
+    password,
     timeoutMs: timeout <= 0 ? DEFAULT_TIMEOUT_MS : Math.min(timeout, LONGEST_MS),
   };
 }

@@ -34,7 +34,9 @@ export const wait: SessionCommand = {
     if (host.ring === undefined)
       return waitFor(call, Number(timeoutMs), (later) => later.integer(0));
     return untilHeld(call, {
-      ...{ onDisk: false, others: Math.max(0, Number(replicas)), timeoutMs: Number(timeoutMs) },
+      onDisk: false,
+      others: Math.max(0, Number(replicas)),
+      timeoutMs: Number(timeoutMs),
       write: (others) => (later) => later.integer(others),
     });
   },

@@ -62,7 +62,10 @@ export const waitaof: SessionCommand = {
     }
     const { clients, runtime } = host;
     const waiting = new WaitingClient({
-      ...{ clients, runtime, id: session.facts.id, timeoutMs: Number(timeoutMs) },
+      clients,
+      runtime,
+      id: session.facts.id,
+      timeoutMs: Number(timeoutMs),
       timedOut: write(0),
     });
     void here?.then(() => {

@@ -9,9 +9,23 @@ export type EventsOf = (
 
 /** Where nothing is left of a key, "del" tells of it; these commands say so themselves, or would not tell of what they have not made. */
 export const ONLY_GONE: ReadonlySet<string> = new Set([
-  ...["bitop", "expire", "expireat", "geosearchstore", "georadius", "georadiusbymember", "getex"],
-  ...["pexpire", "pexpireat", "sdiffstore", "sinterstore", "sort", "sunionstore", "zdiffstore"],
-  ...["zinterstore", "zrangestore", "zunionstore"],
+  "bitop",
+  "expire",
+  "expireat",
+  "geosearchstore",
+  "georadius",
+  "georadiusbymember",
+  "getex",
+  "pexpire",
+  "pexpireat",
+  "sdiffstore",
+  "sinterstore",
+  "sort",
+  "sunionstore",
+  "zdiffstore",
+  "zinterstore",
+  "zrangestore",
+  "zunionstore",
 ]);
 /** The events that say that a key is gone. */
 export const SAYS_GONE: ReadonlySet<string> = new Set(["gdel", "grename_from", "gmove_from"]);
@@ -179,5 +193,8 @@ export function eventsOf(name: string): EventsOf | undefined {
 export const NEW_FIRST: ReadonlySet<string> = new Set(["move", "rename", "renamenx"]);
 /** Commands that fill their second key before they take from the first one. */
 export const LAST_FIRST: ReadonlySet<string> = new Set([
-  ...["lmove", "blmove", "rpoplpush", "brpoplpush"],
+  "lmove",
+  "blmove",
+  "rpoplpush",
+  "brpoplpush",
 ]);

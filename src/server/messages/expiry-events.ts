@@ -23,7 +23,9 @@ export interface ExpiryEventsParts {
 }
 
 const ALL_KEYS = Array.from({ length: DATABASES }, (_, database) => ({
-  ...{ database, keys: [], prefixes: [new Uint8Array(0)] },
+  database,
+  keys: [],
+  prefixes: [new Uint8Array(0)],
 }));
 
 export class ExpiryEvents {

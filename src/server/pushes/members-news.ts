@@ -55,11 +55,17 @@ function writeNews(push: RespWriter, kind: MemberEvent["kind"], view: MemberView
 function writeMember(reply: RespWriter, view: MemberView): void {
   const { member, state, since, life, finding, link } = view;
   const facts = {
-    ...{ index: member.index, id: member.id, datacenter: member.datacenter, rack: member.rack },
-    ...{ address: formatHostPort(member.address), since },
+    index: member.index,
+    id: member.id,
+    datacenter: member.datacenter,
+    rack: member.rack,
+    address: formatHostPort(member.address),
+    since,
     // One that copies what it may have missed answers reads; only that member itself knows it, and it tells no end.
     state: state === "catching-up" ? "up" : state,
-    ...{ life, health: finding?.health, "health-since": finding?.since },
+    life,
+    health: finding?.health,
+    "health-since": finding?.since,
   };
   const known = Object.entries(facts).filter(([, value]) => value !== undefined);
   reply.map(known.length + (link === undefined ? 0 : 1));

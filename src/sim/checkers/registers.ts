@@ -92,7 +92,11 @@ class RegisterCheck {
     const end = Number.POSITIVE_INFINITY;
     const quorums = this.#facts.datacenters.map((_, at) => at);
     this.#reads.push({
-      ...{ operation: undefined, value, quorums, beginMs: end, endMs: end },
+      operation: undefined,
+      value,
+      quorums,
+      beginMs: end,
+      endMs: end,
       isSafe: false,
     });
   }
@@ -138,7 +142,9 @@ class RegisterCheck {
   #newWrite(value: string | null, operation: Operation | undefined, beginMs: number): Write {
     const all = <T>(each: T): T[] => this.#facts.datacenters.map(() => each);
     const write: Write = {
-      ...{ value, operation, beginMs },
+      value,
+      operation,
+      beginMs,
       settledMs: all(Number.POSITIVE_INFINITY),
       seenMs: all(Number.NEGATIVE_INFINITY),
       seenBy: all<Read | undefined>(undefined),

@@ -32,7 +32,8 @@ export const leavingIn = (changes: readonly MemberChange[]): readonly string[] =
 
 /** A member that comes into the rack of another one. */
 export const newMemberAt = (place: NodePlace, net: number): NodePlace => ({
-  ...{ ...place, tokens: "" },
+  ...place,
+  tokens: "",
   host: place.host.replace(/^10\.\d+/, `10.${net}`),
 });
 

@@ -208,8 +208,18 @@ export class FaultInjector {
 
 /** Names of commands that write. */
 const WRITES: ReadonlySet<string> = new Set([
-  ...["SET", "GETSET", "MSET", "DEL", "UNLINK", "HSET", "HDEL", "INCR", "INCRBY", "APPEND"],
-  ...["PEXPIRE", "PERSIST"],
+  "SET",
+  "GETSET",
+  "MSET",
+  "DEL",
+  "UNLINK",
+  "HSET",
+  "HDEL",
+  "INCR",
+  "INCRBY",
+  "APPEND",
+  "PEXPIRE",
+  "PERSIST",
 ]);
 
 /** The nodes that a fault happens to. */

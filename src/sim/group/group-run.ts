@@ -73,7 +73,9 @@ class GroupRun {
     this.#random = random;
     this.#spareVotes = voters - 3;
     this.#group = new GroupWorld({
-      ...{ seed, voters, nodes: voters + (random.chance(0.5) ? 1 : 0) },
+      seed,
+      voters,
+      nodes: voters + (random.chance(0.5) ? 1 : 0),
       ...(changes && { spares: SPARES }),
       kinds: collectionMachines(),
       loss: random.chance(0.5) ? 0.01 : 0,
@@ -81,7 +83,8 @@ class GroupRun {
     });
     if (changes) {
       this.#coming = new ComingAndGoing({
-        ...{ group: this.#group, random: random.fork("members") },
+        group: this.#group,
+        random: random.fork("members"),
         votingOn: ({ group }) => group?.own,
       });
     }
@@ -122,7 +125,9 @@ class GroupRun {
     for (const [change, times] of this.#coming?.counts ?? []) this.#faults.set(change, times);
     const operations = [...this.#operations.values()].reduce((sum, { length }) => sum + length, 0);
     return {
-      ...{ operations, problems: this.#problems, faults: this.#faults },
+      operations,
+      problems: this.#problems,
+      faults: this.#faults,
       unanswered: this.#unanswered,
     };
   }

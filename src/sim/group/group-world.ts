@@ -271,7 +271,10 @@ export class GroupNode implements GroupLinks {
     this.#listeners = new Map();
     this.#onLink = [];
     const parts: GroupParts = {
-      ...{ name: "default", links: this, runtime: process, kinds },
+      name: "default",
+      links: this,
+      runtime: process,
+      kinds,
       who: who === undefined ? whoNow(new GroupDefinition(), places, settings) : () => who,
       log: logOf?.(this.name) ?? SILENT,
       settings,

@@ -13,7 +13,9 @@ import { bytesOf, type Command, type Subject, textOf } from "./subject.ts";
 export function keySubject(name: string): Subject<KeyedMachine> {
   const key = bytesOf(name);
   return {
-    ...{ name: `key ${name}`, machine: "map", kind: keyedMachines() },
+    name: `key ${name}`,
+    machine: "map",
+    kind: keyedMachines(),
     stateIn: (machine) => textOf(machine.get(key)?.value),
     draw: (random, value, seen) => draw(key, random, value, seen),
   };
@@ -27,24 +29,30 @@ function draw(key: Uint8Array, random: Random, value: string, seen: string): Com
   switch (type) {
     case "set":
       return command(`set ${value}`, { type, entries: [entry] }, (state) => ({
-        ...{ state: value, answer: countOf(state === "") },
+        state: value,
+        answer: countOf(state === ""),
       }));
     case "add":
       return command(`add ${value}`, { type, entries: [entry] }, (state) => ({
-        ...{ state: state === "" ? value : state, answer: countOf(state === "") },
+        state: state === "" ? value : state,
+        answer: countOf(state === ""),
       }));
     case "replace":
       return command(`replace by ${value}`, { type, entry }, (state) => ({
-        ...{ state: value, answer: state },
+        state: value,
+        answer: state,
       }));
     case "delete":
       return command("delete", { type, keys: [key] }, (state) => ({
-        ...{ state: "", answer: countOf(state !== "") },
+        state: "",
+        answer: countOf(state !== ""),
       }));
     case "swap": {
       const next = random.chance(0.1) ? "" : value;
       const swap: KeyedCommand = {
-        ...{ type, key, next: next === "" ? undefined : bytesOf(next) },
+        type,
+        key,
+        next: next === "" ? undefined : bytesOf(next),
         expected: seen === "" ? { type: "nothing" } : { type: "value", value: bytesOf(seen) },
       };
       return command(`swap "${seen}" for "${next}"`, swap, (state) =>

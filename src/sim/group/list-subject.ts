@@ -12,7 +12,9 @@ import { bytesOf, type Command, type Subject, textOf } from "./subject.ts";
 
 export function listSubject(name: string): Subject<ListMachine> {
   return {
-    ...{ name: `list ${name}`, machine: name, kind: listMachines() },
+    name: `list ${name}`,
+    machine: name,
+    kind: listMachines(),
     stateIn: (machine) => Array.from(machine.values(), textOf).join(" "),
     draw,
   };

@@ -46,7 +46,10 @@ class MemoryRun {
     this.#random = random;
     this.#durationMs = durationMs;
     this.#group = new GroupWorld({
-      ...{ seed: `memory/${seed}`, voters: 3, nodes: 3 + random.below(3), durable: false },
+      seed: `memory/${seed}`,
+      voters: 3,
+      nodes: 3 + random.below(3),
+      durable: false,
       kinds: collectionMachines(),
       settings: { groupSnapshotEntries: 100, groupTimeoutMs: 1500 },
       logOf: (node) => ({
@@ -90,8 +93,10 @@ class MemoryRun {
     }
     const { size } = this.#answered;
     return {
-      ...{ operations: this.#operations + size, unanswered: this.#unanswered },
-      ...{ problems: this.#problems, faults: this.#faults },
+      operations: this.#operations + size,
+      unanswered: this.#unanswered,
+      problems: this.#problems,
+      faults: this.#faults,
     };
   }
 

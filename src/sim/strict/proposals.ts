@@ -15,7 +15,10 @@ export function proposalOf({
   const request = encodeRequest(words.map((word) => ENCODER.encode(word)));
   const command = { database: 0, request };
   return {
-    ...{ database: 0, protocol: 2, noTouch: false, isTransaction: isTwice },
+    database: 0,
+    protocol: 2,
+    noTouch: false,
+    isTransaction: isTwice,
     isRead: words[0]!.endsWith("GET"),
     bytes: isTwice ? encodeTransaction({ commands: [command, command] }) : request,
   };

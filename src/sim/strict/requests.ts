@@ -10,7 +10,9 @@ export interface Request extends Call {
 export type Requests = Readonly<Record<string, (value: string) => readonly Request[]>>;
 
 const request = (words: readonly string[], run: Call["run"]): Request => ({
-  ...{ words, run, text: words.join(" ") },
+  words,
+  run,
+  text: words.join(" "),
 });
 const bulk = (value: string): string =>
   value === "" ? "$-1\r\n" : `$${value.length}\r\n${value}\r\n`;
@@ -37,7 +39,8 @@ export const REQUESTS: Requests = {
   lock: (value) => [
     get("lock"),
     request(["DEL", "lock"], (state) => ({
-      ...{ state: "", answer: state === "" ? ":0\r\n" : ":1\r\n" },
+      state: "",
+      answer: state === "" ? ":0\r\n" : ":1\r\n",
     })),
     request(["SET", "lock", value, "NX"], (state) =>
       state === "" ? { state: value, answer: "+OK\r\n" } : { state, answer: "$-1\r\n" },
@@ -46,7 +49,8 @@ export const REQUESTS: Requests = {
   set: (value) => [
     // More comes than is taken out, so that it matters who is drawn.
     request(["SADD", "set", value, `${value}'`], (state) => ({
-      ...{ state: String(Number(state) + 2), answer: ":2\r\n" },
+      state: String(Number(state) + 2),
+      answer: ":2\r\n",
     })),
     request(["SPOP", "set"], (state) =>
       Number(state) === 0
@@ -97,10 +101,12 @@ export const WIDE: Requests = {
   hash: (value) => [
     request(["HGET", "hash", "field"], (state) => ({ state, answer: bulk(state) })),
     request(["HSET", "hash", "field", value], (state) => ({
-      ...{ state: value, answer: state === "" ? ":1\r\n" : ":0\r\n" },
+      state: value,
+      answer: state === "" ? ":1\r\n" : ":0\r\n",
     })),
     request(["HDEL", "hash", "field"], (state) => ({
-      ...{ state: "", answer: state === "" ? ":0\r\n" : ":1\r\n" },
+      state: "",
+      answer: state === "" ? ":0\r\n" : ":1\r\n",
     })),
   ],
   list: (value) => {

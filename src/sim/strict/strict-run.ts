@@ -115,7 +115,11 @@ class StrictRun {
     this.#requests = options.isWide === true ? { ...usual, ...WIDE } : usual;
     for (const key of Object.keys(this.#requests)) this.#operations.set(key, []);
     this.#group = new GroupWorld({
-      ...{ seed, nodes: 3, kinds: [], durable, ...(options.logOf && { logOf: options.logOf }) },
+      seed,
+      nodes: 3,
+      kinds: [],
+      durable,
+      ...(options.logOf && { logOf: options.logOf }),
       ...(changes && { spares: SPARES }),
       settings: { groupHeartbeatMs: 50, groupElectionMs: 300, requestTimeoutMs: 1500 },
       host: (parts) => {
@@ -123,18 +127,19 @@ class StrictRun {
         const settings = parts.settings as Settings;
         const limits = { ceilingBytes: 2 ** 28, maxBulkBytes: 2 ** 20 };
         const machine = new StrictMachine({
-          ...{ makeKernel, table: this.#table, log, ...limits },
+          makeKernel,
+          table: this.#table,
+          log,
+          ...limits,
           ...(addScripts && { addScripts: (table) => addScripts(table, log) }),
         });
         const store = durable ? this.#storeOf(parts) : undefined;
         const member = new StrictMember({
-          ...{
-            ...parts,
-            name: "strict databases",
-            fullName: "strict",
-            machine,
-            store,
-          },
+          ...parts,
+          name: "strict databases",
+          fullName: "strict",
+          machine,
+          store,
           maxLogBytes: LOG_BYTES,
           ...(options.maxLogVersion !== undefined && { maxLogVersion: options.maxLogVersion }),
         });
@@ -148,7 +153,8 @@ class StrictRun {
     this.#disksRandom = this.#group.world.random.fork("disks");
     if (!changes) return;
     this.#coming = new ComingAndGoing({
-      ...{ group: this.#group, random: this.#random.fork("members") },
+      group: this.#group,
+      random: this.#random.fork("members"),
       votingOn: ({ name, isUp }) => (isUp ? this.#running.get(name)?.member.own : undefined),
       mayLose: () => durable || (!this.#isLosing && this.#isWell),
     });
@@ -160,8 +166,14 @@ class StrictRun {
     const disk = this.#diskOf(links.self).lend(runtime, () => process.isAlive);
     const { fsync = "always" } = this.#options;
     return new StrictStore({
-      ...{ disk, persistence: persistence!, fullName: "strict", runtime, log },
-      ...{ fsync: () => fsync, isAlone: false, acceptsLoss: settings.get("acceptDataLoss") },
+      disk,
+      persistence: persistence!,
+      fullName: "strict",
+      runtime,
+      log,
+      fsync: () => fsync,
+      isAlone: false,
+      acceptsLoss: settings.get("acceptDataLoss"),
     });
   }
 

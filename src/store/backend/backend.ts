@@ -313,7 +313,10 @@ export class Backend {
       throw error;
     }
     const connection = new BackendConnection({
-      ...{ runtime, stream, limits, counters },
+      runtime,
+      stream,
+      limits,
+      counters,
       cutter: (isRedis ? codec.relay : codec.memcachedRelay).replyCutter(),
       timeoutMs: () => (isOpen ? timeoutMs() : limits.dialTimeoutMs),
       onClosed: (closed, error) => {

@@ -7,8 +7,16 @@ import { BackendError } from "./failure.ts";
 
 /** The first words of errors that tell of the server, whatever it was asked. Those like BUSYKEY and BUSYGROUP tell of the command. */
 export const TROUBLES: readonly string[] = [
-  ...["LOADING", "BUSY", "MASTERDOWN", "CLUSTERDOWN", "NOAUTH", "NOPERM"],
-  ...["MISCONF", "OOM", "READONLY", "NOREPLICAS"],
+  "LOADING",
+  "BUSY",
+  "MASTERDOWN",
+  "CLUSTERDOWN",
+  "NOAUTH",
+  "NOPERM",
+  "MISCONF",
+  "OOM",
+  "READONLY",
+  "NOREPLICAS",
 ];
 
 const MINUS = 0x2d;

@@ -27,15 +27,18 @@ export interface Popped {
 
 const TYPES = {
   [KIND.list]: {
-    ...{ types: "lists", what: TELL.names },
+    types: "lists",
+    what: TELL.names,
     head: (reply: LongReply, count: number) => reply.array(count),
   },
   [KIND.set]: {
-    ...{ types: "sets", what: TELL.names },
+    types: "sets",
+    what: TELL.names,
     head: (reply: LongReply, count: number) => reply.set(count),
   },
   [KIND.zset]: {
-    ...{ types: "sorted sets", what: TELL.names | TELL.scores | TELL.nested },
+    types: "sorted sets",
+    what: TELL.names | TELL.scores | TELL.nested,
     head: (reply: LongReply, count: number) =>
       reply.array(reply.protocol === 2 ? count * 2 : count),
   },

@@ -36,7 +36,9 @@ export function popSeveral(call: Call, popping: Popping): void {
     if (length > FEW_POPPED) {
       const name = args.bytes(index);
       popMany(call, index, {
-        ...{ count: length, isLast, what: popping.what },
+        count: length,
+        isLast,
+        what: popping.what,
         head: (long) => beginReply(long, name, length),
       });
       return;

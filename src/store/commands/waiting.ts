@@ -111,7 +111,10 @@ export function replyOf(
     const reply = new RespWriter();
     reply.protocol = call.reply.protocol;
     command.run({
-      ...{ store, database, args: own, reply },
+      store,
+      database,
+      args: own,
+      reply,
       key: (index) => ({ pointer: own.pointer(index), length: own.size(index) }),
       goOn: (work) => runNow(work.steps(reply)),
     });

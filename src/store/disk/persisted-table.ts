@@ -92,7 +92,10 @@ export class PersistedTable implements Settling {
     this.#changedBytes = restored.changedBytes;
     this.#tableBytes = restored.tableBytes;
     const own = {
-      ...{ store, disk, owner, isSafe: () => this.#isSafe },
+      store,
+      disk,
+      owner,
+      isSafe: () => this.#isSafe,
       releaseReserve: () => this.#reserve.release(),
     };
     store.kernel.reserveForDisk();

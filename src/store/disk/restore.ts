@@ -109,7 +109,10 @@ class Restoring {
       isWhole: (isEnded || isSafe || this.#hadPower) && !this.#lacksEarlier,
       number: last?.number ?? table?.number ?? 0,
       records: this.#store.kernel.restoredRecords(),
-      ...{ before, unused, tableBytes, changedBytes },
+      before,
+      unused,
+      tableBytes,
+      changedBytes,
     };
   }
 

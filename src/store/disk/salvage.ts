@@ -71,10 +71,15 @@ function loadReadable(
   store.releaseObjects();
   const last = files.at(-1);
   const restored: Restored = {
-    ...{ facts: undefined, isWhole: false, unused: [] },
+    facts: undefined,
+    isWhole: false,
+    unused: [],
     // As long as it is, so that the damage is found again by a start before the whole table has been written.
-    ...{ number: last?.number ?? 0, before: last === undefined ? 0 : disk.size(last.name) },
-    ...{ records: store.kernel.restoredRecords(), tableBytes: 0, changedBytes },
+    number: last?.number ?? 0,
+    before: last === undefined ? 0 : disk.size(last.name),
+    records: store.kernel.restoredRecords(),
+    tableBytes: 0,
+    changedBytes,
     isDamaged: true,
   };
   return { store, restored, losses };

@@ -61,7 +61,9 @@ export class TableFiles {
       before: restored.number === 0 ? undefined : restored.before,
       isBeforeSynced: false,
       isListed: false,
-      ...{ epoch, since, ranges },
+      epoch,
+      since,
+      ranges,
     };
     this.#listed = new ListedFiles(disk, store.types !== undefined);
     this.#changes = this.#beginFirst(restored.number + 1);

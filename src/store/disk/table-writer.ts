@@ -65,7 +65,10 @@ async function writePages(
     file.append(new TextEncoder().encode(HEAD));
     write([facts]);
     const pageOptions = {
-      ...{ since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: PAGE_BYTES },
+      since: 0n,
+      until: LATEST_STAMP,
+      link: ANY_LINK,
+      pageBytes: PAGE_BYTES,
       isForDisk: true,
     };
     for (let place = { database: 0, cursor: 0 }; place.database < DATABASES; ) {

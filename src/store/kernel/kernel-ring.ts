@@ -243,7 +243,11 @@ export const SELF_FLAG = {
  * may not answer, and is asked last where one is enough.
  */
 export const LINK_FLAG = {
-  ...{ up: 1, fenced: 2, overflow: 4, full: 8, behind: 16 },
+  up: 1,
+  fenced: 2,
+  overflow: 4,
+  full: 8,
+  behind: 16,
   doubted: 64,
 } as const;
 

@@ -28,7 +28,11 @@ export const TRAP_REPLY =
 const DIRECT: ReadonlySet<string> = new Set(["nestedPut", "nestedGet", "nestedRun", "ranLength"]);
 /** Exports that only release something. They do nothing after a trap, so that the node can close. */
 const RELEASING: ReadonlySet<string> = new Set([
-  ...["connectionClose", "contextClose", "freePages", "linkDown", "dnodeClose"],
+  "connectionClose",
+  "contextClose",
+  "freePages",
+  "linkDown",
+  "dnodeClose",
 ]);
 
 export class TrapGuard {

@@ -317,7 +317,11 @@ const NOTHING = new Uint8Array(0);
 const NO_ITEM: Item = { flags: 0, expiry: 0, value: NOTHING, idleSeconds: 0, cas: 0n };
 
 const STATUSES = {
-  ...{ HD: "done", EX: "exists", NF: "missing", EN: "missing", NS: "refused" },
+  HD: "done",
+  EX: "exists",
+  NF: "missing",
+  EN: "missing",
+  NS: "refused",
 } as const satisfies Record<string, ItemOutcome["status"]>;
 
 /** A key as meta commands take it: in base64 where its bytes cannot stand in a line. */

@@ -5,6 +5,8 @@ import { restoreValue } from "./restore-value.ts";
 import type { ValueFormat } from "./value-format.ts";
 
 export const redisValues: ValueFormat = {
-  ...{ dump: dumpValue, restore: restoreValue },
-  ...{ dumpFunctions, readFunctions },
+  dump: dumpValue,
+  restore: restoreValue,
+  dumpFunctions,
+  readFunctions,
 };

@@ -8,7 +8,10 @@ export function isServerFailure(error: unknown): error is RingletError {
 }
 
 const NOT_SENT: ReadonlySet<string> = new Set([
-  ...["BACKEND_UNREACHABLE", "BACKEND_REFUSED", "BACKEND_BUSY", "SERVER_TROUBLE"],
+  "BACKEND_UNREACHABLE",
+  "BACKEND_REFUSED",
+  "BACKEND_BUSY",
+  "SERVER_TROUBLE",
   "SERVER_TAKES_LESS",
 ]);
 

@@ -307,7 +307,7 @@ export class StampedStore {
       connection,
       "walk",
       [],
-      [...[number, cursor, count]],
+      [number, cursor, count],
     );
     return {
       next: Number(textOf(next!)),

@@ -36,7 +36,10 @@ export function factsOf(
   if (hash === undefined) return undefined;
   const isSeen = hash.size !== 0;
   return encodeWrite({
-    ...{ database, key, stamp: timeOf(hash.newest), node: nodeOf(hash.newest) },
+    database,
+    key,
+    stamp: timeOf(hash.newest),
+    node: nodeOf(hash.newest),
     flags: FRAME_FLAG.object | (isSeen ? 0 : FRAME_FLAG.tombstone),
     expiry: isSeen ? BigInt(hash.expiry) : 0n,
     value: NO_STATE,
@@ -62,8 +65,12 @@ export function hashFrames(database: number, key: Uint8Array, state: HashState):
 /** The WRITE frame of such a part. */
 export function partFrame(database: number, key: Uint8Array, state: HashState): Uint8Array {
   const effect: Effect = {
-    ...{ kind: "object", database, key, expiry: state.expiry },
-    ...{ stamp: timeOf(state.newest), node: nodeOf(state.newest) },
+    kind: "object",
+    database,
+    key,
+    expiry: state.expiry,
+    stamp: timeOf(state.newest),
+    node: nodeOf(state.newest),
     bytes: encodeHashState(state),
   };
   return effectFrame(effect);

@@ -143,8 +143,15 @@ class LogFiles {
     });
     const hadPower = this.#hadPower(logs.at(-1)!);
     return {
-      ...{ id, founders, base, state: this.#state, snapshot: this.#snapshot },
-      ...{ parts: state?.parts ?? [], entries: this.#entries, logs: ends, length },
+      id,
+      founders,
+      base,
+      state: this.#state,
+      snapshot: this.#snapshot,
+      parts: state?.parts ?? [],
+      entries: this.#entries,
+      logs: ends,
+      length,
       mayLack: !hadPower && !this.#isSafe && !this.#isEnded,
     };
   }

@@ -3,8 +3,11 @@ import { memberObject } from "ringlet/workers";
 
 export const Member = memberObject((env) => ({
   cluster: {
-    ...{ rack: "rack2", tokens: "0", advertise: `127.0.0.1:${env.PORT}` },
-    ...{ seeds: env.SEEDS, secret: env.CLUSTER_SECRET },
+    rack: "rack2",
+    tokens: "0",
+    advertise: `127.0.0.1:${env.PORT}`,
+    seeds: env.SEEDS,
+    secret: env.CLUSTER_SECRET,
   },
   password: "pass",
   capabilities: [{ name: "colour", supportedValues: ["red", "green", "blue"] }],

@@ -6,7 +6,8 @@ import { SqlPersistence } from "./sql-persistence.mjs";
 
 export const Alone = nodeObject(
   () => ({
-    ...{ password: "pass", rewriteMinBytes: 1024 },
+    password: "pass",
+    rewriteMinBytes: 1024,
     // SECRET of test/unit/doors/tickets/issuer.ts.
     ticketKeys: "a-secret-of-at-least-32-characters",
   }),

@@ -147,10 +147,17 @@ export class LinkPeer {
     const epoch = randomBytes(12).toString("hex");
     const hello = Buffer.from(
       JSON.stringify({
-        ...{ who: "dialler", nonce: nonce.toString("hex"), secured: false, attempt: 1 },
+        who: "dialler",
+        nonce: nonce.toString("hex"),
+        secured: false,
+        attempt: 1,
         boot: [Date.now(), randomBytes(8).toString("hex")],
         facts: {
-          ...{ ...node.facts, rack, tokens: ["0"], epoch, now: Date.now() },
+          ...node.facts,
+          rack,
+          tokens: ["0"],
+          epoch,
+          now: Date.now(),
           state: { ...node.facts.state, epoch, runId: epoch, fenced: false, known: {} },
         },
       }),

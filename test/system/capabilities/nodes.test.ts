@@ -29,7 +29,8 @@ async function nodesWith(
 const COLOURS = { name: "colour", supportedValues: ["red", "green", "blue"] };
 /** Too much for the first frame of a link. */
 const MANY = Array.from({ length: 200 }, (_, i) => ({
-  ...{ name: `feature ${i}`, supportedValues: [false, true] },
+  name: `feature ${i}`,
+  supportedValues: [false, true],
 }));
 
 it.for(["tcp", "websocket"] as const)(
@@ -120,7 +121,8 @@ it("a function of the program that fails harms no link: the lowest value holds, 
   const warn = (message: string) => void warnings.push(message);
   let fails = false;
   const broken = {
-    ...{ name: "broken", supportedValues: [1, 2] },
+    name: "broken",
+    supportedValues: [1, 2],
     merge(peer: readonly number[]) {
       if (fails) throw new Error("no idea");
       return Math.max(...peer);

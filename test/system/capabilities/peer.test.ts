@@ -14,7 +14,8 @@ import {
 } from "./link-peer.ts";
 
 const number = (name: string, ...supportedValues: number[]) => ({
-  ...{ name, supportedValues },
+  name,
+  supportedValues,
   merge: (peer: readonly number[]) => supportedValues.findLast((value) => peer.includes(value)),
   encode: (value: number) => u32(value),
   decode: (bytes: Uint8Array) =>
@@ -43,7 +44,9 @@ afterEach(() => node.close());
 
 async function link(offers: readonly Offer[], more?: readonly Offer[]): Promise<LinkPeer> {
   const peer = await LinkPeer.link({
-    ...{ port, rack: "r2", first: advertisement([...OF_NODES, ...offers]) },
+    port,
+    rack: "r2",
+    first: advertisement([...OF_NODES, ...offers]),
     ...(more === undefined ? {} : { more: advertisement(more) }),
   });
   onTestFinished(() => peer.close());

@@ -43,7 +43,10 @@ describe.runIf(process.platform === "linux")("clients that may be gone", () => {
     const authority = new Authority(testDirectory(), "ca");
     const { cert, key } = authority.issue("node");
     const node = await createNode({
-      ...{ listen: ANY, tlsCertFile: cert, tlsKeyFile: key, tlsAuthClients: "no" },
+      listen: ANY,
+      tlsCertFile: cert,
+      tlsKeyFile: key,
+      tlsAuthClients: "no",
     });
     onTestFinished(() => node.close());
     const client = connectTls({ ...node.address, rejectUnauthorized: false });

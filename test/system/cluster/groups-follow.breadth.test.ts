@@ -16,7 +16,10 @@ function cluster() {
     const node = await createNode({
       listen: { host, port: 0 },
       cluster: {
-        ...{ name: "follow", datacenter: "dc", rack, listen: { host, port } },
+        name: "follow",
+        datacenter: "dc",
+        rack,
+        listen: { host, port },
         ...("seeds" in others ? { tokens: "0" } : {}),
         ...others,
       },

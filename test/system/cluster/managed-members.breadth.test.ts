@@ -116,7 +116,8 @@ it("members with disks restart in the middle of changes, move, are replaced, and
   await Promise.all(all.map((member) => member.kill()));
   const [newPort] = (await freePorts(1)) as [number];
   const moved = memberOf({
-    ...{ ...fifth, peers: newPort },
+    ...fifth,
+    peers: newPort,
     flags: [...fifth.flags, "--dyn-listen", `${HOST}:${newPort}`],
   });
   const now = [first, second, third, slowOne, moved];

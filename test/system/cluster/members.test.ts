@@ -155,10 +155,16 @@ async function memberHere(
     settings: {},
     cluster: membership({
       options: {
-        ...{ name: "tested", datacenter: "dc1", rack: "r2", tokens: "0", seeds },
+        name: "tested",
+        datacenter: "dc1",
+        rack: "r2",
+        tokens: "0",
+        seeds,
         listen: { host: HOST, port },
       },
-      ...{ transport: tcpTransport(), crypto: nodeLinkCrypto, codec: loadCodec() },
+      transport: tcpTransport(),
+      crypto: nodeLinkCrypto,
+      codec: loadCodec(),
     }),
     persistence,
   });
@@ -197,7 +203,11 @@ it("a program hears of a member that stands still, and that it is back", async (
     listen: { host: HOST, port: 0 },
     linkTimeoutMs: 60_000,
     cluster: {
-      ...{ name: "tested", datacenter: "dc1", rack: "r2", tokens: "0", seeds },
+      name: "tested",
+      datacenter: "dc1",
+      rack: "r2",
+      tokens: "0",
+      seeds,
       listen: { host: HOST, port: foreign },
     },
   });
@@ -232,9 +242,20 @@ it("what a member says that cannot be is refused and counted, and its link stays
   const say = (...records: Uint8Array[]) =>
     session.send(encodeMembers(encodeMemberMessage({ kind: "records", records })));
   const record: MemberRecord = {
-    ...{ cluster: "tested", id: "stranger", name: "a stranger", datacenter: "dc1", rack: "r9" },
-    ...{ addresses: [], tokens: ["5"], capabilities: [], state: "active", epoch: "e" },
-    ...{ incarnation: 5, sequence: 5, since: Date.now(), writtenAt: Date.now() },
+    cluster: "tested",
+    id: "stranger",
+    name: "a stranger",
+    datacenter: "dc1",
+    rack: "r9",
+    addresses: [],
+    tokens: ["5"],
+    capabilities: [],
+    state: "active",
+    epoch: "e",
+    incarnation: 5,
+    sequence: 5,
+    since: Date.now(),
+    writtenAt: Date.now(),
   };
   const say1 = (changes: Partial<MemberRecord>) => say(encodeRecord({ ...record, ...changes }));
   say1({});
@@ -252,8 +273,14 @@ it("what a member says that cannot be is refused and counted, and its link stays
     () => `refused: ${JSON.stringify(refused)}`,
   );
   expect(refused).toEqual({
-    ...{ backwards: 1, cluster: 1, future: 1, oversized: 1, malformed: 1, unreadable: 1 },
-    ...{ full: 0, gone: 0 },
+    backwards: 1,
+    cluster: 1,
+    future: 1,
+    oversized: 1,
+    malformed: 1,
+    unreadable: 1,
+    full: 0,
+    gone: 0,
   });
   expect(session.isOpen).toBe(true);
   // Whoever is no member of the ring counts for none.

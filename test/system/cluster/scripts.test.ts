@@ -16,8 +16,14 @@ beforeAll(async () => {
   });
   const start = ({ rack, tokens, seed, port }: (typeof places)[number]) =>
     createNode({
-      ...{ listen: "127.0.0.1:0", clusterName: "scripts", datacenter: "dc1", rack, tokens },
-      ...{ dynListen: `127.0.0.1:${port}`, hashTag: "{}", busyReplyThreshold: 1 },
+      listen: "127.0.0.1:0",
+      clusterName: "scripts",
+      datacenter: "dc1",
+      rack,
+      tokens,
+      dynListen: `127.0.0.1:${port}`,
+      hashTag: "{}",
+      busyReplyThreshold: 1,
       dynSeeds: places.filter((other) => other.seed !== seed).map((other) => other.seed),
     });
   nodes = await Promise.all(places.map(start));

@@ -22,8 +22,13 @@ async function startNodes(racks: number, perRack: number, options: CreateNodeOpt
   const nodes = await Promise.all(
     places.map(({ rack, tokens, port, seed }) =>
       createNode({
-        ...{ listen: "127.0.0.1:0", clusterName: "wait", datacenter: "dc1", rack, tokens },
-        ...{ dynListen: `127.0.0.1:${port}`, data: join(folder, String(port)) },
+        listen: "127.0.0.1:0",
+        clusterName: "wait",
+        datacenter: "dc1",
+        rack,
+        tokens,
+        dynListen: `127.0.0.1:${port}`,
+        data: join(folder, String(port)),
         dynSeeds: places.filter((other) => other.seed !== seed).map((other) => other.seed),
         ...ELECTION,
         ...options,

@@ -20,7 +20,10 @@ import {
 async function startNode(): Promise<{ node: Node; own: number; other: number; heard: string[] }> {
   const [own, other] = (await freePorts(2)) as [number, number];
   const node = await createNode({
-    ...{ listen: "127.0.0.1:0", tokens: "0", rack: "r1", dynListen: { port: own } },
+    listen: "127.0.0.1:0",
+    tokens: "0",
+    rack: "r1",
+    dynListen: { port: own },
     dynSeeds: `127.0.0.1:${other}:r2:localdc:0`,
   });
   onTestFinished(() => node.close());
@@ -91,7 +94,10 @@ it("a member that sends heartbeats gets requests that it does not pass on to oth
 it("each rack of another datacenter gets a write, where a member there would keep it to itself", async () => {
   const [own, ...others] = (await freePorts(3)) as [number, number, number];
   const node = await createNode({
-    ...{ listen: "127.0.0.1:0", tokens: "0", rack: "r1", dynListen: { port: own } },
+    listen: "127.0.0.1:0",
+    tokens: "0",
+    rack: "r1",
+    dynListen: { port: own },
     dynSeeds: others.map((port, i) => `127.0.0.1:${port}:far${i}:elsewhere:0`).join(","),
   });
   onTestFinished(() => node.close());

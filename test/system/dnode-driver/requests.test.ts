@@ -17,8 +17,10 @@ describe("a node that keeps the data itself", () => {
   let port: number;
   beforeAll(async () => {
     node = await createNode({
-      ...{ listen: "127.0.0.1:0", memcachedListen: "127.0.0.1:0" },
-      ...{ tokens: "0", dynListen: "127.0.0.1:0" },
+      listen: "127.0.0.1:0",
+      memcachedListen: "127.0.0.1:0",
+      tokens: "0",
+      dynListen: "127.0.0.1:0",
     });
     await node.ready();
     port = node.peerAddress!.port;

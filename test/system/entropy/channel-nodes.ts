@@ -41,7 +41,10 @@ export interface ChannelNode extends Node {
 /** A node that takes snapshots, and ends with the test. */
 export async function channelNode(options: CreateNodeOptions = {}): Promise<ChannelNode> {
   const node = await createNode({
-    ...{ listen: `${HOST}:0`, entropyListen: `${HOST}:0`, ...keyFiles(), ...options },
+    listen: `${HOST}:0`,
+    entropyListen: `${HOST}:0`,
+    ...keyFiles(),
+    ...options,
   });
   onTestFinished(() => node.close());
   const ask = async (...command: (string | number)[]) => plain(await node.execute(command));

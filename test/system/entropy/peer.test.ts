@@ -202,9 +202,14 @@ describe("a receiver that others wrote", () => {
     const ring = await Promise.all(
       racks.map((rack, i) =>
         noting({
-          ...{ entropyFormat: "commands", writeConsistency: "dc_safe_quorum" },
-          ...{ readConsistency: "dc_quorum", tokens: "0", rack, datacenter: "dc" },
-          ...{ dynListen: `${HOST}:${ports[i]}`, dynSeeds: seeds },
+          entropyFormat: "commands",
+          writeConsistency: "dc_safe_quorum",
+          readConsistency: "dc_quorum",
+          tokens: "0",
+          rack,
+          datacenter: "dc",
+          dynListen: `${HOST}:${ports[i]}`,
+          dynSeeds: seeds,
         }),
       ),
     );
@@ -248,7 +253,8 @@ describe("a receiver that others wrote", () => {
     const free = await peerReceives();
     free.close();
     const node = await noting({
-      ...{ entropyFormat: "commands", entropyStream: 5000 },
+      entropyFormat: "commands",
+      entropyStream: 5000,
       entropySendAddress: `127.0.0.1:${free.port}`,
     });
     const value = "v".repeat(1000);

@@ -45,7 +45,8 @@ describe("a program without a node", () => {
     // The same bytes come back from a receiver that reads them by the format, and sends them on.
     const sent = await sendSnapshot("sixteen bytes....and the rest", { to, ...KEY, ...SMALL });
     expect(sent).toEqual({
-      ...{ streams: 1, bytes: 29 },
+      streams: 1,
+      bytes: 29,
       taken: { records: 1, applied: 1, refused: 0, elsewhere: 0 },
     });
     expect(texts[1]).toBe(texts[0]);
@@ -134,8 +135,10 @@ describe("a program without a node", () => {
   it("needs a key at both ends, or says that there is none", async () => {
     const files = keyFiles();
     const { texts, to } = await keeper({
-      ...{ key: undefined, iv: undefined },
-      ...{ keyFile: files.reconKeyFile, ivFile: files.reconIvFile },
+      key: undefined,
+      iv: undefined,
+      keyFile: files.reconKeyFile,
+      ivFile: files.reconIvFile,
     });
     await sendSnapshot("by files", { to, ...KEY });
     const code = (code: string) => expect.objectContaining({ code });
@@ -146,7 +149,7 @@ describe("a program without a node", () => {
     const wrong = { to, key: KEY.iv, iv: KEY.key };
     await expect(sendSnapshot("x", wrong)).rejects.toEqual(code("ENTROPY_REFUSED"));
     expect(texts).toEqual(["by files"]);
-    const open = await keeper({ ...{ key: undefined, iv: undefined }, allowPlain: true });
+    const open = await keeper({ key: undefined, iv: undefined, allowPlain: true });
     await sendSnapshot("plain", { ...plain, to: open.to });
     expect(open.texts).toEqual(["plain"]);
   });
@@ -228,7 +231,12 @@ describe("a program that embeds a node", () => {
     await peerSends(node.entropyPort, Buffer.from("any bytes"), { key: KEY });
     expect(taken).toEqual(["any bytes"]);
     expect(await node.send(node.entropyPort)).toEqual({
-      ...{ streams: 1, bytes: 13, records: 1, applied: 1, refused: 0, elsewhere: 0 },
+      streams: 1,
+      bytes: 13,
+      records: 1,
+      applied: 1,
+      refused: 0,
+      elsewhere: 0,
     });
     expect(taken[1]).toBe('{"mine":true}');
   });
@@ -242,7 +250,8 @@ it("a node before a memcached server has snapshots of its program alone", async 
   });
   const taken: string[] = [];
   const node = await channelNode({
-    ...{ backend, log: { debug() {}, info() {}, warn() {}, error() {} } },
+    backend,
+    log: { debug() {}, info() {}, warn() {}, error() {} },
     snapshotSink: { apply: async (snapshot) => void taken.push(await snapshot.text()) },
   });
   await peerSends(node.entropyPort, Buffer.from("items"), { key: KEY });

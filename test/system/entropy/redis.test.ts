@@ -57,8 +57,11 @@ async function contentsOf(client: Redis): Promise<Record<string, unknown>> {
   for (const key of (await client.keys("*")).sort()) {
     const type = await client.type(key);
     const asked = {
-      ...{ string: ["GET", key], list: ["LRANGE", key, 0, -1], set: ["SMEMBERS", key] },
-      ...{ zset: ["ZRANGE", key, 0, -1, "WITHSCORES"], hash: ["HGETALL", key] },
+      string: ["GET", key],
+      list: ["LRANGE", key, 0, -1],
+      set: ["SMEMBERS", key],
+      zset: ["ZRANGE", key, 0, -1, "WITHSCORES"],
+      hash: ["HGETALL", key],
       stream: ["XINFO", "STREAM", key, "FULL"],
     }[type]!;
     const value = JSON.stringify(await client.callBuffer(...(asked as [string])), (_, each) =>
@@ -212,7 +215,8 @@ it("a ring of servers takes a snapshot at one member, and each member gives what
           listen: { host: HOST, port: ports[i]! },
           seeds,
         },
-        ...{ readConsistency: "dc_quorum", writeConsistency: "dc_quorum" },
+        readConsistency: "dc_quorum",
+        writeConsistency: "dc_quorum",
       }),
     ),
   );

@@ -152,8 +152,13 @@ it("is what a program embeds, with memcached clients alone", async (context) => 
   const node = await createNode({
     listen: { host: "127.0.0.1", port: 0 },
     backend: {
-      ...{ kind: "memcached", address: { host: "127.0.0.1", port }, name: "behind" },
-      ...{ connections: 1, retryTimeoutMs: 1000, failureLimit: 3, requirepass: undefined },
+      kind: "memcached",
+      address: { host: "127.0.0.1", port },
+      name: "behind",
+      connections: 1,
+      retryTimeoutMs: 1000,
+      failureLimit: 3,
+      requirepass: undefined,
     },
   });
   onTestFinished(() => node.close());

@@ -11,7 +11,9 @@ interface Request extends Call {
 }
 
 const request = (words: readonly string[], run: Call["run"]): Request => ({
-  ...{ words, run, text: words.join(" ") },
+  words,
+  run,
+  text: words.join(" "),
 });
 
 const bulk = (value: string): string => (value === "" ? "$-1" : `$${value.length}\r\n${value}`);

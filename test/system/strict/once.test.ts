@@ -53,7 +53,8 @@ it("a write that is sent again to another member has the reply that it had", asy
 it("an edge node goes on at another member, and its writes are done once", async () => {
   const proxy = await CuttableProxy.start(nodes[0]!.webAddress!.port);
   const edge = await edgeNodeMaker(loadCodec)({
-    ...{ role: "edge", connect: [`ws://127.0.0.1:${proxy.port}`] },
+    role: "edge",
+    connect: [`ws://127.0.0.1:${proxy.port}`],
     WebSocket: WebSocket as unknown as typeof globalThis.WebSocket,
   });
   onTestFinished(() => edge.close());

@@ -12,7 +12,10 @@ import { startNodes } from "./targets.ts";
 
 const FREE = { host: "127.0.0.1", port: 0 };
 const DOORS = {
-  ...{ memcachedListen: FREE, webListen: FREE, entropyListen: FREE, statsListen: FREE },
+  memcachedListen: FREE,
+  webListen: FREE,
+  entropyListen: FREE,
+  statsListen: FREE,
   entropyAllowPlain: true,
   maxmemoryPolicy: "allkeys-lru",
 } as const;
@@ -81,7 +84,8 @@ describe.each([
 
   it("serves nodes at the edge, which follow keys", async () => {
     const edge = await edgeNodeMaker(loadCodec)({
-      ...{ role: "edge", connect: [`ws://127.0.0.1:${last.webAddress!.port}`] },
+      role: "edge",
+      connect: [`ws://127.0.0.1:${last.webAddress!.port}`],
       WebSocket: WebSocket as unknown as typeof globalThis.WebSocket,
     });
     onTestFinished(() => edge.close());

@@ -45,8 +45,13 @@ export async function startNodes(members: number, options: StrictOptions): Promi
   const start = (port: number, at: number) =>
     createNode({
       ...ELECTION,
-      ...{ ...options, listen: LISTEN, clusterName: "strict", datacenter: "dc1", rack: `r${at}` },
-      ...{ tokens: "0", dynListen: `127.0.0.1:${port}` },
+      ...options,
+      listen: LISTEN,
+      clusterName: "strict",
+      datacenter: "dc1",
+      rack: `r${at}`,
+      tokens: "0",
+      dynListen: `127.0.0.1:${port}`,
       dynSeeds: seeds.filter((_, other) => other !== at),
     });
   const nodes = await Promise.all(ports.map(start));

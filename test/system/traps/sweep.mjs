@@ -22,14 +22,24 @@ process.on("uncaughtException", (error) =>
 
 const start = (index) =>
   createNode({
-    ...{ listen: ANY, memcachedListen: ANY, webListen: ANY, statsListen: ANY, log },
-    ...{ data: join(folder, String(index)), fsync: "always", diskReserveBytes: 1024 },
-    ...{ requestTimeoutMs: 500, ...(mode === "strict" && { strictDatabases: "all" }) },
+    listen: ANY,
+    memcachedListen: ANY,
+    webListen: ANY,
+    statsListen: ANY,
+    log,
+    data: join(folder, String(index)),
+    fsync: "always",
+    diskReserveBytes: 1024,
+    requestTimeoutMs: 500,
+    ...(mode === "strict" && { strictDatabases: "all" }),
     cluster:
       mode !== "ring"
         ? undefined
         : {
-            ...{ name: "traps", datacenter: "dc", rack: `rack${index}`, tokens: "0" },
+            name: "traps",
+            datacenter: "dc",
+            rack: `rack${index}`,
+            tokens: "0",
             seeds: ports.map((port, rack) => `${HOST}:${port}:rack${rack}:dc:0`),
             listen: { host: HOST, port: Number(ports[index]) },
           },

@@ -191,8 +191,14 @@ it("takes flags whose hyphens have become a dash, or that have one only", () => 
 describe("the variables", () => {
   it("that have no effect are named, with the nearest that has", () => {
     const environment = {
-      ...{ RINGLET_MAXMEMRY: "1", RINGLET_BANANA: "1", RINGLET_PORT: "7000", RINGLET_DATADIR: "" },
-      ...{ RINGLET_MAXMEMORY: "1", RINGLET_CLUSTER_SECRET: "s", RINGLET_PASSWORD: "s", PATH: "/" },
+      RINGLET_MAXMEMRY: "1",
+      RINGLET_BANANA: "1",
+      RINGLET_PORT: "7000",
+      RINGLET_DATADIR: "",
+      RINGLET_MAXMEMORY: "1",
+      RINGLET_CLUSTER_SECRET: "s",
+      RINGLET_PASSWORD: "s",
+      PATH: "/",
     };
     expect(unknownVariables(environment, "serve")).toEqual([
       "The variable RINGLET_MAXMEMRY is unknown and has no effect. Did you mean RINGLET_MAXMEMORY?",
@@ -217,10 +223,14 @@ describe("the variables", () => {
 
   it("of a service that Kubernetes calls ringlet are none of a person", () => {
     const environment = {
-      ...{ RINGLET_PORT: "tcp://10.0.0.1:8102", RINGLET_SERVICE_HOST: "10.0.0.1" },
-      ...{ RINGLET_SERVICE_PORT: "8102", RINGLET_SERVICE_PORT_RESP: "8102" },
-      ...{ RINGLET_PORT_8102_TCP: "tcp://10.0.0.1:8102", RINGLET_PORT_8102_TCP_ADDR: "10.0.0.1" },
-      ...{ RINGLET_WEB_PORT_8104_TCP_PROTO: "tcp", RINGLET_WEB_SERVICE_HOST: "10.0.0.1" },
+      RINGLET_PORT: "tcp://10.0.0.1:8102",
+      RINGLET_SERVICE_HOST: "10.0.0.1",
+      RINGLET_SERVICE_PORT: "8102",
+      RINGLET_SERVICE_PORT_RESP: "8102",
+      RINGLET_PORT_8102_TCP: "tcp://10.0.0.1:8102",
+      RINGLET_PORT_8102_TCP_ADDR: "10.0.0.1",
+      RINGLET_WEB_PORT_8104_TCP_PROTO: "tcp",
+      RINGLET_WEB_SERVICE_HOST: "10.0.0.1",
     };
     expect(unknownVariables(environment, "serve")).toEqual([]);
   });

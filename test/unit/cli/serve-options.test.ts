@@ -223,10 +223,14 @@ it("secure_server_option says how a member encrypts, and which key it reads", ()
   expect(security()).toBe(undefined);
   expect(security("secure_server_option: none", "pem_key_file: k.pem")).toBe(undefined);
   expect(security("secure_server_option: rack")).toEqual({
-    ...{ option: "rack", keyFile: "conf/dynomite.pem", mbufBytes: 16_384 },
+    option: "rack",
+    keyFile: "conf/dynomite.pem",
+    mbufBytes: 16_384,
   });
   expect(security("secure_server_option: all", "pem_key_file: k", "mbuf_size: 512")).toEqual({
-    ...{ option: "all", keyFile: "k", mbufBytes: 512 },
+    option: "all",
+    keyFile: "k",
+    mbufBytes: 512,
   });
 });
 

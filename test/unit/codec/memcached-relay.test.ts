@@ -43,7 +43,9 @@ describe("a run of requests", () => {
     for (const [request, stop, behind = 0] of stops) {
       for (const run of ["", "get a\r\nset a 0 0 1\r\nx\r\n"]) {
         expect(find(run + request), request).toMatchObject({
-          ...{ status: "stop", end: run.length, stop },
+          status: "stop",
+          end: run.length,
+          stop,
           stopEnd: (run + request).length + behind,
         });
       }

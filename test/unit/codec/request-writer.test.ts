@@ -15,7 +15,10 @@ const read = (request: Uint8Array) => codec.parseRequests(request).commands[0]!.
 /** As programs without types call it. */
 const write = (args: unknown, limits = {}) =>
   writeRequest(args as RequestArgument[], {
-    ...{ maxArguments: 10, maxArgumentBytes: 100, maxRequestBytes: 1000, ...limits },
+    maxArguments: 10,
+    maxArgumentBytes: 100,
+    maxRequestBytes: 1000,
+    ...limits,
   });
 const messageOf = (task: () => unknown): string => {
   try {

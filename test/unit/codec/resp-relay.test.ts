@@ -30,7 +30,10 @@ describe("a run of commands", () => {
     for (const [i, name] of named.entries()) {
       const stop = request(name, "x");
       expect(find(run + stop + run)).toMatchObject({
-        ...{ status: "stop", end: run.length, commands: 3, name: numbers[i] },
+        status: "stop",
+        end: run.length,
+        commands: 3,
+        name: numbers[i],
         stopEnd: run.length + stop.length,
       });
     }
@@ -52,7 +55,10 @@ describe("a run of commands", () => {
     const run = `*0\r\n${request("GET", "a")}*-1\r\n`;
     expect(find(run)).toMatchObject({ status: "end", end: run.length, commands: 1 });
     expect(find(`${run}PING\r\n${run}`)).toMatchObject({
-      ...{ status: "stop", end: run.length, commands: 1, name: INLINE_COMMAND },
+      status: "stop",
+      end: run.length,
+      commands: 1,
+      name: INLINE_COMMAND,
       stopEnd: run.length + 6,
     });
     expect(find("\r\n")).toMatchObject({ status: "stop", stopEnd: 2 });

@@ -12,7 +12,8 @@ import { done, machinesOf } from "../group/counting-group.ts";
 
 const positive: StandardSchema<number, number> = {
   "~standard": {
-    ...{ version: 1, vendor: "test" },
+    version: 1,
+    vendor: "test",
     validate: (value) =>
       (value as number) > 0 ? { value: value as number } : { issues: [{ message: "too small" }] },
   },
@@ -80,12 +81,15 @@ it("more collections than a group may have", async () => {
 
 it("a value that the schema refuses, and one that has no bytes", async () => {
   expect(await refusalOf(map.set("apple", -1))).toMatchObject({
-    ...{ code: "COLLECTION_VALIDATION", value: ["apple", -1], issues: [{ message: "too small" }] },
+    code: "COLLECTION_VALIDATION",
+    value: ["apple", -1],
+    issues: [{ message: "too small" }],
   });
   const loose = await done(group, defineMap({ name: "stock2", type: "any@1" }).writer(host(0)));
   const value = () => 1;
   expect(await refusalOf(loose.set("k", value))).toMatchObject({
-    ...{ code: "COLLECTION_ENCODING", value: ["k", value] },
+    code: "COLLECTION_ENCODING",
+    value: ["k", value],
   });
 });
 

@@ -39,7 +39,8 @@ it.each<[string, (opened: Opened) => unknown, string]>([
 ])("%s that is misspelled is refused, and nothing is changed", async (_, call, message) => {
   const opened = await open();
   await expect(Promise.resolve().then(() => call(opened))).rejects.toMatchObject({
-    ...{ code: "COLLECTION_BAD_OPTION", outcome: "none" },
+    code: "COLLECTION_BAD_OPTION",
+    outcome: "none",
     message: expect.stringContaining(message),
   });
   expect([...opened.map, ...opened.list]).toEqual([["a", 1], "a"]);

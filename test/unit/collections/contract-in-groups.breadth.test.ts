@@ -12,7 +12,11 @@ const hostOf = (node: GroupNode): CollectionHost => ({ group: machinesOf(node) }
 
 async function begin(seed: string): Promise<GroupWorld> {
   const group = new GroupWorld({
-    ...{ seed, nodes: 4, voters: 3, loss: 0.01, kinds: collectionMachines() },
+    seed,
+    nodes: 4,
+    voters: 3,
+    loss: 0.01,
+    kinds: collectionMachines(),
     // States are taken over often, and nobody gives up before a leader is there again.
     settings: { groupSnapshotEntries: 100, groupTimeoutMs: 60_000 },
   });

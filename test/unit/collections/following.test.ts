@@ -35,7 +35,11 @@ interface Followable {
 
 async function begin(seed: string, nodes = 3): Promise<GroupWorld> {
   const group = new GroupWorld({
-    ...{ seed, nodes, voters: 3, kinds: collectionMachines(), settings: SETTINGS },
+    seed,
+    nodes,
+    voters: 3,
+    kinds: collectionMachines(),
+    settings: SETTINGS,
   });
   await group.start();
   return group;

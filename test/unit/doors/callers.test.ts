@@ -39,7 +39,9 @@ const CLIENTS: Readonly<Record<string, (world: World) => NodeClient>> = {
   "the program that embeds the node": ({ node }) => new NodeClient(node.served.clientParts(codec)),
   "ringlet/web": ({ node, dial }) =>
     new NodeClient({
-      ...{ runtime: node.runtime, name: "web", password: () => "secret" },
+      runtime: node.runtime,
+      name: "web",
+      password: () => "secret",
       connect: (introduce) => {
         const client = new StreamClient(codec, dial());
         introduce(client);
@@ -48,8 +50,12 @@ const CLIENTS: Readonly<Record<string, (world: World) => NodeClient>> = {
     }),
   "an edge node": ({ node, dial }) =>
     new EdgeNode({
-      ...{ runtime: node.runtime, codec, password: () => "secret", addresses: ["member"] },
-      ...{ dial, onWake: () => () => {} },
+      runtime: node.runtime,
+      codec,
+      password: () => "secret",
+      addresses: ["member"],
+      dial,
+      onWake: () => () => {},
     }),
 };
 

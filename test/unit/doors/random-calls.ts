@@ -8,8 +8,10 @@ import type {
 
 /** Of the node that they are sent to: some calls go beyond its limits, and none waits in vain for a connection. */
 export const SETTINGS = {
-  ...{ maxBulkBytes: 1024 * 1024, maxRequestBytes: 2 * 1024 * 1024 },
-  ...{ groupMaxCommandBytes: 64 * 1024, groupTimeoutMs: 60_000 },
+  maxBulkBytes: 1024 * 1024,
+  maxRequestBytes: 2 * 1024 * 1024,
+  groupMaxCommandBytes: 64 * 1024,
+  groupTimeoutMs: 60_000,
 } as const;
 
 interface Call {

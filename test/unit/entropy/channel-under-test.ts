@@ -42,7 +42,9 @@ export class Channels {
   async open(host: string, store: EmbeddedStore, options: ChannelOptions = {}) {
     const settings: Settings = new NodeSettings(options.settings ?? {});
     const snapshot = new TableSnapshot({
-      ...{ store, runtime: this.world, ring: options.ring },
+      store,
+      runtime: this.world,
+      ring: options.ring,
       staging: new Staging({ limitBytes: () => Number.POSITIVE_INFINITY }),
     });
     const nothing = () => {};

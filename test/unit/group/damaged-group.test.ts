@@ -9,7 +9,9 @@ import { RandomSource } from "../store/random-source.ts";
 
 const SELF = { voters: ["me"], outgoing: [], learners: [] };
 const entryAt = (index: number): Entry => ({
-  ...{ index, term: 2, kind: "command" },
+  index,
+  term: 2,
+  kind: "command",
   command: Uint8Array.from({ length: index * 3 }, (_, at) => at + index),
 });
 

@@ -120,7 +120,9 @@ describe("a node whose disk is damaged", () => {
 
 describe("a node that comes late", () => {
   const LATE: Partial<GroupWorldOptions> = {
-    ...{ nodes: 4, voters: 3, settings: { groupSnapshotEntries: 100 } },
+    nodes: 4,
+    voters: 3,
+    settings: { groupSnapshotEntries: 100 },
   };
 
   async function countTo(group: Awaited<ReturnType<typeof begin>>, count: number): Promise<void> {
@@ -276,7 +278,8 @@ describe("an operator", () => {
   it("is told when the group does not become so", async () => {
     const group = await begin();
     await expect(done(group, group.node(0).group!.manage("add", "nobody"))).rejects.toMatchObject({
-      ...{ code: "GROUP_OUTCOME_UNKNOWN", outcome: "unknown" },
+      code: "GROUP_OUTCOME_UNKNOWN",
+      outcome: "unknown",
     });
   });
 });

@@ -10,7 +10,10 @@ const AT = { index: 100, term: 2 };
 const PARTS = Array.from({ length: 40 }, (_, part) => Uint8Array.of(part, 7, part));
 
 const offerOf = (from: string, term = 2, at = AT): SnapshotMessage => ({
-  ...{ type: "snapshot", from, to: "late", term },
+  type: "snapshot",
+  from,
+  to: "late",
+  term,
   snapshot: { at, configuration: { voters: ["a", "b", "c"], outgoing: [], learners: [] } },
 });
 
@@ -34,7 +37,8 @@ class Nodes {
     for (const name of ["late", ...this.names]) {
       const transfer = new StateTransfer({
         settings: new Settings(),
-        ...{ now: () => this.now, peers: () => [...this.names] },
+        now: () => this.now,
+        peers: () => [...this.names],
         hash: (bytes) => Uint8Array.from(String(hashBytes(bytes, 0)), Number),
         send: (to, packet) => this.#waiting.push({ from: name, to, packet }),
         arrived: (message) => this.arrived.push(message),

@@ -91,7 +91,8 @@ describe("a group", () => {
       whoIsIn(new GroupDefinition(), { self: order[1]!, order, ...changes }, SETTINGS);
     expect(find({ coming: ["dc/a/1"] }).isChanging).toBe(false);
     expect(find({ going: ["dc/a/0"] })).toMatchObject({
-      ...{ isChanging: true, founders: ["dc/b/0", "dc/c/0", "dc/a/1"] },
+      isChanging: true,
+      founders: ["dc/b/0", "dc/c/0", "dc/a/1"],
     });
   });
 

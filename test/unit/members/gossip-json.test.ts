@@ -134,7 +134,9 @@ class Program {
   constructor({ maxEntries = 100, maxBodyBytes = 1024, maxVersionAhead = 1000 } = {}) {
     this.map = new ClusterMap({ self: "here", maxEntries: () => maxEntries });
     this.peer = new GossipJsonPeer({
-      ...{ map: this.map, codec, limits: { maxBodyBytes, maxVersionAhead } },
+      map: this.map,
+      codec,
+      limits: { maxBodyBytes, maxVersionAhead },
       now: () => 0,
       counted: () => {},
       refused: (why) => this.refused.push(why),

@@ -12,16 +12,27 @@ const NOW = 1_700_000_000_000;
 
 function factsOf(id: string): OwnFacts {
   return {
-    ...{ cluster: "c", id, name: id, datacenter: "dc1", rack: "r1", tokens: ["0"] },
-    ...{ addresses: [{ host: "127.0.0.1", port: 8101 }], capabilities: [] },
-    ...{ state: "active", epoch: "e1" },
+    cluster: "c",
+    id,
+    name: id,
+    datacenter: "dc1",
+    rack: "r1",
+    tokens: ["0"],
+    addresses: [{ host: "127.0.0.1", port: 8101 }],
+    capabilities: [],
+    state: "active",
+    epoch: "e1",
   };
 }
 
 function tableOf(id: string, options: { incarnation?: number; maxMembers?: number } = {}) {
   const self = factsOf(id);
   return new MemberTable({
-    ...{ self, incarnation: 1, now: NOW, maxAheadMs: 10_000, maxMembers: 100 },
+    self,
+    incarnation: 1,
+    now: NOW,
+    maxAheadMs: 10_000,
+    maxMembers: 100,
     ...options,
   });
 }

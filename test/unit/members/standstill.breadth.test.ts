@@ -5,7 +5,9 @@ import { type HealthChange, MemberWorld } from "../../../src/sim/member-world.ts
 it("a member is held for dead by nobody where a ping was lost just before it stands still", () => {
   const found: HealthChange[] = [];
   const world = new MemberWorld({
-    ...{ seed: "a", members: 8, loss: 0.01 },
+    seed: "a",
+    members: 8,
+    loss: 0.01,
     onHealth: (change) => found.push(change),
   });
   world.run(5000);

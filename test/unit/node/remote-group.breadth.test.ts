@@ -17,7 +17,11 @@ const SETTINGS = { groupSnapshotEntries: 100, groupTimeoutMs: 50_000 };
 
 async function begin(seed: string): Promise<GroupWorld> {
   const group = new GroupWorld({
-    ...{ seed, nodes: 3, loss: 0.01, kinds: collectionMachines(), settings: SETTINGS },
+    seed,
+    nodes: 3,
+    loss: 0.01,
+    kinds: collectionMachines(),
+    settings: SETTINGS,
   });
   await group.start();
   return group;
@@ -124,7 +128,8 @@ describe("a cell on a program that is no member", () => {
     const identity = { name: "config", kind: COUNTER.name, type: "" };
     const machine = new RemoteMachine({ kind: COUNTER, identity, runtime, send: () => {} });
     const applied = (index: number): FeedMessage => ({
-      ...{ type: "applied", at: { index, term: 1 } },
+      type: "applied",
+      at: { index, term: 1 },
       commands: [Uint8Array.of(1)],
     });
     machine.received({ type: "state", at: { index: 5, term: 1 } });

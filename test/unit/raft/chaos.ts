@@ -50,7 +50,9 @@ class Chaos {
   readonly #group: Group;
   readonly #promises = new Promises();
   readonly #met: Met = {
-    ...{ elections: 0, committed: 0, reads: 0 },
+    elections: 0,
+    committed: 0,
+    reads: 0,
     crashes: 0,
     changes: 0,
     snapshots: 0,

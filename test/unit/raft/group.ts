@@ -68,7 +68,12 @@ export class Group {
       applied: [],
     };
     const member: Member = {
-      ...{ id, disk, applied: [], isUp: true, work: [], reads: new Map() },
+      id,
+      disk,
+      applied: [],
+      isUp: true,
+      work: [],
+      reads: new Map(),
       raft: this.#start(id, disk),
     };
     this.members.set(id, member);

@@ -93,7 +93,12 @@ describe("elections", () => {
     const b = on.member("b");
     const ask = (from: NodeId) =>
       b.raft.step({
-        ...{ from, to: "b", term: 1, type: "ask-vote", isPre: false, isForced: false },
+        from,
+        to: "b",
+        term: 1,
+        type: "ask-vote",
+        isPre: false,
+        isForced: false,
         last: { index: 0, term: 0 },
       });
     ask("a");

@@ -91,7 +91,10 @@ describe("requests of a version 1 peer that the kernel runs", () => {
     const out: string[] = [];
     let many = 0;
     const options: DnodeInboundOptions = {
-      ...{ codec, payload: "redis", limits: DNODE_LIMITS, counters },
+      codec,
+      payload: "redis",
+      limits: DNODE_LIMITS,
+      counters,
       answerMany: (input) => {
         if (!answersMany) return { count: 0, end: 0 };
         const taken = kernel.answerMany(input, (answers) => out.push(text(answers)));
@@ -179,15 +182,28 @@ describe("requests of the kernel to version 1 peers", () => {
     const sent: Uint8Array[] = [];
     const world = new TestWorld();
     const stream: ByteStream = {
-      ...{ remoteAddress: `peer${link}:1`, localAddress: "self:1", bufferedBytes: 0 },
-      ...{ start() {}, pause() {}, resume() {}, end() {}, destroy() {} },
+      remoteAddress: `peer${link}:1`,
+      localAddress: "self:1",
+      bufferedBytes: 0,
+      start() {},
+      pause() {},
+      resume() {},
+      end() {},
+      destroy() {},
       write: (data) => void sent.push(data.slice()),
     };
     let nextId = 1n;
     const ended: string[] = [];
     const connection = new DialledConnection({
-      ...{ link, stream, runtime: world, codec, payload: "redis", limits: DNODE_LIMITS },
-      ...{ counters: newDnodeCounters(), sameDc: true, proofTimeoutMs: 1000 },
+      link,
+      stream,
+      runtime: world,
+      codec,
+      payload: "redis",
+      limits: DNODE_LIMITS,
+      counters: newDnodeCounters(),
+      sameDc: true,
+      proofTimeoutMs: 1000,
       maxQueueBytes: () => 1 << 26,
       nextId(count = 1) {
         nextId += BigInt(count);
@@ -263,7 +279,12 @@ describe("requests of the kernel to version 1 peers", () => {
         expect(one).toMatchObject({ type: DNODE_TYPE.request, flags: 0, version: 1, sameDc: true });
         expect([text(data), statedPayloadLength, one.skipped]).toEqual(["d", payload.length, 0]);
         const made = codec.writeDnode({
-          ...{ id, type: DNODE_TYPE.request, flags: 0, sameDc: true, data, payload },
+          id,
+          type: DNODE_TYPE.request,
+          flags: 0,
+          sameDc: true,
+          data,
+          payload,
         });
         expect(made.length).toBe(one.end - one.start);
       }

@@ -45,7 +45,9 @@ class Following {
   async follow(joining: { keys?: string[]; prefixes?: string[]; from?: string }) {
     const { keys = [], prefixes = [], from } = joining;
     const followed = {
-      ...{ database: 0, keys: keys.map(fromLatin1), prefixes: prefixes.map(fromLatin1) },
+      database: 0,
+      keys: keys.map(fromLatin1),
+      prefixes: prefixes.map(fromLatin1),
     };
     const covering = this.relay.cover(followed);
     await this.cluster.runtime.advance(10);

@@ -66,7 +66,10 @@ export class FakeCluster {
       .map((member, i) => {
         const [rack, datacenter, tokens] = member.split(":") as [string, string, string];
         const topology = buildTopology({
-          ...{ rack, datacenter, tokens, seeds },
+          rack,
+          datacenter,
+          tokens,
+          seeds,
           listen: { host: "127.0.0.1", port: 9000 + i },
           ...(hashTag === undefined ? {} : { hashTag }),
         });

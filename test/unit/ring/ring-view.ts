@@ -36,16 +36,28 @@ export class RingViewUnderTest implements RingView {
   /** What is found of the one that is down. */
   silence: Partial<Finding> = { health: "dead", phi: 12 };
   readonly memberCounts = {
-    ...{ messagesIn: 0, messagesOut: 0, bytesIn: 0, bytesOut: 0 },
-    ...{ foundSuspect: 0, foundDead: 0, unreadable: 0 },
+    messagesIn: 0,
+    messagesOut: 0,
+    bytesIn: 0,
+    bytesOut: 0,
+    foundSuspect: 0,
+    foundDead: 0,
+    unreadable: 0,
     refused: {
-      ...{ backwards: 0, cluster: 0, future: 0, oversized: 0, malformed: 0, full: 0, gone: 0 },
+      backwards: 0,
+      cluster: 0,
+      future: 0,
+      oversized: 0,
+      malformed: 0,
+      full: 0,
+      gone: 0,
     },
   };
   copiedRecords = 0;
   servedPages = 0;
   hintCounts: HintCounts = {
-    ...{ kept: 0, delivered: 0 },
+    kept: 0,
+    delivered: 0,
     dropped: { full: 0, expired: 0, forgotten: 0, disk: 0, left: 0 },
   };
   readonly linkCounters = newLinkCounters();
@@ -59,12 +71,17 @@ export class RingViewUnderTest implements RingView {
     const finding = { health: "alive", since: SINCE, reason: "", phi: 0.4 } as const;
     return [
       {
-        ...{ ...rest, member: self, state: this.isFenced ? "fenced" : "up" },
-        ...{ finding: undefined, hints: undefined, link: undefined },
+        ...rest,
+        member: self,
+        state: this.isFenced ? "fenced" : "up",
+        finding: undefined,
+        hints: undefined,
+        link: undefined,
       },
       {
         ...rest,
-        ...{ finding, member: up },
+        finding,
+        member: up,
         state: "up",
         hints: { hints: 0, bytes: 0, since: undefined, isFull: false },
         link: {
@@ -77,8 +94,13 @@ export class RingViewUnderTest implements RingView {
         },
       },
       {
-        ...{ ...rest, member: down, state: "down", reason: "lost", epoch: undefined },
-        ...{ finding: { ...finding, ...this.silence }, link: undefined },
+        ...rest,
+        member: down,
+        state: "down",
+        reason: "lost",
+        epoch: undefined,
+        finding: { ...finding, ...this.silence },
+        link: undefined,
         hints: { hints: 12, bytes: 3400, since: SINCE, isFull: true },
       },
     ];
@@ -87,8 +109,13 @@ export class RingViewUnderTest implements RingView {
   repairs(): RepairView | string {
     const { members } = this.placement.topology;
     return {
-      ...{ rounds: 5, failedRounds: 1, visitedEntries: 70, bytes: 3000 },
-      ...{ repairedHere: 2, repairedThere: 3, collectedTombstones: 4 },
+      rounds: 5,
+      failedRounds: 1,
+      visitedEntries: 70,
+      bytes: 3000,
+      repairedHere: 2,
+      repairedThere: 3,
+      collectedTombstones: 4,
       ranges: [
         { members, share: 0.75, equalAt: SINCE },
         { members: members.slice(0, 2), share: 0.25, equalAt: undefined },

@@ -42,7 +42,8 @@ export class RuleRing {
       places: places({ dc1: 3 }),
       ...facts,
       settings: {
-        ...{ readConsistency: "dc_quorum", writeConsistency: "dc_quorum" },
+        readConsistency: "dc_quorum",
+        writeConsistency: "dc_quorum",
         ...facts.settings,
       },
     });

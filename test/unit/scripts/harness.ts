@@ -27,8 +27,14 @@ export class ScriptHarness extends Harness {
   constructor(parts: Partial<ScriptsParts> = {}) {
     super();
     this.scripts = new Scripts({
-      ...{ store: this.store, log: SILENT, host, modules: () => modules, redisVersion: "7.0.0" },
-      ...{ maxBytes: MAX_BYTES, monotonic: () => 0, busyAfterMs: () => 0 },
+      store: this.store,
+      log: SILENT,
+      host,
+      modules: () => modules,
+      redisVersion: "7.0.0",
+      maxBytes: MAX_BYTES,
+      monotonic: () => 0,
+      busyAfterMs: () => 0,
       nextTurn: () => Promise.resolve(),
       ...parts,
     });

@@ -14,8 +14,12 @@ import { settle } from "./settle.ts";
 
 const HEALED_MS = 30_000;
 const SETTINGS = {
-  ...{ repairIntervalMs: 300, repairSettleMs: 4000, maxStampAheadMs: 1000 },
-  ...{ requestTimeoutMs: 500, linkTimeoutMs: 1000, pingIntervalMs: 300 },
+  repairIntervalMs: 300,
+  repairSettleMs: 4000,
+  maxStampAheadMs: 1000,
+  requestTimeoutMs: 500,
+  linkTimeoutMs: 1000,
+  pingIntervalMs: 300,
 };
 
 async function start(
@@ -50,9 +54,13 @@ function writeAlone(node: SimNode, key: string, value: string | undefined): void
   const store = storeOf(node);
   node.served!.node.updateClock();
   const frame = encodeWrite({
-    ...{ database: 0, flags: value === undefined ? FRAME_FLAG.tombstone : 0 },
-    ...{ stamp: BigInt.asUintN(64, store.kernel.hostMint()), node: store.kernel.hostNode() },
-    ...{ expiry: 0n, key: bytes(key), value: bytes(value ?? "") },
+    database: 0,
+    flags: value === undefined ? FRAME_FLAG.tombstone : 0,
+    stamp: BigInt.asUintN(64, store.kernel.hostMint()),
+    node: store.kernel.hostNode(),
+    expiry: 0n,
+    key: bytes(key),
+    value: bytes(value ?? ""),
   });
   applyFrame(store, frame);
 }
@@ -134,7 +142,12 @@ describe("tombstones", () => {
     ]);
     // A write that is still on its way long after it was overtaken.
     const late = encodeWrite({
-      ...{ database: 0, flags: 0, node: 0, expiry: 0n, key: bytes("key:7"), value: bytes("old") },
+      database: 0,
+      flags: 0,
+      node: 0,
+      expiry: 0n,
+      key: bytes("key:7"),
+      value: bytes("old"),
       stamp: storeOf(one).newestStamp,
     });
     await world.advance(1000);

@@ -14,7 +14,9 @@ const write = (value: string): Call => ({
 });
 
 const at = (begin: number, end: number, call: Call, answer: string): Operation => ({
-  ...{ begin, call, answered: { at: end, answer } },
+  begin,
+  call,
+  answered: { at: end, answer },
 });
 const lost = (begin: number, call: Call): Operation => ({ begin, call, answered: undefined });
 

@@ -20,8 +20,10 @@ const KINDS: Readonly<Record<string, Growing>> = {
   hash: { add: "hset", remove: "hdel", added: (i) => [...name(i), `value:${i}`], removed: name },
   set: { add: "sadd", remove: "srem", added: name, removed: name },
   "sorted set": {
-    ...{ add: "zadd", remove: "zrem" },
-    ...{ added: (i) => [String((i * 7919) % MOST), ...name(i)], removed: name },
+    add: "zadd",
+    remove: "zrem",
+    added: (i) => [String((i * 7919) % MOST), ...name(i)],
+    removed: name,
   },
 };
 

@@ -29,7 +29,11 @@ const SLICE_MS = 200;
 const table = new CommandTable([...commands, scriptInLog, functionInLog], []);
 
 export const proposalOf = (words: readonly Argument[], isRead = false): Proposal => ({
-  ...{ database: 0, protocol: 2, noTouch: false, isTransaction: false, isRead },
+  database: 0,
+  protocol: 2,
+  noTouch: false,
+  isTransaction: false,
+  isRead,
   bytes: Buffer.from(encodeRequest(words), "latin1"),
 });
 
@@ -57,20 +61,35 @@ export class Seat {
     const process = parts.runtime as SimProcess;
     const runtime = withSlowSlices(process);
     this.machine = new StrictMachine({
-      ...{ makeKernel: loadTypes, table, log, ceilingBytes: 2 ** 28, maxBulkBytes: 2 ** 20 },
+      makeKernel: loadTypes,
+      table,
+      log,
+      ceilingBytes: 2 ** 28,
+      maxBulkBytes: 2 ** 20,
       addScripts: (store) => addLogScripts(store, log, new CrossDatabaseGuard(new Set()), loadLua),
     });
     const store = durable
       ? new StrictStore({
-          ...{ persistence: parts.persistence!, fullName: "strict", runtime, log, acceptsLoss },
+          persistence: parts.persistence!,
+          fullName: "strict",
+          runtime,
+          log,
+          acceptsLoss,
           disk: this.#disk.lend(process, () => process.isAlive),
           fsync: () => "always",
           isAlone: false,
         })
       : undefined;
     this.member = new StrictMember({
-      ...{ ...parts, ...version, ...(maxLogBytes !== undefined && { maxLogBytes }) },
-      ...{ name: "strict databases", fullName: "strict", runtime, log, settings, store },
+      ...parts,
+      ...version,
+      ...(maxLogBytes !== undefined && { maxLogBytes }),
+      name: "strict databases",
+      fullName: "strict",
+      runtime,
+      log,
+      settings,
+      store,
       machine: this.machine,
     });
     this.proposals = new Proposals({ member: this.member, machine: this.machine, settings: given });
@@ -111,7 +130,11 @@ export class Cluster {
     const { nodes = 3, durable = false, versions = [] } = options;
     this.seats = Array.from({ length: nodes }, () => new Seat());
     this.group = new GroupWorld({
-      ...{ seed: "scenario", nodes, voters: Math.min(nodes, 3), kinds: [], durable },
+      seed: "scenario",
+      nodes,
+      voters: Math.min(nodes, 3),
+      kinds: [],
+      durable,
       settings: { groupHeartbeatMs: 50, groupElectionMs: 300, busyReplyMs: THRESHOLD_MS },
       host: (parts) =>
         this.seats.find(({ node }) => node.name === parts.links.self)!.start(parts, options),

@@ -29,8 +29,11 @@ export class Member {
   /** When an entry happens, in ms. */
   timeOf = (index: number): number => 1000 + index;
   readonly machine = new StrictMachine({
-    ...{ makeKernel: loadTypes, table: new CommandTable(commands, []), log: SILENT },
-    ...{ ceilingBytes: 2 ** 28, maxBulkBytes: 2 ** 20 },
+    makeKernel: loadTypes,
+    table: new CommandTable(commands, []),
+    log: SILENT,
+    ceilingBytes: 2 ** 28,
+    maxBulkBytes: 2 ** 20,
   });
 
   begin(): this {

@@ -4,7 +4,9 @@ import { RequestScanner } from "../../../src/strict/request-scanner.ts";
 import { TestNode } from "../doors/resp/node-under-test.ts";
 
 const commands = ["get", "set", "bitfield_ro"].map((name) => ({
-  ...{ name, writes: name === "set", readsClock: false },
+  name,
+  writes: name === "set",
+  readsClock: false,
   calls: { total: 0 },
 }));
 const scanner = new RequestScanner(commands);

@@ -47,7 +47,10 @@ const READS = [
 class Member {
   readonly writes = new ScriptWrites();
   readonly machine = new StrictMachine({
-    ...{ makeKernel: loadTypes, log: SILENT, ceilingBytes: 2 ** 28, maxBulkBytes: 2 ** 20 },
+    makeKernel: loadTypes,
+    log: SILENT,
+    ceilingBytes: 2 ** 28,
+    maxBulkBytes: 2 ** 20,
     table: new CommandTable([...commands, scriptInLog, functionInLog], []),
     addScripts: (store) => addLogScripts(store, SILENT, new CrossDatabaseGuard(new Set()), loadLua),
   });
@@ -78,7 +81,11 @@ class Member {
 }
 
 const proposalOf = (words: readonly string[], isRead = false): Proposal => ({
-  ...{ database: 0, protocol: 2, noTouch: false, isTransaction: false, isRead },
+  database: 0,
+  protocol: 2,
+  noTouch: false,
+  isTransaction: false,
+  isRead,
   bytes: encodeRequest(words.map((word) => TEXT.encode(word))),
 });
 

@@ -26,7 +26,10 @@ const START = { index: 0, digest: 0 };
 
 const makeMachine = () =>
   new StrictMachine({
-    ...{ makeKernel: loadTypes, log: SILENT, ceilingBytes: 2 ** 28, maxBulkBytes: 2 ** 20 },
+    makeKernel: loadTypes,
+    log: SILENT,
+    ceilingBytes: 2 ** 28,
+    maxBulkBytes: 2 ** 20,
     table: new CommandTable([...commands, scriptInLog, functionInLog], []),
     addScripts: (store) => addLogScripts(store, SILENT, new CrossDatabaseGuard(new Set()), loadLua),
   });

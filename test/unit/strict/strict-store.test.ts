@@ -25,8 +25,14 @@ class Machine {
     const { fsync = "always", isAlone = false, acceptsLoss = false } = options;
     const runtime = this.#runtime;
     return new StrictStore({
-      ...{ disk: this.disk.lend(runtime), persistence: this.persistence, fullName: FULL_NAME },
-      ...{ runtime, log: SILENT, fsync: () => fsync, isAlone, acceptsLoss },
+      disk: this.disk.lend(runtime),
+      persistence: this.persistence,
+      fullName: FULL_NAME,
+      runtime,
+      log: SILENT,
+      fsync: () => fsync,
+      isAlone,
+      acceptsLoss,
     });
   }
 
@@ -96,7 +102,8 @@ it.each(["always", "everysec"] as const)(
     const snapshot = { at: { index: 2, term: 1 }, configuration: FOUNDERS };
     const [head, page] = PARTS;
     const state = {
-      ...{ from: 2, parts: [{ kind: "page", bytes: page! } as const] },
+      from: 2,
+      parts: [{ kind: "page", bytes: page! } as const],
       end: () => ({ parts: [{ kind: "head", bytes: head! } as const], snapshot }),
     };
     expect(await machine.done(store.compact(state), writeNext)).toBe(snapshot);
@@ -122,10 +129,8 @@ it("has log, vote and state again after a crash, and lets go of what the state s
   const [head, page] = PARTS;
   const change = Uint8Array.of(5);
   const state = {
-    ...{
-      from: 1,
-      parts: [{ kind: "change", bytes: change } as const, { kind: "page", bytes: page! } as const],
-    },
+    from: 1,
+    parts: [{ kind: "change", bytes: change } as const, { kind: "page", bytes: page! } as const],
     end: () => ({ parts: [{ kind: "head", bytes: head! } as const], snapshot }),
   };
   // What is not wanted any more leaves nothing behind.

@@ -72,7 +72,8 @@ class Cluster {
 
   send(at: number, name: string, line: string): void {
     const parts: ConstructorParameters<typeof BlockedClient>[0] = {
-      ...{ lines: this.lines[at]!, runtime },
+      lines: this.lines[at]!,
+      runtime,
       proposals: {
         errorReplies: (error) => {
           if (this.outageReason === undefined) throw error;

@@ -5,7 +5,9 @@ import { ofMembers } from "./family.ts";
 
 export const info: SessionCommand = ofMembers(
   {
-    ...{ name: "info", arity: 2, since: "3.0.0" },
+    name: "info",
+    arity: 2,
+    since: "3.0.0",
     summary: "Returns whether clients can use the cluster, and how many members there are.",
   },
   (reply, all, { host }) => {

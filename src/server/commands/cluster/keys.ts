@@ -11,7 +11,10 @@ import { ofCluster } from "./family.ts";
 
 export const keyslot: SessionCommand = ofCluster(
   {
-    ...{ name: "keyslot", arity: 3, syntax: "key:string", since: "3.0.0" },
+    name: "keyslot",
+    arity: 3,
+    syntax: "key:string",
+    since: "3.0.0",
     complexity: "O(N) where N is the length of the key.",
     summary: "Returns the slot of a key.",
     isForAnyTicket: true,
@@ -24,7 +27,10 @@ export const keyslot: SessionCommand = ofCluster(
 
 export const countkeysinslot: SessionCommand = ofCluster(
   {
-    ...{ name: "countkeysinslot", arity: 3, syntax: "slot", since: "3.0.0" },
+    name: "countkeysinslot",
+    arity: 3,
+    syntax: "slot",
+    since: "3.0.0",
     complexity: "O(N) where N is the number of keys.",
     summary: "Returns how many keys are in a slot.",
   },
@@ -36,7 +42,10 @@ export const countkeysinslot: SessionCommand = ofCluster(
 
 export const getkeysinslot: SessionCommand = ofCluster(
   {
-    ...{ name: "getkeysinslot", arity: 4, syntax: "slot count", since: "3.0.0" },
+    name: "getkeysinslot",
+    arity: 4,
+    syntax: "slot count",
+    since: "3.0.0",
     complexity: "O(N) where N is the number of keys.",
     summary: "Returns at most so many keys of a slot.",
   },

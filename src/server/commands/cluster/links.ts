@@ -5,7 +5,9 @@ import { ofMembers } from "./family.ts";
 
 export const links: SessionCommand = ofMembers(
   {
-    ...{ name: "links", arity: 2, since: "7.0.0" },
+    name: "links",
+    arity: 2,
+    since: "7.0.0",
     complexity: "O(N) where N is the number of members.",
     summary: "Returns the links to other members.",
   },
@@ -14,7 +16,10 @@ export const links: SessionCommand = ofMembers(
     reply.array(linked.length);
     for (const { id, since } of linked) {
       writeFacts(reply, {
-        ...{ direction: "to", node: id, "create-time": Math.floor(since), events: "rw" },
+        direction: "to",
+        node: id,
+        "create-time": Math.floor(since),
+        events: "rw",
       });
     }
   },

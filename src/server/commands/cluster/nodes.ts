@@ -36,13 +36,17 @@ const ofReplicas = (facts: ClusterFacts): SessionCommand =>
   });
 
 export const replicas: SessionCommand = ofReplicas({
-  ...{ name: "replicas", arity: 3, since: "5.0.0" },
+  name: "replicas",
+  arity: 3,
+  since: "5.0.0",
   complexity: "O(N) where N is the number of members.",
   summary: "Returns the members that follow the leader with this ID.",
 });
 
 export const slaves: SessionCommand = ofReplicas({
-  ...{ name: "slaves", arity: 3, since: "3.0.0" },
+  name: "slaves",
+  arity: 3,
+  since: "3.0.0",
   complexity: "O(N) where N is the number of members.",
   summary: "The same as CLUSTER REPLICAS.",
 });
@@ -54,7 +58,9 @@ export const myid: SessionCommand = ofMembers(
 
 export const myshardid: SessionCommand = ofMembers(
   {
-    ...{ name: "myshardid", arity: 2, since: "7.2.0" },
+    name: "myshardid",
+    arity: 2,
+    since: "7.2.0",
     summary: "Returns an ID that the members share that hold the same slots.",
   },
   (reply, all, { host }) =>
@@ -84,8 +90,13 @@ function linesOf(all: readonly ServingMember[], { host }: SessionCall): string[]
       .filter(({ members }) => members[0] === member)
       .map(({ from, to }) => ` ${from}-${to}`);
     const words = [
-      ...[id, `${address.host}:${address.port}@${peerPort}`, flags.filter(Boolean).join(",")],
-      ...[isMaster ? "-" : leader.id, 0, isSelf ? 0 : Math.floor(since), epoch],
+      id,
+      `${address.host}:${address.port}@${peerPort}`,
+      flags.filter(Boolean).join(","),
+      isMaster ? "-" : leader.id,
+      0,
+      isSelf ? 0 : Math.floor(since),
+      epoch,
       isUp ? "connected" : "disconnected",
     ];
     return `${words.join(" ")}${ranges.join("")}\n`;

@@ -68,8 +68,12 @@ export const shards: SessionCommand = ofMembers(
       reply.array(members.length);
       for (const { id, address } of members) {
         writeFacts(reply, {
-          ...{ id, [port]: address.port, ip: address.host, endpoint: address.host },
-          ...{ role: id === first.id ? "master" : "replica", "replication-offset": 0 },
+          id,
+          [port]: address.port,
+          ip: address.host,
+          endpoint: address.host,
+          role: id === first.id ? "master" : "replica",
+          "replication-offset": 0,
           health: "online",
         });
       }

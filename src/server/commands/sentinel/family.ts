@@ -51,8 +51,15 @@ const NOWHERE = "ERR Redis clients cannot connect to this node";
 
 /** What all entries begin with; `flags`: master, slave or sentinel. */
 export const factsOf = (name: string, flags: string, { id, address, isUp }: ServingMember) => ({
-  ...{ name, ip: address.host, port: address.port, runid: id },
+  name,
+  ip: address.host,
+  port: address.port,
+  runid: id,
   flags: isUp ? flags : `s_down,${flags},disconnected`,
-  ...{ "link-pending-commands": 0, "link-refcount": 1, "last-ping-sent": 0 },
-  ...{ "last-ok-ping-reply": 0, "last-ping-reply": 0, "down-after-milliseconds": 1000 },
+  "link-pending-commands": 0,
+  "link-refcount": 1,
+  "last-ping-sent": 0,
+  "last-ok-ping-reply": 0,
+  "last-ping-reply": 0,
+  "down-after-milliseconds": 1000,
 });

@@ -5,7 +5,9 @@ import { factsOf, ofSentinel, type Watched } from "./family.ts";
 
 export const getMasterAddrByName: SessionCommand = ofSentinel(
   {
-    ...{ name: "get-master-addr-by-name", arity: 3, syntax: "name:string" },
+    name: "get-master-addr-by-name",
+    arity: 3,
+    syntax: "name:string",
     summary:
       "Returns host and port of the leader of strict databases, or of this node if it has none. Any name means this cluster.",
   },
@@ -18,7 +20,9 @@ export const getMasterAddrByName: SessionCommand = ofSentinel(
 
 export const master: SessionCommand = ofSentinel(
   {
-    ...{ name: "master", arity: 3, syntax: "name:string" },
+    name: "master",
+    arity: 3,
+    syntax: "name:string",
     summary: "Returns what is known of the leader.",
   },
   (reply, watched, call) => writeFacts(reply, masterFacts(watched, call), true),
@@ -26,7 +30,8 @@ export const master: SessionCommand = ofSentinel(
 
 export const masters: SessionCommand = ofSentinel(
   {
-    ...{ name: "masters", arity: 2 },
+    name: "masters",
+    arity: 2,
     summary:
       "Returns the same for each name that the cluster has: its own, mymaster, and those that clients have used.",
   },
@@ -41,17 +46,23 @@ function masterFacts({ name, all, master }: Watched, { host }: SessionCall) {
   const others = all.length - 1;
   return {
     ...factsOf(name, "master", master),
-    ...{ "info-refresh": 0, "role-reported": "master", "role-reported-time": 0 },
+    "info-refresh": 0,
+    "role-reported": "master",
+    "role-reported-time": 0,
     "config-epoch": host.strict?.group.status?.term ?? 0,
-    ...{ "num-slaves": others, "num-other-sentinels": others },
+    "num-slaves": others,
+    "num-other-sentinels": others,
     quorum: host.strict?.group.status?.votes.needed ?? 1,
-    ...{ "failover-timeout": 1000, "parallel-syncs": 1 },
+    "failover-timeout": 1000,
+    "parallel-syncs": 1,
   };
 }
 
 export const ckquorum: SessionCommand = ofSentinel(
   {
-    ...{ name: "ckquorum", arity: 3, syntax: "name:string" },
+    name: "ckquorum",
+    arity: 3,
+    syntax: "name:string",
     summary: "Returns whether enough voters are connected to elect another leader.",
   },
   (reply, { all }, { host }) => {

@@ -13,11 +13,16 @@ const ofReplicas = (name: string, since: string, summary: string): SessionComman
         const { host, port } = member.address;
         const facts = {
           ...factsOf(`${host}:${port}`, "slave", member),
-          ...{ "info-refresh": 0, "role-reported": "slave", "role-reported-time": 0 },
+          "info-refresh": 0,
+          "role-reported": "slave",
+          "role-reported-time": 0,
           "master-link-down-time": 0,
           "master-link-status": member.isUp ? "ok" : "err",
-          ...{ "master-host": master.address.host, "master-port": master.address.port },
-          ...{ "slave-priority": 100, "slave-repl-offset": 0, "replica-announced": 1 },
+          "master-host": master.address.host,
+          "master-port": master.address.port,
+          "slave-priority": 100,
+          "slave-repl-offset": 0,
+          "replica-announced": 1,
         };
         writeFacts(reply, facts, true);
       }
@@ -34,7 +39,9 @@ export const slaves: SessionCommand = ofReplicas(
 
 export const sentinels: SessionCommand = ofSentinel(
   {
-    ...{ name: "sentinels", arity: 3, syntax: "name:string" },
+    name: "sentinels",
+    arity: 3,
+    syntax: "name:string",
     summary: "Returns the other members: each answers SENTINEL.",
   },
   (reply, { all }) => {
@@ -43,7 +50,9 @@ export const sentinels: SessionCommand = ofSentinel(
     for (const member of others) {
       const facts = {
         ...factsOf(member.id, "sentinel", member),
-        ...{ "last-hello-message": 0, "voted-leader": "?", "voted-leader-epoch": 0 },
+        "last-hello-message": 0,
+        "voted-leader": "?",
+        "voted-leader-epoch": 0,
       };
       writeFacts(reply, facts, true);
     }

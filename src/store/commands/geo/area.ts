@@ -55,19 +55,16 @@ function bounds(area: Area) {
 
 /** In the order in which Redis looks through them: the middle, then north, south, east, west, and the corners. */
 const AROUND = [
-  ...[
-    [0, 0],
-    [0, 1],
-    [0, -1],
-    [1, 0],
-    [-1, 0],
-  ],
-  ...[
-    [1, 1],
-    [-1, 1],
-    [1, -1],
-    [-1, -1],
-  ],
+  [0, 0],
+  [0, 1],
+  [0, -1],
+  [1, 0],
+  [-1, 0],
+
+  [1, 1],
+  [-1, 1],
+  [1, -1],
+  [-1, -1],
 ] as const;
 
 /** The cells that go over an area, each once. */

@@ -48,9 +48,16 @@ interface Shape {
 /** Reads all behind the source, which is there if `isThere`. */
 export function readSearch(call: Call, form: SearchForm, isThere: boolean): Search {
   const search: Search = {
-    ...{ area: undefined, unit: 1, count: 0, isAny: false, order: 0 },
-    ...{ withDistance: false, withHash: false, withPlace: false },
-    ...{ target: form.stores === "always" ? 1 : undefined, storesDistance: false },
+    area: undefined,
+    unit: 1,
+    count: 0,
+    isAny: false,
+    order: 0,
+    withDistance: false,
+    withHash: false,
+    withPlace: false,
+    target: form.stores === "always" ? 1 : undefined,
+    storesDistance: false,
   };
   const reading: Reading = { call, form, isThere, search, shape: {} };
   let next = form.source + 1;

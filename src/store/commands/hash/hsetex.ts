@@ -66,7 +66,14 @@ export const hsetex: Command = {
 };
 
 const ALLOWED: ReadonlySet<string> = new Set([
-  ...["nx", "xx", "fnx", "fxx", "keepttl"],
-  ...["ex", "px", "exat", "pxat"],
+  "nx",
+  "xx",
+  "fnx",
+  "fxx",
+  "keepttl",
+  "ex",
+  "px",
+  "exat",
+  "pxat",
 ]);
 const HSET = new TextEncoder().encode("hset");

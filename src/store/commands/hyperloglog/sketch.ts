@@ -16,9 +16,24 @@ const OUTDATED = 0x80;
 
 /** Nothing has been added. */
 const EMPTY = new Uint8Array([
-  ...[0x48, 0x59, 0x4c, 0x4c, ENCODING.sparse, 0, 0, 0],
-  ...[0, 0, 0, 0, 0, 0, 0, 0],
-  ...[0x7f, 0xff],
+  0x48,
+  0x59,
+  0x4c,
+  0x4c,
+  ENCODING.sparse,
+  0,
+  0,
+  0,
+  0,
+  0,
+  0,
+  0,
+  0,
+  0,
+  0,
+  0,
+  0x7f,
+  0xff,
 ]);
 
 export class Sketch {

@@ -22,7 +22,10 @@ export const linsert: Command = {
     const isBehind = args.word(2) === "after";
     const element = args.bytes(4);
     const search = {
-      ...{ element: args.bytes(3), isBackwards: false, passed: 0, wanted: 1 },
+      element: args.bytes(3),
+      isBackwards: false,
+      passed: 0,
+      wanted: 1,
       most: Number.POSITIVE_INFINITY,
     };
     return {

@@ -111,7 +111,10 @@ export const xgroup = container(
 
 function about(name: string, arity: number, since: string, summary: string) {
   return {
-    ...{ name, arity, since, summary },
+    name,
+    arity,
+    since,
+    summary,
     flags: ["write"],
     keys: { first: 2, last: 2, step: 1 },
     keyFlags: [

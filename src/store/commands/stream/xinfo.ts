@@ -91,7 +91,9 @@ export const xinfo = container(
 
 function about(name: string, arity: number, summary: string) {
   return {
-    ...{ name, arity, summary },
+    name,
+    arity,
+    summary,
     flags: ["readonly"],
     keys: { first: 2, last: 2, step: 1 },
     keyFlags: [["RO", "access"]],

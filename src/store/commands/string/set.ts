@@ -37,6 +37,12 @@ export const set: Command = {
 };
 
 const ALLOWED: ReadonlySet<string> = new Set([
-  ...["nx", "xx", "get", "keepttl"],
-  ...["ex", "px", "exat", "pxat"],
+  "nx",
+  "xx",
+  "get",
+  "keepttl",
+  "ex",
+  "px",
+  "exat",
+  "pxat",
 ]);

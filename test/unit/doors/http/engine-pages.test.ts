@@ -28,8 +28,14 @@ function door({ log = SILENT as Logger, backend = false } = {}) {
   const ring = new RingViewUnderTest();
   const changes: string[] = [];
   const handler = statsHandler({
-    ...{ isDraining: () => false, metrics: new MetricRegistry(), info: () => ({}) },
-    ...{ settings, ring, state, log, timeoutFactor: new TimeoutFactor(settings) },
+    isDraining: () => false,
+    metrics: new MetricRegistry(),
+    info: () => ({}),
+    settings,
+    ring,
+    state,
+    log,
+    timeoutFactor: new TimeoutFactor(settings),
     map: new ClusterMap({ self: "n", maxEntries: () => 10 }),
     links: {
       hold: (link) => changes.push(`hold ${link}`),

@@ -36,9 +36,15 @@ function door({
   for (const family of families) metrics.add(family);
   const settings = new Settings();
   const handler = statsHandler({
-    ...{ isDraining: () => draining, metrics, info, settings },
-    ...{ ring: undefined, state: new ServingState(), log: SILENT },
-    ...{ groups, map: new ClusterMap({ self: "n", maxEntries: () => 10 }) },
+    isDraining: () => draining,
+    metrics,
+    info,
+    settings,
+    ring: undefined,
+    state: new ServingState(),
+    log: SILENT,
+    groups,
+    map: new ClusterMap({ self: "n", maxEntries: () => 10 }),
     timeoutFactor: new TimeoutFactor(settings),
   });
   return (path: string, method = "GET") =>

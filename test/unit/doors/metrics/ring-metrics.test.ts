@@ -127,7 +127,8 @@ describe("the ring's state", () => {
       ring.copiedRecords = 11;
       ring.servedPages = 12;
       ring.hintCounts = {
-        ...{ kept: 13, delivered: 14 },
+        kept: 13,
+        delivered: 14,
         dropped: { full: 15, expired: 16, forgotten: 17, disk: 18, left: 19 },
       };
     });

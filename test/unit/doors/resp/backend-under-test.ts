@@ -76,8 +76,14 @@ export class MemoryServer {
 
   #take(stream: MemoryStream): void {
     const served: Served = {
-      ...{ stream, id: this.#nextId++, isTrusted: this.password === "", database: 0, protocol: 2 },
-      ...{ queued: undefined, isBlocked: false, waiting: [] },
+      stream,
+      id: this.#nextId++,
+      isTrusted: this.password === "",
+      database: 0,
+      protocol: 2,
+      queued: undefined,
+      isBlocked: false,
+      waiting: [],
     };
     this.connections.add(served);
     let held = new Uint8Array(0);
@@ -215,11 +221,20 @@ export class BackendNode {
     prepare?.(this.server);
     const { dial } = this.network.transport("node");
     this.node = new RingletNode({
-      ...{ runtime: this.world, kernel: openKernel(), log: SILENT, settings, groups: collections },
+      runtime: this.world,
+      kernel: openKernel(),
+      log: SILENT,
+      settings,
+      groups: collections,
       backend: serverBehind({
         options: {
-          ...{ kind: "redis", address: SERVER, name: "behind", connections: 1, failureLimit: 3 },
-          ...{ retryTimeoutMs: 1000, requirepass: undefined },
+          kind: "redis",
+          address: SERVER,
+          name: "behind",
+          connections: 1,
+          failureLimit: 3,
+          retryTimeoutMs: 1000,
+          requirepass: undefined,
           ...backend,
         },
         dial: (address, timeoutMs) => dial(address as typeof SERVER, timeoutMs),
@@ -232,7 +247,9 @@ export class BackendNode {
       behind: serveFromBehind,
       commands: allCommands,
       facts: {
-        ...{ version: "0.0.0-test", platform: "test", processId: 1 },
+        version: "0.0.0-test",
+        platform: "test",
+        processId: 1,
         residentBytes: () => 50_000_000,
         cpuSeconds: () => ({ user: 1, system: 1 }),
       },

@@ -20,7 +20,8 @@ import { failed, TestNode } from "./node-under-test.ts";
 /** Some writes wait for the last member. */
 const HINTS: HintsView = {
   counts: {
-    ...{ kept: 9, delivered: 4 },
+    kept: 9,
+    delivered: 4,
     dropped: { full: 1, expired: 1, forgotten: 0, disk: 0, left: 0 },
   },
   waiting: (link) =>
@@ -41,7 +42,9 @@ class RingClient {
     const replies = { isGated: () => false, settled: () => Promise.resolve() };
     const handlers = { onRetry: undefined, onPeerCommand: undefined };
     this.ring = Object.assign(node, {
-      ...{ ...handlers, replies, hints: HINTS },
+      ...handlers,
+      replies,
+      hints: HINTS,
       capabilities: { with: () => [] },
     });
     this.dispatcher = new Dispatcher({
@@ -54,14 +57,19 @@ class RingClient {
         new RingClients({ ...parts, ring: this.ring, server: undefined, items: undefined }),
       changes: new ChangePushes(
         new ChangeStreams({
-          ...{ store: node.store, runtime: cluster.runtime },
+          store: node.store,
+          runtime: cluster.runtime,
           maxBytes: () => 65_536,
         }),
         undefined,
       ),
       facts: {
-        ...{ version: "0", platform: "test", processId: 1, port: () => 0 },
-        ...{ residentBytes: () => 0, cpuSeconds: () => ({ user: 0, system: 0 }) },
+        version: "0",
+        platform: "test",
+        processId: 1,
+        port: () => 0,
+        residentBytes: () => 0,
+        cpuSeconds: () => ({ user: 0, system: 0 }),
       },
     });
     const { kernel, memory } = node.store;
@@ -70,13 +78,21 @@ class RingClient {
     this.session = new ClientState(node.store, connection, facts, true);
     this.dispatcher.clients.add({
       session: this.session,
-      ...{ inputBytes: 0, outputBytes: 0, pendingInputBytes: 0, pendingOutputBytes: 0 },
-      ...{ lastInputAt: 0, kill: () => {}, finish: () => {}, explain: () => {} },
+      inputBytes: 0,
+      outputBytes: 0,
+      pendingInputBytes: 0,
+      pendingOutputBytes: 0,
+      lastInputAt: 0,
+      kill: () => {},
+      finish: () => {},
+      explain: () => {},
       protocol: 2 as const,
       isFinishing: false,
       pushBytes: () => {},
       cutOff: () => {},
-      ...{ unsentBytes: 0, push: () => {}, addPusher: () => () => {} },
+      unsentBytes: 0,
+      push: () => {},
+      addPusher: () => () => {},
     });
     this.#driver = new KernelDriver(node.store);
     const toHost = kernel.connectionOpen() >>> 0;
@@ -93,7 +109,9 @@ class RingClient {
     const { later } = this.#driver.feed(
       {
         kernelConnection: this.#toHost,
-        ...{ protocol: this.session.protocol, closing: false, mustWait: false },
+        protocol: this.session.protocol,
+        closing: false,
+        mustWait: false,
         mayReplyMuch: () => false,
         execute: (args, writer) => this.dispatcher.execute(this.session, args, writer),
         send: (bytes) => reply.raw(bytes),
@@ -119,7 +137,10 @@ describe("a read that the kernel began and cannot end", () => {
     expect(holders).not.toContain(cluster.node(0).self);
     for (const { index } of holders) cluster.node(index).writeAlone(key, "there");
     const reply = await one.ring.onRetry!({
-      ...{ slot: 1, ticket: 1, connection: one.session.kernelConnection, database: 0 },
+      slot: 1,
+      ticket: 1,
+      connection: one.session.kernelConnection,
+      database: 0,
       request: encodeRequest(["GET", key].map(fromLatin1)),
     });
     expect(latin1(reply)).toBe("$5\r\nthere\r\n");

@@ -26,17 +26,27 @@ function dialled(options: { readonly sameDc?: boolean; readonly perSecond?: numb
   let id = 0n;
   const { sameDc = true, perSecond } = options;
   const connection = new DialledConnection({
-    ...{ link: 1, codec, payload: "redis", limits: DNODE_LIMITS, counters: newDnodeCounters() },
+    link: 1,
+    codec,
+    payload: "redis",
+    limits: DNODE_LIMITS,
+    counters: newDnodeCounters(),
     sameDc,
     rate: perSecond === undefined ? undefined : new MessageRate(perSecond),
     nextId: () => ++id,
     stream: {
-      ...{ remoteAddress: "peer", localAddress: "own", bufferedBytes: 0 },
+      remoteAddress: "peer",
+      localAddress: "own",
+      bufferedBytes: 0,
       write(bytes) {
         const result = codec.parseDnode(bytes);
         if (result.status === "complete") sent.push(result.frame.id);
       },
-      ...{ start() {}, pause() {}, resume() {}, end() {}, destroy() {} },
+      start() {},
+      pause() {},
+      resume() {},
+      end() {},
+      destroy() {},
     },
     runtime: {
       now: () => now,

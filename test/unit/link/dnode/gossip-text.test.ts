@@ -14,8 +14,12 @@ const text = (data: Uint8Array | undefined) => data && new TextDecoder().decode(
 const MUCH = 100_000;
 
 const RECORD: GossipRecord = {
-  ...{ datacenter: "dc1", rack: "rack1", token: 3530913378 },
-  ...{ timestamp: 1795210674, state: 7, host: "127.0.0.2" },
+  datacenter: "dc1",
+  rack: "rack1",
+  token: 3530913378,
+  timestamp: 1795210674,
+  state: 7,
+  host: "127.0.0.2",
 };
 const TEXT = "dc1$rack1$3530913378,1795210674,7,127.0.0.2";
 

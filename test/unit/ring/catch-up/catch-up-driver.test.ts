@@ -28,21 +28,37 @@ function open() {
   };
   const peers = new Peers(topology, 0);
   const catchingUp = new CatchingUp({
-    ...{ ring, store, peers, runtime: cluster.runtime, log: SILENT, settings: new Settings({}) },
-    ...{
-      pages: undefined,
-      isOff: true,
-      hintsSince: undefined,
-      brought: () => {},
-      changed: () => {},
-    },
+    ring,
+    store,
+    peers,
+    runtime: cluster.runtime,
+    log: SILENT,
+    settings: new Settings({}),
+
+    pages: undefined,
+    isOff: true,
+    hintsSince: undefined,
+    brought: () => {},
+    changed: () => {},
   });
   const peer = peers.of(1)!;
   const say = (seconds: number, kept?: HintsSince): void => {
     const state: NodeState = {
-      ...{ epoch: "e", runId: "r", fenced: false, forgetful: false, coordinating: true },
-      ...{ startedWith: [], known: {}, dropped: [], missed: undefined, brought: undefined },
-      ...{ stamp: at(seconds), kept, floors: [], graves: {}, repairSettleMs: 0 },
+      epoch: "e",
+      runId: "r",
+      fenced: false,
+      forgetful: false,
+      coordinating: true,
+      startedWith: [],
+      known: {},
+      dropped: [],
+      missed: undefined,
+      brought: undefined,
+      stamp: at(seconds),
+      kept,
+      floors: [],
+      graves: {},
+      repairSettleMs: 0,
     };
     peer.state = state;
     catchingUp.heard(peer, state);

@@ -10,7 +10,9 @@ import type { Member } from "../../../../src/ring/placement/member.ts";
 import { buildTopology } from "../../../../src/ring/placement/topology.ts";
 
 const topology = buildTopology({
-  ...{ tokens: "0", rack: "r1", listen: { host: "10.0.0.1", port: 8101 } },
+  tokens: "0",
+  rack: "r1",
+  listen: { host: "10.0.0.1", port: 8101 },
   seeds: ["10.0.0.2:8101:r2:localdc:0", "Other.Example:8101:r3:localdc:0"],
 });
 const [, second, third] = topology.members as [Member, Member, Member];
@@ -34,7 +36,10 @@ beforeEach(() => {
     error() {},
   };
   heartbeats = new Heartbeats({
-    ...{ topology, peers, log, runtime: { now: () => now, monotonic: () => now } },
+    topology,
+    peers,
+    log,
+    runtime: { now: () => now, monotonic: () => now },
     rest: ({ rack }, ms) => heard.push(`${rack} rests ${ms}`),
     dial: ({ rack }) => heard.push(`${rack} is dialled`),
   });

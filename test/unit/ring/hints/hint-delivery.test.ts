@@ -25,7 +25,9 @@ class SlowToDelete extends MemoryPersistence {
 function open(persistence = new MemoryPersistence()) {
   const runtime = new TestRuntime();
   const hints = new HintStore({
-    ...{ persistence, owners: ["one", "other"], lacks: () => {} },
+    persistence,
+    owners: ["one", "other"],
+    lacks: () => {},
     now: () => runtime.now(),
     limits: () => ({ memberBytes: ALL, totalBytes: ALL, windowMs: ALL }),
   });
@@ -33,7 +35,9 @@ function open(persistence = new MemoryPersistence()) {
   const state = { isFree: true, isBusy: false, bytesPerSecond: ALL, answerMs: 1, fails: false };
   const delivered: [link: number, hints: number][] = [];
   const delivery = new HintDelivery({
-    ...{ runtime, hints, log: SILENT },
+    runtime,
+    hints,
+    log: SILENT,
     isFree: () => state.isFree,
     isBusy: () => state.isBusy,
     bytesPerSecond: () => state.bytesPerSecond,
@@ -54,7 +58,13 @@ function open(persistence = new MemoryPersistence()) {
     const value = new Uint8Array(HINT_PAGE_BYTES - 100);
     const key = new Uint8Array(1);
     const frame = encodeWrite({
-      ...{ database: 0, flags: 0, stamp: 1n, expiry: 0n, node: 0, key, value },
+      database: 0,
+      flags: 0,
+      stamp: 1n,
+      expiry: 0n,
+      node: 0,
+      key,
+      value,
     });
     for (let i = 0; i < pages; i++) hints.add(link, 1n, frame, 0, frame.length, 0);
   };

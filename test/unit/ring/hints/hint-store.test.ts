@@ -21,7 +21,8 @@ function open(persistence = new MemoryPersistence(), owners: readonly string[] =
   const lacks: [link: number, oldest: bigint][] = [];
   const time = { now: 5000 };
   const hints = new HintStore({
-    ...{ persistence, owners },
+    persistence,
+    owners,
     now: () => time.now,
     limits: () => limits,
     lacks: (link, oldest) => lacks.push([link, oldest]),
@@ -40,7 +41,12 @@ function frameOf(name: string, ms: number, valueBytes = 1): Uint8Array {
   const key = new TextEncoder().encode(name);
   const value = new Uint8Array(valueBytes);
   return encodeWrite({
-    ...{ database: 0, flags: 0, expiry: 0n, node: 0, key, value },
+    database: 0,
+    flags: 0,
+    expiry: 0n,
+    node: 0,
+    key,
+    value,
     stamp: BigInt(ms) << 16n,
   });
 }

@@ -12,7 +12,9 @@ describe("hints that come", () => {
   const hash = writer.run(["HSET", "h", "f", "4"]);
   const view = new DataView(several[0]!.buffer, several[0]!.byteOffset);
   const batch = encodeBatch({
-    ...{ database: 0, node: 1, writes: several },
+    database: 0,
+    node: 1,
+    writes: several,
     stamp: view.getBigUint64(8, true),
   });
   const take = (frames: Uint8Array) => {

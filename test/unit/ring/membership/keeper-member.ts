@@ -99,7 +99,10 @@ export class KeeperMember {
     });
     const foreign = new ForeignRecords({ ...common, mayCome: () => this.keeper.mayLag });
     const parts = {
-      ...{ ...common, foreign, persistence: undefined, copies: () => copies },
+      ...common,
+      foreign,
+      persistence: undefined,
+      copies: () => copies,
       outboxes: { flush() {} },
       requests: {
         onRequest: (kind: number, handler: LinkRequestHandler) => this.#handlers.set(kind, handler),

@@ -130,7 +130,9 @@ export class Keepers {
   /** A session with a member, as others see it. */
   sessionWith(link: number, state: Readonly<Record<string, unknown>>): LinkSession {
     const session = {
-      ...{ link, isOpen: true, peer: { state } },
+      link,
+      isOpen: true,
+      peer: { state },
       capability: () => MEMBERS_CHANGE,
       close: () => {
         this.closed++;

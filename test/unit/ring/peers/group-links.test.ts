@@ -13,7 +13,9 @@ import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
 /** `whileSent`: happens while the first frame leaves. */
 function linksOf(whileSent = () => {}) {
   const topology = buildTopology({
-    ...{ tokens: "1", rack: "r1", listen: { host: "127.0.0.1", port: 1 } },
+    tokens: "1",
+    rack: "r1",
+    listen: { host: "127.0.0.1", port: 1 },
     seeds: ["127.0.0.1:2:r2:localdc:1"],
   });
   /** The packets of each frame, as "group bytes". */

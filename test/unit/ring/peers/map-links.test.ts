@@ -19,7 +19,9 @@ class Links {
   failsWith: string | undefined;
   isDynomite = false;
   readonly topology = buildTopology({
-    ...{ tokens: "1", rack: "r1", listen: { host: "127.0.0.1", port: 1 } },
+    tokens: "1",
+    rack: "r1",
+    listen: { host: "127.0.0.1", port: 1 },
     seeds: ["127.0.0.1:2:r2:localdc:1"],
   });
   #tell: (event: MemberEvent) => void = () => {};

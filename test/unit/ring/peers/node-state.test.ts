@@ -7,8 +7,17 @@ import {
 } from "../../../../src/ring/peers/node-state.ts";
 
 const STATE: NodeState = {
-  ...{ epoch: "e", runId: "r", fenced: true, forgetful: false, coordinating: true, stamp: 7n },
-  ...{ startedWith: ["e"], known: { 1: "f" }, dropped: [2], missed: 3n, brought: undefined },
+  epoch: "e",
+  runId: "r",
+  fenced: true,
+  forgetful: false,
+  coordinating: true,
+  stamp: 7n,
+  startedWith: ["e"],
+  known: { 1: "f" },
+  dropped: [2],
+  missed: 3n,
+  brought: undefined,
   kept: { epoch: "f", stamp: 1n << 62n },
   floors: [{ database: 1, stamp: 1n << 63n, node: 2 }],
   graves: { 4711: "99" },

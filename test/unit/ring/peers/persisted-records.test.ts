@@ -11,8 +11,16 @@ import { AREA } from "../../../../src/store/persistence.ts";
 const NOW = 1_700_000_000_000;
 
 const factsOf = (id: string): OwnFacts => ({
-  ...{ cluster: "c", id, name: id, addresses: [], datacenter: "dc", rack: "r" },
-  ...{ tokens: ["1"], capabilities: [], state: "active", epoch: "e" },
+  cluster: "c",
+  id,
+  name: id,
+  addresses: [],
+  datacenter: "dc",
+  rack: "r",
+  tokens: ["1"],
+  capabilities: [],
+  state: "active",
+  epoch: "e",
 });
 
 /** A process of the member "one" that begins at `now`. */
@@ -20,7 +28,11 @@ async function run(persistence: MemoryPersistence, now = NOW) {
   const warnings: (LogFields | undefined)[] = [];
   const log = { ...SILENT, warn: (_: string, fields?: LogFields) => void warnings.push(fields) };
   const table = new MemberTable({
-    ...{ self: factsOf("one"), incarnation: 1, now, maxAheadMs: 1000, maxMembers: 10 },
+    self: factsOf("one"),
+    incarnation: 1,
+    now,
+    maxAheadMs: 1000,
+    maxMembers: 10,
   });
   const kept = new PersistedRecords({ table, persistence, log });
   await kept.load(() => now);
@@ -29,8 +41,12 @@ async function run(persistence: MemoryPersistence, now = NOW) {
 
 const other = (host: string, sequence: number) =>
   encodeRecord({
-    ...{ ...factsOf("two"), addresses: [{ host, port: 1 }], incarnation: 3, sequence },
-    ...{ since: NOW, writtenAt: NOW },
+    ...factsOf("two"),
+    addresses: [{ host, port: 1 }],
+    incarnation: 3,
+    sequence,
+    since: NOW,
+    writtenAt: NOW,
   });
 
 it("remembers the last record of each member, and begins above its own", async () => {
@@ -43,7 +59,9 @@ it("remembers the last record of each member, and begins above its own", async (
 
   const second = await run(persistence, NOW + 1);
   expect(second.table.get("two")).toMatchObject({
-    ...{ incarnation: 3, sequence: 2, addresses: [{ host: "10.0.0.2", port: 1 }] },
+    incarnation: 3,
+    sequence: 2,
+    addresses: [{ host: "10.0.0.2", port: 1 }],
   });
   expect(second.table.self.incarnation).toBe(2);
   await second.kept.close();

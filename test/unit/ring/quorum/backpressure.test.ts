@@ -30,7 +30,9 @@ function open() {
     tell: ({ link }, { since, until }) =>
       new Promise((resolve, reject) => {
         told.push({
-          ...{ link, since, until },
+          link,
+          since,
+          until,
           heard: () => resolve(undefined),
           lost: () => reject(new Error("the link is lost")),
         });
@@ -47,7 +49,12 @@ function open() {
   };
   const [peer, other] = [session(PEER), session(OTHER)];
   return {
-    ...{ store, heldBack, told, warnings, peer, other },
+    store,
+    heldBack,
+    told,
+    warnings,
+    peer,
+    other,
     at: (ms: number) => {
       nowMs = ms;
     },

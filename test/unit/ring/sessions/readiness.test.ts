@@ -75,7 +75,10 @@ describe("a member of a set that starts its members in the order of their names"
   /** The member of that number, when it has waited for others, and what has it reach one. */
   function member(number: number) {
     const topology = buildTopology({
-      ...{ datacenter: "dc1", rack: `rack${number}`, tokens: "0", seeds },
+      datacenter: "dc1",
+      rack: `rack${number}`,
+      tokens: "0",
+      seeds,
       listen: { host: hosts[number]!, port: 8101 },
     });
     const { store } = new FakeCluster().node(0);

@@ -56,9 +56,17 @@ describe("a node that a program makes", () => {
 
   it("has types that say the same", () => {
     const options: CreateNodeOptions = {
-      ...{ requirepass: "secret", maxmemory: 1024 ** 2, maxmemoryPolicy: "allkeys-lru" },
-      ...{ tlsCaCertFile: "ca.pem", protectedMode: false, timeout: undefined, dynListen: ":0" },
-      ...{ listen: "127.0.0.1:0", statsListen: { port: 0 }, clusterName: "c", tokens: ["0"] },
+      requirepass: "secret",
+      maxmemory: 1024 ** 2,
+      maxmemoryPolicy: "allkeys-lru",
+      tlsCaCertFile: "ca.pem",
+      protectedMode: false,
+      timeout: undefined,
+      dynListen: ":0",
+      listen: "127.0.0.1:0",
+      statsListen: { port: 0 },
+      clusterName: "c",
+      tokens: ["0"],
     };
     expect(readNodeOptions(options).settings.maxMemoryPolicy).toBe("allkeys-lru");
     // @ts-expect-error: there is no such option
@@ -124,8 +132,13 @@ describe("a node that a program makes", () => {
 
   it("knows a server behind it by its address alone", () => {
     expect(readNodeOptions({ backend: { address: "/run/redis.sock" } }).backend).toEqual({
-      ...{ kind: "redis", address: { path: "/run/redis.sock" }, name: "/run/redis.sock" },
-      ...{ connections: 1, retryTimeoutMs: 10_000, failureLimit: 3, requirepass: undefined },
+      kind: "redis",
+      address: { path: "/run/redis.sock" },
+      name: "/run/redis.sock",
+      connections: 1,
+      retryTimeoutMs: 10_000,
+      failureLimit: 3,
+      requirepass: undefined,
     });
   });
 

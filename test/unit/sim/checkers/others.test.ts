@@ -183,7 +183,8 @@ describe("a cluster that has healed", () => {
 
 describe("members", () => {
   const view = (node: string, changes: Partial<MembersView["others"][number]> = {}, hash = 1n) => ({
-    ...{ node, hash },
+    node,
+    hash,
     others: [{ name: "x", life: "active", health: "alive", ...changes } as const],
   });
   const found = (...views: MembersView[]) => checkMembers(views).map(({ text }) => text);

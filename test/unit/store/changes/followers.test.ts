@@ -8,8 +8,13 @@ import { RandomSource } from "../random-source.ts";
 
 const written = (database: number, key: string) =>
   encodeWrite({
-    ...{ database, flags: 0, stamp: 1n, expiry: 0n, node: 0 },
-    ...{ key: fromLatin1(key), value: fromLatin1("value") },
+    database,
+    flags: 0,
+    stamp: 1n,
+    expiry: 0n,
+    node: 0,
+    key: fromLatin1(key),
+    value: fromLatin1("value"),
   });
 
 /** Of two letters, so that many begin alike. */

@@ -32,7 +32,9 @@ const loads = (shape: Load["shape"]) =>
       pipelineBytes: fc.constantFrom(100_000, 1_000_000, 3_000_000),
     })
     .map(({ valueBytes, keys, pipelineBytes }) => ({
-      ...{ shape, valueBytes, keys },
+      shape,
+      valueBytes,
+      keys,
       pipeline: Math.ceil(pipelineBytes / valueBytes),
     }));
 

@@ -131,7 +131,9 @@ describe.each([
       const random = new RandomSource(seed);
       const disk = newDisk(String(seed));
       const options = {
-        ...{ ...kernel, disk, minChangedBytes: 20_000 },
+        ...kernel,
+        disk,
+        minChangedBytes: 20_000,
         runBy: random.pick(["kernel", "host"] as const),
       };
       let kept = new PersistedStore(options);

@@ -44,7 +44,11 @@ export class PersistedStore {
     this.restored = restoreTable(store, disk, owner, SILENT);
     this.table = new PersistedTable(
       {
-        ...{ store, disk, owner, runtime: this.runtime, log: SILENT },
+        store,
+        disk,
+        owner,
+        runtime: this.runtime,
+        log: SILENT,
         fsync: () => this.fsync,
         minChangedBytes: () => options.minChangedBytes ?? 1024 * 1024,
         reserveBytes: options.reserveBytes ?? 4096,

@@ -20,7 +20,9 @@ export interface ProcessOptions {
 }
 
 const FACTS = {
-  ...{ version: "0.0.0-test", platform: "test", processId: 1 },
+  version: "0.0.0-test",
+  platform: "test",
+  processId: 1,
   residentBytes: () => 0,
   cpuSeconds: () => ({ user: 0, system: 0 }),
 };

@@ -15,7 +15,11 @@ const key = (name: string) => new TextEncoder().encode(name);
 /** Somebody who waits for a list, and tries by `retry`; what ends that. */
 const begin = (names: string[], retry: KeyWait["retry"], more: Partial<KeyWait> = {}) =>
   waits.begin({
-    ...{ database: 0, keys: names.map(key), type: "list", mindsRemoval: false, retry },
+    database: 0,
+    keys: names.map(key),
+    type: "list",
+    mindsRemoval: false,
+    retry,
     ...more,
   });
 
