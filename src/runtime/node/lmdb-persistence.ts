@@ -13,6 +13,9 @@ import type { Change, Entry, Persistence, ScanLimits } from "../../store/persist
 import { lockDirectory } from "./directory-lock.ts";
 import { checkLmdb } from "./lmdb-check.ts";
 
+/** Makes the file private. The types of the lmdb package do not list this option. */
+const OWNER_ONLY = { permissionsMode: 0o600 };
+
 type Lmdb = Pick<typeof import("lmdb"), "open">;
 /** Its types leave `sync` out: behind it, all that was committed before it outlives a loss of power. */
 type Database = RootDatabase<Uint8Array, Uint8Array> & {
@@ -55,8 +58,7 @@ export async function openLmdbFile(
     rmSync(`${path}-lock`, { force: true });
     const database = lmdb.open({
       path,
-      // The package's types leave this option out.
-      permissionsMode: 0o600,
+      ...OWNER_ONLY,
       keyEncoding: "binary",
       encoding: "binary",
       // Its own batch of a turn makes a promise that nobody can catch when a transaction fails.
