@@ -5,8 +5,6 @@ import { Views } from "../../base/views.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
 import { GatheredReplies } from "./gathered-replies.ts";
 import { HandleWriter, type SocketHandle, WriteParts } from "./handle-writer.ts";
-import { nodeRuntime } from "./node-runtime.ts";
-import { StayAwake } from "./stay-awake.ts";
 
 /**
  * Bytes that one read takes at most. A pipeline of large values comes whole, and with a part kept from before it still fits the
@@ -29,16 +27,13 @@ export class SharedBuffers {
   readonly read = new Uint8Array(READ_BYTES);
   readonly received = new Views(this.read);
   readonly parts = new WriteParts();
-  /** Both are undefined where the other sides are no clients. */
+  /** Only connections of clients gather their replies. */
   readonly replies: GatheredReplies | undefined;
-  readonly awake: StayAwake | undefined;
   #write = Buffer.allocUnsafeSlow(WRITE_BYTES);
   readonly #spare: Buffer<ArrayBuffer>[] = [];
 
   constructor(areOfClients = false) {
-    if (!areOfClients) return;
-    this.replies = new GatheredReplies();
-    this.awake = new StayAwake(nodeRuntime);
+    if (areOfClients) this.replies = new GatheredReplies();
   }
 
   /** Writes a copy of `bytes`. A socket that does not take a long one at once keeps the buffer that it is in. */
@@ -170,8 +165,7 @@ export class TcpStream implements ByteStream {
 
   /** So many bytes were read into the buffer of all. */
   #read(length: number): boolean {
-    const { received, replies, awake } = this.#buffers;
-    awake?.heard();
+    const { received, replies } = this.#buffers;
     replies?.begin(this, length);
     this.#handler!.received(received.first(length));
     return true;
