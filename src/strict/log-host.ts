@@ -3,18 +3,18 @@
  * durable, more comes together for the next time. It also keeps the log short.
  */
 import type { Runtime, Timer } from "../base/runtime.ts";
+import type { LogCounters } from "../engine/group-view.ts";
 import { type Entry, type Snapshot, sizeOf } from "../raft/entry.ts";
 import type { DurableMark } from "../raft/log.ts";
 import type { Message } from "../raft/message.ts";
 import type { LogIndex, Term } from "../raft/position.ts";
 import type { Raft } from "../raft/raft.ts";
 import type { Ready, ReadyRead } from "../raft/ready.ts";
-import type { LogCounters } from "../server/strict-group.ts";
 import { OutOfMemory } from "../store/embedded-store.ts";
+import type { BatchScheduler } from "./batch-scheduler.ts";
 import type { StrictStore } from "./disk/strict-store.ts";
 import type { StrictMachine } from "./machine.ts";
 import type { StatePart } from "./moving-state.ts";
-import { type Arrivals, TurnEnd } from "./turn-end.ts";
 
 export interface LogHostParts {
   readonly raft: Raft;
@@ -24,7 +24,7 @@ export interface LogHostParts {
   readonly runtime: Pick<Runtime, "after" | "endOfTurn" | "monotonic" | "nextTurn">;
   /** Bytes of the log from which on it is shortened, to half. */
   readonly maxLogBytes: number | undefined;
-  readonly arrivals: Arrivals;
+  readonly scheduler: BatchScheduler;
   send(message: Message): void;
   /** What was sent shall leave now. */
   flush(): void;
@@ -48,7 +48,7 @@ export interface LogHostParts {
 
 /** How long nothing may follow a commit until the others are told of it, in ms; and under a crowd, where such gaps come by chance. */
 const SILENT_MS = 2;
-const CROWDED_SILENT_MS = 6;
+const BUSY_SILENT_MS = 6;
 /** How often that may pass under load, until they are told anyway. */
 const MOST_SILENCES = 4;
 /** Of a raft member with this host, which sees to it that what is held back follows. */
@@ -86,7 +86,7 @@ export class LogHost {
   #syncedTerm: Term;
   /** Until when no state is written. */
   #notBefore = Number.NEGATIVE_INFINITY;
-  readonly #turnEnd: TurnEnd;
+  readonly #schedule: () => void;
   #isClosed = false;
   #telling: Timer | undefined;
   /** Bytes of applied entries that are in the log. */
@@ -97,7 +97,7 @@ export class LogHost {
   constructor(parts: LogHostParts) {
     this.#parts = parts;
     const { raft, store, maxLogBytes } = parts;
-    this.#turnEnd = new TurnEnd(parts.runtime, parts.arrivals, this.#runGuarded);
+    this.#schedule = parts.scheduler.scheduling(parts.runtime, this.#runGuarded);
     this.#syncedTerm = raft.term;
     this.#maxLogBytes = maxLogBytes ?? (store === undefined ? MAX_LOG_BYTES : STATE_AFTER_BYTES);
   }
@@ -131,7 +131,7 @@ export class LogHost {
 
   /** Something was told to the member: what comes of it is done at the end of the turn. */
   touch(): void {
-    if (!this.#isClosed) this.#turnEnd.await();
+    if (!this.#isClosed) this.#schedule();
   }
 
   /** The same before anything else that has come in this turn. */
@@ -170,10 +170,10 @@ export class LogHost {
 
   /** What the others are not told at once, they are told when no entries follow, when nothing is committed without them, and now and then. */
   #tellLater(times = 1): void {
-    const { raft, runtime, arrivals } = this.#parts;
+    const { raft, runtime, scheduler } = this.#parts;
     const { log } = raft;
     const [last, committed] = [log.last.index, log.committed];
-    this.#telling = runtime.after(arrivals.isCrowded ? CROWDED_SILENT_MS : SILENT_MS, () => {
+    this.#telling = runtime.after(scheduler.isBusy ? BUSY_SILENT_MS : SILENT_MS, () => {
       this.#telling = undefined;
       if (log.last.index === last || log.committed === committed || times === MOST_SILENCES) {
         this.tellAll();

@@ -7,6 +7,7 @@
 import { capitalised } from "../base/capitalised.ts";
 import { RingletError } from "../base/errors.ts";
 import { LOG_VERSION } from "../base/log-version.ts";
+import type { LogCounters } from "../engine/group-view.ts";
 import type { PersistedGroup } from "../group/group-store.ts";
 import type { Management } from "../group/operator.ts";
 import { OwnMember } from "../group/own-member.ts";
@@ -14,7 +15,6 @@ import { ReadRequests } from "../group/reads.ts";
 import type { GroupStatus } from "../group/status.ts";
 import type { Entry, Snapshot } from "../raft/entry.ts";
 import type { Raft } from "../raft/raft.ts";
-import type { LogCounters } from "../server/strict-group.ts";
 import { DataChecks } from "./checks/data-checks.ts";
 import type { StrictStore } from "./disk/strict-store.ts";
 import { decodeEntry, hasScripts, OUTCOMES_KIND, type Proposal } from "./entry.ts";
@@ -351,7 +351,7 @@ export class StrictMember {
       runtime,
       store,
       maxLogBytes,
-      arrivals: this.#requests,
+      scheduler: this.#requests.scheduler,
       send: (message) => {
         this.#scriptEntries.beforeSending(message);
         this.#scripts.send(this.own, message);
@@ -423,7 +423,7 @@ export class StrictMember {
     // What has not been sent can still be refused with BUSY.
     if (this.#scriptEntries.longEntry !== undefined) return;
     const { machine, runtime } = this.#parts;
-    if (runtime.nextTurn !== undefined && this.#requests.lingers(runtime)) {
+    if (runtime.nextTurn !== undefined && this.#requests.scheduler.lingers(runtime)) {
       this.#touch();
       return;
     }

@@ -4,12 +4,11 @@
  */
 import type { Runtime } from "../base/runtime.ts";
 import type { LogIndex } from "../raft/position.ts";
-import { Crowd } from "./crowd.ts";
+import { BatchScheduler } from "./batch-scheduler.ts";
 import { type BatchPlace, BatchWriter, type Proposal, placeBatch } from "./entry.ts";
 import { notAnswered, notRun, queuedAfterScript, replyLost, type StrictError } from "./error.ts";
 import type { Applied, RepliesWanted } from "./machine.ts";
 import { type Asker, Replies } from "./replies.ts";
-import type { Arrivals } from "./turn-end.ts";
 
 interface Sealed {
   readonly number: number;
@@ -32,13 +31,15 @@ export interface RequestLimits {
   readonly maxWaitingBytes: number;
 }
 
-export class StrictRequests implements RepliesWanted, Arrivals {
+export class StrictRequests implements RepliesWanted {
   readonly #limits: RequestLimits;
   readonly #random: () => Uint8Array;
   #session: bigint;
   readonly #writer = new BatchWriter();
   readonly #replies = new Replies();
-  readonly #crowd = new Crowd();
+  readonly scheduler = new BatchScheduler(
+    () => this.#waiting.size === 0 && this.#askers.length !== 0 && this.#writer.length < FULL_BYTES,
+  );
   /** Of the batch that is open. */
   #askers: Asker[] = [];
   #deadline = 0;
@@ -71,31 +72,21 @@ export class StrictRequests implements RepliesWanted, Arrivals {
     return this.#isReady(false);
   }
 
-  /** Whether many clients take turns. */
-  get isCrowded(): boolean {
-    return this.#crowd.half !== 0;
-  }
-
-  lingers(clock: Pick<Runtime, "monotonic">): boolean {
-    const isOnlyOpen = this.#waiting.size === 0 && this.#askers.length !== 0;
-    return isOnlyOpen && this.#writer.length < FULL_BYTES && this.#crowd.isComing(clock);
-  }
-
   /** Whether the open batch has half of a crowd since the last unit, and shall leave before the turn is over. */
   get becomesDue(): boolean {
-    return this.#askers.length === this.#crowd.half && this.#isDue();
+    return this.#askers.length === this.scheduler.targetSize && this.#isDue();
   }
 
   /** A crowd has two batches under way: members agree on one half while the other half gets its replies. */
   #isDue(): boolean {
-    const { half } = this.#crowd;
+    const half = this.scheduler.targetSize;
     return half !== 0 && this.#askers.length >= half && this.#toSend - this.#floor < 2;
   }
 
   #isReady(isAgreed: boolean): boolean {
     if (this.isEmpty) return false;
     if (this.#toSend <= this.#floor || this.#writer.length >= FULL_BYTES) return true;
-    return this.isCrowded ? this.#isDue() : isAgreed;
+    return this.scheduler.isBusy ? this.#isDue() : isAgreed;
   }
 
   /** Has a unit done, and tells `asker`; why not, where that is clear at once. */
@@ -119,7 +110,7 @@ export class StrictRequests implements RepliesWanted, Arrivals {
     this.#writer.add(proposal);
     this.#waitingBytes += length;
     this.#askers.push(asker);
-    this.#crowd.comes();
+    this.scheduler.clientArrived();
     return undefined;
   }
 
@@ -189,7 +180,7 @@ export class StrictRequests implements RepliesWanted, Arrivals {
 
   /** Gives up what has waited too long, and sends again what was not done for a while. `why`: what the group lacks. */
   tick(now: number, why: () => string): void {
-    this.#crowd.tick();
+    this.scheduler.tick();
     // Where nobody is known to lead, no batch is sealed to be sent.
     if (this.#askers.length !== 0 && this.#deadline <= now) this.#seal();
     for (const [number, { deadline, wasSent }] of this.#waiting) {
@@ -232,7 +223,7 @@ export class StrictRequests implements RepliesWanted, Arrivals {
     const deadline = this.#deadline;
     this.#waiting.set(number, { number, bytes, askers, deadline, wasSent: false });
     this.#askers = [];
-    this.#crowd.closesBatch();
+    this.scheduler.batchClosed();
   }
 
   #giveUp(number: number, wasSent: boolean, why: string): void {
@@ -246,7 +237,7 @@ export class StrictRequests implements RepliesWanted, Arrivals {
     if (batch === undefined) return undefined;
     this.#waiting.delete(number);
     while (this.#floor < this.#nextNumber && !this.#waiting.has(this.#floor)) this.#floor++;
-    this.#crowd.leave(batch.askers.length);
+    this.scheduler.clientsAnswered(batch.askers.length);
     this.#waitingBytes = Math.max(0, this.#waitingBytes - batch.bytes.length);
     this.#writer.reuse(batch.bytes);
     return batch.askers;
@@ -269,7 +260,7 @@ export class StrictRequests implements RepliesWanted, Arrivals {
     const why = "this member was away for long";
     for (const { askers, bytes } of sent!) {
       this.#waitingBytes = Math.max(0, this.#waitingBytes - bytes.length);
-      this.#crowd.leave(askers.length);
+      this.scheduler.clientsAnswered(askers.length);
       for (const asker of askers) asker.fail(notAnswered(why, asker.writes));
     }
   }

@@ -1,7 +1,6 @@
 /** What clients want done by the log, while nobody takes it. */
 import { describe, expect, it } from "vitest";
 import { StrictRequests } from "../../../src/strict/requests.ts";
-import { TurnEnd } from "../../../src/strict/turn-end.ts";
 
 const LIMITS = { maxWaitingBytes: 1000 };
 const proposal = {
@@ -46,7 +45,7 @@ it("has two batches of a crowd under way, and one of a few clients", () => {
   requests.giveUpAll("they go");
 
   for (let ticks = 0; ticks < 2; ticks++) requests.tick(0, () => "");
-  expect(requests.isCrowded).toBe(false);
+  expect(requests.scheduler.isBusy).toBe(false);
 });
 
 describe("when nothing is under way", () => {
@@ -58,7 +57,7 @@ describe("when nothing is under way", () => {
     const runtime = { now: 0, monotonic: () => runtime.now, nextTurn: later, endOfTurn: later };
     const asker = { writes: true, answer: () => {}, fail: () => {} };
     let hasLeft = false;
-    const end = new TurnEnd(runtime, requests, () => {
+    const schedule = requests.scheduler.scheduling(runtime, () => {
       hasLeft = requests.next(0) !== undefined;
     });
     for (let left = clients; left > 0; left--) requests.add(proposal, asker, runtime, 5000);
@@ -68,7 +67,7 @@ describe("when nothing is under way", () => {
       for (let turn = 1; turn < 1000; turn++) {
         if (comes(turn)) {
           requests.add(proposal, asker, runtime, 5000);
-          end.await();
+          schedule();
         }
         for (const task of tasks.splice(0)) task();
         if (hasLeft) return turn;
