@@ -3,7 +3,7 @@
 import { ANY_NODE } from "../client/request-limits.ts";
 import { RespWriter } from "../codec/resp-writer.ts";
 import { CommandTable } from "../engine/command-table.ts";
-import { KeyspaceCall } from "../engine/keyspace-call.ts";
+import { runCommand } from "../engine/run-command.ts";
 import type { Command } from "../entropy/commands/read-commands.ts";
 import { loadKernel, loadTypes } from "../runtime/node/kernel.ts";
 import { nodeRuntime } from "../runtime/node/node-runtime.ts";
@@ -16,7 +16,6 @@ import { RdbError } from "../store/rdb/rdb-error.ts";
 import { redisValues } from "../store/rdb/redis-values.ts";
 import { applyFrame } from "../store/replication/apply.ts";
 import { hasElements } from "../store/replication/element-frames.ts";
-import { runNow } from "../store/slices/steps.ts";
 
 /** The size at which the store is emptied. */
 const FULL_BYTES = 16 * 1024 * 1024;
@@ -46,10 +45,7 @@ export class Scale {
     const reply = new RespWriter();
     try {
       withWords(store, command, (args) => {
-        const call = new KeyspaceCall(store).of({ database: database % DATABASES }, args, reply);
-        const { keyspace } = this.#table.find(args);
-        call.run(keyspace!);
-        if (call.work !== undefined) runNow(call.work.steps(reply));
+        runCommand(store, this.#table.find(args), args, reply, { database: database % DATABASES });
       });
       store.afterCommand();
       return true;

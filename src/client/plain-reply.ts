@@ -1,8 +1,8 @@
 // Replies as the values that a program works with.
 
 import { RingletError } from "../base/errors.ts";
+import { HALF_WRITTEN, UNKNOWN } from "../base/outcome-texts.ts";
 import type { RespValue } from "../codec/resp-value.ts";
-import { HALF_WRITTEN, UNKNOWN } from "../ring/quorum/error-texts.ts";
 import type { ReplyMaker } from "./reply-reader.ts";
 
 /** A reply: strings are bytes, simple strings text, sets arrays. */

@@ -4,7 +4,7 @@ import type { MetricRegistry } from "../base/metrics.ts";
 import { RingReport } from "../ring/report/report.ts";
 import type { RingView } from "../ring/report/view.ts";
 import type { Ring } from "../ring/ring.ts";
-import { RingClients, type RingClientsParts } from "../server/ring-clients.ts";
+import { RingKeyspace, type RingKeyspaceParts } from "../server/ring-keyspace.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { addMemberMetrics } from "./metrics/member-metrics.ts";
 import { addRingMetrics } from "./metrics/ring-metrics.ts";
@@ -13,7 +13,7 @@ export const memberDoors = {
   /** What operators and clients see of the ring. */
   report: (ring: Ring, store: EmbeddedStore): RingReport => new RingReport(ring, store),
   /** What the ring does for clients. */
-  clients: (parts: RingClientsParts): RingClients => new RingClients(parts),
+  clients: (parts: RingKeyspaceParts): RingKeyspace => new RingKeyspace(parts),
   addMetrics(metrics: MetricRegistry, view: RingView): void {
     addRingMetrics(metrics, view);
     addMemberMetrics(metrics, view);

@@ -21,11 +21,11 @@ import { KeyspaceEvents } from "../server/messages/keyspace-events.ts";
 import type { Migrate } from "../server/migration.ts";
 import { ChangePushes } from "../server/pushes/change-pushes.ts";
 import type { NodeFacts } from "../server/session-command.ts";
-import type { StrictDoor } from "../server/strict-door.ts";
 import type { Tickets } from "../server/tickets/tickets.ts";
 import { HeldStream } from "../store/disk/held-stream.ts";
 import { ContainedStream } from "../store/kernel/contained-stream.ts";
 import type { TrapGuard } from "../store/kernel/trap-guard.ts";
+import type { StrictKeyspace } from "../strict/keyspace.ts";
 import type { ByteStream, Listener, RefusedStream } from "../transport/stream.ts";
 import { readAdvertised } from "./advertised.ts";
 import { DoorLimits } from "./door-limits.ts";
@@ -49,7 +49,7 @@ export interface ServedNodeParts {
   /** What reads the tickets of clients; undefined where the node takes none. */
   readonly tickets?: Tickets | undefined;
   /** Databases that a majority of the members agrees on: openStrict(). */
-  readonly strict?: StrictDoor | undefined;
+  readonly strict?: StrictKeyspace | undefined;
   /** Begins to close the node, for the command SHUTDOWN; undefined: clients may not. */
   readonly shutdown?: (() => void) | undefined;
   /** Moves keys to other servers, for MIGRATE; undefined: nothing does. */
@@ -164,11 +164,11 @@ export class ServedNode {
     node.onTick(() => dispatcher.tick());
     addNodeMetrics(metrics, dispatcher, this.#door);
     addChangeMetrics(metrics, node.changes, dispatcher.changes);
-    for (const streams of [node.changes, ...(strict === undefined ? [] : [strict.changes])]) {
-      new ExpiryEvents({ settings, log, streams, channels: dispatcher.channels });
+    const { channels, clients, keyspaces } = dispatcher;
+    for (const { changes: streams } of keyspaces.all) {
+      new ExpiryEvents({ settings, log, streams, channels });
     }
-    const { channels, clients } = dispatcher;
-    new KeyspaceEvents({ settings, store, strict, channels, clients });
+    new KeyspaceEvents({ settings, store, keyspaces, channels, clients });
     addMessageMetrics(metrics, dispatcher.channels, node.messages);
     addMapMetrics(metrics, node.map);
     if (node.groups !== undefined) addGroupMetrics(metrics, node.groups);

@@ -1,9 +1,7 @@
-// Every command that a client can send, by name: the keyspace's, the session's, and their subcommands.
+// Looks up commands and subcommands by name. A row holds the metadata and counters of one command.
 
 import { KERNEL_COMMANDS } from "../base/generated/commands.ts";
 import { latin1 } from "../base/latin1.ts";
-import type { SessionCommand } from "../server/session-command.ts";
-import { CommandCounters } from "../server/statistics.ts";
 import type { Arguments } from "../store/arguments.ts";
 import {
   type Command,
@@ -11,19 +9,37 @@ import {
   type CommandFacts,
   unknownSubcommand,
 } from "../store/commands/command.ts";
-import type { Catalogue, CatalogueRow } from "./catalogue.ts";
+import { CommandCounters } from "./counters.ts";
 
-/** A command or subcommand with what the commander must know of it at each call. */
-export interface CommandRow extends CatalogueRow {
-  /** What runs it: one of the two. */
+/** A command about the connection or the node. The server defines how these commands run. */
+interface SessionFacts<Session> extends CommandFacts {
+  readonly subcommands?: readonly Session[];
+}
+
+/** A command or a subcommand. Exactly one of `keyspace` and `session` is set. */
+export interface CommandRow<Session = CommandFacts> {
+  readonly facts: CommandFacts;
+  /** The name in lower case. That of a subcommand includes its parent: "client|kill". */
+  readonly fullName: string;
   readonly keyspace: Command | undefined;
-  readonly session: SessionCommand | undefined;
-  readonly subcommands: ReadonlyMap<string, CommandRow> | undefined;
-  // Its flags.
+  readonly session: Session | undefined;
+  readonly subcommands: ReadonlyMap<string, CommandRow<Session>> | undefined;
+  /** Returns the indexes of the keys, for commands whose keys are not a fixed range. */
+  readonly findKeys: ((args: readonly string[]) => number[]) | undefined;
+  readonly counters: CommandCounters;
+  /** The number of the command in the kernel, or 0 if only the host runs it. */
+  readonly kernelNumber: number;
+  // The flags that are checked on every call.
+  readonly write: boolean;
   readonly reads: boolean;
   readonly denyOom: boolean;
   readonly noAuth: boolean;
   readonly noMulti: boolean;
+}
+
+/** Returns true if a command accepts `length` arguments, including its name. */
+export function fitsArity(facts: Pick<CommandFacts, "arity">, length: number): boolean {
+  return facts.arity < 0 ? length >= -facts.arity : length === facts.arity;
 }
 
 /** Longest name that is looked for. */
@@ -34,23 +50,23 @@ const SHOWN_CHARACTERS = 128;
 /** A power of two. */
 const RECENT = 512;
 
-export class CommandTable implements Catalogue {
+export class CommandTable<Session extends SessionFacts<Session> = CommandFacts> {
   /** Makes the row of each command: a node at its start has no use for hundreds of them. */
-  readonly #makers = new Map<string, () => CommandRow>();
-  readonly #rows = new Map<string, CommandRow>();
+  readonly #makers = new Map<string, () => CommandRow<Session>>();
+  readonly #rows = new Map<string, CommandRow<Session>>();
   /** Why there are not more; undefined: these are all. */
   refusal: CommandError | undefined;
   /** Names as clients have written them, by their first letter and length: to make a text of one takes longer than many a command. */
-  readonly #recent = new Array<{ letters: Uint8Array; row: CommandRow } | undefined>(RECENT).fill(
-    undefined,
-  );
+  readonly #recent = new Array<{ letters: Uint8Array; row: CommandRow<Session> } | undefined>(
+    RECENT,
+  ).fill(undefined);
 
-  constructor(keyspace: readonly Command[], session: readonly SessionCommand[]) {
+  constructor(keyspace: readonly Command[], session: readonly Session[]) {
     this.take(keyspace, session);
   }
 
   /** Has these commands from now on, with all that it had: their rows stay, and what those have counted. */
-  take(keyspace: readonly Command[], session: readonly SessionCommand[]): void {
+  take(keyspace: readonly Command[], session: readonly Session[]): void {
     this.#makers.clear();
     for (const command of keyspace) this.#add(command.name, () => keyspaceRow(command, ""));
     for (const command of session) this.#add(command.name, () => sessionRow(command, ""));
@@ -60,30 +76,30 @@ export class CommandTable implements Catalogue {
     return this.#makers.size;
   }
 
-  *rows(): IterableIterator<CommandRow> {
+  *rows(): IterableIterator<CommandRow<Session>> {
     for (const name of this.#makers.keys()) yield this.#row(name)!;
   }
 
-  *allRows(): IterableIterator<CommandRow> {
+  *allRows(): IterableIterator<CommandRow<Session>> {
     for (const row of this.rows()) {
       yield row;
       if (row.subcommands !== undefined) yield* row.subcommands.values();
     }
   }
 
-  get(fullName: string): CommandRow | undefined {
+  get(fullName: string): CommandRow<Session> | undefined {
     const bar = fullName.indexOf("|");
     if (bar < 0) return this.#row(fullName);
     return this.#row(fullName.slice(0, bar))?.subcommands?.get(fullName.slice(bar + 1));
   }
 
   /** The command that the first argument names, whatever subcommand follows. */
-  commandOf(args: Arguments): CommandRow | undefined {
+  commandOf(args: Arguments): CommandRow<Session> | undefined {
     return this.#named(args, 0);
   }
 
   /** The command that the arguments name. Throws the error of an unknown one. */
-  find(args: Arguments): CommandRow {
+  find(args: Arguments): CommandRow<Session> {
     const row = this.#named(args, 0);
     if (row === undefined) throw this.refusal ?? unknownCommand(args);
     if (row.subcommands === undefined || args.length === 1) return row;
@@ -92,14 +108,18 @@ export class CommandTable implements Catalogue {
     return sub;
   }
 
-  findFrom(args: Arguments, start: number): CommandRow | undefined {
+  findFrom(args: Arguments, start: number): CommandRow<Session> | undefined {
     const row = this.#named(args, start);
     if (row?.subcommands === undefined || args.length === start + 1) return row;
     return this.#named(args, start + 1, row);
   }
 
   /** The command that an argument names, or the subcommand of `parent`. */
-  #named(args: Arguments, index: number, parent?: CommandRow): CommandRow | undefined {
+  #named(
+    args: Arguments,
+    index: number,
+    parent?: CommandRow<Session>,
+  ): CommandRow<Session> | undefined {
     if (args.size(index) > MAX_NAME_BYTES) return undefined;
     if (parent !== undefined) return parent.subcommands?.get(args.word(index));
     const place = (args.firstByte(index) + args.size(index) * 27) & (RECENT - 1);
@@ -112,7 +132,7 @@ export class CommandTable implements Catalogue {
     return row;
   }
 
-  #row(name: string): CommandRow | undefined {
+  #row(name: string): CommandRow<Session> | undefined {
     let row = this.#rows.get(name);
     if (row === undefined) {
       row = this.#makers.get(name)?.();
@@ -121,13 +141,13 @@ export class CommandTable implements Catalogue {
     return row;
   }
 
-  #add(name: string, make: () => CommandRow): void {
+  #add(name: string, make: () => CommandRow<Session>): void {
     if (this.#makers.has(name)) throw new Error(`two commands are named ${name}`);
     this.#makers.set(name, make);
   }
 }
 
-function keyspaceRow(command: Command, prefix: string): CommandRow {
+function keyspaceRow(command: Command, prefix: string): CommandRow<never> {
   const fullName = prefix + command.name;
   const subcommands = command.subcommands?.map(
     (sub) => [sub.name, keyspaceRow(sub, `${fullName}|`)] as const,
@@ -141,7 +161,10 @@ function keyspaceRow(command: Command, prefix: string): CommandRow {
   };
 }
 
-function sessionRow(command: SessionCommand, prefix: string): CommandRow {
+function sessionRow<Session extends SessionFacts<Session>>(
+  command: Session,
+  prefix: string,
+): CommandRow<Session> {
   const fullName = prefix + command.name;
   const subcommands = command.subcommands?.map(
     (sub) => [sub.name, sessionRow(sub, `${fullName}|`)] as const,

@@ -28,7 +28,7 @@ export class RequestReader {
       mustWait: false,
       mayReplyMuch: () => false,
       execute: (args: Arguments) => {
-        const copied = Array.from({ length: args.length }, (_, index) => args.bytes(index));
+        const copied = args.copy();
         read = { ...look(args), args: copied };
         return undefined;
       },

@@ -1,19 +1,48 @@
-// What MULTI has begun, and the keys that WATCH looks after.
+// The commands that MULTI queues, and the keys that WATCH observes.
 
 import { fromLatin1, latin1 } from "../base/latin1.ts";
-import type { WatchedKey } from "../ring/commands/execute-request.ts";
-import type { ReplicaSet } from "../ring/placement/topology.ts";
+import type { RespWriter } from "../codec/resp-writer.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/commands/command.ts";
 import type { Key } from "../store/database.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import type { CommandRow } from "./command-table.ts";
+import type { LateWrite } from "./kernel-driver.ts";
 
-/** What a transaction must know of a command. */
-export interface QueuedFlags {
-  /** In lower case; of a subcommand behind its parent's. */
-  readonly fullName: string;
-  readonly write: boolean;
-  readonly denyOom: boolean;
+/** A queued command on keys, with the database that is selected when it runs. */
+export interface QueuedCommand {
+  readonly database: number;
+  readonly args: readonly Uint8Array[];
+}
+
+/** A watched key of a ring or strict database. The member that runs EXEC compares the version. */
+export interface WatchedKey {
+  readonly database: number;
+  readonly key: Uint8Array;
+  /** For a ring, see src/store/replication/versions.ts. */
+  readonly version: string;
+}
+
+/** Identifies who must run a transaction. In a ring, it is the replica set of the keys. */
+export type KeyOwner = object;
+
+/** A transaction at EXEC, after it has been detached from its client. */
+export interface EndedTransaction {
+  readonly queue: Transaction;
+  readonly watched: readonly WatchedKey[];
+  /** Whether keys in the node's own table were watched as well. They are unchanged. */
+  readonly watchesLocalKeys: boolean;
+  readonly owner: KeyOwner | undefined;
+}
+
+/** Runs a queued command on this node and writes its reply. */
+export type RunQueued = (command: readonly Uint8Array[], reply: RespWriter) => void;
+
+/** A transaction whose commands on keys run elsewhere, and whose other commands run afterwards. */
+export interface SplitTransaction {
+  readonly onKeys: readonly QueuedCommand[];
+  /** Returns the reply of EXEC. `replies` belong to `onKeys`; undefined means that WATCH failed. */
+  merge(replies: readonly Uint8Array[] | undefined, runQueued: RunQueued): LateWrite;
 }
 
 /** `limit`: bytes that a client may queue. */
@@ -28,8 +57,8 @@ export class Transaction {
   readonly commands: Uint8Array[][] = [];
   /** Their names, in lower case. */
   readonly names: string[] = [];
-  /** In a ring: the replicas that the keys so far have, undefined before the first one. */
-  set: ReplicaSet | undefined;
+  /** Undefined until a ring has seen the first key. */
+  owner: KeyOwner | undefined;
   /** Bytes of all their arguments. */
   bytes = 0;
   /** A command was wrong: EXEC will refuse. */
@@ -38,14 +67,44 @@ export class Transaction {
   writes = false;
   denyOom = false;
 
-  /** `flags`: of the command; `bytes`: of all arguments. */
-  add(flags: QueuedFlags, args: Arguments, bytes: number): void {
+  add(row: CommandRow, args: Arguments): void {
     if (this.broken) return;
-    this.commands.push(Array.from({ length: args.length }, (_, index) => args.bytes(index)));
-    this.names.push(flags.fullName);
-    this.bytes += bytes;
-    if (flags.write) this.writes = true;
-    if (flags.denyOom) this.denyOom = true;
+    this.commands.push(args.copy());
+    this.names.push(row.fullName);
+    this.bytes += args.totalBytes;
+    if (row.write) this.writes = true;
+    if (row.denyOom) this.denyOom = true;
+  }
+
+  /** Returns the database after each queued SELECT, starting from `database`. */
+  selected(database: number): number[] {
+    return this.names.flatMap((name, index) => {
+      if (name !== "select") return [];
+      database = databaseAfter(this.commands[index]!, database);
+      return [database];
+    });
+  }
+
+  /** Separates the commands on keys from the others. `database` is selected at the start. */
+  split(
+    database: number,
+    isOnKeys: (name: string, args: readonly Uint8Array[]) => boolean,
+  ): SplitTransaction {
+    const onKeys: QueuedCommand[] = [];
+    const places = this.commands.map((args, index) => {
+      const name = this.names[index]!;
+      if (name === "select") database = databaseAfter(args, database);
+      return isOnKeys(name, args) ? onKeys.push({ database, args }) - 1 : undefined;
+    });
+    const merge: SplitTransaction["merge"] = (replies, runQueued) => (reply) => {
+      if (replies === undefined) return reply.nullArray();
+      reply.array(places.length);
+      for (const [index, place] of places.entries()) {
+        if (place === undefined) runQueued(this.commands[index]!, reply);
+        else reply.raw(replies[place]!);
+      }
+    };
+    return { onKeys, merge };
   }
 
   /** Lets go of the commands: the transaction cannot be run any more. */
@@ -57,6 +116,22 @@ export class Transaction {
   }
 }
 
+/** Returns the database in which the client's next command will run, counting a queued SELECT. */
+export function nextDatabase(client: {
+  database: number;
+  transaction: Transaction | undefined;
+}): number {
+  const { database, transaction } = client;
+  const index = transaction?.names.lastIndexOf("select") ?? -1;
+  return index < 0 ? database : databaseAfter(transaction!.commands[index]!, database);
+}
+
+/** Returns the database that a SELECT names, or `before` if that SELECT will fail. */
+function databaseAfter(args: readonly Uint8Array[], before: number): number {
+  const text = latin1(args[1]!);
+  return /^(?:[0-9]|1[0-5])$/.test(text) ? Number(text) : before;
+}
+
 /** What a key was like when a client began to watch it: its version, or, where it was missing, how often it had been made. */
 type Seen = { readonly version: bigint | string } | { readonly made: number };
 
@@ -66,27 +141,27 @@ export class WatchedKeys {
   readonly #seen = new Map<string, Seen>();
   #store: EmbeddedStore | undefined;
   /** The same in a ring, where their executor compares them, and the replicas that all of them have. */
-  readonly #inRing = new Map<string, WatchedKey>();
-  #set: ReplicaSet | undefined;
+  readonly #remote = new Map<string, WatchedKey>();
+  #owner: KeyOwner | undefined;
   #release: (() => void)[] = [];
 
   get size(): number {
-    return this.#seen.size + this.#inRing.size;
+    return this.#seen.size + this.#remote.size;
   }
 
   /** Whether keys are watched that the table of this node alone has. */
-  get areHere(): boolean {
+  get hasLocal(): boolean {
     return this.#seen.size !== 0;
   }
 
   /** In a ring: the keys that are watched. */
-  get inRing(): readonly WatchedKey[] {
-    return [...this.#inRing.values()];
+  get remote(): readonly WatchedKey[] {
+    return [...this.#remote.values()];
   }
 
   /** In a ring: the replicas of the keys, undefined where none is watched. */
-  get set(): ReplicaSet | undefined {
-    return this.#set;
+  get owner(): KeyOwner | undefined {
+    return this.#owner;
   }
 
   clear(): void {
@@ -96,8 +171,8 @@ export class WatchedKeys {
       kernel.hostWatch(index, key.pointer, key.length, -1);
     }
     this.#seen.clear();
-    this.#inRing.clear();
-    this.#set = undefined;
+    this.#remote.clear();
+    this.#owner = undefined;
     const release = this.#release;
     this.#release = [];
     for (const task of release) task();
@@ -109,12 +184,12 @@ export class WatchedKeys {
   }
 
   /** Watches keys in a ring, all of `set`; those that are watched already keep their versions. */
-  addInRing(keys: readonly WatchedKey[], set: ReplicaSet | undefined): void {
-    this.#set ??= set;
+  addRemote(keys: readonly WatchedKey[], owner: KeyOwner | undefined): void {
+    this.#owner ??= owner;
     for (const watched of keys) {
       const { database, key } = watched;
       const name = `${database}:${latin1(key)}`;
-      if (!this.#inRing.has(name)) this.#inRing.set(name, watched);
+      if (!this.#remote.has(name)) this.#remote.set(name, watched);
     }
   }
 
@@ -135,7 +210,8 @@ export class WatchedKeys {
   }
 
   /** Whether a key is not as it was: written, removed or expired since, or made, though it may be missing again. */
-  haveChanged(store: EmbeddedStore): boolean {
+  haveChanged(): boolean {
+    const store = this.#store!;
     for (const [name, seen] of this.#seen) {
       const { kernel, index, key } = placed(store, name);
       const version = versionOf(store, index, key);

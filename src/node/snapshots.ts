@@ -58,8 +58,8 @@ export interface EntropyParts {
 export interface OtherTables extends RecordsLog {
   /** Resolves when the tables are as new as anything that was answered before, or cannot be. */
   catchUp(): Promise<void>;
-  /** The table that has a database; undefined: it is none of them, or not there yet. */
-  storeOf(database: number): EmbeddedStore | undefined;
+  /** Their table. Undefined while the member has no state yet. */
+  readonly store: EmbeddedStore | undefined;
 }
 
 const ALL_DATABASES = Array.from({ length: DATABASES }, (_, database) => database);
@@ -118,8 +118,7 @@ function sourceOf(
     const others = strict?.();
     await others?.catchUp();
     const own = ALL_DATABASES.every((database) => others?.covers(database)) ? [] : [store];
-    const tables = new Set(ALL_DATABASES.map((database) => others?.storeOf(database)));
-    return [...own, ...tables].flatMap((each) =>
+    return [...own, others?.store].flatMap((each) =>
       each === undefined ? [] : [sourceFor({ store: each, runtime, staging, ring })],
     );
   });
@@ -164,8 +163,7 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
     commands: turn.sink(new CommandReplay(replay)),
   });
   const ownStore = backend === undefined ? store : undefined;
-  const storeOf = (database: number) =>
-    isStrict(database) ? strict!()!.storeOf(database) : ownStore;
+  const storeOf = (database: number) => (isStrict(database) ? strict!()!.store : ownStore);
   const holds = (key: Uint8Array) => ring?.holds(key) ?? true;
   return new FitCheck({ runtime, settings, codec, storeOf, holds }, snapshots);
 }

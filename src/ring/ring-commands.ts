@@ -3,8 +3,10 @@
 import { RingletError } from "../base/errors.ts";
 import { FieldReader } from "../base/fields.ts";
 import { latin1 } from "../base/latin1.ts";
+import { HALF_WRITTEN } from "../base/outcome-texts.ts";
+import { errorText } from "../engine/error-text.ts";
+import type { QueuedCommand, WatchedKey } from "../engine/transaction.ts";
 import { CommandError } from "../store/commands/command.ts";
-import { KernelTrap, TRAP_REPLY } from "../store/kernel/trap-guard.ts";
 import { Slicer } from "../store/slices/slicer.ts";
 import { Flush } from "./all-keys/flush.ts";
 import { Gather } from "./all-keys/gather.ts";
@@ -14,7 +16,7 @@ import type { ClientCommand, ClientOptions } from "./commands/client-command.ts"
 import { keyIndexes, type Merge, type Part, partsOf } from "./commands/command-keys.ts";
 import { aborted, ifNotHere, isOutdone } from "./commands/elsewhere.ts";
 import { EmbeddedCopy } from "./commands/embedded-copy.ts";
-import type { QueuedCommand, RequestOptions, WatchedKey } from "./commands/execute-request.ts";
+import type { RequestOptions } from "./commands/execute-request.ts";
 import { ExecuteServer } from "./commands/execute-server.ts";
 import { Executor } from "./commands/executor.ts";
 import { Forwarding } from "./commands/forwarding.ts";
@@ -26,12 +28,12 @@ import { errorReply, isError, mergeReplies, withMore } from "./commands/reply-pa
 import type { RingContext } from "./commands/ring-context.ts";
 import {
   crossOwner,
-  errorText,
   noAnswer,
   notCoordinating,
   notInTransaction,
   notWithDnode,
   outcomeUnknown,
+  ringErrorText,
 } from "./commands/ring-error.ts";
 import { RingScripts } from "./commands/ring-scripts.ts";
 import { decodeReplies, joinSets, runTransaction, watchedFor } from "./commands/transactions.ts";
@@ -39,7 +41,6 @@ import { DnodeReplicas } from "./dynomite/dnode-replicas.ts";
 import { PeerCommands } from "./dynomite/peer-commands.ts";
 import { StartGate } from "./peers/start-gate.ts";
 import { indexesIn, type ReplicaSet } from "./placement/topology.ts";
-import { HALF_WRITTEN, internalError } from "./quorum/error-texts.ts";
 import { mayBeRead } from "./quorum/quorum.ts";
 import type { RingCommandsParts } from "./ring-commands-parts.ts";
 import type { ServerKeys } from "./server-interfaces.ts";
@@ -359,13 +360,8 @@ export class RingCommands {
 
   /** The text of an error reply for what running `name` threw. What nothing should throw is logged. */
   textOf(error: unknown, name: string): string {
-    if (error instanceof RingletError) return errorText(error);
-    if (error instanceof KernelTrap) return TRAP_REPLY;
-    const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    this.#context.log.error(`a command failed because of an internal error: ${detail}`, {
-      command: name,
-    });
-    return internalError(name);
+    if (error instanceof RingletError) return ringErrorText(error);
+    return errorText(error, { command: name, log: this.#context.log });
   }
 }
 

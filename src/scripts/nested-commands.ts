@@ -3,16 +3,16 @@
  * before they run, and what the host runs.
  */
 import { fromLatin1 } from "../base/latin1.ts";
-import { ReplyTooLong, RespWriter } from "../codec/resp-writer.ts";
+import { RespWriter } from "../codec/resp-writer.ts";
+import { errorText } from "../engine/error-text.ts";
+import { runCommand } from "../engine/run-command.ts";
 import { Arguments } from "../store/arguments.ts";
-import { CommandError } from "../store/commands/command.ts";
-import { type EmbeddedStore, OutOfMemory } from "../store/embedded-store.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { CONNECTION, POLICIES } from "../store/kernel/kernel.ts";
 import { RAN, type TypesKernelExports } from "../store/kernel/kernel-types.ts";
 import { COMMAND_WORK, mayBeSlow, workOf } from "./command-work.ts";
 import { copyWords } from "./copying.ts";
 import type { LuaInstance } from "./lua-instance.ts";
-import { NestedCall } from "./nested-call.ts";
 import type { ScriptCommand, ScriptConnection, ScriptHost, ScriptMonitors } from "./script-host.ts";
 
 /** What a script that runs may do, and has done. */
@@ -55,7 +55,6 @@ export class NestedCommands {
   readonly #args: Arguments;
   readonly #reply = new RespWriter();
   readonly #known = new Map<number, KnownCommand>();
-  readonly #call: NestedCall;
   /** The setting script-memory. */
   readonly #scriptBytes: number;
   /** Where requests of a page go, and replies; in the kernel's memory. */
@@ -82,7 +81,6 @@ export class NestedCommands {
     this.#lua = lua;
     this.rights = rights;
     this.#args = new Arguments(store.memory);
-    this.#call = new NestedCall(store, this.#args, this.#reply);
     this.#target = store.kernel.takePages(1 + REPLY_PAGES, 1) >>> 0;
     if (this.#target === 0) throw store.outOfMemory();
     this.#area = this.#target + PAGE_BYTES;
@@ -291,13 +289,16 @@ export class NestedCommands {
         this.#host.run(rights.client, command, args, reply, rights);
         this.change();
       } else {
-        store.countsHits = command.reads;
-        command.keyspace.run(this.#call.of(store.databases[rights.database]!, rights.client));
+        const { database, client } = rights;
+        // run() has taken care of keyspace notifications, also for commands of the kernel.
+        runCommand(store, command, args, reply, { database, client, isOfScript: true });
       }
     } catch (error) {
-      reply.errorInstead(0, this.#aboutCommand(textOf(error)));
+      reply.errorInstead(
+        0,
+        this.#aboutCommand(errorText(error, { command: command.fullName, tooLong })),
+      );
     } finally {
-      store.countsHits = false;
       store.afterCommand();
     }
     if (reply.view()[0] === MINUS) command.counters.failed.total++;
@@ -420,9 +421,4 @@ function replyTime(reply: RespWriter, now: number): void {
   reply.bulk(String(Math.floor((now - seconds * 1000) * 1000)));
 }
 
-function textOf(error: unknown): string {
-  if (error instanceof CommandError) return error.message;
-  if (error instanceof OutOfMemory) return `${error.code} ${error.message}`;
-  if (error instanceof ReplyTooLong) return "ERR the reply is longer than scripts can take";
-  throw error;
-}
+const tooLong = () => "ERR the reply is longer than scripts can take";

@@ -256,7 +256,7 @@ export class Scripts implements ScriptRunner {
   #suspended({ args, store }: Call, job: Job): LongWork {
     const { nextTurn } = this.#parts;
     const lua = this.lua;
-    const command = Array.from({ length: args.length }, (_, index) => args.bytes(index));
+    const command = args.copy();
     const { now } = store;
     const begin = () => {
       this.#running = { name: job.name, isFunction: job.way === WAY.function, command };

@@ -22,60 +22,51 @@ export interface BlockedCommandsParts {
 /** Runs a command once more; whether it has to wait on. Never throws. */
 export type RunAgain = (args: Arguments, reply: RespWriter) => boolean;
 
-export class BlockedCommands {
-  readonly #parts: BlockedCommandsParts;
-
-  constructor(parts: BlockedCommandsParts) {
-    this.#parts = parts;
-  }
-
-  /** Has a client wait for what its command wishes. `args`: those with which it came. */
-  begin(
-    session: ClientState,
-    args: Arguments,
-    waitRequest: WaitRequest,
-    runAgain: RunAgain,
-  ): LaterReply {
-    const { store, clients, runtime, queued } = this.#parts;
-    const command =
-      waitRequest.args ?? Array.from({ length: args.length }, (_, index) => args.bytes(index));
-    const retry = () => {
-      const reply = new RespWriter();
-      reply.protocol = session.protocol;
-      let waits = false;
-      queued.run(session, command, reply, (again, writer) => {
-        waits = runAgain(again, writer);
-        return undefined;
-      });
-      if (!waits) waiting.answer((later) => later.raw(reply.view()));
-      return !waits;
-    };
-    // Nothing is removed for a client that may have disconnected unnoticed.
-    const { probePeer } = session.facts;
-    let isProbing = false;
-    const probeFirst = async () => {
-      if (isProbing) return;
-      isProbing = true;
-      const isConnected = await probePeer!();
-      isProbing = false;
-      if (isConnected && !waiting.isAnswered) store.waits.resume(wait);
-    };
-    const wait: KeyWait = {
-      database: session.database,
-      keys: waitRequest.keys.map((index) => args.bytes(index)),
-      type: waitRequest.type,
-      mindsRemoval: waitRequest.mindsRemoval === true,
-      retry,
-      defer: probePeer && probeFirst,
-    };
-    const waiting: WaitingClient = new WaitingClient({
-      clients,
-      runtime,
-      id: session.facts.id,
-      timeoutMs: waitRequest.timeoutMs,
-      timedOut: (reply) => reply.nullArray(),
-      ended: store.waits.begin(wait),
+/** Has a client wait for what its command wishes. `args`: those with which it came. */
+export function block(
+  { store, clients, runtime, queued }: BlockedCommandsParts,
+  session: ClientState,
+  args: Arguments,
+  waitRequest: WaitRequest,
+  runAgain: RunAgain,
+): LaterReply {
+  const command = waitRequest.args ?? args.copy();
+  const retry = () => {
+    const reply = new RespWriter();
+    reply.protocol = session.protocol;
+    let waits = false;
+    queued.run(session, command, reply, (again, writer) => {
+      waits = runAgain(again, writer);
+      return undefined;
     });
-    return waiting.reply;
-  }
+    if (!waits) waiting.answer((later) => later.raw(reply.view()));
+    return !waits;
+  };
+  // Nothing is removed for a client that may have disconnected unnoticed.
+  const { probePeer } = session.facts;
+  let isProbing = false;
+  const probeFirst = async () => {
+    if (isProbing) return;
+    isProbing = true;
+    const isConnected = await probePeer!();
+    isProbing = false;
+    if (isConnected && !waiting.isAnswered) store.waits.resume(wait);
+  };
+  const wait: KeyWait = {
+    database: session.database,
+    keys: waitRequest.keys.map((index) => args.bytes(index)),
+    type: waitRequest.type,
+    mindsRemoval: waitRequest.mindsRemoval === true,
+    retry,
+    defer: probePeer && probeFirst,
+  };
+  const waiting: WaitingClient = new WaitingClient({
+    clients,
+    runtime,
+    id: session.facts.id,
+    timeoutMs: waitRequest.timeoutMs,
+    timedOut: (reply) => reply.nullArray(),
+    ended: store.waits.begin(wait),
+  });
+  return waiting.reply;
 }

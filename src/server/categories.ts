@@ -1,6 +1,6 @@
 // The ACL categories of a command, as COMMAND INFO and ACL CAT show them: from its flags and its group.
 
-import type { CatalogueRow } from "../engine/catalogue.ts";
+import type { CommandRow } from "../engine/command-table.ts";
 import { type CommandFlag, runsScripts } from "../store/commands/command.ts";
 
 /** Every category that a command here can have, in Redis's order. */
@@ -45,7 +45,7 @@ const GROUP_CATEGORIES: Readonly<Record<string, string>> = {
 };
 
 /** The categories of a command, without the "@". */
-export function categoriesOf({ facts }: CatalogueRow): string[] {
+export function categoriesOf({ facts }: CommandRow): string[] {
   const has = (flag: CommandFlag) => facts.flags.includes(flag);
   const isScript = runsScripts(facts);
   const categories: string[] = [];

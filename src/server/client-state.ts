@@ -1,3 +1,4 @@
+import type { Client, NumberedWrite, ReadsFrom } from "../engine/client.ts";
 import { type Transaction, WatchedKeys } from "../engine/transaction.ts";
 import { type ConsistencyLevel, LEVELS } from "../ring/quorum/levels.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
@@ -25,7 +26,7 @@ export interface ConnectionInfo {
  * What one client has chosen on its connection: protocol, database, name, transaction. Its flags and database are also in the
  * kernel, which reads them at each feed.
  */
-export class ClientState {
+export class ClientState implements Client {
   readonly facts: ConnectionInfo;
   /** Address of the connection in the kernel. */
   readonly kernelConnection: number;
@@ -87,6 +88,10 @@ export class ClientState {
     this.#writeFlags();
   }
 
+  get id(): number {
+    return this.facts.id;
+  }
+
   get protocol(): 2 | 3 {
     return this.#protocol;
   }
@@ -144,6 +149,10 @@ export class ClientState {
     return this.#ticket;
   }
 
+  get isRestricted(): boolean {
+    return this.#ticket !== undefined && !isOfAllKeys(this.#ticket.grant);
+  }
+
   /** Lets it run what the ticket allows, or, without one, everything. */
   admit(ticket: Ticket | undefined): void {
     this.#authenticated = true;
@@ -155,7 +164,7 @@ export class ClientState {
       this.subscriber?.keepOnly(ticket.grant.read);
     }
     this.noteSubscriptions();
-    this.setHostOnly("ticket", ticket !== undefined && !isOfAllKeys(ticket.grant));
+    this.setHostOnly("ticket", this.isRestricted);
   }
 
   /** Lets it run nothing before it is admitted again. */
@@ -244,15 +253,6 @@ export class ClientState {
 /** Where the kernel has the number of a set and 1, up to LAST_NUMBER (assembly/kernel/connection.ts). */
 const WRITTEN_SET = 19;
 const LAST_NUMBER = 255;
-
-/** A write that is run once, however often it is sent: see RINGLET ONCE. */
-export interface NumberedWrite {
-  readonly series: string;
-  readonly number: number;
-}
-
-/** "newest": what all members agree on; "here": the state of this member, which may be older; "logged": the newest, whatever clocks say. */
-export type ReadsFrom = "newest" | "here" | "logged";
 
 export interface SessionLevels {
   readonly read: ConsistencyLevel;

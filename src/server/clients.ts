@@ -1,5 +1,6 @@
 // The clients of a node: who is connected, for CLIENT LIST and KILL, INFO and the metrics. The door fills it.
 
+import type { Release } from "../engine/client.ts";
 import type { ClosingReason } from "../transport/closing.ts";
 import type { ClientState } from "./client-state.ts";
 import type { SubscribedClient } from "./messages/subscriber.ts";
@@ -25,9 +26,6 @@ export interface ClientHandle extends SubscribedClient {
   /** Answers what has come, then closes the connection. */
   finish(): void;
 }
-
-/** A client that waits in a blocking command: lets it go on. Returns false when it no longer waits. */
-export type Release = (reason: "timeout" | "error") => boolean;
 
 interface Waiting {
   readonly release: Release;

@@ -10,13 +10,13 @@ import type { MessageLinks } from "../ring/messages/message-links.ts";
 import type { Backend } from "../store/backend/backend.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import type { StrictKeyspace } from "../strict/keyspace.ts";
 import type { CommandSet } from "./command-set.ts";
 import type { Migrate } from "./migration.ts";
 import type { ChangePushes } from "./pushes/change-pushes.ts";
 import type { ClusterMembers } from "./pushes/members-news.ts";
-import type { ClientsParts, RingClients } from "./ring-clients.ts";
+import type { KeyspaceParts, RingKeyspace } from "./ring-keyspace.ts";
 import type { NodeFacts } from "./session-command.ts";
-import type { StrictDoor } from "./strict-door.ts";
 import type { Tickets } from "./tickets/tickets.ts";
 
 export interface DispatcherParts {
@@ -27,7 +27,7 @@ export interface DispatcherParts {
   readonly facts: NodeFacts;
   readonly commands: CommandSet;
   /** Has the ring run what clients ask for; undefined for a node that is alone. */
-  readonly ring?: ((parts: ClientsParts) => RingClients) | undefined;
+  readonly ring?: ((parts: KeyspaceParts) => RingKeyspace) | undefined;
   /** The server that keeps the data; undefined where the node does. */
   readonly backend?: Backend | undefined;
   /** Takes and sends snapshots; undefined where the node does neither. */
@@ -45,7 +45,7 @@ export interface DispatcherParts {
   /** What brings messages to the clients of other members; undefined: nothing does. */
   readonly messages?: MessageLinks | undefined;
   /** Databases that a majority of the members agrees on; undefined: there are none. */
-  readonly strict?: StrictDoor | undefined;
+  readonly strict?: StrictKeyspace | undefined;
   /** Moves keys to other servers; undefined: nothing does. */
   readonly migrate?: Migrate | undefined;
   /** Begins to close the node, for SHUTDOWN; undefined: clients may not. */

@@ -1,24 +1,15 @@
 // Runs the commands that the kernel hands over, if their clients may, and turns what goes wrong into error replies.
 
 import { toHex } from "../base/hex.ts";
-import { fromLatin1 } from "../base/latin1.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
-import { ReplyTooLong, RespWriter } from "../codec/resp-writer.ts";
-import { fitsArity } from "../engine/catalogue.ts";
-import { type CommandRow, CommandTable } from "../engine/command-table.ts";
+import { RespWriter } from "../codec/resp-writer.ts";
+import { CommandTable, fitsArity } from "../engine/command-table.ts";
 import { errorText } from "../engine/error-text.ts";
-import {
-  ComesAgain,
-  type LaterReply,
-  laterBytes,
-  type Outcome,
-  writeWhole,
-} from "../engine/kernel-driver.ts";
-import { KeyspaceCall } from "../engine/keyspace-call.ts";
+import { ComesAgain, type LaterReply, type Outcome, writeWhole } from "../engine/kernel-driver.ts";
+import { Keyspaces } from "../engine/keyspace.ts";
 import { RequestReader } from "../engine/request-reader.ts";
-import { SlicedReply } from "../engine/sliced-reply.ts";
 import { followStoreSettings } from "../engine/store-settings.ts";
 import type { EntropyChannel } from "../entropy/channel.ts";
 import type { GroupsOfNode } from "../group/groups.ts";
@@ -26,22 +17,20 @@ import type { Scripts } from "../scripts/scripts.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { Backend } from "../store/backend/backend.ts";
 import { wrongArity } from "../store/commands/command.ts";
-import { replyNothing } from "../store/commands/waiting.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { replyTooLong } from "../store/reply.ts";
 import { Slicer } from "../store/slices/slicer.ts";
-import { type LongWork, runNow } from "../store/slices/steps.ts";
-import type { WaitRequest } from "../store/waits/wait-request.ts";
+import type { StrictKeyspace } from "../strict/keyspace.ts";
 import { Access } from "./access.ts";
-import { requireAdmission, sizeOf } from "./admission.ts";
-import { BlockedCommands } from "./blocked-commands.ts";
+import { requireAdmission } from "./admission.ts";
 import type { ClientState } from "./client-state.ts";
 import { ClientRegistry } from "./clients.ts";
 import { Clustering } from "./clustering/clustering.ts";
 import type { CommandsToCome } from "./command-set.ts";
 import type { DispatcherParts } from "./dispatcher-parts.ts";
 import { followRefusals } from "./host-only.ts";
+import { LocalKeyspace } from "./local-keyspace.ts";
 import { Channels } from "./messages/channels.ts";
 import type { Migrate } from "./migration.ts";
 import { Monitors } from "./monitors.ts";
@@ -49,12 +38,11 @@ import { Pause } from "./pause.ts";
 import type { ChangePushes } from "./pushes/change-pushes.ts";
 import { MembersNews } from "./pushes/members-news.ts";
 import { QueuedCommands } from "./queued-commands.ts";
-import type { ClientsParts, RingClients } from "./ring-clients.ts";
+import type { KeyspaceParts, RingKeyspace } from "./ring-keyspace.ts";
 import { ServingState } from "./serving-state.ts";
-import type { CommandHost, NodeFacts } from "./session-command.ts";
+import type { CommandHost, NodeFacts, ServerRow, SessionCommand } from "./session-command.ts";
 import { silently } from "./silent-replies.ts";
 import { Statistics } from "./statistics.ts";
-import type { StrictDoor } from "./strict-door.ts";
 import { WriteSeriesTable } from "./write-series.ts";
 
 export class Dispatcher implements CommandHost {
@@ -65,21 +53,22 @@ export class Dispatcher implements CommandHost {
   readonly facts: NodeFacts;
   readonly shutdown: (() => void) | undefined;
   readonly clients = new ClientRegistry();
-  readonly table: CommandTable;
+  readonly table: CommandTable<SessionCommand>;
   readonly access: Access;
   readonly statistics: Statistics;
   readonly pause: Pause;
   readonly state = new ServingState();
   readonly membersNews: MembersNews;
   readonly writeSeries: WriteSeriesTable;
-  readonly ring: RingClients | undefined;
+  readonly keyspaces: Keyspaces<ClientState>;
+  readonly ring: RingKeyspace | undefined;
   readonly backend: Backend | undefined;
   readonly entropy: EntropyChannel | undefined;
   readonly groups: GroupsOfNode | undefined;
   readonly persisted: PersistedTable | undefined;
   readonly changes: ChangePushes;
   readonly channels: Channels;
-  readonly strict: StrictDoor | undefined;
+  readonly strict: StrictKeyspace | undefined;
   readonly clustering: Clustering;
   readonly monitors: Monitors;
   readonly runId: string;
@@ -91,8 +80,6 @@ export class Dispatcher implements CommandHost {
   readonly migrate: Migrate | undefined;
   readonly #late: CommandsToCome | undefined;
   readonly #queued: QueuedCommands;
-  readonly #blocked: BlockedCommands;
-  readonly #call: KeyspaceCall;
   #inTransaction = false;
 
   constructor(parts: DispatcherParts) {
@@ -119,7 +106,6 @@ export class Dispatcher implements CommandHost {
       limitBytes: () => settings.get("subscriberLimitBytes") || Number.POSITIVE_INFINITY,
     });
     this.strict = parts.strict;
-    this.strict?.onMessage((...message) => void this.channels.tell(...message));
     this.statistics = new Statistics(parts.store, this.clients, this.strict?.counters);
     this.pause = new Pause(parts.runtime, this.clients, (held) =>
       parts.store.kernel.holdExpiry(held ? 1 : 0),
@@ -129,20 +115,21 @@ export class Dispatcher implements CommandHost {
     const isStrict = (index: number) => strict!.covers(index);
     if (strict !== undefined) this.clients.onAdd(({ session }) => session.keepStrict(isStrict));
     this.monitors = new Monitors(runtime, settings, this.clients);
+    strict?.attach({
+      clients: this.clients,
+      monitors: this.monitors,
+      publish: (...message) => void this.channels.tell(...message),
+    });
     this.startedAt = parts.runtime.monotonic();
     this.runId = toHex(parts.runtime.randomBytes(20));
     this.membersNews = new MembersNews(parts.members);
     this.writeSeries = new WriteSeriesTable(parts.runtime);
     this.#queued = new QueuedCommands(parts.store);
-    this.#blocked = new BlockedCommands({
-      store: parts.store,
-      clients: this.clients,
-      runtime,
-      queued: this.#queued,
-    });
-    this.#call = new KeyspaceCall(parts.store);
     this.slicer = new Slicer(runtime, parts.store);
-    this.ring = parts.ring?.(this.#clientsParts());
+    const own = this.#keyspaceParts();
+    this.ring = parts.ring?.(own);
+    const others = strict === undefined ? [] : [strict];
+    this.keyspaces = new Keyspaces<ClientState>(this.ring ?? new LocalKeyspace(own), others);
     followStoreSettings(settings, parts.store);
     settings.onChange("password", () => {
       if (!this.access.isOpen) return;
@@ -163,13 +150,28 @@ export class Dispatcher implements CommandHost {
     });
   }
 
-  #clientsParts(): ClientsParts {
-    const { store, settings, runtime, log, clients, slicer, strict, persisted } = this;
+  #keyspaceParts(): KeyspaceParts {
+    const { store, settings, runtime, log, clients, slicer, statistics, strict, persisted } = this;
     const reader = new RequestReader(store);
     const parse = (request: Uint8Array) =>
       reader.read(request, (args) => ({ name: this.table.find(args).fullName }));
     const codeOf = (digest: string) => this.scripts?.show(digest) ?? this.strict?.codeOf(digest);
-    return { store, settings, runtime, log, clients, slicer, strict, persisted, codeOf, parse };
+    return {
+      store,
+      settings,
+      runtime,
+      log,
+      clients,
+      slicer,
+      statistics,
+      strict,
+      persisted,
+      codeOf,
+      parse,
+      queued: this.#queued,
+      changes: this.changes.streams,
+      shares: () => this.clustering.shares,
+    };
   }
 
   /** The work of every tick: samples for the rates, and tickets that have expired. */
@@ -199,17 +201,6 @@ export class Dispatcher implements CommandHost {
       return row.fullName === "exec" || (row.keyspace !== undefined && !row.write);
     } catch {
       return false;
-    }
-  }
-
-  runTransaction(session: ClientState, queued: readonly Uint8Array[][], reply: RespWriter): void {
-    this.#inTransaction = true;
-    try {
-      this.store.waits.asOne(() => {
-        for (const command of queued) this.#runQueuedCommand(session, command, reply);
-      });
-    } finally {
-      this.#inTransaction = false;
     }
   }
 
@@ -249,7 +240,7 @@ export class Dispatcher implements CommandHost {
 
   /** Checks that a command may run, in the order of Redis, and runs it. */
   #perform(session: ClientState, args: Arguments, reply: RespWriter): LaterReply | undefined {
-    let row: CommandRow | undefined;
+    let row: ServerRow | undefined;
     try {
       row = this.table.find(args);
       if (!fitsArity(row.facts, args.length)) throw wrongArity(row.fullName);
@@ -262,7 +253,7 @@ export class Dispatcher implements CommandHost {
       return this.#holdBack(session, args);
     if (this.monitors.areThere && !this.#inTransaction) this.monitors.tell(session, row, args);
     if (session.transaction !== undefined && !row.facts.isRunInMulti) {
-      session.transaction.add(row, args, sizeOf(args));
+      session.transaction.add(row, args);
       reply.simple("QUEUED");
       return undefined;
     }
@@ -272,13 +263,13 @@ export class Dispatcher implements CommandHost {
   /** Answers a command that may not run: a transaction that it was to be part of cannot be run either. */
   #refuse(
     session: ClientState,
-    row: CommandRow | undefined,
+    row: ServerRow | undefined,
     error: unknown,
     reply: RespWriter,
   ): void {
     if (row !== undefined) row.counters.rejected.total++;
     const before = reply.length;
-    const text = this.#textOf(error, row);
+    const text = this.#textOf(error, row, reply);
     if (row?.fullName === "exec" && session.transaction !== undefined) {
       session.endTransaction();
       reply.error(`EXECABORT Transaction discarded because of: ${text.replace(/^ERR /, "")}`);
@@ -291,7 +282,7 @@ export class Dispatcher implements CommandHost {
 
   #run(
     session: ClientState,
-    row: CommandRow,
+    row: ServerRow,
     args: Arguments,
     reply: RespWriter,
   ): LaterReply | undefined {
@@ -302,108 +293,25 @@ export class Dispatcher implements CommandHost {
     session.lastCommand = row.fullName;
     session.lastCommandAt = this.store.now;
     reply.limitBytes = this.store.replyLimitBytes;
+    const inTransaction = this.#inTransaction;
     let later: LaterReply | undefined;
     try {
-      if (row.keyspace !== undefined && this.strict?.covers(session.database) === true) {
-        later = this.strict.run(session, row, args, this.clients);
-      } else if (row.keyspace !== undefined) {
-        this.store.countsAccesses = !session.noTouch || row.fullName === "touch";
-        this.store.countsHits = row.reads;
-        const inRing = this.ring?.run(session, row, args, this.clustering.shares);
-        if (inRing !== undefined) later = this.#whenAnswered(row, inRing);
-        else {
-          const call = this.#call.of(session, args, reply);
-          call.run(row.keyspace);
-          if (call.work !== undefined) later = this.#goOn(call.work, row, reply);
-          else if (call.waitRequest !== undefined)
-            later = this.#wait(session, row, call, call.waitRequest);
-        }
-      } else {
-        const inTransaction = this.#inTransaction;
-        later = row.session!.run({ host: this, session, args, reply, inTransaction });
-      }
+      later =
+        row.session === undefined
+          ? this.keyspaces.of(session.database).run(session, row, args, reply, inTransaction)
+          : row.session.run({ host: this, session, args, reply, inTransaction });
     } catch (error) {
-      const isTooLong = error instanceof ReplyTooLong;
-      reply.errorInstead(before, isTooLong ? replyTooLong(reply) : this.#textOf(error, row));
+      reply.errorInstead(before, this.#textOf(error, row, reply));
     }
-    this.store.countsHits = false;
     row.counters.microseconds.total += (this.runtime.monotonic() - start) * 1000;
-    if (reply.length !== before) this.#countFailure(row, reply, before);
+    if (reply.length !== before) this.statistics.countFailure(row, reply.view(), before);
     return later;
-  }
-
-  /** Does what a command has left: at once within a transaction, else while others come in between. */
-  #goOn(work: LongWork, row: CommandRow, reply: RespWriter): LaterReply | undefined {
-    if (this.#inTransaction) {
-      runNow(work.steps(reply));
-      return undefined;
-    }
-    const { slicer } = this;
-    const textOf = (error: unknown) =>
-      error instanceof ReplyTooLong ? replyTooLong(reply) : this.#textOf(error, row);
-    return new SlicedReply({ slicer, work, reply, textOf }).begin(reply);
-  }
-
-  /** Has a client wait for what a command has not found; within a transaction, it hears that there is nothing. */
-  #wait(
-    session: ClientState,
-    row: CommandRow,
-    { args, reply }: KeyspaceCall,
-    waitRequest: WaitRequest,
-  ): LaterReply | undefined {
-    if (this.#inTransaction) {
-      replyNothing(reply, waitRequest);
-      return undefined;
-    }
-    const waiting = this.#blocked.begin(session, args, waitRequest, (again, later) => {
-      const call = this.#call.of(session, again, later);
-      try {
-        call.run(row.keyspace!);
-        if (call.work !== undefined) runNow(call.work.steps(later));
-      } catch (error) {
-        later.errorInstead(0, this.#textOf(error, row));
-      }
-      return call.waitRequest !== undefined;
-    });
-    return waiting.then((write) => {
-      const counted = (later: RespWriter) => {
-        const before = later.length;
-        write(later);
-        if (later.length !== before) this.#countFailure(row, later, before);
-      };
-      return Object.assign(counted, { rest: write.rest });
-    });
-  }
-
-  /** Counts a command that other nodes have part in when its reply is there. */
-  #whenAnswered(row: CommandRow, reply: Promise<Uint8Array>): LaterReply {
-    const start = this.runtime.monotonic();
-    const counted = reply.then((whole) => {
-      // Each owner limits only its own part. A single value is sent whatever its length.
-      const limitBytes = this.store.replyLimitBytes;
-      const isTooLong = whole.length > limitBytes && whole[0] !== DOLLAR;
-      const bytes = isTooLong ? fromLatin1(`-${replyTooLong({ limitBytes })}\r\n`) : whole;
-      row.counters.microseconds.total += (this.runtime.monotonic() - start) * 1000;
-      if (bytes[0] === MINUS) {
-        row.counters.failed.total++;
-        this.statistics.countError(bytes);
-      }
-      return bytes;
-    });
-    return laterBytes(counted);
-  }
-
-  #countFailure(row: CommandRow, reply: RespWriter, before: number): void {
-    const written = reply.view();
-    if (written[before] !== MINUS) return;
-    row.counters.failed.total++;
-    this.statistics.countError(written.subarray(before));
   }
 
   /** Keeps a command until the pause is over, and runs it then. */
   async #holdBack(session: ClientState, args: Arguments): LaterReply {
     const { id } = session.facts;
-    const command = Array.from({ length: args.length }, (_, index) => args.bytes(index));
+    const command = args.copy();
     this.clients.setWaiting(id, () => false);
     await this.pause.over;
     this.clients.setWaiting(id, undefined);
@@ -413,10 +321,8 @@ export class Dispatcher implements CommandHost {
     return (reply) => reply.raw(held);
   }
 
-  #textOf(error: unknown, row: CommandRow | undefined): string {
-    return errorText(error, row?.fullName ?? "", this.log);
+  #textOf(error: unknown, row: ServerRow | undefined, reply: RespWriter): string {
+    const command = row?.fullName ?? "";
+    return errorText(error, { command, log: this.log, tooLong: () => replyTooLong(reply) });
   }
 }
-
-const MINUS = 45;
-const DOLLAR = 36;

@@ -2,7 +2,7 @@
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
-import type { CatalogueRow } from "../engine/catalogue.ts";
+import type { CommandRow } from "../engine/command-table.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { ClientState } from "./client-state.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";
@@ -10,7 +10,7 @@ import type { ClientHandle, ClientRegistry } from "./clients.ts";
 /** From which argument on commands have secrets, by their names. */
 const SECRET_FROM: Readonly<Record<string, number>> = { auth: 1, hello: 2 };
 
-type ShownRow = Pick<CatalogueRow, "facts" | "fullName">;
+type ShownRow = Pick<CommandRow, "facts" | "fullName">;
 
 export class Monitors {
   readonly #runtime: Pick<Runtime, "now">;
@@ -60,7 +60,7 @@ export class Monitors {
   }
 
   /** Shows a command that a client has sent. */
-  tell(session: ClientState, row: CatalogueRow, args: Arguments): void {
+  tell(session: ClientState, row: CommandRow, args: Arguments): void {
     this.#show(`${session.database} ${session.facts.remoteAddress}`, row, args, session);
   }
 

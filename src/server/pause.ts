@@ -1,7 +1,7 @@
 // CLIENT PAUSE: commands of clients wait until a time, all of them or only those that write.
 
 import type { Runtime, Timer } from "../base/runtime.ts";
-import type { CatalogueRow } from "../engine/catalogue.ts";
+import type { CommandRow } from "../engine/command-table.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { ClientState } from "./client-state.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";
@@ -35,7 +35,7 @@ export class Pause {
   }
 
   /** Whether a command of a session must wait. */
-  holds(session: ClientState, row: CatalogueRow, args: Arguments, node: PausedNode): boolean {
+  holds(session: ClientState, row: CommandRow, args: Arguments, node: PausedNode): boolean {
     if (this.#mode === undefined) return false;
     return this.#mode === "all" || waitsInWritePause(node, session, row, args);
   }

@@ -1,18 +1,17 @@
 /** Decides which commands wait during CLIENT PAUSE WRITE, by the rules of Redis. */
 import { latin1 } from "../base/latin1.ts";
-import type { Catalogue, CatalogueRow } from "../engine/catalogue.ts";
+import type { CommandRow, CommandTable } from "../engine/command-table.ts";
+import type { Keyspaces } from "../engine/keyspace.ts";
 import { readScriptHead } from "../scripts/script-code.ts";
 import type { Scripts } from "../scripts/scripts.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError, runsScripts } from "../store/commands/command.ts";
 import type { ClientState } from "./client-state.ts";
-import type { StrictDoor } from "./strict-door.ts";
 
 /** Where commands, scripts and functions are looked up. */
 export interface PausedNode {
-  readonly table: Catalogue;
-  readonly scripts: Scripts | undefined;
-  readonly strict: StrictDoor | undefined;
+  readonly table: CommandTable;
+  readonly keyspaces: Keyspaces<ClientState>;
 }
 
 /** Commands without the `write` flag that Redis sends to its replicas, and therefore pauses. */
@@ -22,13 +21,10 @@ const REPLICATED: ReadonlySet<string> = new Set(["publish", "spublish", "pfcount
 export function waitsInWritePause(
   node: PausedNode,
   { database, transaction }: ClientState,
-  row: CatalogueRow,
+  row: CommandRow,
   args: Arguments,
 ): boolean {
-  const scripts =
-    node.strict?.covers(database) === true
-      ? (node.strict.storeOf(database)?.scripts as Scripts | undefined)
-      : node.scripts;
+  const scripts = node.keyspaces.of(database).store?.scripts as Scripts | undefined;
   if (row.fullName !== "exec" || transaction === undefined) {
     return mayWrite(row, () => args.view(1), scripts);
   }
@@ -38,7 +34,7 @@ export function waitsInWritePause(
 }
 
 function mayWrite(
-  { fullName, write, facts }: CatalogueRow,
+  { fullName, write, facts }: CommandRow,
   firstArgument: () => Uint8Array,
   scripts: Scripts | undefined,
 ): boolean {

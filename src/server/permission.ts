@@ -3,23 +3,23 @@
  * write it, or both. All other commands are for operators, unless their rows say something else (isForAnyTicket, isAllowed).
  */
 
-import type { CommandRow } from "../engine/command-table.ts";
 import { keyIndexes } from "../ring/commands/command-keys.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/commands/command.ts";
 import { categoriesOf } from "./categories.ts";
 import { keyFlagsOf } from "./commands/command/key-flags.ts";
+import type { ServerRow } from "./session-command.ts";
 import type { Grant } from "./tickets/grant.ts";
 
 /** Throws CommandError NOPERM when a ticket does not allow a command. */
-export function requirePermission(grant: Grant, row: CommandRow, args: Arguments): void {
+export function requirePermission(grant: Grant, row: ServerRow, args: Arguments): void {
   if (isAllowed(grant, row, args)) return;
   throw new CommandError(
     `NOPERM the ticket does not allow this '${row.fullName}', and it was not run; ${told(grant)}`,
   );
 }
 
-function isAllowed(grant: Grant, row: CommandRow, args: Arguments): boolean {
+function isAllowed(grant: Grant, row: ServerRow, args: Arguments): boolean {
   const { facts, fullName, keyspace, session } = row;
   if (facts.isForAnyTicket || fullName.endsWith("|help")) return true;
   if (fullName === "config|get" && asksForLimits(args)) return true;
@@ -38,14 +38,14 @@ const LIMITS: ReadonlySet<string> = new Set(["proto-max-bulk-len", "client-query
 const asksForLimits = (args: Arguments): boolean =>
   textsFrom(args, 2).every((name) => LIMITS.has(name.toLowerCase()));
 
-function isNamed(commands: ReadonlySet<string>, row: CommandRow): boolean {
+function isNamed(commands: ReadonlySet<string>, row: ServerRow): boolean {
   const parent = row.fullName.replace(/\|.*/, "");
   if (commands.has(row.fullName) || commands.has(parent)) return true;
   return categoriesOf(row).some((category) => commands.has(`@${category}`));
 }
 
 /** Whether a command may do what it does with all of its keys; one that names none, with all there are. */
-function hasKeys({ read, write }: Grant, row: CommandRow, args: Arguments): boolean {
+function hasKeys({ read, write }: Grant, row: ServerRow, args: Arguments): boolean {
   const words = Array.from({ length: args.length }, (_, index) => args.view(index));
   const indexes = keyIndexes(row.keyspace ?? row.facts, words);
   if (indexes.length === 0) return (row.reads && read.isAll) || (row.write && write.isAll);

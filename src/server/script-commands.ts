@@ -1,7 +1,6 @@
 // The commands that scripts call, as the door knows them: what may run for whom, and those about the session and the node.
 
 import type { RespWriter } from "../codec/resp-writer.ts";
-import type { CommandRow, CommandTable } from "../engine/command-table.ts";
 import { REDIS_VERSION } from "../engine/versions.ts";
 import { ScriptReach } from "../ring/commands/script-reach.ts";
 import type { LuaModules } from "../scripts/lua-instance.ts";
@@ -13,11 +12,10 @@ import { ClientState } from "./client-state.ts";
 import { serveFlushRequests } from "./commands/script/ring-flush.ts";
 import { requirePermission } from "./permission.ts";
 import type { ServingState } from "./serving-state.ts";
-import type { CommandHost } from "./session-command.ts";
+import type { CommandHost, ServerRow } from "./session-command.ts";
 
 /** What scripts need of the commander. */
 interface ScriptDispatcher extends CommandHost {
-  readonly table: CommandTable;
   readonly state: ServingState;
 }
 
@@ -47,7 +45,6 @@ export function makeScripts(dispatcher: ScriptDispatcher, modules: () => LuaModu
   });
   store.scripts = scripts;
   scripts.lua.rights.monitors = dispatcher.monitors;
-  dispatcher.strict?.showScriptsTo(dispatcher.monitors);
   serveFlushRequests(dispatcher);
   scripts.onBusy((isBusy) => {
     state.busyText = scripts.busyText;
@@ -68,21 +65,19 @@ class DoorCommands implements ScriptHost {
     this.#host = host;
   }
 
-  find(args: Arguments): CommandRow | undefined {
+  find(args: Arguments): ServerRow | undefined {
     return this.#host.table.findFrom(args, 0);
   }
 
-  refusal(client: unknown, row: CommandRow, args: Arguments, database: number): string | undefined {
+  refusal(client: unknown, row: ServerRow, args: Arguments, database: number): string | undefined {
     if (client instanceof ScriptReach && row.keyspace !== undefined) {
       const beyond = client.refusal(row.keyspace, args, database);
       if (beyond !== undefined) return beyond;
     }
     const ticket = client instanceof ClientState ? client.ticket : undefined;
-    const { strict } = this.#host;
-    if (ticket === undefined && strict === undefined) return undefined;
     try {
       if (ticket !== undefined) requirePermission(ticket.grant, row, args);
-      strict?.checkOfScript(database, row.fullName, args);
+      this.#host.keyspaces.guard.checkOfScript(database, row.fullName, args);
       return undefined;
     } catch (error) {
       if (error instanceof CommandError) return error.message;
@@ -91,7 +86,7 @@ class DoorCommands implements ScriptHost {
   }
 
   isFree(client: unknown): boolean {
-    if (this.#host.strict !== undefined || client instanceof ScriptReach) return false;
+    if (this.#host.keyspaces.all.length > 1 || client instanceof ScriptReach) return false;
     return !(client instanceof ClientState) || client.ticket === undefined;
   }
 
@@ -101,7 +96,7 @@ class DoorCommands implements ScriptHost {
 
   run(
     _client: unknown,
-    row: CommandRow,
+    row: ServerRow,
     args: Arguments,
     reply: RespWriter,
     connection: ScriptConnection,

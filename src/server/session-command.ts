@@ -5,8 +5,9 @@ import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
-import type { Catalogue } from "../engine/catalogue.ts";
+import type { CommandRow, CommandTable } from "../engine/command-table.ts";
 import type { LaterReply } from "../engine/kernel-driver.ts";
+import type { Keyspaces } from "../engine/keyspace.ts";
 import type { EntropyChannel } from "../entropy/channel.ts";
 import type { GroupsOfNode } from "../group/groups.ts";
 import type { Scripts } from "../scripts/scripts.ts";
@@ -17,6 +18,7 @@ import { NO_KEYS, unknownSubcommand } from "../store/commands/command.ts";
 import { usageOf } from "../store/commands/syntax.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import type { StrictKeyspace } from "../strict/keyspace.ts";
 import type { Access } from "./access.ts";
 import type { ClientState } from "./client-state.ts";
 import type { ClientRegistry } from "./clients.ts";
@@ -27,9 +29,8 @@ import type { Monitors } from "./monitors.ts";
 import type { Pause } from "./pause.ts";
 import type { ChangePushes } from "./pushes/change-pushes.ts";
 import type { MembersNews } from "./pushes/members-news.ts";
-import type { RingClients } from "./ring-clients.ts";
+import type { RingKeyspace } from "./ring-keyspace.ts";
 import type { Statistics } from "./statistics.ts";
-import type { StrictDoor } from "./strict-door.ts";
 import type { Grant } from "./tickets/grant.ts";
 import type { WriteSeriesTable } from "./write-series.ts";
 
@@ -61,19 +62,21 @@ export interface CommandHost {
   readonly runtime: Runtime;
   readonly log: Logger;
   readonly facts: NodeFacts;
-  readonly table: Catalogue;
+  readonly table: CommandTable<SessionCommand>;
   readonly statistics: Statistics;
   readonly pause: Pause;
-  /** What the ring does for clients; undefined where the node is alone. */
-  readonly ring: RingClients | undefined;
+  /** Where commands find their data. */
+  readonly keyspaces: Keyspaces<ClientState>;
+  /** For commands about the ring itself. Undefined on a standalone node. */
+  readonly ring: RingKeyspace | undefined;
   /** The server that keeps the data; undefined where the node does. */
   readonly backend: Backend | undefined;
   /** Takes and sends snapshots; undefined where the node does neither. */
   readonly entropy: EntropyChannel | undefined;
   /** What is agreed on by consensus; undefined where clients have nothing to do with it. */
   readonly groups: GroupsOfNode | undefined;
-  /** Databases that a majority of the members agrees on; undefined where there are none. */
-  readonly strict: StrictDoor | undefined;
+  /** For commands about the Raft group itself. Undefined without strict databases. */
+  readonly strict: StrictKeyspace | undefined;
   /** For clients that know several members. */
   readonly clustering: Clustering;
   /** What keeps the data on a disk; undefined where nothing does. */
@@ -98,9 +101,7 @@ export interface CommandHost {
   readonly startedAt: number;
   /** Begins to close the node; undefined where a client may not. */
   readonly shutdown: (() => void) | undefined;
-  /** Runs the commands of a transaction one after the other, each writing its reply. */
-  runTransaction(session: ClientState, commands: readonly Uint8Array[][], reply: RespWriter): void;
-  /** Runs one that works on the session or this node. */
+  /** Runs one command of a transaction on this node. */
   runQueued(session: ClientState, command: readonly Uint8Array[], reply: RespWriter): void;
   /** Runs a command that stands within another one; resolves to its reply. */
   runWithin(session: ClientState, command: readonly Uint8Array[]): Promise<Uint8Array>;
@@ -125,6 +126,9 @@ export interface SessionCommand extends CommandFacts {
   tellsOfAll?(args: Arguments): boolean;
   run(call: SessionCall): LaterReply | undefined;
 }
+
+/** A row of the command table of a server. */
+export type ServerRow = CommandRow<SessionCommand>;
 
 type Run = SessionCommand["run"];
 type SubcommandFacts = Pick<SessionCommand, "name" | "arity" | "summary" | "since"> &

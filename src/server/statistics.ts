@@ -3,42 +3,12 @@
 
 import { KERNEL_COMMANDS } from "../base/generated/commands.ts";
 import { latin1 } from "../base/latin1.ts";
+import type { CommandRow } from "../engine/command-table.ts";
+import type { AddedCounters, CommandCounters } from "../engine/counters.ts";
+import { Counter } from "../engine/counters.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { COUNTER } from "../store/kernel/kernel.ts";
-import type { AwaitedCounts } from "../store/waits/key-waits.ts";
 import type { ClientRegistry } from "./clients.ts";
-
-/** A number that only grows, and what it was at the last CONFIG RESETSTAT. */
-export class Counter {
-  total = 0;
-  #resetAt = 0;
-
-  /** What was counted since the last reset. */
-  get sinceReset(): number {
-    return this.total - this.#resetAt;
-  }
-
-  reset(): void {
-    this.#resetAt = this.total;
-  }
-}
-
-/** What the host counts of one command. Those that the kernel answers count there: see Statistics.kernelCounts(). */
-export class CommandCounters {
-  readonly calls = new Counter();
-  readonly microseconds = new Counter();
-  /** Refused before they ran. */
-  readonly rejected = new Counter();
-  /** Ran, and replied an error. */
-  readonly failed = new Counter();
-
-  reset(): void {
-    this.calls.reset();
-    this.microseconds.reset();
-    this.rejected.reset();
-    this.failed.reset();
-  }
-}
 
 /** What the kernel counts of a command: calls, those that failed included, and refusals for want of memory. */
 export interface KernelCounts {
@@ -69,26 +39,13 @@ const GROWING_COUNTERS: readonly (keyof typeof COUNTER)[] = [
   "outOfMemoryErrors",
 ];
 
+const MINUS = 45;
 /** Samples that a rate is the mean of. */
 const SAMPLES = 16;
 /** Kinds of errors that are told apart; clients can make up no kinds of their own. */
 const MAX_ERROR_KINDS = 128;
 /** Longest code word of an error. */
 const MAX_ERROR_CODE = 32;
-
-/** What strict databases add to the figures of the node's own table. */
-export interface AddedCounters {
-  /** Commands of this node's clients that have gone there as they came, by their names. */
-  readonly calls: ReadonlyMap<string, Counter>;
-  /** Of all commands of this node's clients there, those that have failed since the last reset(). */
-  failedOf(command: string): number;
-  of(name: keyof typeof COUNTER): number;
-  /** Keys there at which clients of this node wait. */
-  awaited(): AwaitedCounts;
-  reset(): void;
-  /** Tells of the error replies that their kernel has not counted, each from its "-" on. */
-  onError(listener: (line: Uint8Array) => void): void;
-}
 
 export class Statistics {
   readonly #store: EmbeddedStore;
@@ -238,6 +195,13 @@ export class Statistics {
   notePeak(): void {
     const used = this.counter("usedBytes");
     if (used > this.#peakBytes) this.#peakBytes = used;
+  }
+
+  /** Counts a failed call if the reply that starts at `start` is an error. */
+  countFailure(row: CommandRow, replies: Uint8Array, start = 0): void {
+    if (replies[start] !== MINUS) return;
+    row.counters.failed.total++;
+    this.countError(replies.subarray(start));
   }
 
   /** Counts an error reply: its bytes from the "-" on. */

@@ -2,12 +2,10 @@
 
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
+import { UNBLOCKED } from "../engine/client.ts";
 import type { LaterReply, LateWrite } from "../engine/kernel-driver.ts";
 import type { ClientRegistry } from "./clients.ts";
 import type { SessionCall } from "./session-command.ts";
-
-/** What a client is told that waits no more. */
-export const UNBLOCKED = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
 
 export interface WaitingParts {
   readonly clients: Pick<ClientRegistry, "setWaiting">;

@@ -12,13 +12,13 @@ import type { HintsView } from "../ring/hints/hints-view.ts";
 import type { Member, ReplicaSet } from "../ring/placement/topology.ts";
 import { REQUEST_KIND, type RequestHandler, type RingPort } from "../ring/ring-api.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";
+import type { StrictKeyspace } from "../strict/keyspace.ts";
 import type { ClientState } from "./client-state.ts";
-import type { StrictDoor } from "./strict-door.ts";
 
 export interface WriteHoldersParts {
   readonly runtime: Runtime;
   readonly ring: RingPort & { readonly hints: HintsView };
-  readonly strict: StrictDoor | undefined;
+  readonly strict: StrictKeyspace | undefined;
   readonly persisted: PersistedTable | undefined;
 }
 

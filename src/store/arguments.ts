@@ -68,6 +68,18 @@ export class Arguments {
     return this.#memory.bytes.slice(pointer, pointer + this.size(index));
   }
 
+  /** Returns copies of all arguments. */
+  copy(): Uint8Array<ArrayBuffer>[] {
+    return Array.from({ length: this.length }, (_, index) => this.bytes(index));
+  }
+
+  /** The size of all arguments together. */
+  get totalBytes(): number {
+    let bytes = 0;
+    for (let i = 0; i < this.length; i++) bytes += this.size(i);
+    return bytes;
+  }
+
   /** The argument as text, one character per byte: binary-safe as a key of a Map, right for all that is ASCII. */
   text(index: number): string {
     return latin1(this.#memory.bytes, this.pointer(index), this.size(index));

@@ -3,9 +3,9 @@
  * WaitingLines), so it finds what is there then, and what it takes nobody else gets.
  */
 import type { Runtime } from "../base/runtime.ts";
+import type { BlockedClients } from "../engine/client.ts";
+import { UNBLOCKED } from "../engine/client.ts";
 import type { LaterReply, LateWrite } from "../engine/kernel-driver.ts";
-import type { ClientRegistry } from "../server/clients.ts";
-import { UNBLOCKED } from "../server/waiting.ts";
 import type { WaitRequest } from "../store/waits/wait-request.ts";
 import type { StrictMember } from "./member.ts";
 import type { Done, Proposals } from "./proposals.ts";
@@ -15,7 +15,7 @@ export interface BlockedParts {
   readonly lines: WaitingLines;
   readonly proposals: Pick<Proposals, "errorReplies">;
   readonly runtime: Pick<Runtime, "after">;
-  readonly clients: Pick<ClientRegistry, "setWaiting" | "get">;
+  readonly clients: BlockedClients;
   readonly member: Pick<StrictMember, "outageReason">;
   /** The client gets an error that the log has not made. */
   failed(line: Uint8Array): void;

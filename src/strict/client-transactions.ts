@@ -1,11 +1,8 @@
 /** WATCH and EXEC of the clients of this member, and all else that comes into the log as a transaction. */
-import { latin1 } from "../base/latin1.ts";
-import type { RespWriter } from "../codec/resp-writer.ts";
+
+import type { Client } from "../engine/client.ts";
 import { encodeRequest, type LaterReply } from "../engine/kernel-driver.ts";
-import type { Transaction } from "../engine/transaction.ts";
-import type { WatchedKey } from "../ring/commands/execute-request.ts";
-import type { ClientState } from "../server/client-state.ts";
-import { MIXED_KINDS } from "../server/strict-door.ts";
+import type { EndedTransaction, RunQueued } from "../engine/transaction.ts";
 import { commands } from "../store/commands/commands.ts";
 import type { StrictMachine } from "./machine.ts";
 import type { StrictMember } from "./member.ts";
@@ -14,6 +11,10 @@ import { SCRIPTS_IN_LOG } from "./scripts.ts";
 import { type ProposalClient, proposalOf } from "./strict-driver.ts";
 import { decodeReplies, encodeTransaction, type StrictTransaction } from "./transaction.ts";
 import type { PlacedKey } from "./watches.ts";
+
+/** The error of a transaction that uses or watches keys of both strict and other databases. */
+export const MIXED_KINDS =
+  "ERR a transaction cannot have strict databases and others together; nothing was run";
 
 export interface TransactionsParts {
   readonly member: StrictMember;
@@ -30,7 +31,7 @@ export class ClientTransactions {
     this.#parts = parts;
   }
 
-  async watch(session: ClientState, names: readonly Uint8Array[]): LaterReply {
+  async watch(session: Client, names: readonly Uint8Array[]): LaterReply {
     const { member, machine } = this.#parts;
     const { database } = session;
     const keys = names.map((key) => ({ database, key }));
@@ -50,61 +51,37 @@ export class ClientTransactions {
         watched = [...watched.filter(({ version }) => isThere(version)), ...later];
         session.watched.onceCleared(() => this.#release(session, missing));
       }
-      session.watched.addInRing(watched, undefined);
+      session.watched.addRemote(watched, undefined);
       return (reply) => reply.ok();
     } catch (error) {
       return (reply) => reply.raw(this.#parts.proposals.errorReplies(error, 1));
     }
   }
 
-  concerns(
-    { database }: ClientState,
-    { commands: queued, names }: Transaction,
-    watched: readonly WatchedKey[],
-  ): boolean {
-    const selects = names.flatMap((name, at) => (name === "select" ? [queued[at]!] : []));
-    const all = [database, ...selects.map((args) => selected(args, database))];
-    return [...all, ...watched.map((key) => key.database)].some((one) =>
-      this.#parts.databases.has(one),
-    );
-  }
-
   async exec(
-    runHere: (command: readonly Uint8Array[], reply: RespWriter) => void,
-    session: ClientState,
-    { commands: queued, names }: Transaction,
-    watched: readonly WatchedKey[],
+    session: Client,
+    { queue, watched }: EndedTransaction,
+    runQueued: RunQueued,
   ): LaterReply {
-    let { database } = session;
-    const onKeys: { database: number; request: Uint8Array }[] = [];
-    const places = queued.map((args, index) => {
-      const name = names[index]!;
-      if (name === "select") database = selected(args, database);
-      if (!isOnKeys(name) && !SCRIPTS_IN_LOG.has(name)) return undefined;
-      return onKeys.push({ database, request: encodeRequest(args) }) - 1;
-    });
+    const { onKeys, merge } = queue.split(session.database, isInLog);
     const all = [...onKeys, ...watched];
     if (all.some((one) => !this.#parts.databases.has(one.database))) {
       return (reply) => reply.error(MIXED_KINDS);
     }
+    if (all.length === 0) return merge([], runQueued);
     try {
-      const replies =
-        all.length === 0 ? [] : await this.run(session, { watched, commands: onKeys });
-      if (replies === undefined) return (reply) => reply.nullArray();
-      return (reply) => {
-        reply.array(queued.length);
-        for (const [index, place] of places.entries()) {
-          if (place === undefined) runHere(queued[index]!, reply);
-          else reply.raw(replies[place]!);
-        }
-      };
+      const commands = onKeys.map(({ database, args }) => ({
+        database,
+        request: encodeRequest(args),
+      }));
+      return merge(await this.run(session, { watched, commands }), runQueued);
     } catch (error) {
       return (reply) => reply.raw(this.#parts.proposals.errorReplies(error, 1));
     }
   }
 
   /** Nobody waits for that; it comes behind the transaction that the keys were watched for. */
-  #release(session: ClientState, release: readonly PlacedKey[]): void {
+  #release(session: Client, release: readonly PlacedKey[]): void {
     Promise.resolve()
       .then(() => this.run(session, { release }))
       .catch(() => undefined);
@@ -131,16 +108,5 @@ export class ClientTransactions {
 const isThere = (version: string): boolean => /^\d/.test(version);
 
 const KEYSPACE: ReadonlySet<string> = new Set(commands.map(({ name }) => name));
-const isOnKeys = (fullName: string): boolean => KEYSPACE.has(fullName.replace(/\|.*/, ""));
-
-/** The database that the next command of a client works on, which a transaction may have queued. */
-export function databaseOf({ database, transaction }: ClientState): number {
-  const at = transaction?.names.lastIndexOf("select") ?? -1;
-  return at < 0 ? database : selected(transaction!.commands[at]!, database);
-}
-
-/** The database that SELECT selects; the one before where it will fail. */
-function selected(args: readonly Uint8Array[], before: number): number {
-  const text = latin1(args[1]!);
-  return /^(?:[0-9]|1[0-5])$/.test(text) ? Number(text) : before;
-}
+const isInLog = (fullName: string): boolean =>
+  KEYSPACE.has(fullName.replace(/\|.*/, "")) || SCRIPTS_IN_LOG.has(fullName);

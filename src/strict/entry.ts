@@ -16,7 +16,7 @@
 import { RingletError } from "../base/errors.ts";
 import { setU32, u32At } from "../base/little-endian.ts";
 import { LATEST_LOG_VERSION, LOG_VERSION } from "../base/log-version.ts";
-import type { ReadsFrom } from "../server/client-state.ts";
+import type { ReadsFrom } from "../engine/client.ts";
 import { MOST_ENDS } from "./reply-marks.ts";
 
 /** What clients of one connection want done in one go. */

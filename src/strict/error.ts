@@ -3,7 +3,7 @@
  * again by themselves at CLUSTERDOWN, so that stands only in front of what was not run.
  */
 import { RingletError } from "../base/errors.ts";
-import { UNKNOWN } from "../ring/quorum/error-texts.ts";
+import { UNKNOWN } from "../base/outcome-texts.ts";
 
 export class StrictError extends RingletError {}
 

@@ -3,7 +3,7 @@
  * the state, so nothing here may depend on anything else than the log.
  */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
-import { UNKNOWN } from "../ring/quorum/error-texts.ts";
+import { UNKNOWN } from "../base/outcome-texts.ts";
 
 /** Series that are remembered; beyond them, the one that was used least recently is forgotten. */
 const MAX_SERIES = 4096;

@@ -1,6 +1,7 @@
 /** Makes the strict databases of a node (--strict). */
 import { RingletError } from "../base/errors.ts";
 import { CommandTable } from "../engine/command-table.ts";
+import { CrossDatabaseGuard } from "../engine/cross-database-guard.ts";
 import { STRICT_GROUP } from "../group/default-group.ts";
 import { GroupDefinition } from "../group/definition.ts";
 import { OwnLinks } from "../group/own-links.ts";
@@ -16,11 +17,10 @@ import type { FsyncMode } from "../store/disk/persisted-table.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import type { Persistence } from "../store/persistence.ts";
 import { strictDatabasesIn } from "../store/strict-setting.ts";
-import { CrossDatabaseGuard } from "./cross-database-guard.ts";
-import { StrictDatabases } from "./databases.ts";
 import { StrictStore } from "./disk/strict-store.ts";
 import { Eviction } from "./eviction.ts";
 import { Freshness } from "./freshness.ts";
+import { StrictKeyspace } from "./keyspace.ts";
 import { FULL_NAME, NAME } from "./left-out.ts";
 import { StrictMachine } from "./machine.ts";
 import { StrictMember } from "./member.ts";
@@ -49,7 +49,7 @@ export interface OpeningParts {
 const LUA_AFTER_MS = 2000;
 
 /** Undefined: the node has none. Throws RingletError STRICT_HAS_DATA, STRICT_BEHIND. */
-export function openStrict(parts: OpeningParts): StrictDatabases | undefined {
+export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
   const { node } = parts;
   const { settings, runtime, log, traps } = node;
   const makeKernel = () => traps.watch(parts.makeKernel());
@@ -73,7 +73,7 @@ export function openStrict(parts: OpeningParts): StrictDatabases | undefined {
   const ceilingBytes = kernelLimit(settings.get("ceilingBytes"));
   const maxBulkBytes = settings.get("maxBulkBytes");
   const guard = new CrossDatabaseGuard(databases);
-  let opened: StrictDatabases | undefined;
+  let opened: StrictKeyspace | undefined;
   const machine = new StrictMachine({
     makeKernel,
     table,
@@ -112,7 +112,7 @@ export function openStrict(parts: OpeningParts): StrictDatabases | undefined {
   });
   const freshness = new Freshness({ runtime, member });
   const codeOf = (digest: string) => (machine.store?.scripts as Scripts | undefined)?.show(digest);
-  const all = new StrictDatabases({
+  const all = new StrictKeyspace({
     member,
     machine,
     runtime,

@@ -1,20 +1,20 @@
 /** Runs what clients want on the state of this member, by the code that a node alone has. */
 import type { Logger } from "../base/logger.ts";
-import { ReplyTooLong, type RespWriter, tooLong } from "../codec/resp-writer.ts";
-import { fitsArity } from "../engine/catalogue.ts";
+import { type RespWriter, tooLong } from "../codec/resp-writer.ts";
 import type { CommandRow, CommandTable } from "../engine/command-table.ts";
+import { fitsArity } from "../engine/command-table.ts";
+import { errorText } from "../engine/error-text.ts";
 import { type FeedOutcome, KernelDriver, type LaterReply } from "../engine/kernel-driver.ts";
-import { KeyspaceCall } from "../engine/keyspace-call.ts";
+import { runCommand } from "../engine/run-command.ts";
 import { SlicedReply } from "../engine/sliced-reply.ts";
-import { internalError } from "../ring/quorum/error-texts.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError, wrongArity } from "../store/commands/command.ts";
 import { replyNothing } from "../store/commands/waiting.ts";
-import { type EmbeddedStore, OutOfMemory } from "../store/embedded-store.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { CONNECTION } from "../store/kernel/kernel.ts";
 import { MAX_REPLY_BYTES, replyTooLong } from "../store/reply.ts";
 import type { Slicer } from "../store/slices/slicer.ts";
-import { runNow, type Steps } from "../store/slices/steps.ts";
+import type { LongWork, Steps } from "../store/slices/steps.ts";
 import type { WaitRequest } from "../store/waits/wait-request.ts";
 import type { Proposal } from "./entry.ts";
 import { LUA_COMMANDS } from "./lua-commands.ts";
@@ -51,7 +51,6 @@ export class ProposalRunner {
   readonly #table: CommandTable;
   readonly #log: Logger;
   readonly #driver: KernelDriver;
-  readonly #call: KeyspaceCall;
   readonly #client;
   readonly watches: Watches;
   readonly numbered = new NumberedWrites();
@@ -86,7 +85,6 @@ export class ProposalRunner {
     this.#table = table;
     this.#log = log;
     this.#driver = new KernelDriver(store);
-    this.#call = new KeyspaceCall(store);
     this.watches = new Watches(store);
     const kernelConnection = store.kernel.connectionOpen() >>> 0;
     if (kernelConnection === 0) throw store.outOfMemory();
@@ -304,8 +302,6 @@ export class ProposalRunner {
       name = row.fullName;
       if (!fitsArity(row.facts, args.length)) throw wrongArity(name);
       reply.limitBytes = this.#isRead || mayStopEarly(row) ? limitBytes : MAX_REPLY_BYTES;
-      store.countsAccesses = !this.#client.noTouch || name === "touch";
-      store.countsHits = row.reads;
       if (this.#run !== undefined && LUA_COMMANDS.has(name)) {
         const later = this.#perform(this.#run, row, args, reply);
         if (later !== undefined) return later;
@@ -318,7 +314,6 @@ export class ProposalRunner {
       reply.errorInstead(before, this.#textOf(error, name));
     } finally {
       store.countsAccesses = true;
-      store.countsHits = false;
       if (name === BY_DIGEST) this.#noteScript();
     }
     const written = this.#isHeard ? reply.view() : undefined;
@@ -327,21 +322,24 @@ export class ProposalRunner {
   }
 
   #runCommand(row: CommandRow, args: Arguments, reply: RespWriter): LaterReply | undefined {
-    const call = this.#call.of(this.#client, args, reply);
-    call.run(row.keyspace!);
-    const { work } = call;
     const slicer = this.#slicer;
-    if (work !== undefined && slicer !== undefined) {
+    const inSlices = (work: LongWork) => {
       const textOf = (error: unknown): string => {
         const text = this.#textOf(error, row.fullName);
         this.onError(TEXT.encode(`-${text}`), row.fullName);
         return text;
       };
-      return new SlicedReply({ slicer, work, reply, textOf }).begin(reply);
-    }
-    if (work !== undefined) runNow(work.steps(reply));
-    if (call.waitRequest !== undefined) this.#hasFoundNothing(call.waitRequest, args, reply);
-    return undefined;
+      return new SlicedReply({ slicer: slicer!, work, reply, textOf }).begin(reply);
+    };
+    const { database, noTouch } = this.#client;
+    return runCommand(this.#store, row, args, reply, {
+      database,
+      noTouch,
+      client: this.#client,
+      notifies: true,
+      onWork: slicer && inSlices,
+      onWait: (request) => this.#hasFoundNothing(request, args, reply),
+    });
   }
 
   /** Hands a command that runs Lua to the entry's run. Interrupts the feed if the run pauses. */
@@ -389,16 +387,17 @@ export class ProposalRunner {
 
   /** See LuaCommand.execute(). */
   #startLua(row: CommandRow, args: Arguments, reply: RespWriter): Steps | undefined {
-    const fail = (error: unknown) => reply.errorInstead(0, this.#textOf(error, row.fullName));
-    reply.limitBytes = MAX_REPLY_BYTES;
-    const call = this.#call.of(this.#client, args, reply);
-    try {
-      call.run(row.keyspace!);
-    } catch (error) {
-      fail(error);
+    const textOf = (error: unknown) => this.#textOf(error, row.fullName);
+    const { database, noTouch } = this.#client;
+    let rest: Steps | undefined;
+    const onWork = (work: LongWork) => {
+      rest = catching(work.steps(reply), (error) => reply.errorInstead(0, textOf(error)));
       return undefined;
-    }
-    return call.work && catching(call.work.steps(reply), fail);
+    };
+    reply.limitBytes = MAX_REPLY_BYTES;
+    const options = { database, noTouch, client: this.#client, notifies: true, onWork, textOf };
+    runCommand(this.#store, row, args, reply, options);
+    return rest;
   }
 
   /** See LuaCommand.write(). */
@@ -418,7 +417,7 @@ export class ProposalRunner {
     return this.#store.scripts as LogScripts | undefined;
   }
 
-  #hasFoundNothing(waitRequest: WaitRequest, args: Arguments, reply: RespWriter): void {
+  #hasFoundNothing(waitRequest: WaitRequest, args: Arguments, reply: RespWriter): undefined {
     const keys = waitRequest.keys.map((index) => args.bytes(index));
     const wanted = {
       database: this.#client.database,
@@ -451,15 +450,9 @@ export class ProposalRunner {
 
   #textOf(error: unknown, command: string): string {
     if (error instanceof WebAssembly.RuntimeError) throw error;
-    if (error instanceof CommandError) return error.message;
-    if (error instanceof ReplyTooLong) {
-      const limitBytes = this.#collector?.limitBytes ?? this.#store.replyLimitBytes;
-      return replyTooLong({ limitBytes });
-    }
-    if (error instanceof OutOfMemory) return `${error.code} ${error.message}`;
-    const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    this.#log.error(`a command failed because of an internal error: ${detail}`, { command });
-    return internalError(command);
+    const limitBytes = this.#collector?.limitBytes ?? this.#store.replyLimitBytes;
+    const tooLong = () => replyTooLong({ limitBytes });
+    return errorText(error, { command, log: this.#log, tooLong });
   }
 }
 

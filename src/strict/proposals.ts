@@ -1,7 +1,7 @@
 /** Runs what clients of this member want of strict databases: reads here, where this member leads, and all else by the log. */
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
-import type { SessionClient } from "../server/strict-door.ts";
+import type { SessionClient } from "../engine/client.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { Slicer } from "../store/slices/slicer.ts";
 import type { WaitRequest } from "../store/waits/wait-request.ts";

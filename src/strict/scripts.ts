@@ -8,29 +8,33 @@ import { LOG_VERSION } from "../base/log-version.ts";
 import type { Logger } from "../base/logger.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
 import { type CommandRow, CommandTable } from "../engine/command-table.ts";
+import {
+  ECHO,
+  PING,
+  PUBLISH,
+  SELECT,
+  SPUBLISH,
+  selectedBy,
+  TIME,
+} from "../engine/connection-commands.ts";
+import type { CrossDatabaseGuard } from "../engine/cross-database-guard.ts";
 import { encodeRequest } from "../engine/kernel-driver.ts";
 import { REDIS_VERSION } from "../engine/versions.ts";
-import type { LuaModules } from "../scripts/lua-instance.ts";
-import type { ScriptConnection, ScriptHost } from "../scripts/script-host.ts";
-import type { LogSupervisor } from "../scripts/script-timer.ts";
-import { Scripts } from "../scripts/scripts.ts";
-import { echo } from "../server/commands/echo.ts";
 import {
   FUNCTION_ACTIONS,
   FUNCTION_READS,
   type FunctionAction,
-} from "../server/commands/function/actions.ts";
-import { publish, spublish } from "../server/commands/messages/publish.ts";
-import { ping } from "../server/commands/ping.ts";
-import { SCRIPT_ACTIONS, type ScriptAction } from "../server/commands/script/actions.ts";
-import { select, selectedBy } from "../server/commands/select.ts";
-import { time } from "../server/commands/time.ts";
+} from "../scripts/function-actions.ts";
+import type { LuaModules } from "../scripts/lua-instance.ts";
+import { SCRIPT_ACTIONS, type ScriptAction } from "../scripts/script-actions.ts";
+import type { ScriptConnection, ScriptHost } from "../scripts/script-host.ts";
+import type { LogSupervisor } from "../scripts/script-timer.ts";
+import { Scripts } from "../scripts/scripts.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { type Command, CommandError, NO_KEYS } from "../store/commands/command.ts";
 import { commands } from "../store/commands/commands.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { requireLogVersion } from "./command-version.ts";
-import type { CrossDatabaseGuard } from "./cross-database-guard.ts";
 import { isRepeatable, LISTS_HASH } from "./lua-commands.ts";
 
 /** Instructions of a script in log version 1: about a second. The same on all members. */
@@ -223,7 +227,7 @@ export const SCRIPTS_IN_LOG: ReadonlySet<string> = new Set([
 export const SCRIPT_READS: ReadonlySet<string> = new Set(["exists", "show", ...FUNCTION_READS]);
 
 class LogCommands implements ScriptHost {
-  readonly #table = new CommandTable(commands, [echo, ping, publish, select, spublish, time]);
+  readonly #table = new CommandTable(commands, [ECHO, PING, PUBLISH, SELECT, SPUBLISH, TIME]);
   readonly #guard: CrossDatabaseGuard;
   readonly #tell: TellMessage;
   readonly #store: EmbeddedStore;
@@ -245,7 +249,7 @@ class LogCommands implements ScriptHost {
     return this.#table.findFrom(args, 0);
   }
 
-  /** Who may not use all keys may send no scripts: StrictDatabases.check(). */
+  /** Who may not use all keys may send no scripts: StrictKeyspace.check(). */
   refusal(
     _client: unknown,
     { fullName, facts }: CommandRow,

@@ -2,9 +2,9 @@
  * Stands in front of a door's feeder: requests on strict databases go to the log, or to a read, as they are, all of a chunk together. What has
  * another way, such as the commands of the session, goes to the feeder behind.
  */
+
+import type { Client, RequestDriver, SessionClient } from "../engine/client.ts";
 import type { FeedOutcome, KernelDriver, LaterReply } from "../engine/kernel-driver.ts";
-import type { ClientState } from "../server/client-state.ts";
-import type { RequestDriver, SessionClient } from "../server/strict-door.ts";
 import type { Proposal } from "./entry.ts";
 import { joined } from "./proposal-runner.ts";
 import type { RequestScanner } from "./request-scanner.ts";
@@ -27,7 +27,7 @@ export interface LongRead {
 }
 
 /** Whose units they are. */
-export type ProposalClient = Pick<ClientState, "database" | "protocol" | "noTouch" | "reads">;
+export type ProposalClient = Pick<Client, "database" | "protocol" | "noTouch" | "reads">;
 
 export const proposalOf = (
   { database, protocol, noTouch, reads }: ProposalClient,

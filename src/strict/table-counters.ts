@@ -1,6 +1,7 @@
 /** What strict databases add to the figures of a node, in INFO and the metrics. */
 import { KERNEL_COMMANDS } from "../base/generated/commands.ts";
-import { type AddedCounters, Counter } from "../server/statistics.ts";
+import type { AddedCounters } from "../engine/counters.ts";
+import { Counter } from "../engine/counters.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { COUNTER } from "../store/kernel/kernel.ts";
 

@@ -11,8 +11,8 @@
  * What it comes to: a byte, 0 where a key has changed and nothing was run, and a list: the reply to each command, or, for `watch`, versions.
  */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
-import type { WatchedKey } from "../ring/commands/execute-request.ts";
-import type { NumberedWrite } from "../server/client-state.ts";
+import type { NumberedWrite } from "../engine/client.ts";
+import type { WatchedKey } from "../engine/transaction.ts";
 import type { WaiterId } from "./waiting-lines.ts";
 import type { PlacedKey } from "./watches.ts";
 

@@ -1,6 +1,7 @@
 /** Many histories of strict databases under faults, and rules that are broken on purpose: some of the same histories must show each. */
 import { afterAll, describe, expect, it } from "vitest";
 import { type Logger, SILENT } from "../../src/base/logger.ts";
+import { CrossDatabaseGuard } from "../../src/engine/cross-database-guard.ts";
 import { START } from "../../src/raft/position.ts";
 import { Raft } from "../../src/raft/raft.ts";
 import { loadTypes } from "../../src/runtime/node/kernel.ts";
@@ -11,7 +12,6 @@ import { Random } from "../../src/sim/random.ts";
 import { runStrict, SHORT_MS } from "../../src/sim/strict/strict-run.ts";
 import type { EmbeddedStore } from "../../src/store/embedded-store.ts";
 import { MemoryPersistence } from "../../src/store/memory-persistence.ts";
-import { CrossDatabaseGuard } from "../../src/strict/cross-database-guard.ts";
 import { StrictStore } from "../../src/strict/disk/strict-store.ts";
 import { addLogScripts } from "../../src/strict/scripts.ts";
 import { breadth } from "../breadth.ts";

@@ -1,7 +1,7 @@
 // What the page /info of Dynomite tells, by its names, as far as this node counts it; what it does not count is left out.
 
 import { LATENCY_BOUNDS_SECONDS } from "../../base/histogram.ts";
-import type { CatalogueRow } from "../../engine/catalogue.ts";
+import type { CommandRow } from "../../engine/command-table.ts";
 import type { RingView } from "../../ring/report/view.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
 import type { Backend } from "../../store/backend/backend.ts";
@@ -70,7 +70,7 @@ function countCalls({ table, statistics }: Dispatcher): Calls {
   return { reads, writes, byFamily };
 }
 
-function familyOf({ facts }: CatalogueRow): string {
+function familyOf({ facts }: CommandRow): string {
   return facts.dynomite?.countedAs ?? (facts.group === "hash" ? "hashes" : "other");
 }
 

@@ -3,6 +3,7 @@
 import type { Logger } from "../../base/logger.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
 import type { Settings } from "../../base/settings/settings.ts";
+import type { GroupView } from "../../engine/group-view.ts";
 import type { DescribedGroup } from "../../group/described-group.ts";
 import type { Groups } from "../../group/groups.ts";
 import type { LinkHub } from "../../link/hub.ts";
@@ -10,7 +11,6 @@ import type { ClusterMap } from "../../members/cluster-map.ts";
 import type { NodeMap } from "../../node/node-map.ts";
 import type { RingView } from "../../ring/report/view.ts";
 import type { ServingState } from "../../server/serving-state.ts";
-import type { StrictGroup } from "../../server/strict-group.ts";
 import type { Backend } from "../../store/backend/backend.ts";
 import { text } from "./responses.ts";
 import type { TimeoutFactor } from "./timeout-factor.ts";
@@ -33,7 +33,7 @@ export interface StatsSource {
   readonly links?: Pick<LinkHub, "hold" | "release" | "reset"> | undefined;
   readonly groups?: Pick<Groups, "all"> | undefined;
   /** Who agrees on strict databases; undefined: there are none. */
-  readonly strict?: Pick<StrictGroup, "isReady" | "unavailableReason"> | undefined;
+  readonly strict?: Pick<GroupView, "isReady" | "unavailableReason"> | undefined;
   /** The same for people; undefined: there are none. */
   readonly strictView?: (() => DescribedGroup | undefined) | undefined;
   /** The server that keeps the data; undefined: the node does. */

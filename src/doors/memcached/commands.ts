@@ -2,9 +2,9 @@
 
 import { latin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
+import { MAY_HAVE_CHANGED } from "../../base/outcome-texts.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import type { MemcachedInvalid, MemcachedRequest } from "../../codec/memcached-message.ts";
-import { MAY_HAVE_CHANGED } from "../../ring/quorum/error-texts.ts";
 import type { Pause } from "../../server/pause.ts";
 import type { ServingState } from "../../server/serving-state.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";

@@ -196,7 +196,7 @@ export class MemcachedDoor implements MemcachedOwner {
       outputBytes += connection.outputBytes;
     }
     return {
-      store: dispatcher.strict?.storeOf(0) ?? node.store,
+      store: dispatcher.keyspaces.storeOf(0),
       settings: node.settings,
       facts: dispatcher.facts,
       connections: this.#open.all.size,
@@ -214,7 +214,7 @@ function strictItems({ strict }: Dispatcher): StrictItems | undefined {
   const client = { database: 0, protocol: 3, noTouch: false, reads: "newest" } as const;
   return {
     get store() {
-      return strict.storeOf(0);
+      return strict.store;
     },
     run: (words, isRead) => strict.runFor(client, words, isRead),
   };

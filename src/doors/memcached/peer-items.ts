@@ -6,7 +6,7 @@ import type { MemcachedFace } from "../../codec/memcached.ts";
 import type { RespReplyFace } from "../../codec/resp-reply.ts";
 import type { RingletNode } from "../../node/node.ts";
 import { PassedRequests } from "../../ring/redis-servers/passed-requests.ts";
-import type { RingClients } from "../../server/ring-clients.ts";
+import type { RingKeyspace } from "../../server/ring-keyspace.ts";
 import type { MemcachedCommands } from "./commands.ts";
 import { Items } from "./items.ts";
 import { ReplyBuffer } from "./reply-buffer.ts";
@@ -14,7 +14,7 @@ import type { Requester } from "./requester.ts";
 
 export interface PeerItemsParts {
   readonly node: RingletNode;
-  readonly clients: RingClients;
+  readonly clients: RingKeyspace;
   readonly codec: Pick<MemcachedFace, "parseMemcachedRequests"> & Pick<RespReplyFace, "parseReply">;
   /** What runs requests on items, as for clients. */
   readonly commandsOn: (items: Items) => MemcachedCommands;

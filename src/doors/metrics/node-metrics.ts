@@ -16,7 +16,7 @@ export function addNodeMetrics(
   door: RespDoor,
 ): void {
   const { access, store, clients, statistics, facts, runtime, strict } = dispatcher;
-  const tableOf = (index: number) => (strict?.storeOf(index) ?? store).databases[index]!;
+  const tableOf = (index: number) => dispatcher.keyspaces.storeOf(index).databases[index]!;
   const startedAt = runtime.now();
   metrics.add({
     name: "ringlet_build",

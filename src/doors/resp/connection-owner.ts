@@ -1,8 +1,8 @@
 /** The door of a client's connection. */
 import type { RespWriter } from "../../codec/resp-writer.ts";
+import type { RequestDriver } from "../../engine/client.ts";
 import type { Outcome } from "../../engine/kernel-driver.ts";
 import type { ClientState } from "../../server/client-state.ts";
-import type { RequestDriver } from "../../server/strict-door.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { ConnectionDoor } from "../client-connection.ts";
 import type { Pace } from "../pace.ts";

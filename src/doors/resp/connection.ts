@@ -1,6 +1,7 @@
 // One client of the RESP door: keeps what came of a command in progress, feeds whole commands, sends replies in order.
 
 import type { RespWriter } from "../../codec/resp-writer.ts";
+import type { SessionClient } from "../../engine/client.ts";
 import type {
   FeedOutcome,
   LaterReply,
@@ -14,7 +15,6 @@ import type { ClientState } from "../../server/client-state.ts";
 import type { ClientHandle } from "../../server/clients.ts";
 import { ClientPushes } from "../../server/pushes/client-pushes.ts";
 import type { Pusher } from "../../server/pushes/pushes.ts";
-import type { SessionClient } from "../../server/strict-door.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";
 import type { ByteStream } from "../../transport/stream.ts";

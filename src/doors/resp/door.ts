@@ -2,12 +2,12 @@
 
 import type { Logger } from "../../base/logger.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
+import type { RequestDriver } from "../../engine/client.ts";
 import { KernelDriver } from "../../engine/kernel-driver.ts";
 import { hostOf } from "../../link/failure.ts";
 import type { RingletNode } from "../../node/node.ts";
 import { ClientState } from "../../server/client-state.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
-import type { RequestDriver } from "../../server/strict-door.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { isLoopback, OpenConnections, type Refusal, refuseClient } from "../open-connections.ts";
 import { Pace, type PaceLimits } from "../pace.ts";

@@ -2,7 +2,7 @@
 // hands on what comes back.
 
 import { latin1 } from "../../base/latin1.ts";
-import type { Release } from "../../server/clients.ts";
+import type { Release } from "../../engine/client.ts";
 import type { ServingState } from "../../server/serving-state.ts";
 import type { Backend } from "../../store/backend/backend.ts";
 import type { BackendConnection, ReplySink, SendOptions } from "../../store/backend/connection.ts";

@@ -5,14 +5,14 @@ import { TRANSACTION_COMMANDS } from "../../base/generated/commands.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { concat } from "../../codec/concat.ts";
-import { fitsArity } from "../../engine/catalogue.ts";
+import type { Release } from "../../engine/client.ts";
+import { fitsArity } from "../../engine/command-table.ts";
 import { keyIndexes } from "../../ring/commands/command-keys.ts";
 import type { CommandTable, KeyspaceCommand } from "../../ring/commands/local-commands.ts";
 import { errorReply } from "../../ring/commands/reply-parts.ts";
 import type { ClientState } from "../../server/client-state.ts";
-import type { Release } from "../../server/clients.ts";
 import { setReplies } from "../../server/commands/client/reply.ts";
-import type { RingClients, SessionOptions } from "../../server/ring-clients.ts";
+import type { RingKeyspace, SessionOptions } from "../../server/ring-keyspace.ts";
 import type { ServingState } from "../../server/serving-state.ts";
 import type { Backend } from "../../store/backend/backend.ts";
 import { wrongArity } from "../../store/commands/command.ts";
@@ -29,7 +29,7 @@ import { RingWait, type WaitingCommand, waitForReplicas, waitingCommand } from "
 
 export interface RingRequestParts {
   readonly backend: Pick<Backend, "codec" | "open">;
-  readonly ring: RingClients;
+  readonly ring: RingKeyspace;
   readonly session: SessionOptions & Pick<ClientState, "replies" | "setHostOnly">;
   readonly commands: CommandTable;
   readonly state: Pick<ServingState, "refusal">;

@@ -3,17 +3,17 @@
 
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
+import type { QueuedCommand } from "../../engine/transaction.ts";
 import { transactionTooLong, WatchedKeys } from "../../engine/transaction.ts";
-import type { QueuedCommand } from "../../ring/commands/execute-request.ts";
 import type { KeyspaceCommand } from "../../ring/commands/local-commands.ts";
 import { errorReply } from "../../ring/commands/reply-parts.ts";
 import type { ReplicaSet } from "../../ring/placement/topology.ts";
-import type { RingClients, SessionOptions } from "../../server/ring-clients.ts";
+import type { RingKeyspace, SessionOptions } from "../../server/ring-keyspace.ts";
 import { wrongArity } from "../../store/commands/command.ts";
 import type { CommandOrder } from "./ring-order.ts";
 
 export interface RingTransactionParts {
-  readonly ring: RingClients;
+  readonly ring: RingKeyspace;
   readonly session: SessionOptions;
   readonly order: CommandOrder;
   /** Bytes that a client may queue between MULTI and EXEC. */
@@ -133,7 +133,7 @@ export class RingTransaction {
     const watched = this.#watched;
     const reply = ring.versionsFor(session, keys, order.before(names)).then(
       (versions) => {
-        watched.addInRing(versions, set);
+        watched.addRemote(versions, set);
         return OK;
       },
       (error: unknown) => errorReply(ring.commands.textOf(error, "watch")),
@@ -159,7 +159,7 @@ export class RingTransaction {
     const earlier = order.before(keys);
     const reply = async (): Promise<Uint8Array> => {
       await whenWatched;
-      const transaction = { commands, watched: watched.inRing };
+      const transaction = { commands, watched: watched.remote };
       const replies =
         set === undefined ? [] : await ring.transactionFor(session, set, transaction, earlier);
       if (replies === undefined) return NOTHING_WAS_RUN[protocol];

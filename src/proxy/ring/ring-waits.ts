@@ -4,10 +4,10 @@
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { concat } from "../../codec/concat.ts";
-import { fitsArity } from "../../engine/catalogue.ts";
+import { UNBLOCKED } from "../../engine/client.ts";
+import { fitsArity } from "../../engine/command-table.ts";
 import type { KeyspaceCommand } from "../../ring/commands/local-commands.ts";
 import { integerOf } from "../../ring/commands/reply-parts.ts";
-import { UNBLOCKED } from "../../server/waiting.ts";
 import type { Backend } from "../../store/backend/backend.ts";
 import { wrongArity } from "../../store/commands/command.ts";
 

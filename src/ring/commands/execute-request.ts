@@ -8,6 +8,7 @@
 
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
+import type { QueuedCommand, WatchedKey } from "../../engine/transaction.ts";
 import { type ConsistencyLevel, LEVELS } from "../quorum/levels.ts";
 import type { RunOptions } from "./local-commands.ts";
 
@@ -27,20 +28,6 @@ export interface RequestId {
   readonly executorEpoch: string;
   /** Whether it was sent before. */
   readonly isRetry: boolean;
-}
-
-/** A key that must be as it was when the client began to watch it. */
-export interface WatchedKey {
-  readonly database: number;
-  readonly key: Uint8Array;
-  /** As src/store/replication/versions.ts says. */
-  readonly version: string;
-}
-
-/** A command of a transaction. */
-export interface QueuedCommand {
-  readonly database: number;
-  readonly args: readonly Uint8Array[];
 }
 
 export type ExecuteRequest =

@@ -3,22 +3,17 @@
 import { latin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import { ReplyTooLong, RespWriter } from "../../codec/resp-writer.ts";
+import { errorText } from "../../engine/error-text.ts";
+import type { RunnableRow } from "../../engine/run-command.ts";
+import { runCommand } from "../../engine/run-command.ts";
 import { Arguments } from "../../store/arguments.ts";
-import {
-  type Call,
-  type Command,
-  CommandError,
-  runsScripts,
-} from "../../store/commands/command.ts";
+import { type Command, runsScripts } from "../../store/commands/command.ts";
 import { commands } from "../../store/commands/commands.ts";
 import { memcachedCommands } from "../../store/commands/memcached/index.ts";
-import type { Database, Key } from "../../store/database.ts";
-import { type EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
-import { KernelTrap, TRAP_REPLY } from "../../store/kernel/trap-guard.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { replyTooLong } from "../../store/reply.ts";
 import type { Slicer } from "../../store/slices/slicer.ts";
-import { type LongWork, runNow } from "../../store/slices/steps.ts";
-import { internalError } from "../quorum/error-texts.ts";
+import type { LongWork } from "../../store/slices/steps.ts";
 import type { ScriptReach } from "./script-reach.ts";
 
 /** A command of the keyspace with what routing it needs. */
@@ -46,6 +41,7 @@ export interface CommandTable {
 /** A command of this node's own table. */
 interface LocalCommand extends KeyspaceCommand {
   readonly command: Command;
+  readonly row: RunnableRow;
   /** It needs room for what it writes. */
   readonly needsRoom: boolean;
 }
@@ -94,6 +90,7 @@ export class LocalCommands implements CommandTable {
     this.#byName.set(name, {
       command,
       name,
+      row: { keyspace: command, fullName: name, reads: has("readonly") },
       writes: has("write"),
       reads: has("readonly"),
       needsRoom: has("denyoom"),
@@ -124,9 +121,7 @@ export class LocalCommands implements CommandTable {
     options: RunOptions,
     reach?: ScriptReach,
   ): Uint8Array {
-    return this.#run(found, args, { ...options, reach }, (work, reply) =>
-      runNow(work.steps(reply)),
-    );
+    return this.#run(found, args, options, reach);
   }
 
   /** The same for a command that only reads. Where it goes over very much, others come in between, and the reply is as of now. */
@@ -137,8 +132,9 @@ export class LocalCommands implements CommandTable {
     reach?: ScriptReach,
   ): Uint8Array | Promise<Uint8Array> {
     let left: LongWork | undefined;
-    const reply = this.#run(found, args, { ...options, reach }, (work) => {
+    const reply = this.#run(found, args, options, reach, (work) => {
       left = work;
+      return undefined;
     });
     return left === undefined ? reply : this.#inSlices(left, found.name, options);
   }
@@ -160,10 +156,11 @@ export class LocalCommands implements CommandTable {
   #run(
     { name }: Pick<KeyspaceCommand, "name">,
     args: readonly Uint8Array[],
-    options: RunOptions & { readonly reach: ScriptReach | undefined },
-    goOn: (work: LongWork, reply: RespWriter) => void,
+    options: RunOptions,
+    client: ScriptReach | undefined,
+    onWork?: (work: LongWork) => undefined,
   ): Uint8Array {
-    const { command, reads, needsRoom } = this.#byName.get(name)!;
+    const { row, reads, needsRoom } = this.#byName.get(name)!;
     const store = this.#store;
     const reply = this.#reply;
     reply.protocol = options.protocol;
@@ -172,13 +169,9 @@ export class LocalCommands implements CommandTable {
     try {
       const bytes = args.reduce((sum, argument) => sum + argument.length, 0);
       if (needsRoom && !store.makeRoom(bytes + RECORD_BYTES)) throw store.outOfMemory();
-      store.countsAccesses = !options.noTouch || name === "touch";
-      store.countsHits = reads;
+      const { database, noTouch } = options;
       this.#withArguments(args, bytes, (placed) => {
-        const database = store.databases[options.database]!;
-        const call = new LocalCall(store, database, placed, reply, goOn);
-        call.client = options.reach;
-        command.run(call);
+        runCommand(store, row, placed, reply, { database, noTouch, client, onWork });
       });
     } catch (error) {
       const isOverOutputLimit = error instanceof ReplyTooLong && reply.limitBytes === left;
@@ -188,7 +181,6 @@ export class LocalCommands implements CommandTable {
         isOverOutputLimit ? replyTooLong({ limitBytes }) : this.#textOf(error, name),
       );
     }
-    store.countsHits = false;
     store.afterCommand();
     const written = reply.view().slice();
     reply.clear();
@@ -225,48 +217,10 @@ export class LocalCommands implements CommandTable {
     return Math.max(ofValue, this.#maxFrameBytes() - AROUND_VALUE_BYTES);
   }
 
-  #textOf(error: unknown, name: string): string {
-    if (error instanceof CommandError) return error.message;
-    if (error instanceof OutOfMemory) return `${error.code} ${error.message}`;
-    if (error instanceof ReplyTooLong) {
-      return `ERR the command was run, but its reply is longer than ${this.#maxReplyBytes} bytes (max-frame) and was dropped: ask for less at a time`;
-    }
-    if (error instanceof KernelTrap) return TRAP_REPLY;
-    const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    this.#log.error(`a command failed because of an internal error: ${detail}`, { command: name });
-    return internalError(name);
-  }
-}
-
-class LocalCall implements Call {
-  /** Of a script, what it may work on. */
-  client: ScriptReach | undefined;
-  readonly store: EmbeddedStore;
-  readonly database: Database;
-  readonly args: Arguments;
-  readonly reply: RespWriter;
-  readonly #goOn: (work: LongWork, reply: RespWriter) => void;
-
-  constructor(
-    store: EmbeddedStore,
-    database: Database,
-    args: Arguments,
-    reply: RespWriter,
-    goOn: (work: LongWork, reply: RespWriter) => void,
-  ) {
-    this.#goOn = goOn;
-    this.store = store;
-    this.database = database;
-    this.args = args;
-    this.reply = reply;
-  }
-
-  key(index: number): Key {
-    return { pointer: this.args.pointer(index), length: this.args.size(index) };
-  }
-
-  goOn(work: LongWork): void {
-    this.#goOn(work, this.reply);
+  #textOf(error: unknown, command: string): string {
+    const tooLong = () =>
+      `ERR the command was run, but its reply is longer than ${this.#maxReplyBytes} bytes (max-frame) and was dropped: ask for less at a time`;
+    return errorText(error, { command, log: this.#log, tooLong });
   }
 }
 

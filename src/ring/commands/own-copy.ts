@@ -1,8 +1,10 @@
 /** What the executor works with: this node's own copy of the keys, and how it is kept equal to those of the other replicas. */
+
+import type { QueuedCommand, WatchedKey } from "../../engine/transaction.ts";
 import type { Effect } from "../../store/replication/effect.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
 import type { QuorumOptions, QuorumOutcome } from "../ring-api.ts";
-import type { QueuedCommand, RequestOptions, WatchedKey } from "./execute-request.ts";
+import type { RequestOptions } from "./execute-request.ts";
 import type { KeyspaceCommand } from "./local-commands.ts";
 
 /** A command for keys of one replica set, of which this node is a member. */

@@ -2,8 +2,8 @@
 
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
+import { MAY_HAVE_CHANGED, UNKNOWN } from "../../base/outcome-texts.ts";
 import { concat } from "../../codec/concat.ts";
-import { MAY_HAVE_CHANGED, UNKNOWN } from "../quorum/error-texts.ts";
 import type { Merge, Part } from "./command-keys.ts";
 
 const TEXT = new TextEncoder();

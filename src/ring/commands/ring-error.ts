@@ -1,12 +1,12 @@
 // What goes wrong with commands in a ring, as errors with codes and as the text that clients get.
 
 import { RingletError } from "../../base/errors.ts";
+import { UNKNOWN } from "../../base/outcome-texts.ts";
 import { memberName } from "../placement/member.ts";
 import type { Member } from "../placement/topology.ts";
-import { UNKNOWN } from "../quorum/error-texts.ts";
 
 /** The text of an error reply, its code word first. */
-export function errorText(error: RingletError): string {
+export function ringErrorText(error: RingletError): string {
   return HAS_CODE_WORD.has(error.code) ? error.message : `ERR ${error.message}`;
 }
 

@@ -1,13 +1,14 @@
 // Transactions: the commands between MULTI and EXEC run at one executor, nothing in between, if no watched key has changed.
 
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
+import type { QueuedCommand, WatchedKey } from "../../engine/transaction.ts";
 import { withoutStamp } from "../../store/replication/versions.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
 import { readLevelOfWrite } from "../quorum/levels.ts";
 import { requireTakers } from "../quorum/quorum.ts";
 import type { RingPort } from "../ring-api.ts";
 import { elementsOf, isSameSet, partsOf, type Route } from "./command-keys.ts";
-import type { QueuedCommand, RequestOptions, WatchedKey } from "./execute-request.ts";
+import type { RequestOptions } from "./execute-request.ts";
 import type { Executor } from "./executor.ts";
 import type { PlacedKey, TransactionReplies } from "./own-copy.ts";
 import type { RingContext } from "./ring-context.ts";

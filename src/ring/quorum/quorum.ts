@@ -1,8 +1,8 @@
 /** How many replicas a request needs, whether it can have them, and what is said when it cannot. */
 import { RingletError } from "../../base/errors.ts";
+import { UNKNOWN } from "../../base/outcome-texts.ts";
 import { besideOf, type Member, type ReplicaSet } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
-import { UNKNOWN } from "./error-texts.ts";
 import {
   type ConsistencyLevel,
   countsEveryDatacenter,

@@ -23,7 +23,7 @@ import { firstCommands } from "../../server/first-commands.ts";
 import { lateCommands } from "../../server/late-commands.ts";
 import type { Migrate } from "../../server/migration.ts";
 import type { BackendOptions } from "../../store/backend-options.ts";
-import type { StrictDatabases } from "../../strict/databases.ts";
+import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { Listener } from "../../transport/stream.ts";
 import { loadClientCodec } from "./client-codec.ts";
 import { endOfTurn } from "./end-of-turn.ts";
@@ -214,7 +214,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
           }),
   };
   let node: RingletNode | undefined;
-  let strict: StrictDatabases | undefined;
+  let strict: StrictKeyspace | undefined;
   let commands: CommandSet;
   const loadAll = async () => {
     const { nodeCommands, redisValues } = await import("./all-commands.ts");

@@ -1,9 +1,9 @@
 /** What a node on Node.js with a server behind it needs. It is loaded with the first such node. */
 import type { Codec } from "../../codec/codec.ts";
+import { serveFromBehind } from "../../doors/resp/proxy-mode.ts";
 import type { ServedNodeParts } from "../../doors/served-node.ts";
 import { serverBehind } from "../../node/backend.ts";
 import type { NodeParts } from "../../node/node.ts";
-import { serveFromBehind } from "../../proxy/redis/redis-relay.ts";
 import type { BackendOptions } from "../../store/backend-options.ts";
 import { ContainedStream } from "../../store/kernel/contained-stream.ts";
 import { loadRelays } from "./relays.ts";

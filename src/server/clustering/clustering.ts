@@ -1,12 +1,12 @@
 /** What a node does for clients that know several members: those of Redis Cluster and of Redis Sentinel. */
 import type { HostPort } from "../../base/host-port.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { ClientRegistry } from "../clients.ts";
 import type { Channels } from "../messages/channels.ts";
 import type { ClusterMembers } from "../pushes/members-news.ts";
-import type { StrictDoor } from "../strict-door.ts";
-import type { Redirects } from "./redirects.ts";
-import type { Following, Leading, Replication } from "./replication.ts";
+import { Redirects } from "./redirects.ts";
+import { type Following, type Leading, Replication } from "./replication.ts";
 import { ServingMembers } from "./serving-members.ts";
 import { Shares } from "./shares.ts";
 import { SwitchNews } from "./switch-news.ts";
@@ -15,7 +15,7 @@ export interface ClusteringParts {
   readonly runtime: Pick<Runtime, "after" | "monotonic">;
   readonly clients: ClientRegistry;
   readonly channels: Pick<Channels, "tell">;
-  readonly strict: StrictDoor | undefined;
+  readonly strict: StrictKeyspace | undefined;
   /** Undefined for a node that is alone. */
   readonly members: ClusterMembers | undefined;
   /** Where clients reach this node; left out: nowhere. */
@@ -44,8 +44,8 @@ export class Clustering {
     const { strict, clients, channels, runtime, clientAddress = () => undefined, name } = parts;
     this.serving = new ServingMembers({ ...parts, clientAddress });
     const { serving } = this;
-    this.redirects = strict?.redirects({ clients, serving });
-    this.replication = strict?.replication({ runtime, serving });
+    this.redirects = strict && new Redirects({ strict, clients, serving });
+    this.replication = strict && new Replication({ group: strict.group, runtime, serving });
     this.news = new SwitchNews({ strict, serving, channels, name });
     this.isEnabled = parts.isEnabled;
     this.shares = new Shares({ ...parts, serving });

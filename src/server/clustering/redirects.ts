@@ -2,12 +2,13 @@
  * Sends clients of Redis Cluster to the leader of strict databases (-MOVED). Only a connection that has shown that it knows what this means gets it:
  * it has sent CLUSTER SLOTS, CLUSTER SHARDS, READONLY, READWRITE or ASKING. For all others the node passes commands on.
  */
+
+import type { AgreedDatabases } from "../../engine/group-view.ts";
 import { keyIndexes } from "../../ring/commands/command-keys.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { type Command, CommandError } from "../../store/commands/command.ts";
 import type { ClientState } from "../client-state.ts";
 import type { ClientRegistry } from "../clients.ts";
-import type { AgreedDatabases } from "../strict-group.ts";
 import { keySlot } from "./key-slot.ts";
 import type { ServingMembers } from "./serving-members.ts";
 

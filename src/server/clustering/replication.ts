@@ -1,12 +1,12 @@
 /** Strict databases in the words of Redis's replication: the leader is the master, and every other member follows it. Offsets are entries of the log. */
 import type { Runtime } from "../../base/runtime.ts";
-import type { StrictGroup } from "../strict-group.ts";
+import type { GroupView } from "../../engine/group-view.ts";
 import type { ServingMember, ServingMembers } from "./serving-members.ts";
 
 export interface ReplicationParts {
   readonly runtime: Pick<Runtime, "monotonic">;
   readonly serving: ServingMembers;
-  readonly group: StrictGroup;
+  readonly group: GroupView;
 }
 
 export interface Follower {

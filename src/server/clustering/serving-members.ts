@@ -4,12 +4,12 @@
  */
 import { type HostPort, isAnywhere, LOCAL_HOST } from "../../base/host-port.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import type { AgreedDatabases } from "../../engine/group-view.ts";
 import { hostOf } from "../../link/failure.ts";
 import { placeName } from "../../ring/placement/member.ts";
 import type { MemberView } from "../../ring/report/view.ts";
 import type { ClientState } from "../client-state.ts";
 import type { ClusterMembers } from "../pushes/members-news.ts";
-import type { AgreedDatabases } from "../strict-group.ts";
 import { SLOTS } from "./key-slot.ts";
 
 export interface ServingParts {

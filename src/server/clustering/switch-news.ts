@@ -3,8 +3,9 @@
  * when that changes. Some clients, such as Jedis, learn of a failover only from +switch-master.
  * Each member publishes to its own clients.
  */
+
+import type { AgreedDatabases } from "../../engine/group-view.ts";
 import type { Channels } from "../messages/channels.ts";
-import type { AgreedDatabases } from "../strict-group.ts";
 import type { ServingMember, ServingMembers } from "./serving-members.ts";
 
 export interface SwitchNewsParts {

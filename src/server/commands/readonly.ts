@@ -1,6 +1,7 @@
 /** READONLY, READWRITE and ASKING: what clients of Redis Cluster say of their connections. */
+
+import type { ReadsFrom } from "../../engine/client.ts";
 import { NO_KEYS } from "../../store/commands/command.ts";
-import type { ReadsFrom } from "../client-state.ts";
 import type { SessionCommand } from "../session-command.ts";
 import { requireCluster } from "./cluster/family.ts";
 

@@ -13,7 +13,7 @@ const FAMILY = {
   since: "1.0.0",
 } as const;
 
-function keptBy({ persisted }: CommandHost): PersistedTable {
+function requireDisk({ persisted }: CommandHost): PersistedTable {
   if (persisted !== undefined) return persisted;
   throw new CommandError("ERR nothing can be saved: this node keeps no data on a disk (--data)");
 }
@@ -25,22 +25,27 @@ export const save: SessionCommand = {
   flags: [...FAMILY.flags, "no_multi"],
   complexity: "O(N), N being the bytes that were written since the last save",
   summary: "Waits until all that was written is on the disk (--data).",
-  run: ({ host }) => whenSaved(host, keptBy(host)),
+  run: ({ host }) => {
+    requireDisk(host);
+    return whenSaved(host);
+  },
 };
 
-/** Syncs the table and the log of the strict databases. Resolves to false if either has failed. */
-async function syncAll({ strict }: CommandHost, persisted: PersistedTable): Promise<boolean> {
+/** Syncs all keyspaces, the node's own table last. Resolves to false if one of them fails. */
+async function syncAll({ keyspaces }: CommandHost): Promise<boolean> {
   try {
-    await strict?.disk?.sync();
-    return await persisted.sync();
+    for (const { disk } of keyspaces.all.toReversed()) {
+      if ((await disk?.sync()) === false) return false;
+    }
+    return true;
   } catch {
     // The cause is in the node's log.
     return false;
   }
 }
 
-async function whenSaved(host: CommandHost, persisted: PersistedTable): LaterReply {
-  const isSaved = await syncAll(host, persisted);
+async function whenSaved(host: CommandHost): LaterReply {
+  const isSaved = await syncAll(host);
   return (reply) => {
     if (isSaved) reply.ok();
     else
@@ -59,7 +64,8 @@ export const bgsave: SessionCommand = {
   summary: "Has all that was written reach the disk (--data), and does not wait for it.",
   run({ host, args, reply }) {
     if (args.length > 2 || (args.length === 2 && args.word(1) !== "schedule")) throw syntaxError();
-    void syncAll(host, keptBy(host));
+    requireDisk(host);
+    void syncAll(host);
     reply.simple("Background saving started");
   },
 };
@@ -73,7 +79,7 @@ export const bgrewriteaof: SessionCommand = {
     "Has the files in --data made anew, without what has changed since, and does not wait for it.",
   run({ host, reply }) {
     // A failure is in the log and in INFO, and the old files stay.
-    keptBy(host)
+    requireDisk(host)
       .writeTable()
       .catch(() => {});
     reply.simple("Background append only file rewriting started");

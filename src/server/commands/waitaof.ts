@@ -32,28 +32,25 @@ export const waitaof: SessionCommand = {
     }
     if (replicas < 0n) throw new CommandError("ERR value is out of range, must be positive");
     if (timeoutMs < 0n) throw new CommandError("ERR timeout is negative");
-    const { persisted, strict } = host;
-    const isStrict = strict?.covers(session.database) === true;
-    const disk = isStrict ? strict?.disk : undefined;
-    if (wanted > 0n && persisted === undefined && disk === undefined) {
+    const { disk } = host.keyspaces.of(session.database);
+    if (wanted > 0n && disk === undefined) {
       throw new CommandError(
         "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.",
       );
     }
-    let synced = !isStrict && persisted?.isSaved === true ? 1 : 0;
+    let synced = disk?.isSaved === true ? 1 : 0;
     const write = (others: number) => (to: typeof reply) => {
       to.array(2);
       to.integer(synced);
       to.integer(others);
     };
-    const isHere = synced >= wanted && disk === undefined;
+    const isHere = synced >= wanted && (disk === undefined || disk.isSaved !== undefined);
     if (inTransaction || (host.ring === undefined && isHere && replicas === 0n)) {
       write(0)(reply);
       return undefined;
     }
     const sync = async (): Promise<void> => {
-      await disk?.sync();
-      synced = disk !== undefined || (await persisted?.sync()) === true ? 1 : 0;
+      synced = (await disk?.sync()) === true ? 1 : 0;
     };
     const here = isHere ? undefined : sync();
     if (host.ring !== undefined) {

@@ -21,11 +21,6 @@ export const watch: SessionCommand = {
     if (session.transaction !== undefined) {
       throw new CommandError("ERR WATCH inside MULTI is not allowed");
     }
-    if (host.strict?.covers(session.database) === true) return host.strict.watch(session, args);
-    if (host.ring !== undefined) return host.ring.watch(session, args);
-    for (let i = 1; i < args.length; i++) {
-      session.watched.add(host.store, session.database, args, i);
-    }
-    reply.ok();
+    return host.keyspaces.of(session.database).watch(session, args, reply);
   },
 };

@@ -3,11 +3,12 @@
  * while somebody does, and looks at their keys before and afterwards: what has not changed has no event.
  */
 import { SettingError, type Settings } from "../../base/settings/settings.ts";
+import type { Keyspaces } from "../../engine/keyspace.ts";
 import { keyIndexes } from "../../ring/commands/command-keys.ts";
 import type { CommandWatch, WatchedCommand } from "../../store/command-watch.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import type { ClientState } from "../client-state.ts";
 import type { ClientRegistry } from "../clients.ts";
-import type { StrictDoor } from "../strict-door.ts";
 import type { Channels } from "./channels.ts";
 import { type WantedEvents, wantedEvents, wantsCommands } from "./event-classes.ts";
 import { eventsOf, LAST_FIRST, NEW_FIRST, ONLY_GONE, SAYS_GONE } from "./event-names.ts";
@@ -19,7 +20,7 @@ export interface KeyspaceEventsParts {
   readonly store: EmbeddedStore;
   readonly clients: ClientRegistry;
   readonly channels: Pick<Channels, "tell">;
-  readonly strict: StrictDoor | undefined;
+  readonly keyspaces: Keyspaces<ClientState>;
 }
 
 /** A key of a command: what it was before, undefined where it was missing. */
@@ -43,9 +44,9 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
   /** Throws SettingError. */
   constructor(parts: KeyspaceEventsParts) {
     this.#parts = parts;
-    const { settings, store, strict, clients } = parts;
+    const { settings, store, keyspaces, clients } = parts;
     const setting = settings.get("keyspaceEvents");
-    if (store.replicated && strict === undefined && wantsCommands(setting)) {
+    if (store.replicated && keyspaces.all.length === 1 && wantsCommands(setting)) {
       throw new SettingError("keyspaceEvents", RING_TELLS);
     }
     this.#follow();
@@ -56,14 +57,11 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
   }
 
   #follow(): void {
-    const { settings, store, strict, clients } = this.#parts;
+    const { settings, keyspaces } = this.#parts;
     const setting = settings.get("keyspaceEvents");
     this.#wanted = wantedEvents(setting);
     const watch = wantsCommands(setting) ? this : undefined;
-    if (strict !== undefined) strict.keyWatch = watch;
-    if (store.replicated) return;
-    store.watch = watch;
-    for (const { session } of clients) session.setHostOnly("events", watch !== undefined);
+    for (const keyspace of keyspaces.all) keyspace.notifyWith(watch);
   }
 
   around<T>(watched: WatchedCommand<EmbeddedStore>, run: () => T): T {

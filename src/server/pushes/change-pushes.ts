@@ -22,13 +22,13 @@ const MAX_UNSENT_BYTES = 64 * 1024;
 
 /** What clients of a node follow. */
 export class ChangePushes {
-  readonly #streams: ChangeStreams;
+  readonly streams: ChangeStreams;
   readonly #relay: ChangeRelay | undefined;
   readonly counters = { followers: 0, pushed: 0, resyncs: 0 };
 
   /** `relay`: what brings the changes of keys that this member of a ring does not hold. */
   constructor(streams: ChangeStreams, relay: ChangeRelay | undefined) {
-    this.#streams = streams;
+    this.streams = streams;
     this.#relay = relay;
   }
 
@@ -37,20 +37,16 @@ export class ChangePushes {
     return this.#relay?.cover(followed);
   }
 
-  /** Follows changes for a client; goOn() tells them. `strict`: those of strict databases, if they are meant. Throws OutOfMemory. */
+  /** Follows changes for a client; goOn() tells them. Throws OutOfMemory. */
   begin(
     client: PushedClient,
     request: ChangesRequest,
-    {
-      cover,
-      strict,
-    }: { readonly cover?: Cover | undefined; readonly strict?: ChangeStreams | undefined },
+    streams: ChangeStreams,
+    cover: Cover | undefined,
   ): Following {
     const { followed, from, withValues } = request;
     const start = { from, since: cover?.since ?? 0 };
-    const reader = new ChangeReader(strict ?? this.#streams, [followed], start, () =>
-      following.goOn(),
-    );
+    const reader = new ChangeReader(streams, [followed], start, () => following.goOn());
     const following = new Following(client, reader, withValues, this.counters, cover);
     return following;
   }

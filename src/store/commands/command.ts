@@ -20,8 +20,13 @@ export interface Call {
   key(index: number): Key;
   /** Leaves the rest of the command, its reply included, to be done in steps; within MULTI they are all done at once. */
   goOn(work: LongWork): void;
-  /** Has the client wait until there is something; the command runs again then, or is answered that there is nothing. Left out: it may not. */
-  waitFor?(waitRequest: WaitRequest): void;
+  /**
+   * Blocks the client until one of the keys has data, and then runs the command again. In a
+   * transaction or a script, the reply is the same as after a timeout.
+   */
+  waitFor(request: WaitRequest): void;
+  /** Runs another command on the same database as a part of this one. It neither yields nor blocks. */
+  runInner(command: Pick<Command, "run">, args: Arguments, reply: LongReply): void;
 }
 
 /** Redis's flags of a command, as COMMAND INFO shows them. */

@@ -4,17 +4,10 @@ import { latin1 } from "../../base/latin1.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
 import { Arguments } from "../arguments.ts";
 import type { Reply } from "../reply.ts";
-import { runNow } from "../slices/steps.ts";
 import type { AwaitedType, WaitRequest } from "../waits/wait-request.ts";
 import { type Call, type Command, CommandError, wrongType } from "./command.ts";
 import { parseLongDouble } from "./long-double.ts";
 import { MAX_FLOAT_CHARACTERS } from "./parse.ts";
-
-/** Has the client wait; where nobody may (MULTI, scripts), it hears that there is nothing. */
-export function waitFor(call: Call, waitRequest: WaitRequest): void {
-  if (call.waitFor === undefined) replyNothing(call.reply, waitRequest);
-  else call.waitFor(waitRequest);
-}
 
 /** What a command replies that would wait, where nobody may. */
 export function replyNothing(reply: Reply, { isOfOne }: WaitRequest): void {
@@ -53,7 +46,7 @@ export const popFirst =
       reply.raw(items === 1 ? popped : popped.subarray(popped.indexOf(LF) + 1));
       return;
     }
-    waitFor(call, { type, keys, timeoutMs });
+    call.waitFor({ type, keys, timeoutMs });
   };
 
 /** Replies what another command does, and waits where that finds nothing. See replyOf(). */
@@ -64,7 +57,7 @@ export function runOrWait(
   waitRequest: WaitRequest,
 ): void {
   const reply = replyOf(call, command, words);
-  if (NOTHING.test(latin1(reply, 0, Math.min(reply.length, 4)))) waitFor(call, waitRequest);
+  if (NOTHING.test(latin1(reply, 0, Math.min(reply.length, 4)))) call.waitFor(waitRequest);
   else call.reply.raw(reply);
 }
 
@@ -92,7 +85,7 @@ export function replyOf(
   command: Pick<Command, "run">,
   words: readonly (string | number)[],
 ): Uint8Array {
-  const { store, database, args } = call;
+  const { store, args } = call;
   const { kernel, memory } = store;
   const texts = words.reduce<number>((sum, word) => sum + (isText(word) ? word.length : 0), 0);
   // Commands put into the scratch of the store what they need themselves.
@@ -110,14 +103,7 @@ export function replyOf(
     const own = new Arguments(memory).point(area, words.length);
     const reply = new RespWriter();
     reply.protocol = call.reply.protocol;
-    command.run({
-      store,
-      database,
-      args: own,
-      reply,
-      key: (index) => ({ pointer: own.pointer(index), length: own.size(index) }),
-      goOn: (work) => runNow(work.steps(reply)),
-    });
+    call.runInner(command, own, reply);
     return reply.view();
   } finally {
     kernel.freePages(area, pages);

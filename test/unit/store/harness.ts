@@ -5,11 +5,11 @@
 
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
 import { RespWriter } from "../../../src/codec/resp-writer.ts";
-import { fitsArity } from "../../../src/engine/catalogue.ts";
-import { CommandTable } from "../../../src/engine/command-table.ts";
+import { CommandTable, fitsArity } from "../../../src/engine/command-table.ts";
 import { KernelDriver } from "../../../src/engine/kernel-driver.ts";
+import { runCommand } from "../../../src/engine/run-command.ts";
 import type { Arguments } from "../../../src/store/arguments.ts";
-import { type Call, CommandError, wrongArity } from "../../../src/store/commands/command.ts";
+import { CommandError, wrongArity } from "../../../src/store/commands/command.ts";
 import { commands } from "../../../src/store/commands/commands.ts";
 import type { Database, Entry } from "../../../src/store/database.ts";
 import {
@@ -18,7 +18,7 @@ import {
   OutOfMemory,
 } from "../../../src/store/embedded-store.ts";
 import { CONNECTION } from "../../../src/store/kernel/kernel.ts";
-import { type LongWork, runNow } from "../../../src/store/slices/steps.ts";
+import type { LongWork } from "../../../src/store/slices/steps.ts";
 import { type Decoded, decodeReply } from "./decode-reply.ts";
 import { openStore } from "./store-under-test.ts";
 
@@ -140,27 +140,18 @@ export class Harness {
       }
       const row = this.#table.find(args);
       if (!fitsArity(row.facts, args.length)) throw wrongArity(row.fullName);
-      row.keyspace!.run(this.#call(args, reply));
+      const begin = (work: LongWork) => {
+        this.#begun = work;
+        return undefined;
+      };
+      const onWork = this.#begun === undefined ? undefined : begin;
+      runCommand(this.store, row, args, reply, { database: this.#selected, onWork });
     } catch (error) {
       reply.truncate(before);
       if (error instanceof CommandError) reply.error(error.message);
       else if (error instanceof OutOfMemory) reply.error(`${error.code} ${error.message}`);
       else throw error;
     }
-  }
-
-  #call(args: Arguments, reply: RespWriter): Call {
-    return {
-      store: this.store,
-      database: this.store.databases[this.#selected]!,
-      args,
-      reply,
-      key: (index) => ({ pointer: args.pointer(index), length: args.size(index) }),
-      goOn: (work) => {
-        if (this.#begun === undefined) runNow(work.steps(reply));
-        else this.#begun = work;
-      },
-    };
   }
 }
 

@@ -4,6 +4,7 @@ import { type Logger, SILENT } from "../../../src/base/logger.ts";
 import type { Runtime } from "../../../src/base/runtime.ts";
 import type { Settings } from "../../../src/base/settings/settings.ts";
 import { CommandTable } from "../../../src/engine/command-table.ts";
+import { CrossDatabaseGuard } from "../../../src/engine/cross-database-guard.ts";
 import type { GroupParts } from "../../../src/group/group.ts";
 import { loadTypes } from "../../../src/runtime/node/kernel.ts";
 import { loadLua } from "../../../src/runtime/node/lua.ts";
@@ -12,7 +13,6 @@ import { type GroupNode, GroupWorld } from "../../../src/sim/group/group-world.t
 import type { SimProcess } from "../../../src/sim/process.ts";
 import { Random } from "../../../src/sim/random.ts";
 import { commands } from "../../../src/store/commands/commands.ts";
-import { CrossDatabaseGuard } from "../../../src/strict/cross-database-guard.ts";
 import { StrictStore } from "../../../src/strict/disk/strict-store.ts";
 import type { Proposal } from "../../../src/strict/entry.ts";
 import { StrictMachine } from "../../../src/strict/machine.ts";

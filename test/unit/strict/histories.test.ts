@@ -1,11 +1,11 @@
 // Strict databases under faults, in virtual time: a few seeds here, and rules that are broken on purpose in test/long/.
 import { expect, it } from "vitest";
 import type { Logger } from "../../../src/base/logger.ts";
+import { CrossDatabaseGuard } from "../../../src/engine/cross-database-guard.ts";
 import { loadTypes } from "../../../src/runtime/node/kernel.ts";
 import { loadLua } from "../../../src/runtime/node/lua.ts";
 import { runStrict, SHORT_MS } from "../../../src/sim/strict/strict-run.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
-import { CrossDatabaseGuard } from "../../../src/strict/cross-database-guard.ts";
 import { addLogScripts } from "../../../src/strict/scripts.ts";
 import { breadth } from "../../breadth.ts";
 

@@ -2,10 +2,10 @@
 import { expect, it } from "vitest";
 import { Settings } from "../../../src/base/settings/settings.ts";
 import { RespWriter } from "../../../src/codec/resp-writer.ts";
+import type { SessionClient } from "../../../src/engine/client.ts";
 import { writeWhole } from "../../../src/engine/kernel-driver.ts";
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
 import type { ClientState } from "../../../src/server/client-state.ts";
-import type { SessionClient } from "../../../src/server/strict-door.ts";
 import type { StrictMember } from "../../../src/strict/member.ts";
 import { Proposals } from "../../../src/strict/proposals.ts";
 import { Member, proposalOf } from "./machine-under-test.ts";

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import { CommandTable } from "../../../src/engine/command-table.ts";
+import { CrossDatabaseGuard } from "../../../src/engine/cross-database-guard.ts";
 import { encodeRequest } from "../../../src/engine/kernel-driver.ts";
 import { decodePacket, encodePacket } from "../../../src/group/packets.ts";
 import type { Message } from "../../../src/raft/message.ts";
@@ -11,7 +12,6 @@ import { loadLua } from "../../../src/runtime/node/lua.ts";
 import { Random } from "../../../src/sim/random.ts";
 import { commands } from "../../../src/store/commands/commands.ts";
 import { tableDigest } from "../../../src/store/replication/table-digest.ts";
-import { CrossDatabaseGuard } from "../../../src/strict/cross-database-guard.ts";
 import {
   BatchWriter,
   encodeBegin,

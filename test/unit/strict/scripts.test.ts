@@ -3,12 +3,12 @@ import { createHash } from "node:crypto";
 import { expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import { CommandTable } from "../../../src/engine/command-table.ts";
+import { CrossDatabaseGuard } from "../../../src/engine/cross-database-guard.ts";
 import { encodeRequest } from "../../../src/engine/kernel-driver.ts";
 import { loadTypes } from "../../../src/runtime/node/kernel.ts";
 import { loadLua } from "../../../src/runtime/node/lua.ts";
 import type { Scripts } from "../../../src/scripts/scripts.ts";
 import { commands } from "../../../src/store/commands/commands.ts";
-import { CrossDatabaseGuard } from "../../../src/strict/cross-database-guard.ts";
 import {
   BatchWriter,
   encodeBegin,

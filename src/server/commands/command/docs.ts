@@ -1,7 +1,7 @@
 // COMMAND DOCS: what commands do, in a sentence each, and what their arguments are.
 
 import type { RespWriter } from "../../../codec/resp-writer.ts";
-import type { CatalogueRow } from "../../../engine/catalogue.ts";
+import type { CommandRow } from "../../../engine/command-table.ts";
 import type { KeyRange } from "../../../store/commands/command.ts";
 import { type Argument, parseSyntax } from "../../../store/commands/syntax.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";
@@ -19,7 +19,7 @@ export const docs: SessionCommand = subcommand(
     summary: "Returns the documentation of commands: those named, or all.",
   },
   ({ host, args, reply }) => {
-    const rows: CatalogueRow[] = args.length === 2 ? [...host.table.rows()] : [];
+    const rows: CommandRow[] = args.length === 2 ? [...host.table.rows()] : [];
     for (let i = 2; i < args.length; i++) {
       const row = host.table.get(args.word(i));
       if (row !== undefined) rows.push(row);
@@ -28,7 +28,7 @@ export const docs: SessionCommand = subcommand(
   },
 );
 
-function writeDocs(rows: readonly CatalogueRow[], reply: RespWriter): void {
+function writeDocs(rows: readonly CommandRow[], reply: RespWriter): void {
   reply.map(rows.length);
   for (const row of rows) {
     reply.bulk(row.fullName);
@@ -36,7 +36,7 @@ function writeDocs(rows: readonly CatalogueRow[], reply: RespWriter): void {
   }
 }
 
-function writeOne({ facts, subcommands }: CatalogueRow, reply: RespWriter): void {
+function writeOne({ facts, subcommands }: CommandRow, reply: RespWriter): void {
   const { syntax = "" } = facts;
   reply.map(4 + (syntax === "" ? 0 : 1) + (subcommands === undefined ? 0 : 1));
   reply.bulk("summary");

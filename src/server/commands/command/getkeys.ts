@@ -1,6 +1,6 @@
 // COMMAND GETKEYS and GETKEYSANDFLAGS: which arguments of a command are keys.
 
-import { type CatalogueRow, fitsArity } from "../../../engine/catalogue.ts";
+import { type CommandRow, fitsArity } from "../../../engine/command-table.ts";
 import { CommandError, type KeyRange } from "../../../store/commands/command.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
 import { COMMAND } from "./family.ts";
@@ -53,7 +53,7 @@ export const getkeysandflags: SessionCommand = subcommand(
 /** Where the command begins that is asked about. */
 const START = 2;
 
-function findKeys({ host, args }: SessionCall): { row: CatalogueRow; keys: readonly number[] } {
+function findKeys({ host, args }: SessionCall): { row: CommandRow; keys: readonly number[] } {
   const row = host.table.findFrom(args, START);
   if (row === undefined) throw new CommandError("ERR Invalid command specified");
   const { facts, findKeys: movable } = row;

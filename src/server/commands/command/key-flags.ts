@@ -1,6 +1,6 @@
 // What a command does with its keys, in the words of Redis's key specifications.
 
-import type { CatalogueRow } from "../../../engine/catalogue.ts";
+import type { CommandRow } from "../../../engine/command-table.ts";
 import type { KeyFlag } from "../../../store/commands/command.ts";
 
 /**
@@ -8,7 +8,7 @@ import type { KeyFlag } from "../../../store/commands/command.ts";
  * they are known.
  */
 export function keyFlagsOf(
-  row: CatalogueRow,
+  row: CommandRow,
   position: number,
   options: readonly string[] = [],
 ): readonly string[] {

@@ -1,7 +1,7 @@
 // COMMAND LIST: the names of commands and subcommands, all or filtered.
 
 import { fromLatin1 } from "../../../base/latin1.ts";
-import type { CatalogueRow } from "../../../engine/catalogue.ts";
+import type { CommandRow } from "../../../engine/command-table.ts";
 import { syntaxError } from "../../../store/commands/command.ts";
 import { Glob } from "../../../store/commands/glob.ts";
 import { categoriesOf } from "../../categories.ts";
@@ -27,7 +27,7 @@ export const list: SessionCommand = subcommand(
   },
 );
 
-function readFilter({ args }: SessionCall): (row: CatalogueRow) => boolean {
+function readFilter({ args }: SessionCall): (row: CommandRow) => boolean {
   if (args.length === 2) return () => true;
   if (args.length !== 5 || args.word(2) !== "filterby") throw syntaxError();
   switch (args.word(3)) {

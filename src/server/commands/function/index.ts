@@ -2,6 +2,7 @@
 
 import { RespWriter } from "../../../codec/resp-writer.ts";
 import type { LaterReply } from "../../../engine/kernel-driver.ts";
+import { FUNCTION_ACTIONS, FUNCTION_READS } from "../../../scripts/function-actions.ts";
 import { CommandError } from "../../../store/commands/command.ts";
 import {
   container,
@@ -9,8 +10,7 @@ import {
   type SessionCommand,
   subcommand,
 } from "../../session-command.ts";
-import { scriptsOf, strictFor, strictToKill } from "../script/family.ts";
-import { FUNCTION_ACTIONS, FUNCTION_READS } from "./actions.ts";
+import { scriptLogOf, scriptLogToKill, scriptsOf } from "../script/family.ts";
 
 const READS = { group: "scripting", flags: ["noscript"] } as const;
 const WRITES = { group: "scripting", flags: ["write", "noscript"] } as const;
@@ -21,9 +21,9 @@ const on =
   (name: keyof typeof FUNCTION_ACTIONS): SessionCommand["run"] =>
   (call) => {
     const { host, session, args, reply, inTransaction } = call;
-    const strict = strictFor(call);
-    if (strict !== undefined) {
-      if (!inTransaction) return strict.manageScripts(session, args);
+    const scriptLog = scriptLogOf(call);
+    if (scriptLog !== undefined) {
+      if (!inTransaction) return scriptLog.manage(session, args);
       throw new CommandError(
         `ERR FUNCTION ${name.toUpperCase()} works in transactions of strict databases only; nothing was done`,
       );
@@ -152,8 +152,8 @@ const kill = subcommand(
     summary: "Ends the function that takes long, unless it has written.",
   },
   (call: SessionCall) => {
-    const strict = strictToKill(call);
-    if (strict !== undefined) return strict.killScript(true);
+    const scriptLog = scriptLogToKill(call);
+    if (scriptLog !== undefined) return scriptLog.kill(true);
     scriptsOf(call).kill(true);
     call.reply.ok();
     return undefined;

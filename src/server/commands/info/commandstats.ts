@@ -1,7 +1,7 @@
 // INFO commandstats and errorstats: a line for each command that was called, and for each code word of an error. All are
 // those of the kernel and the host, but for the time: the kernel does not measure it, so it is the host's.
 
-import type { CatalogueRow } from "../../../engine/catalogue.ts";
+import type { CommandRow } from "../../../engine/command-table.ts";
 import type { CommandHost } from "../../session-command.ts";
 import type { Line, Section } from "./section.ts";
 
@@ -11,7 +11,7 @@ export const commandstats: Section = {
   lines: (host) => [...host.table.allRows()].flatMap((row) => lineOf(host, row)),
 };
 
-function lineOf({ statistics, strict }: CommandHost, row: CatalogueRow) {
+function lineOf({ statistics, strict }: CommandHost, row: CommandRow) {
   const { fullName, counters, kernelNumber } = row;
   const kernel = statistics.kernelCounts(kernelNumber);
   const calls = statistics.callsOf(row);

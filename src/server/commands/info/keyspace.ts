@@ -5,10 +5,10 @@ import type { Line, Section } from "./section.ts";
 export const keyspace: Section = {
   title: "Keyspace",
   byDefault: true,
-  lines: ({ store, strict, clustering }, session) =>
+  lines: ({ store, keyspaces, clustering }, session) =>
     store.databases.flatMap((own): Line[] => {
       const { index } = own;
-      const database = strict?.storeOf(index)?.databases[index] ?? own;
+      const database = keyspaces.storeOf(index).databases[index]!;
       if (database.size === 0) return [];
       const stored = [database.size, database.volatileSize, database.withFieldsSize];
       const [keys, expires, withFields] =

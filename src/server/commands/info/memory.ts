@@ -8,8 +8,8 @@ const NO_SCRIPTS = { count: 0, bytes: 0, usedBytes: 0 };
 export const memory: Section = {
   title: "Memory",
   byDefault: true,
-  lines({ settings, statistics, facts, clients, strict, scripts: own }) {
-    const scripts = (strict?.storeOf(0)?.scripts as Scripts | undefined) ?? own;
+  lines({ settings, statistics, facts, clients, keyspaces }) {
+    const scripts = keyspaces.storeOf(0).scripts as Scripts | undefined;
     const { count, bytes, usedBytes } = scripts?.counters ?? NO_SCRIPTS;
     const used = statistics.counter("usedBytes");
     const index = statistics.counter("indexBytes");

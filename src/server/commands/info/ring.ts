@@ -1,7 +1,7 @@
 // INFO ring: the cluster as this node sees it.
 
 import { formatHostPort } from "../../../base/host-port.ts";
-import type { ClientsRing } from "../../ring-clients.ts";
+import type { ClientsRing } from "../../ring-keyspace.ts";
 import type { Line, Section } from "./section.ts";
 
 export const ring: Section = {

@@ -42,8 +42,9 @@ export const changes: SessionCommand = subcommand(
     }
     requireAbility(call);
     const request = readChangesRequest(args, session.database);
-    // Every member has all that is strict.
-    const cover = strictFor(call) === undefined ? call.host.changes.cover(request) : undefined;
+    // Every member of a Raft group has all keys, so only a ring needs changes from other members.
+    const { group } = call.host.keyspaces.of(session.database);
+    const cover = group === undefined ? call.host.changes.cover(request) : undefined;
     if (cover !== undefined) return beginWhenCovered(call, request, cover);
     reply.bulk(begin(call, request));
     return undefined;
@@ -52,15 +53,11 @@ export const changes: SessionCommand = subcommand(
 
 type Asking = Pick<SessionCall, "host" | "session">;
 
-/** The changes of strict databases, where the client has selected one. */
-const strictFor = ({ host: { strict }, session }: Asking) =>
-  strict?.covers(session.database) === true ? strict.changes : undefined;
-
 /** Follows changes for the client; the position, behind which what has changed comes. */
-function begin(asking: Asking, request: ChangesRequest, cover?: Cover): string {
-  const { host, session } = asking;
+function begin({ host, session }: Asking, request: ChangesRequest, cover?: Cover): string {
+  const { changes } = host.keyspaces.of(session.database);
   const client = host.clients.get(session.facts.id)!;
-  const following = host.changes.begin(client, request, { cover, strict: strictFor(asking) });
+  const following = host.changes.begin(client, request, changes, cover);
   session.follow(following);
   // Behind this reply.
   host.runtime.endOfTurn(() => following.goOn());

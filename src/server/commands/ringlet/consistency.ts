@@ -1,8 +1,9 @@
 // RINGLET CONSISTENCY: how many replicas the reads and writes of this connection hear.
 
+import type { ReadsFrom } from "../../../engine/client.ts";
 import { type ConsistencyLevel, LEVELS, parseLevel } from "../../../ring/quorum/levels.ts";
 import { CommandError, syntaxError } from "../../../store/commands/command.ts";
-import type { ReadsFrom, SessionLevels } from "../../client-state.ts";
+import type { SessionLevels } from "../../client-state.ts";
 import { defaultLevels } from "../../default-levels.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
 import { RINGLET } from "./family.ts";

@@ -17,14 +17,14 @@ export const digest: SessionCommand = subcommand(
       "Returns a digest of each database of this node that is not empty. Replicas with the same data have the same digest.",
   },
   ({ host, reply }) => {
-    const { store, strict, backend } = host;
+    const { store, keyspaces, backend } = host;
     if (backend !== undefined) {
       throw new CommandError(
         "ERR the server behind this node holds the data: ask that for a digest",
       );
     }
     const digests = store.databases
-      .map(({ index }) => ({ index, value: tableDigest(strict?.storeOf(index) ?? store, index) }))
+      .map(({ index }) => ({ index, value: tableDigest(keyspaces.storeOf(index), index) }))
       .filter(({ value }) => value !== 0n);
     reply.map(digests.length);
     for (const { index, value } of digests) {

@@ -2,7 +2,7 @@
 
 import { type LaterReply, laterBytes } from "../../../engine/kernel-driver.ts";
 import { CommandError } from "../../../store/commands/command.ts";
-import type { RingClients } from "../../ring-clients.ts";
+import type { RingKeyspace } from "../../ring-keyspace.ts";
 import type { SessionCall } from "../../session-command.ts";
 
 export const RINGLET = {
@@ -11,7 +11,7 @@ export const RINGLET = {
 } as const;
 
 /** The ring that the node is a member of. Throws the error of a node that is alone. */
-export function ringOf({ host }: SessionCall): RingClients {
+export function ringOf({ host }: SessionCall): RingKeyspace {
   if (host.ring !== undefined) return host.ring;
   throw new CommandError(
     "ERR there is no ring: this node is alone, and every read and write is its own",
@@ -22,6 +22,6 @@ export function ringOf({ host }: SessionCall): RingClients {
 export function whenGroupsCome({ host, session, args }: SessionCall): LaterReply | undefined {
   const coming = host.groups?.coming;
   if (coming === undefined) return undefined;
-  const command = Array.from({ length: args.length }, (_, index) => args.bytes(index));
+  const command = args.copy();
   return laterBytes(coming.then(() => host.runWithin(session, command)));
 }

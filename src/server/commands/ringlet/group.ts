@@ -1,16 +1,16 @@
 // RINGLET GROUP STATUS|ADD|REMOVE|LEAD|RECOVER: who decides in a group, and what an operator changes about it.
 
 import { RingletError } from "../../../base/errors.ts";
+import type { GroupView } from "../../../engine/group-view.ts";
 import type { LaterReply } from "../../../engine/kernel-driver.ts";
 import { DEFAULT_GROUP, STRICT_GROUP } from "../../../group/default-group.ts";
 import type { Management } from "../../../group/operator.ts";
 import type { GroupMember, GroupRole, Votes } from "../../../group/status.ts";
 import { CommandError, syntaxError } from "../../../store/commands/command.ts";
 import { type CommandHost, type SessionCommand, subcommand } from "../../session-command.ts";
-import type { StrictGroup } from "../../strict-group.ts";
 import { RINGLET, whenGroupsCome } from "./family.ts";
 
-type Agreeing = Pick<StrictGroup, "status" | "unavailableReason" | "manage" | "recover">;
+type Agreeing = Pick<GroupView, "status" | "unavailableReason" | "manage" | "recover">;
 
 const ACTIONS: readonly string[] = ["add", "remove", "lead"] satisfies readonly Management[];
 

@@ -1,14 +1,15 @@
 // RINGLET ONCE: a command that is run once, however often it is sent.
 
 import { RingletError } from "../../../base/errors.ts";
-import type { CatalogueRow } from "../../../engine/catalogue.ts";
+import { UNKNOWN } from "../../../base/outcome-texts.ts";
+import type { NumberedWrite } from "../../../engine/client.ts";
+import type { CommandRow } from "../../../engine/command-table.ts";
 import { laterBytes } from "../../../engine/kernel-driver.ts";
 import { errorReply } from "../../../ring/commands/reply-parts.ts";
-import { errorText } from "../../../ring/commands/ring-error.ts";
-import { UNKNOWN } from "../../../ring/quorum/error-texts.ts";
+import { ringErrorText } from "../../../ring/commands/ring-error.ts";
 import { CommandError } from "../../../store/commands/command.ts";
 import { readInteger } from "../../../store/commands/parse.ts";
-import type { ClientState, NumberedWrite } from "../../client-state.ts";
+import type { ClientState } from "../../client-state.ts";
 import { type CommandHost, type SessionCommand, subcommand } from "../../session-command.ts";
 import { RINGLET } from "./family.ts";
 
@@ -47,7 +48,7 @@ export const once: SessionCommand = subcommand(
     });
     return laterBytes(
       reply.catch((error: unknown) => {
-        if (error instanceof RingletError) return errorReply(errorText(error));
+        if (error instanceof RingletError) return errorReply(ringErrorText(error));
         throw error;
       }),
     );
@@ -60,7 +61,7 @@ async function runOnce(
   session: ClientState,
   write: NumberedWrite,
   command: readonly Uint8Array[],
-  row: CatalogueRow | undefined,
+  row: CommandRow | undefined,
 ): Promise<Uint8Array> {
   const isInLog = row?.write === true && !row.facts.flags.includes("blocking");
   try {

@@ -1,11 +1,11 @@
 // What SCRIPT and FUNCTION have in common.
 
+import type { ScriptLog } from "../../../engine/keyspace.ts";
 import { notBusy } from "../../../scripts/not-busy.ts";
 import type { Scripts } from "../../../scripts/scripts.ts";
 import { CommandError } from "../../../store/commands/command.ts";
 import { NO_FUNCTIONS, runnerOf } from "../../../store/commands/scripting/family.ts";
-import type { SessionCall } from "../../session-command.ts";
-import type { StrictDoor } from "../../strict-door.ts";
+import type { CommandHost, SessionCall } from "../../session-command.ts";
 
 /** The scripts of a node, whose functions are meant. Throws where it has none, which is so in a ring. */
 export function scriptsOf(call: Pick<SessionCall, "host">): Scripts {
@@ -19,16 +19,22 @@ export function knownScripts({ host }: Pick<SessionCall, "host">): Scripts {
   return host.scripts!;
 }
 
-/** Strict databases, where a client means their scripts; undefined: it means those of the node. */
-export const strictFor = ({
-  host: { strict, store },
-  session,
-}: Pick<SessionCall, "host" | "session">): StrictDoor | undefined =>
-  strict?.covers(session.database) === true || store.replicated ? strict : undefined;
-
-/** The strict databases, if KILL concerns their script and not one that the node runs itself. */
-export function strictToKill({ host, inTransaction }: SessionCall): StrictDoor | undefined {
-  if (host.strict === undefined || host.scripts?.busyText !== undefined) return undefined;
-  if (inTransaction) throw notBusy();
-  return host.strict;
+/**
+ * Returns the Raft log that holds the client's scripts, or undefined if they belong to this node. A
+ * ring has no functions of its own, so its clients manage those of the strict databases.
+ */
+export function scriptLogOf({ host, session }: SessionCall): ScriptLog | undefined {
+  const { scriptLog } = host.keyspaces.of(session.database);
+  return scriptLog ?? (host.store.replicated ? anyScriptLog(host) : undefined);
 }
+
+/** Returns the Raft log whose script KILL concerns, unless this node is running one of its own. */
+export function scriptLogToKill({ host, inTransaction }: SessionCall): ScriptLog | undefined {
+  const scriptLog = anyScriptLog(host);
+  if (scriptLog === undefined || host.scripts?.busyText !== undefined) return undefined;
+  if (inTransaction) throw notBusy();
+  return scriptLog;
+}
+
+const anyScriptLog = ({ keyspaces }: CommandHost): ScriptLog | undefined =>
+  keyspaces.all.find(({ scriptLog }) => scriptLog !== undefined)?.scriptLog;

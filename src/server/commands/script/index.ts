@@ -1,9 +1,9 @@
 // SCRIPT: what the node remembers of the scripts that clients have sent.
 
+import { SCRIPT_ACTIONS } from "../../../scripts/script-actions.ts";
 import { CommandError } from "../../../store/commands/command.ts";
 import { container, type SessionCommand, subcommand } from "../../session-command.ts";
-import { SCRIPT_ACTIONS } from "./actions.ts";
-import { knownScripts, strictFor, strictToKill } from "./family.ts";
+import { knownScripts, scriptLogOf, scriptLogToKill } from "./family.ts";
 import { withRingFlush } from "./ring-flush.ts";
 
 const FAMILY = { group: "scripting", flags: ["noscript"] } as const;
@@ -13,12 +13,12 @@ const on =
   (name: keyof typeof SCRIPT_ACTIONS): SessionCommand["run"] =>
   (call) => {
     const { session, args, reply, inTransaction } = call;
-    const strict = strictFor(call);
-    if (strict === undefined) {
+    const scriptLog = scriptLogOf(call);
+    if (scriptLog === undefined) {
       SCRIPT_ACTIONS[name](knownScripts(call), args, reply);
       return undefined;
     }
-    if (!inTransaction) return strict.manageScripts(session, args);
+    if (!inTransaction) return scriptLog.manage(session, args);
     throw new CommandError(
       `ERR SCRIPT ${name.toUpperCase()} works in transactions of strict databases only; nothing was done`,
     );
@@ -72,8 +72,8 @@ const kill = subcommand(
     summary: "Ends the script that takes long, unless it has written.",
   },
   (call) => {
-    const strict = strictToKill(call);
-    if (strict !== undefined) return strict.killScript(false);
+    const scriptLog = scriptLogToKill(call);
+    if (scriptLog !== undefined) return scriptLog.kill(false);
     knownScripts(call).kill(false);
     call.reply.ok();
     return undefined;

@@ -4,8 +4,9 @@
 //   REQUEST_KIND.flushScripts   empty   answer: empty
 
 import { REQUEST_KIND } from "../../../ring/ring-api.ts";
+import { readFlushMode } from "../../../scripts/flush-mode.ts";
 import type { CommandHost, SessionCommand } from "../../session-command.ts";
-import { readFlushMode } from "./flush-mode.ts";
+import { scriptLogOf } from "./family.ts";
 
 const NOTHING = new Uint8Array(0);
 
@@ -30,7 +31,7 @@ export const withRingFlush =
     }
     const flushed = flushRing(host);
     // Strict databases have scripts of their own, and their reply is the client's.
-    const later = host.strict === undefined ? undefined : run(call);
+    const later = scriptLogOf(call) === undefined ? undefined : run(call);
     return Promise.all([later, flushed]).then(([write]) => write ?? ((reply) => reply.ok()));
   };
 

@@ -26,7 +26,7 @@ export const searching = <Result>(search: (call: Call) => Look<Result>): Command
       return;
     }
     // Where there is no list, the kernel says what is wrong with the arguments.
-    const words = Array.from({ length: args.length }, (_, index) => args.bytes(index));
+    const words = args.copy();
     words[1] = new StagingKey(store).name;
     runWords({ store, database: store.staging }, words);
     // It counts as an access.

@@ -6,7 +6,6 @@ import { type Call, type Command, CommandError, NO_KEYS } from "../command.ts";
 import { withWords } from "../kernel-words.ts";
 import { ofStreams } from "../server-only/find-keys.ts";
 import { standaloneOnly } from "../standalone-only.ts";
-import { waitFor } from "../waiting.ts";
 import { after, before, FIRST_ID, formatId, readId, type StreamId, ZERO_ID } from "./ids.ts";
 import { FEW_ENTRIES, LongEntries } from "./long-entries.ts";
 import { readStreamOptions } from "./read-options.ts";
@@ -63,20 +62,17 @@ function read(call: Call, maySlice: boolean): void {
     reply.nullArray();
   } else {
     // What "$" means now counts when it runs again.
-    const words = Array.from({ length: args.length }, (_, index) => args.bytes(index));
+    const words = args.copy();
     for (const [i, id] of ids.entries()) words[keys[i]! + keys.length] = fromLatin1(formatId(id));
-    waitFor(call, { type: "stream", keys, timeoutMs, args: words });
+    call.waitFor({ type: "stream", keys, timeoutMs, args: words });
   }
 }
 
 /** What runs the command once more, and in one go. */
-function runAgain({ args, database, store }: Call): (reply: LongReply) => void {
-  const words = Array.from({ length: args.length }, (_, index) => args.bytes(index));
-  return (reply) =>
-    withWords(store, words, (own) => {
-      const key = (index: number) => ({ pointer: own.pointer(index), length: own.size(index) });
-      read({ store, database, args: own, reply, key, goOn() {} }, false);
-    });
+function runAgain(call: Call): (reply: LongReply) => void {
+  const words = call.args.copy();
+  const command = { run: (inner: Call) => read(inner, false) };
+  return (reply) => withWords(call.store, words, (args) => call.runInner(command, args, reply));
 }
 
 /** The ID that an argument means for the stream at a key. */

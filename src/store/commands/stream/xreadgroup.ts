@@ -5,7 +5,6 @@ import { RespWriter } from "../../../codec/resp-writer.ts";
 import { type Call, type Command, CommandError, NO_KEYS } from "../command.ts";
 import { ofStreams } from "../server-only/find-keys.ts";
 import { standaloneOnly } from "../standalone-only.ts";
-import { waitFor } from "../waiting.ts";
 import {
   type Consumer,
   extentOf,
@@ -52,7 +51,7 @@ function read(call: Call): void {
   });
   if (found.length > 0) replyStreams(call, found);
   else if (timeoutMs === undefined) reply.nullArray();
-  else waitFor(call, { type: "stream", keys, timeoutMs, mindsRemoval: true, group });
+  else call.waitFor({ type: "stream", keys, timeoutMs, mindsRemoval: true, group });
 }
 
 /** The ID that an argument means; undefined: what nobody in the group had yet. */

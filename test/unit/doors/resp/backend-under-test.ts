@@ -2,11 +2,11 @@
 import { SILENT } from "../../../../src/base/logger.ts";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import { concat } from "../../../../src/codec/concat.ts";
+import { serveFromBehind } from "../../../../src/doors/resp/proxy-mode.ts";
 import { ServedNode } from "../../../../src/doors/served-node.ts";
 import { serverBehind } from "../../../../src/node/backend.ts";
 import { collections } from "../../../../src/node/groups.ts";
 import { RingletNode } from "../../../../src/node/node.ts";
-import { serveFromBehind } from "../../../../src/proxy/redis/redis-relay.ts";
 import { loadCodec } from "../../../../src/runtime/node/codec.ts";
 import { loadRelays } from "../../../../src/runtime/node/relays.ts";
 import { allCommands } from "../../../../src/server/all-commands.ts";

@@ -10,7 +10,7 @@ import { allCommands } from "../../../../src/server/all-commands.ts";
 import { ClientState } from "../../../../src/server/client-state.ts";
 import { Dispatcher } from "../../../../src/server/dispatcher.ts";
 import { ChangePushes } from "../../../../src/server/pushes/change-pushes.ts";
-import { type ClientsRing, RingClients } from "../../../../src/server/ring-clients.ts";
+import { type ClientsRing, RingKeyspace } from "../../../../src/server/ring-keyspace.ts";
 import { ChangeStreams } from "../../../../src/store/changes/streams.ts";
 import { CONNECTION } from "../../../../src/store/kernel/kernel.ts";
 import { FakeCluster, type FakeNode, SIX_MEMBERS } from "../../ring/fake-cluster.ts";
@@ -54,7 +54,7 @@ class RingClient {
       runtime: cluster.runtime,
       log: SILENT,
       ring: (parts) =>
-        new RingClients({ ...parts, ring: this.ring, server: undefined, items: undefined }),
+        new RingKeyspace({ ...parts, ring: this.ring, server: undefined, items: undefined }),
       changes: new ChangePushes(
         new ChangeStreams({
           store: node.store,

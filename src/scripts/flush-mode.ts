@@ -1,4 +1,4 @@
-import type { Arguments } from "../../../store/arguments.ts";
+import type { Arguments } from "../store/arguments.ts";
 
 /** Whether the third argument is missing, SYNC or ASYNC: both forget at once. */
 export const readFlushMode = (args: Arguments): boolean =>

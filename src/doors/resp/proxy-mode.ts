@@ -1,16 +1,16 @@
 // Redis clients of a node with a server behind it: what they send that the server can answer passes by the node's connections.
 
-import { addBackendMetrics, addRingServerMetrics } from "../../doors/metrics/backend-metrics.ts";
-import type { RespDoorParts } from "../../doors/resp/door.ts";
-import type { BehindParts } from "../../doors/served-node.ts";
+import type { Release } from "../../engine/client.ts";
 import type { ServerBehind } from "../../node/backend.ts";
-import type { Release } from "../../server/clients.ts";
-import { BackendStream } from "../backend-stream.ts";
-import { RING_NAMED_COMMANDS } from "../ring/ring-named-commands.ts";
-import { RingRequests } from "../ring/ring-requests.ts";
-import { NAMED_COMMANDS } from "./backend-commands.ts";
-import { BackendRequests } from "./backend-requests.ts";
-import { RelayedCommands } from "./relayed-commands.ts";
+import { BackendStream } from "../../proxy/backend-stream.ts";
+import { NAMED_COMMANDS } from "../../proxy/redis/backend-commands.ts";
+import { BackendRequests } from "../../proxy/redis/backend-requests.ts";
+import { RelayedCommands } from "../../proxy/redis/relayed-commands.ts";
+import { RING_NAMED_COMMANDS } from "../../proxy/ring/ring-named-commands.ts";
+import { RingRequests } from "../../proxy/ring/ring-requests.ts";
+import { addBackendMetrics, addRingServerMetrics } from "../metrics/backend-metrics.ts";
+import type { BehindParts } from "../served-node.ts";
+import type { RespDoorParts } from "./door.ts";
 
 /** Serves clients from the server behind a node. */
 export function serveFromBehind(

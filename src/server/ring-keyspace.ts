@@ -1,19 +1,22 @@
-// What the ring does for the clients of the RESP door: commands on keys, transactions, watched keys, levels of connections.
+// The keyspace of a ring member: routes commands on keys to their replicas.
 
 import { RingletError } from "../base/errors.ts";
-import { latin1 } from "../base/latin1.ts";
-import type { Logger } from "../base/logger.ts";
-import type { Runtime } from "../base/runtime.ts";
+import { fromLatin1 } from "../base/latin1.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
-import type { CatalogueRow } from "../engine/catalogue.ts";
+import type { CommandRow } from "../engine/command-table.ts";
 import type { LaterReply } from "../engine/kernel-driver.ts";
-import type { Transaction } from "../engine/transaction.ts";
+import { laterBytes } from "../engine/kernel-driver.ts";
+import type {
+  EndedTransaction,
+  QueuedCommand,
+  RunQueued,
+  WatchedKey,
+} from "../engine/transaction.ts";
 import type { AntiEntropy } from "../ring/anti-entropy/anti-entropy.ts";
 import type { ClientOptions } from "../ring/commands/client-command.ts";
-import type { QueuedCommand, WatchedKey } from "../ring/commands/execute-request.ts";
 import type { ReplicaTransaction, TransactionReplies } from "../ring/commands/own-copy.ts";
-import { errorText } from "../ring/commands/ring-error.ts";
+import { ringErrorText } from "../ring/commands/ring-error.ts";
 import type { PeerCommandHandler } from "../ring/dynomite/dnode-peers.ts";
 import type { HintsView } from "../ring/hints/hints-view.ts";
 import type { MemberCapabilities } from "../ring/peers/member-capabilities.ts";
@@ -26,16 +29,15 @@ import { RingCommands } from "../ring/ring-commands.ts";
 import type { RingCommandsParts } from "../ring/ring-commands-parts.ts";
 import type { RetryHandler } from "../ring/turns.ts";
 import type { Arguments } from "../store/arguments.ts";
-import { CommandError } from "../store/commands/command.ts";
-import type { PersistedTable } from "../store/disk/persisted-table.ts";
-import type { EmbeddedStore } from "../store/embedded-store.ts";
-import type { Slicer } from "../store/slices/slicer.ts";
+import { CommandError, runsScripts } from "../store/commands/command.ts";
+import { replyTooLong } from "../store/reply.ts";
+import type { StrictKeyspace } from "../strict/keyspace.ts";
 import type { ClientState, SessionLevels } from "./client-state.ts";
-import type { ClientHandle, ClientRegistry } from "./clients.ts";
 import type { Shares } from "./clustering/shares.ts";
 import { defaultLevels } from "./default-levels.ts";
+import type { LocalKeyspaceParts } from "./local-keyspace.ts";
+import { LocalKeyspace } from "./local-keyspace.ts";
 import { type ManagedMembers, manageMembers } from "./managing-members.ts";
-import type { StrictDoor } from "./strict-door.ts";
 import { WriteHolders } from "./write-holders.ts";
 
 /** What the clients' part needs of the ring's driver. */
@@ -56,16 +58,12 @@ export interface ClientsRing extends RingPort {
 /** What commands on keys depend on of a client's session. */
 export type SessionOptions = Pick<ClientState, "database" | "protocol" | "noTouch" | "levels">;
 
-/** What is there with and without a ring. */
-export interface ClientsParts {
-  readonly store: EmbeddedStore;
+/** The parts that the dispatcher provides for the keyspace of the node's own table. */
+export interface KeyspaceParts extends LocalKeyspaceParts {
   readonly settings: Settings;
-  readonly runtime: Runtime;
-  readonly log: Logger;
-  readonly clients: ClientRegistry;
-  readonly slicer: Slicer;
-  readonly strict: StrictDoor | undefined;
-  readonly persisted: PersistedTable | undefined;
+  readonly strict: StrictKeyspace | undefined;
+  /** Available after the keyspace has been created. */
+  readonly shares: () => Pick<Shares, "keysOf">;
   readonly codeOf: RingCommandsParts["codeOf"];
   /** Reads a command that the kernel began, and its name in lower case. */
   readonly parse: (request: Uint8Array) => {
@@ -74,28 +72,25 @@ export interface ClientsParts {
   };
 }
 
-export interface RingClientsParts extends ClientsParts {
+export interface RingKeyspaceParts extends KeyspaceParts {
   readonly ring: ClientsRing;
   /** What keeps the keys in place of the store: see RingCommandsParts. */
   readonly server: RingCommandsParts["server"];
   readonly items: RingCommandsParts["items"];
 }
 
-export class RingClients {
+export class RingKeyspace extends LocalKeyspace {
   readonly ring: ClientsRing;
   readonly commands: RingCommands;
   /** Who else has what clients write. */
   readonly holders: WriteHolders;
-  readonly #settings: Settings;
-  readonly #clients: ClientRegistry;
-  readonly #parse: RingClientsParts["parse"];
+  readonly #parts: RingKeyspaceParts;
 
-  constructor(parts: RingClientsParts) {
+  constructor(parts: RingKeyspaceParts) {
+    super(parts);
     const { ring, settings } = parts;
     this.ring = ring;
-    this.#settings = settings;
-    this.#clients = parts.clients;
-    this.#parse = parts.parse;
+    this.#parts = parts;
     this.holders = new WriteHolders(parts);
     this.commands = new RingCommands({
       port: ring,
@@ -118,7 +113,7 @@ export class RingClients {
 
   /** The levels that connections begin with. */
   get defaultLevels(): SessionLevels {
-    return defaultLevels(this.#settings);
+    return defaultLevels(this.#parts.settings);
   }
 
   /** RINGLET MEMBER. */
@@ -126,22 +121,60 @@ export class RingClients {
     return manageMembers(call, this.ring.keeper);
   }
 
-  /** Runs a command on keys. Undefined: it has none, and runs as on a single node. */
-  run(
-    session: ClientState,
-    row: CatalogueRow,
+  /** Memory is not checked here, but by the member that runs the command. */
+  override admit(client: ClientState, row: CommandRow, args: Arguments): void {
+    // The member that runs a script does not know the client's permissions.
+    if (client.isRestricted && this.store.replicated && runsScripts(row.facts)) {
+      throw new CommandError(
+        "NOPERM scripts in a ring need a ticket for all keys and commands; nothing was run",
+      );
+    }
+    this.requireDisk(client, row);
+    const { transaction, watched } = client;
+    if (transaction === undefined || row.facts.isRunInMulti) return;
+    try {
+      const before = (transaction.owner ?? watched.owner) as ReplicaSet | undefined;
+      transaction.owner = this.commands.join(before, { name: row.fullName, args: args.copy() });
+    } catch (error) {
+      if (error instanceof RingletError) throw new CommandError(ringErrorText(error));
+      throw error;
+    }
+  }
+
+  override run(
+    client: ClientState,
+    row: CommandRow,
     args: Arguments,
-    shares: Pick<Shares, "keysOf">,
-  ): Promise<Uint8Array> | undefined {
-    const client = this.#optionsOf(session);
-    const [name, words, after] = [row.fullName, copied(args), this.#earlier(session)];
-    if (row.write) this.#noteWritten(session, words[row.facts.keys.first || FIRST_KEY_OF_SCRIPT]);
-    return this.commands.run({
-      name,
+    reply: RespWriter,
+    inTransaction: boolean,
+  ): LaterReply | undefined {
+    const words = args.copy();
+    const after = this.#earlier(client);
+    if (row.write) this.#noteWritten(client, words[row.facts.keys.first || FIRST_KEY_OF_SCRIPT]);
+    const routed = this.commands.run({
+      name: row.fullName,
       args: words,
-      client,
+      client: this.#optionsOf(client),
       after,
-      share: () => shares.keysOf(session),
+      share: () => this.#parts.shares().keysOf(client),
+    });
+    // A command without keys runs as on a standalone node.
+    if (routed === undefined) return super.run(client, row, args, reply, inTransaction);
+    return laterBytes(this.#counted(row, routed));
+  }
+
+  /** Applies the reply limit, and counts the time and the failure of a routed command. */
+  #counted(row: CommandRow, reply: Promise<Uint8Array>): Promise<Uint8Array> {
+    const { runtime, statistics } = this.#parts;
+    const start = runtime.monotonic();
+    return reply.then((whole) => {
+      // Each owner limits only its own part. A single value is sent whatever its length.
+      const limitBytes = this.store.replyLimitBytes;
+      const isTooLong = whole.length > limitBytes && whole[0] !== DOLLAR;
+      const bytes = isTooLong ? fromLatin1(`-${replyTooLong({ limitBytes })}\r\n`) : whole;
+      row.counters.microseconds.total += (runtime.monotonic() - start) * 1000;
+      statistics.countFailure(row, bytes);
+      return bytes;
     });
   }
 
@@ -183,25 +216,14 @@ export class RingClients {
     return this.commands.transaction(set, commands, watched, this.#optionsOf(session), after);
   }
 
-  /** Checks that a command can be part of the transaction that is open, and notes its keys. Throws CommandError. */
-  join(session: ClientState, transaction: Transaction, name: string, args: Arguments): void {
-    try {
-      const before = transaction.set ?? session.watched.set;
-      transaction.set = this.commands.join(before, { name, args: copied(args) });
-    } catch (error) {
-      if (error instanceof RingletError) throw new CommandError(errorText(error));
-      throw error;
-    }
-  }
-
   /** WATCH: notes the versions of keys as their executor's level has them. */
-  async watch(session: ClientState, args: Arguments): LaterReply {
-    const keys = copied(args).slice(1);
+  override async watch(session: ClientState, args: Arguments): LaterReply {
+    const keys = args.copy().slice(1);
     try {
-      const set = this.commands.joinKeys(session.watched.set, keys);
+      const set = this.commands.joinKeys(session.watched.owner as ReplicaSet | undefined, keys);
       const after = this.#earlier(session);
       const watched = await this.commands.versions(keys, this.#optionsOf(session), after);
-      session.watched.addInRing(watched, set);
+      session.watched.addRemote(watched, set);
       return (reply) => reply.ok();
     } catch (error) {
       const text = this.commands.textOf(error, "watch");
@@ -209,51 +231,39 @@ export class RingClients {
     }
   }
 
-  /**
-   * EXEC: the commands on keys run at their executor, nothing of another client in between; then the others run here, each
-   * reply in its place. `runHere` runs one of those.
-   */
-  async exec(
-    runHere: (command: readonly Uint8Array[], reply: RespWriter) => void,
+  /** The commands on keys run atomically at their executor. The others then run on this node. */
+  override async exec(
     session: ClientState,
-    { commands, names }: Transaction,
-    keys: { readonly watched: readonly WatchedKey[]; readonly set: ReplicaSet | undefined },
+    { queue, watched, owner }: EndedTransaction,
+    runQueued: RunQueued,
   ): LaterReply {
-    const onKeys: QueuedCommand[] = [];
-    const places: (number | undefined)[] = [];
-    let { database } = session;
-    for (const [i, args] of commands.entries()) {
-      const name = names[i]!;
-      if (name === "select") database = selected(args, database);
-      const hasKeys = this.commands.hasKeys({ name, args });
-      places.push(hasKeys ? onKeys.push({ database, args }) - 1 : undefined);
-    }
-    let replies: readonly Uint8Array[] | undefined = [];
+    const { commands } = this;
+    const { onKeys, merge } = queue.split(session.database, (name, args) =>
+      commands.hasKeys({ name, args }),
+    );
+    const set = owner as ReplicaSet | undefined;
+    if (set === undefined) return merge([], runQueued);
     try {
-      if (keys.set !== undefined) {
-        const client = this.#optionsOf(session);
-        const after = this.#earlier(session);
-        replies = await this.commands.transaction(keys.set, onKeys, keys.watched, client, after);
-        session.writtenSet = this.ring.sets.indexOf(keys.set);
-      }
+      const client = this.#optionsOf(session);
+      const replies = await commands.transaction(
+        set,
+        onKeys,
+        watched,
+        client,
+        this.#earlier(session),
+      );
+      session.writtenSet = this.ring.sets.indexOf(set);
+      return merge(replies, runQueued);
     } catch (error) {
-      const text = this.commands.textOf(error, "exec");
+      const text = commands.textOf(error, "exec");
       return (reply) => reply.error(text);
     }
-    if (replies === undefined) return (reply) => reply.nullArray();
-    return (reply) => {
-      reply.array(commands.length);
-      for (const [i, place] of places.entries()) {
-        if (place !== undefined) reply.raw(replies[place]!);
-        else runHere(commands[i]!, reply);
-      }
-    };
   }
 
   /** Runs a read that the kernel began and cannot end: its replica is lost, or what is newer is more than it writes back. */
   async #runAgain({ connection, request, database }: Retry): Promise<Uint8Array> {
     const session = this.#sessionOf(connection);
-    const { name, args } = this.#parse(request);
+    const { name, args } = this.#parts.parse(request);
     const client: ClientOptions = {
       ...(session === undefined ? this.#optionsOfNobody() : this.#optionsOf(session)),
       database,
@@ -270,7 +280,7 @@ export class RingClients {
   }
 
   #sessionOf(kernelConnection: number): ClientState | undefined {
-    for (const { session } of this.#clients as Iterable<ClientHandle>) {
+    for (const { session } of this.#parts.clients) {
       if (session.kernelConnection === kernelConnection) return session;
     }
     return undefined;
@@ -291,14 +301,4 @@ export class RingClients {
 
 /** Of EVAL and its kind: behind the script and the number of keys. */
 const FIRST_KEY_OF_SCRIPT = 3;
-
-function copied(args: Arguments): Uint8Array[] {
-  return Array.from({ length: args.length }, (_, index) => args.bytes(index));
-}
-
-/** The database that SELECT selects; the one before where it will fail. */
-function selected(args: readonly Uint8Array[], before: number): number {
-  const word = args[1]!;
-  const text = latin1(word);
-  return /^(?:[0-9]|1[0-5])$/.test(text) ? Number(text) : before;
-}
+const DOLLAR = 36;

@@ -1,9 +1,10 @@
 /** What the subcommands of SCRIPT do with the scripts that are remembered: those of a node, or those of strict databases. */
-import type { Scripts } from "../../../scripts/scripts.ts";
-import type { Arguments } from "../../../store/arguments.ts";
-import { CommandError } from "../../../store/commands/command.ts";
-import type { Reply } from "../../../store/reply.ts";
+
+import type { Arguments } from "../store/arguments.ts";
+import { CommandError } from "../store/commands/command.ts";
+import type { Reply } from "../store/reply.ts";
 import { readFlushMode } from "./flush-mode.ts";
+import type { Scripts } from "./scripts.ts";
 
 export type ScriptAction = (scripts: Scripts, args: Arguments, reply: Reply) => void;
 

@@ -1,13 +1,14 @@
 /** What the subcommands of FUNCTION do with libraries: those of a node, or those of strict databases. */
-import type { Scripts } from "../../../scripts/scripts.ts";
-import type { Arguments } from "../../../store/arguments.ts";
-import { CommandError } from "../../../store/commands/command.ts";
-import { formatOf } from "../../../store/commands/generic/dump.ts";
-import type { EmbeddedStore } from "../../../store/embedded-store.ts";
-import { RdbError } from "../../../store/rdb/rdb-error.ts";
-import type { Reply } from "../../../store/reply.ts";
-import { readFlushMode } from "../script/flush-mode.ts";
-import { tellLibraries, tellStatistics } from "./tell.ts";
+
+import type { Arguments } from "../store/arguments.ts";
+import { CommandError } from "../store/commands/command.ts";
+import { formatOf } from "../store/commands/generic/dump.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { RdbError } from "../store/rdb/rdb-error.ts";
+import type { Reply } from "../store/reply.ts";
+import { readFlushMode } from "./flush-mode.ts";
+import { tellLibraries, tellStatistics } from "./function-replies.ts";
+import type { Scripts } from "./scripts.ts";
 
 export interface FunctionCall {
   readonly scripts: Scripts;

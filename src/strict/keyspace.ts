@@ -3,31 +3,20 @@ import { toHex } from "../base/hex.ts";
 import { latin1 } from "../base/latin1.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
-import { describeStrict } from "../doors/described-strict.ts";
-import { addStrictMetrics } from "../doors/metrics/strict-metrics.ts";
+import type { BlockedClients, Client, NumberedWrite, RequestDriver } from "../engine/client.ts";
+import type { CommandRow } from "../engine/command-table.ts";
+import { CrossDatabaseGuard } from "../engine/cross-database-guard.ts";
 import {
   encodeRequest,
   type KernelDriver,
   type LaterReply,
   laterBytes,
 } from "../engine/kernel-driver.ts";
+import type { Keyspace, KeyspaceDisk, ScriptLog } from "../engine/keyspace.ts";
 import { followReplyLimit } from "../engine/store-settings.ts";
+import type { EndedTransaction, RunQueued } from "../engine/transaction.ts";
 import { EntropyError } from "../entropy/entropy-error.ts";
 import type { ScriptMonitors } from "../scripts/script-host.ts";
-import { sizeOf } from "../server/admission.ts";
-import type { ClientState, NumberedWrite } from "../server/client-state.ts";
-import type { ClientRegistry } from "../server/clients.ts";
-import { Redirects } from "../server/clustering/redirects.ts";
-import { Replication } from "../server/clustering/replication.ts";
-import { recoverStrict } from "../server/commands/ringlet/recovery.ts";
-import type {
-  DescribingHost,
-  RequestDriver,
-  StrictDoor,
-  StrictRow,
-  StrictSeries,
-} from "../server/strict-door.ts";
-import { isOfAllKeys } from "../server/tickets/grant.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { ChangeStreams } from "../store/changes/streams.ts";
 import type { CommandWatch } from "../store/command-watch.ts";
@@ -37,17 +26,20 @@ import type { CodeOf } from "../store/commands/scripting/by-digest.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { BlockedClient } from "./blocked-client.ts";
-import { ClientTransactions, databaseOf } from "./client-transactions.ts";
+import { ClientTransactions, MIXED_KINDS } from "./client-transactions.ts";
 import { requireLogVersion } from "./command-version.ts";
-import { CrossDatabaseGuard } from "./cross-database-guard.ts";
+import type { DescribingHost } from "./describe.ts";
+import { describeStrict } from "./describe.ts";
 import type { Proposal } from "./entry.ts";
 import type { Freshness } from "./freshness.ts";
 import { LUA_COMMANDS } from "./lua-commands.ts";
 import type { StrictMachine } from "./machine.ts";
 import type { StrictMember } from "./member.ts";
+import { addStrictMetrics } from "./metrics.ts";
 import { joined } from "./proposal-runner.ts";
 import { type Done, Proposals } from "./proposals.ts";
 import { TAKE_RECORDS } from "./records.ts";
+import { recoverStrict } from "./recovery.ts";
 import { RequestScanner } from "./request-scanner.ts";
 import { type LogScripts, SCRIPT_READS, type TellMessage } from "./scripts.ts";
 import { type ProposalClient, proposalOf, StrictDriver } from "./strict-driver.ts";
@@ -66,8 +58,25 @@ export interface DatabasesParts {
   readonly codeOf?: CodeOf;
   /** How old reads may be that this member answers by itself. */
   readonly freshness?: Pick<Freshness, "ms">;
-  /** See StrictDoor. */
-  readonly disk?: StrictDoor["disk"];
+  /** Where the log is stored. Undefined if it is only in memory. */
+  readonly disk?: { sync(): Promise<void> } | undefined;
+}
+
+/** The parts of the server that strict databases report to. */
+export interface ServerHooks {
+  readonly clients: BlockedClients;
+  /** Shows the commands of the scripts that this member runs. */
+  readonly monitors: ScriptMonitors;
+  /** Delivers a message that a script has published to the subscribers of this member. */
+  readonly publish: TellMessage;
+}
+
+/** Series of numbered writes that are stored in the log, so that every member knows them. */
+export interface StrictSeries {
+  /** Resumes a series, or starts a new one if the name is unknown. Replies with its name. */
+  resume(session: Client, name: string): LaterReply;
+  /** Records that a command is about to run. Resolves to false if it may have run before. */
+  claim(write: NumberedWrite): Promise<boolean>;
 }
 
 /** Commands of the session on keys that have a way of their own here. */
@@ -78,30 +87,29 @@ const NOBODY: ProposalClient = { database: 0, protocol: 2, noTouch: true, reads:
 const NEEDS_ALL_KEYS =
   "NOPERM scripts in strict databases need a ticket for all keys and commands; nothing was run";
 
-export class StrictDatabases implements StrictDoor {
+export class StrictKeyspace implements Keyspace {
   readonly group: StrictMember;
   readonly changes: ChangeStreams;
   readonly counters = new TableCounters(() => this.#lines.counts);
   readonly describe = (host: DescribingHost) => describeStrict(this, host);
   readonly recover = (word: string | undefined) => recoverStrict(this.group, word);
   readonly addMetrics = addStrictMetrics;
-  readonly redirects: StrictDoor["redirects"] = (parts) =>
-    new Redirects({ ...parts, strict: this });
-  readonly replication: StrictDoor["replication"] = (parts) =>
-    new Replication({ ...parts, group: this.group });
   readonly order = (proposal: Proposal) => this.#proposals.propose(proposal);
-  readonly watch: StrictDoor["watch"] = (session, args) =>
-    this.#transactions.watch(session, wordsOf(args).slice(1));
-  readonly concerns: StrictDoor["concerns"] = (...all) => this.#transactions.concerns(...all);
-  readonly exec: StrictDoor["exec"] = (...all) => this.#transactions.exec(...all);
+  readonly disk: KeyspaceDisk | undefined;
+  readonly scriptLog: ScriptLog = {
+    manage: (session, args) => this.#runWords(session, args.copy(), SCRIPT_READS.has(args.word(1))),
+    kill: (isFunction) =>
+      this.group.killScript(isFunction).then(
+        () => (reply) => reply.ok(),
+        (error: unknown) => (reply) => reply.raw(this.#proposals.errorReplies(error, 1)),
+      ),
+  };
   readonly #parts: DatabasesParts;
-  readonly #guard: CrossDatabaseGuard;
   readonly #scanner: RequestScanner;
   readonly #proposals: Proposals;
   readonly #transactions: ClientTransactions;
   readonly #lines: WaitingLines;
-  #hear: TellMessage = () => {};
-  #monitors: ScriptMonitors | undefined;
+  #server: ServerHooks | undefined;
   #watch: CommandWatch<EmbeddedStore> | undefined;
   readonly #series: StrictSeries = {
     resume: async (session, name) => {
@@ -121,7 +129,8 @@ export class StrictDatabases implements StrictDoor {
   constructor(parts: DatabasesParts) {
     this.#parts = parts;
     this.group = parts.member;
-    this.#guard = new CrossDatabaseGuard(parts.databases);
+    const { disk } = parts;
+    this.disk = disk && { isSaved: undefined, sync: () => disk.sync().then(() => true) };
     this.#proposals = new Proposals(parts);
     this.#transactions = new ClientTransactions({ ...parts, proposals: this.#proposals });
     const { machine, member, runtime, settings } = parts;
@@ -146,12 +155,13 @@ export class StrictDatabases implements StrictDoor {
       store.watch = this.#watch;
       this.#showScripts();
     });
+    const guard = new CrossDatabaseGuard(parts.databases);
     const plain = commands.filter(
       ({ name, subcommands, flags, logVersion }) =>
         subcommands === undefined &&
         logVersion === undefined &&
         !flags.includes("blocking") &&
-        !this.#guard.concerns(name),
+        !guard.concerns(name),
     );
     this.#scanner = new RequestScanner(
       plain.map((command) => ({
@@ -168,8 +178,8 @@ export class StrictDatabases implements StrictDoor {
     return this.#parts.databases.has(database);
   }
 
-  get disk(): StrictDoor["disk"] {
-    return this.#parts.disk;
+  get store(): EmbeddedStore | undefined {
+    return this.#parts.machine.store;
   }
 
   get staleMs(): number | undefined {
@@ -208,22 +218,14 @@ export class StrictDatabases implements StrictDoor {
     );
   }
 
-  storeOf(index: number): EmbeddedStore | undefined {
-    return this.covers(index) ? this.#parts.machine.store : undefined;
-  }
-
   inFrontOf(driver: KernelDriver): RequestDriver {
     return new StrictDriver(this.#proposals, driver, this.#scanner);
   }
 
-  check(session: ClientState, row: StrictRow, args: Arguments): void {
+  admit(session: Client, row: CommandRow, args: Arguments): void {
     const { fullName, facts, session: ofSession } = row;
-    if (this.#guard.concerns(fullName)) this.#guard.check(databaseOf(session), fullName, args);
-    if (!this.covers(session.database)) return;
     requireLogVersion(row, this.#parts.machine.logVersion);
-    if (facts.group === "scripting" && session.ticket !== undefined) {
-      if (!isOfAllKeys(session.ticket.grant)) throw new CommandError(NEEDS_ALL_KEYS);
-    }
+    if (facts.group === "scripting" && session.isRestricted) throw new CommandError(NEEDS_ALL_KEYS);
     const name = fullName === "debug" ? `debug ${args.word(1)}` : fullName;
     const isOnKeys = facts.keys.first !== 0 || ON_OWN_TABLE.has(name);
     if (ofSession !== undefined && isOnKeys && !OWN_WAY.has(name)) {
@@ -232,34 +234,25 @@ export class StrictDatabases implements StrictDoor {
       );
     }
     const queued = fullName === "exec" ? session.transaction : undefined;
-    if ((queued ?? row).denyOom && !this.#proposals.hasRoom(queued?.bytes ?? sizeOf(args))) {
+    if ((queued ?? row).denyOom && !this.#proposals.hasRoom(queued?.bytes ?? args.totalBytes)) {
       throw new CommandError("OOM command not allowed when used memory > 'maxmemory'.");
     }
   }
 
-  checkOfScript(database: number, fullName: string, args: Arguments): void {
-    this.#guard.checkOfScript(database, fullName, args);
-  }
-
-  run(
-    session: ClientState,
-    row: StrictRow,
-    args: Arguments,
-    clients: Pick<ClientRegistry, "setWaiting" | "get">,
-  ): LaterReply {
+  run(session: Client, row: CommandRow, args: Arguments): LaterReply {
     if (row.facts.flags.includes("blocking")) {
       const parts = {
         lines: this.#lines,
         runtime: this.#parts.runtime,
-        clients,
+        clients: this.#server!.clients,
         proposals: this.#proposals,
         member: this.group,
         failed: (line: Uint8Array) => this.counters.countError(line, row.fullName),
       };
       const attempt = this.#attempt.bind(this, session);
-      return new BlockedClient({ ...parts, attempt }, session.facts.id, wordsOf(args)).reply;
+      return new BlockedClient({ ...parts, attempt }, session.id, args.copy()).reply;
     }
-    const words = wordsOf(args);
+    const words = args.copy();
     const isRead = !row.write && !keepsResults(row.facts);
     const { numbered } = session;
     session.numbered = undefined;
@@ -269,11 +262,7 @@ export class StrictDatabases implements StrictDoor {
   }
 
   /** See BlockedParts. */
-  async #attempt(
-    session: ClientState,
-    waiter: WaiterId,
-    words?: readonly Uint8Array[],
-  ): Promise<Done> {
+  async #attempt(session: Client, waiter: WaiterId, words?: readonly Uint8Array[]): Promise<Done> {
     const commands = words && [{ database: session.database, request: encodeRequest(words) }];
     const { replies, waitRequest } = await this.#transactions.propose(session, {
       waiter,
@@ -282,52 +271,44 @@ export class StrictDatabases implements StrictDoor {
     return { replies: joined(decodeReplies(replies)!), waitRequest };
   }
 
-  get keyWatch(): CommandWatch<EmbeddedStore> | undefined {
-    return this.#watch;
+  watch(session: Client, args: Arguments): LaterReply {
+    return this.#transactions.watch(session, args.copy().slice(1));
   }
-  set keyWatch(watch: CommandWatch<EmbeddedStore> | undefined) {
+
+  exec(session: Client, transaction: EndedTransaction, runQueued: RunQueued): LaterReply {
+    // A key of this node's own table could change before a majority has the commands.
+    if (transaction.watchesLocalKeys) throw new CommandError(MIXED_KINDS);
+    return this.#transactions.exec(session, transaction, runQueued);
+  }
+
+  notifyWith(watch: CommandWatch<EmbeddedStore> | undefined): void {
     this.#watch = watch;
     const { store } = this.#parts.machine;
     if (store !== undefined) store.watch = watch;
   }
 
-  onMessage(hear: TellMessage): void {
-    this.#hear = hear;
-  }
-
-  showScriptsTo(monitors: ScriptMonitors): void {
-    this.#monitors = monitors;
+  /** Must be called before the first command. */
+  attach(server: ServerHooks): void {
+    this.#server = server;
     this.#showScripts();
   }
 
   #showScripts(): void {
     const scripts = this.#parts.machine.store?.scripts as LogScripts | undefined;
-    if (scripts !== undefined) scripts.lua.rights.monitors = this.#monitors;
+    if (scripts !== undefined) scripts.lua.rights.monitors = this.#server?.monitors;
   }
 
   /** A script has published a message. While this member catches up with the others, its clients have come later than that. */
   tell(...message: Parameters<TellMessage>): void {
-    if (this.group.isReady) this.#hear(...message);
+    if (this.group.isReady) this.#server?.publish(...message);
   }
 
   codeOf(digest: string): Uint8Array | undefined {
     return this.#parts.codeOf?.(digest);
   }
 
-  manageScripts(session: ClientState, args: Arguments): LaterReply {
-    const isRead = SCRIPT_READS.has(args.word(1));
-    return this.#runWords(session, wordsOf(args), isRead);
-  }
-
-  killScript(isFunction: boolean): LaterReply {
-    return this.group.killScript(isFunction).then(
-      () => (reply) => reply.ok(),
-      (error: unknown) => (reply) => reply.raw(this.#proposals.errorReplies(error, 1)),
-    );
-  }
-
   #runWords(
-    session: ClientState,
+    session: Client,
     words: readonly Uint8Array[],
     isRead: boolean,
     readsClock = false,
@@ -337,11 +318,7 @@ export class StrictDatabases implements StrictDoor {
   }
 
   /** A write that is run if it was not before, and has the same reply then. */
-  async #runOnce(
-    session: ClientState,
-    words: readonly Uint8Array[],
-    once: NumberedWrite,
-  ): LaterReply {
+  async #runOnce(session: Client, words: readonly Uint8Array[], once: NumberedWrite): LaterReply {
     try {
       const { database } = session;
       const commands = [{ database, request: encodeRequest(words) }];
@@ -355,6 +332,3 @@ export class StrictDatabases implements StrictDoor {
 
 /** Whether a read keeps what it has found in the value, as PFCOUNT does: all members do, or none. */
 const keepsResults = ({ redisServer }: CommandFacts): boolean => redisServer?.changesValue === true;
-
-const wordsOf = (args: Arguments): readonly Uint8Array[] =>
-  Array.from({ length: args.length }, (_, index) => args.bytes(index));

@@ -1,6 +1,6 @@
 /** The metrics of strict databases. `group`: the group that agrees on them, of which there is one now. */
-import type { MetricRegistry, Sample } from "../../base/metrics.ts";
-import type { DescribedGroup, DescribedGroupMember } from "../../group/described-group.ts";
+import type { MetricRegistry, Sample } from "../base/metrics.ts";
+import type { DescribedGroup, DescribedGroupMember } from "../group/described-group.ts";
 
 export function addStrictMetrics(
   metrics: MetricRegistry,

@@ -1,12 +1,26 @@
 /** What operators see of strict databases: who leads, how far the others are, and the log of this member. */
+
+import type { HostPort } from "../base/host-port.ts";
 import { formatHostPort } from "../base/host-port.ts";
+import type { Runtime } from "../base/runtime.ts";
+import type { AgreedDatabases } from "../engine/group-view.ts";
 import type { DescribedGroup } from "../group/described-group.ts";
-import type { DescribingHost, StrictDoor } from "../server/strict-door.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 
-/** Undefined: they have not begun. */
+/** The parts of the server that a description needs. */
+export interface DescribingHost {
+  readonly runtime: Pick<Runtime, "now">;
+  readonly clustering: {
+    readonly serving: {
+      peers(): readonly { readonly place: string; readonly address: HostPort }[];
+    };
+    readonly replication: { lagOf(place: string): number } | undefined;
+  };
+}
+
+/** Returns undefined until the group has started. */
 export function describeStrict(
-  strict: Pick<StrictDoor, "group" | "staleMs" | "covers">,
+  strict: AgreedDatabases & { readonly staleMs: number | undefined },
   { clustering, runtime }: DescribingHost,
 ): DescribedGroup | undefined {
   const { status } = strict.group;

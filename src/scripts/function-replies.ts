@@ -1,12 +1,12 @@
 // What FUNCTION LIST and STATS tell: the libraries with their functions, and what takes long.
 
-import { fromLatin1 } from "../../../base/latin1.ts";
-import type { Library, LibraryFunction } from "../../../scripts/libraries.ts";
-import type { Scripts } from "../../../scripts/scripts.ts";
-import type { ArgumentReader } from "../../../store/arguments.ts";
-import { CommandError } from "../../../store/commands/command.ts";
-import { Glob } from "../../../store/commands/glob.ts";
-import type { Reply } from "../../../store/reply.ts";
+import { fromLatin1 } from "../base/latin1.ts";
+import type { ArgumentReader } from "../store/arguments.ts";
+import { CommandError } from "../store/commands/command.ts";
+import { Glob } from "../store/commands/glob.ts";
+import type { Reply } from "../store/reply.ts";
+import type { Library, LibraryFunction } from "./libraries.ts";
+import type { Scripts } from "./scripts.ts";
 
 export function tellLibraries(scripts: Scripts, args: ArgumentReader, reply: Reply): void {
   const { pattern, withCode } = readOptions(args);

@@ -1,12 +1,13 @@
 /** What an operator must know before a member of strict databases decides alone (RINGLET GROUP RECOVER strict). */
-import { CommandError } from "../../../store/commands/command.ts";
-import type { StrictGroup } from "../../strict-group.ts";
+
+import type { GroupView } from "../engine/group-view.ts";
+import { CommandError } from "../store/commands/command.ts";
 
 /** What says in the command that writes may be lost. */
 const ACCEPTS_LOSS = "accept-data-loss";
 
 /** Lets this member decide alone, if `word` accepts what may be lost. Throws CommandError, which says that, and changes nothing. */
-export function recoverStrict(group: StrictGroup, word: string | undefined): void {
+export function recoverStrict(group: GroupView, word: string | undefined): void {
   const { status, leader } = group;
   if (leader !== undefined || status === undefined) {
     const why =

@@ -20,7 +20,7 @@ export interface DataCheckCounters {
 }
 
 /** The group of members that agrees on them, for operators. */
-export interface StrictGroup {
+export interface GroupView {
   /** Who leads, as groups name members; undefined: nobody is known to. */
   readonly leader: string | undefined;
   /** Whether this member does. */
@@ -43,7 +43,7 @@ export interface StrictGroup {
 }
 
 export interface AgreedDatabases {
-  readonly group: StrictGroup;
+  readonly group: GroupView;
   /** Whether a database is one of them. */
   covers(database: number): boolean;
 }

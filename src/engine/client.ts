@@ -1,0 +1,67 @@
+// A client as keyspaces see it. The implementations are in src/server/ and src/doors/.
+
+import type { FeedClient, FeedOutcome, KernelDriver } from "./kernel-driver.ts";
+import type { Transaction, WatchedKeys } from "./transaction.ts";
+
+/** The state of a client's connection that affects commands on keys. */
+export interface Client {
+  readonly id: number;
+  readonly database: number;
+  readonly protocol: 2 | 3;
+  readonly noTouch: boolean;
+  readonly reads: ReadsFrom;
+  /** Whether its ticket excludes some keys or commands. */
+  readonly isRestricted: boolean;
+  /** Whether its commands on strict databases are redirected to the leader with MOVED. */
+  readonly isMoved: boolean;
+  /** Whether its database is strict and its requests may go to the Raft log without dispatch. */
+  readonly isPlainAndStrict: boolean;
+  readonly transaction: Transaction | undefined;
+  readonly watched: WatchedKeys;
+  /** Its series of numbered writes, if the series is stored in the Raft log. */
+  strictSeries: string | undefined;
+  /** The number of the write that is about to run, if it has one. */
+  numbered: NumberedWrite | undefined;
+}
+
+/** Identifies a write that runs only once, however often it is sent. See RINGLET ONCE. */
+export interface NumberedWrite {
+  readonly series: string;
+  readonly number: number;
+}
+
+/**
+ * How strict databases serve a client's reads.
+ * - "newest": linearizable, using the leader's lease.
+ * - "here": from this member's state, which may be stale.
+ * - "logged": linearizable without relying on clocks.
+ */
+export type ReadsFrom = "newest" | "here" | "logged";
+
+/** A connection whose replies may arrive after its requests have been consumed. */
+export interface SessionClient extends FeedClient {
+  readonly session: Client;
+  /** Suspends the connection until answer() is called. */
+  awaitAnswer(): void;
+  /** Sends the awaited replies and resumes the connection. The bytes are valid only during the call. */
+  answer(replies: Uint8Array): void;
+}
+
+/** Consumes the requests of connections: a KernelDriver, or a fast path that wraps one. */
+export interface RequestDriver extends Pick<KernelDriver, "scan" | "hostCommands"> {
+  feed(client: SessionClient, parts: readonly Uint8Array[], total: number): FeedOutcome;
+}
+
+/** Ends the wait of a blocked client. Returns false if the client can no longer be unblocked. */
+export type Release = (reason: "timeout" | "error") => boolean;
+
+/** Records which clients are blocked, for CLIENT UNBLOCK, CLIENT LIST and INFO. */
+export interface BlockedClients {
+  /** Marks a client as blocked, or clears the mark. `giveUp` is called if it disconnects. */
+  setWaiting(id: number, release: Release | undefined, giveUp?: () => void): void;
+  /** Returns undefined for a client that has disconnected. */
+  get(id: number): { readonly isFinishing: boolean } | undefined;
+}
+
+/** The error reply after CLIENT UNBLOCK … ERROR. */
+export const UNBLOCKED = "UNBLOCKED client unblocked via CLIENT UNBLOCK";

@@ -1,0 +1,98 @@
+// Metadata of the commands without keys that scripts may call in every keyspace. The server and the
+// scripts of strict databases implement them separately, because only the server has connections.
+
+import type { Arguments } from "../store/arguments.ts";
+import { CommandError, type CommandFacts, NO_KEYS } from "../store/commands/command.ts";
+import { readInteger } from "../store/commands/parse.ts";
+import { DATABASES } from "../store/kernel/kernel.ts";
+
+export const ECHO: CommandFacts = {
+  name: "echo",
+  arity: 2,
+  syntax: "message",
+  flags: ["loading", "stale", "fast"],
+  keys: NO_KEYS,
+  group: "connection",
+  since: "1.0.0",
+  complexity: "O(1)",
+  summary: "Returns the given message.",
+  kernel: { file: "get" },
+  isForAnyTicket: true,
+  redisServer: { isLocalInRing: true },
+};
+
+export const PING: CommandFacts = {
+  name: "ping",
+  arity: -1,
+  syntax: "[message]",
+  flags: ["fast"],
+  keys: NO_KEYS,
+  group: "connection",
+  since: "1.0.0",
+  complexity: "O(1)",
+  summary: "Returns PONG, or the given message.",
+  kernel: { file: "get", most: 2 },
+  isForAnyTicket: true,
+  redisServer: { isLocalInRing: true },
+};
+
+export const SELECT: CommandFacts = {
+  name: "select",
+  arity: 2,
+  syntax: "index",
+  flags: ["loading", "stale", "fast"],
+  keys: NO_KEYS,
+  group: "connection",
+  since: "1.0.0",
+  complexity: "O(1)",
+  summary: "Selects a database (0 to 15) for the connection.",
+  ofConnection: true,
+  isForAnyTicket: true,
+  redisServer: { way: "select" },
+};
+
+export const TIME: CommandFacts = {
+  name: "time",
+  arity: 1,
+  flags: ["loading", "stale", "fast"],
+  keys: NO_KEYS,
+  group: "server",
+  since: "2.6.0",
+  complexity: "O(1)",
+  summary: "Returns the node's Unix time in seconds and microseconds, with millisecond precision.",
+  isForAnyTicket: true,
+  redisServer: { isLocalInRing: true },
+};
+
+export const PUBLISH: CommandFacts = {
+  name: "publish",
+  arity: 3,
+  syntax: "channel message",
+  flags: ["pubsub", "loading", "stale", "fast"],
+  keys: NO_KEYS,
+  group: "pubsub",
+  since: "2.0.0",
+  complexity: "O(N + M) where N is the number of subscribers and M is the number of patterns.",
+  summary: "Publishes a message to a channel and returns the number of subscribers.",
+};
+
+export const SPUBLISH: CommandFacts = {
+  ...PUBLISH,
+  name: "spublish",
+  syntax: "shardchannel message",
+  since: "7.0.0",
+  complexity: "O(N) where N is the number of subscribers.",
+  summary: "Publishes a message to a shard channel and returns the number of subscribers.",
+};
+
+/** Returns the database that the arguments of SELECT name. Throws CommandError. */
+export function selectedBy(args: Arguments): number {
+  const index = readInteger(args, 1);
+  if (BigInt.asIntN(32, index) !== index) {
+    throw new CommandError(
+      "ERR value is out of range, value must between -2147483648 and 2147483647",
+    );
+  }
+  if (index < 0n || index >= DATABASES) throw new CommandError("ERR DB index is out of range");
+  return Number(index);
+}

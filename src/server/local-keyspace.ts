@@ -1,0 +1,167 @@
+// The keyspace of a standalone node: commands run directly on the node's own table.
+
+import type { Logger } from "../base/logger.ts";
+import type { Runtime } from "../base/runtime.ts";
+import type { RespWriter } from "../codec/resp-writer.ts";
+import type { CommandRow } from "../engine/command-table.ts";
+import { errorText } from "../engine/error-text.ts";
+import type { LaterReply } from "../engine/kernel-driver.ts";
+import type { Keyspace } from "../engine/keyspace.ts";
+import { runCommand } from "../engine/run-command.ts";
+import { SlicedReply } from "../engine/sliced-reply.ts";
+import type { EndedTransaction, RunQueued } from "../engine/transaction.ts";
+import type { Arguments } from "../store/arguments.ts";
+import type { ChangeStreams } from "../store/changes/streams.ts";
+import type { CommandWatch } from "../store/command-watch.ts";
+import { CommandError } from "../store/commands/command.ts";
+import type { PersistedTable } from "../store/disk/persisted-table.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { replyTooLong } from "../store/reply.ts";
+import type { Slicer } from "../store/slices/slicer.ts";
+import type { WaitRequest } from "../store/waits/wait-request.ts";
+import { block } from "./blocked-commands.ts";
+import type { ClientState } from "./client-state.ts";
+import type { ClientRegistry } from "./clients.ts";
+import type { QueuedCommands } from "./queued-commands.ts";
+import type { Statistics } from "./statistics.ts";
+
+export interface LocalKeyspaceParts {
+  readonly store: EmbeddedStore;
+  readonly changes: ChangeStreams;
+  readonly persisted: PersistedTable | undefined;
+  readonly runtime: Runtime;
+  readonly log: Logger;
+  readonly clients: ClientRegistry;
+  readonly slicer: Slicer;
+  readonly queued: QueuedCommands;
+  readonly statistics: Statistics;
+}
+
+/** The size of a record's header, which a write needs in addition to its arguments. */
+const RECORD_BYTES = 64;
+
+export class LocalKeyspace implements Keyspace<ClientState> {
+  readonly store: EmbeddedStore;
+  readonly changes: ChangeStreams;
+  readonly disk: PersistedTable | undefined;
+  readonly #parts: LocalKeyspaceParts;
+
+  constructor(parts: LocalKeyspaceParts) {
+    this.#parts = parts;
+    this.store = parts.store;
+    this.changes = parts.changes;
+    this.disk = parts.persisted;
+  }
+
+  covers(): boolean {
+    return true;
+  }
+
+  admit(client: ClientState, row: CommandRow, args: Arguments): void {
+    this.requireDisk(client, row);
+    const { transaction } = client;
+    let bytes: number;
+    if (row.fullName === "exec") {
+      if (!transaction?.denyOom) return;
+      bytes = transaction.bytes;
+    } else if (row.denyOom) bytes = args.totalBytes + RECORD_BYTES;
+    else if (transaction !== undefined && !row.facts.isRunInMulti) bytes = 0;
+    else return;
+    if (!this.store.makeRoom(bytes)) throw this.store.outOfMemory();
+  }
+
+  /** Refuses a write while it could not be persisted. */
+  protected requireDisk({ transaction }: ClientState, row: CommandRow): void {
+    const { refusal } = this.store;
+    if (refusal === undefined) return;
+    const writes = row.fullName === "exec" ? transaction?.writes : row.write;
+    if (writes === true) throw new CommandError(refusal);
+  }
+
+  run(
+    client: ClientState,
+    row: CommandRow,
+    args: Arguments,
+    reply: RespWriter,
+    inTransaction: boolean,
+  ): LaterReply | undefined {
+    const { store, slicer } = this.#parts;
+    const { database, noTouch } = client;
+    // No other client may run during a transaction, so its commands neither yield nor block.
+    return runCommand(store, row, args, reply, {
+      database,
+      noTouch,
+      client,
+      notifies: true,
+      onWork: inTransaction
+        ? undefined
+        : (work) => {
+            const textOf = this.#textOf(row, reply);
+            return new SlicedReply({ slicer, work, reply, textOf }).begin(reply);
+          },
+      onWait: inTransaction ? undefined : (request) => this.#block(client, row, args, request),
+    });
+  }
+
+  /** Blocks a client, and runs its command again whenever one of its keys may have data. */
+  #block(client: ClientState, row: CommandRow, args: Arguments, request: WaitRequest): LaterReply {
+    const { store, statistics } = this.#parts;
+    // Only the first attempt counts as a keyspace hit or miss.
+    const retried = { ...row, reads: false };
+    const waiting = block(this.#parts, client, args, request, (again, reply) => {
+      let waits = false;
+      runCommand(store, retried, again, reply, {
+        database: client.database,
+        noTouch: client.noTouch,
+        client,
+        notifies: true,
+        onWait: () => {
+          waits = true;
+          return undefined;
+        },
+        textOf: this.#textOf(row, reply),
+      });
+      return waits;
+    });
+    return waiting.then((write) => {
+      const counted = (reply: RespWriter) => {
+        const before = reply.length;
+        write(reply);
+        statistics.countFailure(row, reply.view(), before);
+      };
+      return Object.assign(counted, { rest: write.rest });
+    });
+  }
+
+  #textOf({ fullName: command }: CommandRow, reply: RespWriter): (error: unknown) => string {
+    const { log } = this.#parts;
+    return (error) => errorText(error, { command, log, tooLong: () => replyTooLong(reply) });
+  }
+
+  watch(client: ClientState, args: Arguments, reply: RespWriter): LaterReply | undefined {
+    for (let i = 1; i < args.length; i++) client.watched.add(this.store, client.database, args, i);
+    reply.ok();
+    return undefined;
+  }
+
+  exec(
+    _client: ClientState,
+    { queue }: EndedTransaction,
+    runQueued: RunQueued,
+    reply: RespWriter,
+  ): LaterReply | undefined {
+    reply.array(queue.commands.length);
+    this.store.waits.asOne(() => {
+      for (const command of queue.commands) runQueued(command, reply);
+    });
+    return undefined;
+  }
+
+  notifyWith(watch: CommandWatch<EmbeddedStore> | undefined): void {
+    if (this.store.replicated) return;
+    this.store.watch = watch;
+    for (const { session } of this.#parts.clients) {
+      session.setHostOnly("events", watch !== undefined);
+    }
+  }
+}
