@@ -8,7 +8,7 @@ import { type BenchSection, type Goal, goalCell } from "./section.ts";
 import { freePort, startRinglet } from "./servers.ts";
 import { load } from "./unexported.ts";
 
-type StreamClient = import("../dist/node/stream-client.js").StreamClient;
+type StreamClient = import("../dist/client/stream-client.js").StreamClient;
 type ByteStream = import("../dist/transport/stream.js").ByteStream;
 
 const CONNECTIONS = 8;
@@ -28,7 +28,7 @@ export async function webSocketBench(
   const webPort = await freePort();
   const node = await startRinglet(processes, "Ringlet", ["--web-listen", `127.0.0.1:${webPort}`]);
   const { StreamClient } =
-    await load<typeof import("../dist/node/stream-client.js")>("node/stream-client.js");
+    await load<typeof import("../dist/client/stream-client.js")>("client/stream-client.js");
   const { loadCodec } =
     await load<typeof import("../dist/runtime/node/codec.js")>("runtime/node/codec.js");
   const { tcpTransport } = await load<typeof import("../dist/runtime/node/tcp-transport.js")>(

@@ -29,7 +29,7 @@ const EXPORTS = {
  * a file that is used, what a module does when it is loaded stays.
  */
 const APART = {
-  "workers-alone": "runtime/workers/lone-object",
+  "workers-alone": "runtime/workers/standalone-object",
   "workers-member": "runtime/workers/member",
   machines: "node/groups",
   msgpack: "collections/codec/msgpack",
