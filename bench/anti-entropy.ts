@@ -32,7 +32,7 @@ export async function antiEntropyBench(): Promise<BenchSection> {
   const { Comparison, answerCompare } = await load<Comparisons>("ring/anti-entropy/comparison.js");
   const { TableRecords } = await load<Tables>("ring/anti-entropy/table-records.js");
   const { EmbeddedStore } = await load<Stores>("store/embedded-store.js");
-  const { applyFrame } = await load<Applying>("store/apply.js");
+  const { applyFrame } = await load<Applying>("store/replication/apply.js");
   const { loadKernel } = await load<Kernels>("runtime/node/kernel.js");
   const { encodeWrite } = await load<Frames>("link/frame.js");
 

@@ -94,7 +94,7 @@ async function healOnce(seed: string): Promise<Healing> {
   const { loadKernel } = await load<Kernels>("runtime/node/kernel.js");
   const { loadCodec } = await load<Codecs>("runtime/node/codec.js");
   const { nodeLinkCrypto } = await load<Cryptos>("runtime/node/link-crypto.js");
-  const { RecordFeed } = await load<Feeds>("store/record-feed.js");
+  const { RecordFeed } = await load<Feeds>("store/replication/record-feed.js");
   const { encodeWrite } = await load<Frames>("link/frame.js");
 
   const world = new World({ seed, settle: eventLoopTurns() });

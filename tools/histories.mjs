@@ -2,11 +2,11 @@
 // With --strict, they are short ones of strict databases, each with one or two faults.
 // Exit code 1 when one had no order in which it can have happened, lost what somebody had, or did not end well.
 import { parseArgs } from "node:util";
+import { CrossDatabaseGuard } from "../dist/engine/cross-database-guard.js";
 import { loadTypes } from "../dist/runtime/node/kernel.js";
 import { loadLua } from "../dist/runtime/node/lua.js";
 import { runGroup, runGroupInMemory } from "../dist/sim/sim.js";
 import { runStrict, SHORT_MS } from "../dist/sim/strict/strict-run.js";
-import { CrossDatabaseGuard } from "../dist/strict/border.js";
 import { addLogScripts } from "../dist/strict/scripts.js";
 
 const { values } = parseArgs({
