@@ -1,4 +1,5 @@
-// Who may use the node: who shows the password or a ticket; where it has neither, everybody whom the door lets in.
+// Authenticates clients by password or by ticket (JWT). If neither is configured, every client that
+// a listener accepts has full access.
 
 import { RingletError } from "../base/errors.ts";
 import { latin1 } from "../base/latin1.ts";
@@ -15,12 +16,15 @@ import type { ClientState } from "./client-state.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";
 import { looksLikeTicket, type Ticket, type Tickets } from "./tickets/tickets.ts";
 
-/** The only user. */
+/** The name of the only user. */
 export const USER = "default";
 
 const TEXT = new TextEncoder();
 
-/** What becomes of tickets: shown and good, shown and refused, or good until the connection was closed for it. */
+/**
+ * Outcomes that are counted for tickets. "expired" means that a connection was closed because its
+ * ticket was no longer valid.
+ */
 export const TICKET_OUTCOMES = ["accepted", "refused", "expired"] as const;
 
 export interface AccessParts {
@@ -28,11 +32,11 @@ export interface AccessParts {
   readonly runtime: Runtime;
   readonly log: Logger;
   readonly clients: ClientRegistry;
-  /** What reads tickets; undefined where the node takes none. */
+  /** Verifies tickets. Undefined if the node does not accept tickets. */
   readonly tickets: Tickets | undefined;
 }
 
-/** The command that shows a secret: a SessionCall. */
+/** The parts of a SessionCall that a login (AUTH or HELLO) needs. */
 interface LoginCall {
   readonly session: ClientState;
   readonly reply: RespWriter;
@@ -42,7 +46,7 @@ interface LoginCall {
 export class Access {
   readonly #parts: AccessParts;
   readonly #said: RepeatedLog;
-  /** Clients that have come in with a ticket. */
+  /** Clients that authenticated with a ticket. */
   readonly #holders = new Set<ClientHandle>();
   readonly tickets: Record<(typeof TICKET_OUTCOMES)[number], number> = {
     accepted: 0,
@@ -55,14 +59,14 @@ export class Access {
     this.#said = new RepeatedLog(parts.log);
   }
 
-  /** Whether nothing is asked of clients. */
+  /** True if clients do not need to authenticate. */
   get isOpen(): boolean {
     return this.#parts.tickets === undefined && this.#parts.settings.get("password") === "";
   }
 
   /**
-   * Lets a client in that shows the password, or a ticket, and has `welcome` write the reply. Throws CommandError, or replies with one,
-   * when it is wrong; who shows a wrong ticket is closed then.
+   * Authenticates a client by password or ticket, and calls `welcome` to write the reply. A wrong
+   * password throws CommandError. An invalid ticket gets an error reply and closes the connection.
    */
   login(
     { session, reply, inTransaction }: LoginCall,
@@ -108,7 +112,7 @@ export class Access {
     session.closing = true;
   }
 
-  /** Closes clients whose tickets hold no more, when what they have sent is answered. */
+  /** Closes clients whose tickets are no longer valid, after answering their pending commands. */
   tick(): void {
     const now = this.#now;
     for (const handle of this.#holders) {
@@ -129,7 +133,7 @@ export class Access {
     return this.#parts.runtime.now();
   }
 
-  /** Any is right where none is set, unless tickets are asked for. */
+  /** Checks a password. If none is set, any password is accepted unless tickets are required. */
   #isPassword(given: Uint8Array): boolean {
     const password = this.#parts.settings.get("password");
     return password === "" ? this.isOpen : sameBytes(TEXT.encode(password), given);

@@ -1,4 +1,4 @@
-// Whether a client may run a command now, checked in the order of Redis.
+// Checks whether a client may run a command. The checks run in the same order as in Redis.
 
 import type { Settings } from "../base/settings/settings.ts";
 import type { CommandRow } from "../engine/command-table.ts";
@@ -19,12 +19,12 @@ export interface AdmittingNode {
   readonly state: ServingState;
   readonly keyspaces: Keyspaces<ClientState>;
   readonly scripts: Scripts | undefined;
-  /** Whether EXEC is running the command. */
+  /** True while EXEC is running its queued commands. */
   readonly isInTransaction: boolean;
   readonly clustering: Pick<Clustering, "redirects">;
 }
 
-/** Throws CommandError or OutOfMemory where a client may not run a command, or queue it. */
+/** Throws CommandError or OutOfMemory if the client may not run or queue the command. */
 export function requireAdmission(
   node: AdmittingNode,
   session: ClientState,
@@ -56,7 +56,7 @@ export function requireAdmission(
   throw transactionTooLong(limit);
 }
 
-/** What a client may send that has subscribed in protocol 2. */
+/** The commands that a RESP2 client may send while it is subscribed. */
 const OF_LISTENERS: ReadonlySet<string> = new Set([
   "subscribe",
   "psubscribe",
@@ -74,7 +74,7 @@ const onlyListens = (name: string): CommandError =>
     `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`,
   );
 
-/** Throws where the node's state allows no such command. */
+/** Throws CommandError if a busy script or the node's serving state forbids the command. */
 function requireState(
   { state, scripts }: AdmittingNode,
   { transaction }: ClientState,

@@ -1,4 +1,4 @@
-// Every command of a node.
+// The complete command set of a node.
 
 import { commands } from "../store/commands/commands.ts";
 import type { CommandSet } from "./command-set.ts";

@@ -1,4 +1,5 @@
-// Commands that wait until there is something at their keys: each runs again, as it came, when that may be so.
+// Implements blocking commands such as BLPOP. A blocked command is run again whenever one of its
+// keys may have data.
 
 import type { Runtime } from "../base/runtime.ts";
 import { RespWriter } from "../codec/resp-writer.ts";
@@ -19,10 +20,10 @@ export interface BlockedCommandsParts {
   readonly queued: QueuedCommands;
 }
 
-/** Runs a command once more; whether it has to wait on. Never throws. */
+/** Runs a blocked command again. Returns true if it is still blocked. Never throws. */
 export type RunAgain = (args: Arguments, reply: RespWriter) => boolean;
 
-/** Has a client wait for what its command wishes. `args`: those with which it came. */
+/** Blocks a client on the keys of `waitRequest`. `args` are the command's original arguments. */
 export function block(
   { store, clients, runtime, queued }: BlockedCommandsParts,
   session: ClientState,
@@ -42,7 +43,7 @@ export function block(
     if (!waits) waiting.answer((later) => later.raw(reply.view()));
     return !waits;
   };
-  // Nothing is removed for a client that may have disconnected unnoticed.
+  // Probe the connection first, so that no element is popped for a client that is already gone.
   const { probePeer } = session.facts;
   let isProbing = false;
   const probeFirst = async () => {

@@ -1,9 +1,9 @@
-// The ACL categories of a command, as COMMAND INFO and ACL CAT show them: from its flags and its group.
+// Derives a command's ACL categories from its flags and group, for COMMAND INFO and ACL CAT.
 
 import type { CommandRow } from "../engine/command-table.ts";
 import { type CommandFlag, runsScripts } from "../store/commands/command.ts";
 
-/** Every category that a command here can have, in Redis's order. */
+/** All supported categories, in the order that Redis lists them. */
 export const CATEGORIES: readonly string[] = [
   "keyspace",
   "read",
@@ -44,7 +44,7 @@ const GROUP_CATEGORIES: Readonly<Record<string, string>> = {
   scripting: "scripting",
 };
 
-/** The categories of a command, without the "@". */
+/** Returns the categories of a command, without the "@" prefix. */
 export function categoriesOf({ facts }: CommandRow): string[] {
   const has = (flag: CommandFlag) => facts.flags.includes(flag);
   const isScript = runsScripts(facts);

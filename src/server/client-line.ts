@@ -1,5 +1,5 @@
-// One client as CLIENT LIST and CLIENT INFO show it: Redis's fields in Redis's order. Those that mean nothing here are what
-// Redis shows for none: fd=-1, redir=-1, rbs=0.
+// Formats one client for CLIENT LIST and CLIENT INFO, with the same fields and order as Redis.
+// Fields that do not apply to Ringlet have Redis's empty values: fd=-1, redir=-1, rbs=0.
 
 import { USER } from "./access.ts";
 import type { ClientHandle } from "./clients.ts";
@@ -49,7 +49,7 @@ export function clientLine(call: SessionCall, handle: ClientHandle): string {
 
 const NOT_RUNNING = { args: 0, request: 0 };
 
-/** Bytes of the command that is running: its arguments, and all of its request. */
+/** Returns the size in bytes of the running command's arguments, and of its whole request. */
 function bytesOfCall({ args }: SessionCall): { readonly args: number; readonly request: number } {
   let bytes = 0;
   let request = `*${args.length}\r\n`.length;

@@ -1,8 +1,8 @@
-// What CLIENT SETNAME, CLIENT SETINFO and HELLO accept as a name: printable ASCII without spaces.
+// Validates names for CLIENT SETNAME, CLIENT SETINFO and HELLO: printable ASCII without spaces.
 
 import { CommandError } from "../store/commands/command.ts";
 
-/** Throws the error that says what a name, here called `what`, must not have. */
+/** Throws CommandError if the name is invalid. `what` describes the name in the error message. */
 export function checkClientName(name: string, what: string): void {
   if (/^[!-~]*$/.test(name)) return;
   throw new CommandError(`ERR ${what} cannot contain spaces, newlines or special characters.`);

@@ -1,3 +1,5 @@
+// The per-connection state of a client.
+
 import type { Client, NumberedWrite, ReadsFrom } from "../engine/client.ts";
 import { type Transaction, WatchedKeys } from "../engine/transaction.ts";
 import { type ConsistencyLevel, LEVELS } from "../ring/quorum/levels.ts";
@@ -10,25 +12,25 @@ import { isOfAllKeys } from "./tickets/grant.ts";
 import type { Ticket } from "./tickets/tickets.ts";
 import type { WriteSeries } from "./write-series.ts";
 
-/** What the door knows of a client's stream. */
+/** Information about a client's connection, provided by the listener. */
 export interface ConnectionInfo {
-  /** Number of the connection, ascending, never used twice. */
+  /** The connection ID. IDs increase and are never reused. */
   readonly id: number;
   readonly remoteAddress: string;
   readonly localAddress: string;
-  /** When it connected, in ms since the epoch. */
+  /** The connection time, in ms since the epoch. */
   readonly connectedAt: number;
   /** See ByteStream.probePeer. */
   readonly probePeer?: (() => Promise<boolean>) | undefined;
 }
 
 /**
- * What one client has chosen on its connection: protocol, database, name, transaction. Its flags and database are also in the
- * kernel, which reads them at each feed.
+ * The state of one client connection: protocol, database, name, transaction and so on. The flags
+ * and the database are mirrored in kernel memory, because the kernel reads them on every feed().
  */
 export class ClientState implements Client {
   readonly facts: ConnectionInfo;
-  /** Address of the connection in the kernel. */
+  /** The address of the connection's record in kernel memory. */
   readonly kernelConnection: number;
   readonly #store: EmbeddedStore;
   #protocol: 2 | 3 = 2;
@@ -39,38 +41,41 @@ export class ClientState implements Client {
   #hostReasons = 0;
   #levels: SessionLevels | undefined;
   #following: Following | undefined;
-  /** Which databases are strict; undefined: none. */
+  /** Returns true for strict databases. Undefined if there are none. */
   #isStrict: ((database: number) => boolean) | undefined;
 
-  /** CLIENT SETNAME, and what CLIENT SETINFO told. */
+  /** The values set by CLIENT SETNAME and CLIENT SETINFO. */
   name = "";
   library = "";
   libraryVersion = "";
-  /** What MULTI has begun. */
+  /** The transaction opened by MULTI, if any. */
   transaction: Transaction | undefined;
   readonly watched = new WatchedKeys();
-  /** What RINGLET RESUME has begun. */
+  /** The write series opened by RINGLET RESUME, if any. */
   writeSeries: WriteSeries | undefined;
-  /** What it follows of groups (RINGLET COLLECTION); undefined: nothing ever. */
+  /** The state machines that the client follows (RINGLET COLLECTION). Created on first use. */
   followed: FollowedMachines | undefined;
-  /** What it has subscribed to; undefined: nothing ever. */
+  /** The client's Pub/Sub subscriptions. Created on first use. */
   subscriber: Subscriber | undefined;
-  /** The same where all databases are strict: all members remember the series. */
+  /** The name of the write series if all databases are strict. Every member stores that series. */
   strictSeries: string | undefined;
-  /** The number of the write that is about to run, if it has one. */
+  /** The sequence number of the write that is about to run, if it has one. */
   numbered: NumberedWrite | undefined;
-  /** Where strict databases read for it. */
+  /** The read mode for strict databases. */
   reads: ReadsFrom = "newest";
-  /** It has shown that it knows what MOVED means; and its commands on keys of strict databases belong elsewhere. */
+  /**
+   * `knowsMoved` is true once the client has shown that it understands MOVED. `isMoved` is true if
+   * its commands on strict databases should be redirected to another member.
+   */
   knowsMoved = false;
   isMoved = false;
-  /** CLIENT REPLY: what is sent. */
+  /** The CLIENT REPLY mode. */
   replies: "on" | "off" | "skip-next" | "skip" = "on";
-  /** CLIENT NO-EVICT. */
+  /** Set by CLIENT NO-EVICT. */
   noEvict = false;
-  /** The connection is to close once what was answered has been sent. */
+  /** True if the connection should close once its pending replies are sent. */
   closing = false;
-  /** Time of the last command, ms since the epoch; its name; commands so far that the host has seen. */
+  /** The time (ms since the epoch) and name of the last command that the host ran. */
   lastCommandAt: number;
   lastCommand = "NULL";
 
@@ -96,11 +101,11 @@ export class ClientState implements Client {
     return this.#protocol;
   }
   set protocol(protocol: 2 | 3) {
-    // What it has heard is written for the protocol before.
+    // Messages that are already buffered are encoded in the previous protocol.
     this.subscriber?.flush();
     this.#protocol = protocol;
     this.noteSubscriptions();
-    // There are no other pushes in protocol 2.
+    // RESP2 has no push messages other than Pub/Sub.
     if (protocol === 2) {
       this.follow(undefined);
       this.followed?.leaveAll();
@@ -118,7 +123,10 @@ export class ClientState implements Client {
     if (this.#isStrict !== undefined) this.setHostOnly("strict", this.#isStrict(index));
   }
 
-  /** Which of RingPort.sets its last write went to; -1: nobody knows. The kernel notes it for the writes that it runs. */
+  /**
+   * The index in RingPort.sets of the replica set that received the client's last write, or -1 if
+   * unknown. The kernel updates this value for the writes that it runs.
+   */
   get writtenSet(): number {
     const number = this.#store.memory.bytes[this.kernelConnection + WRITTEN_SET]!;
     return number === LAST_NUMBER ? -1 : number - 1;
@@ -128,23 +136,23 @@ export class ClientState implements Client {
     this.#store.memory.bytes[this.kernelConnection + WRITTEN_SET] = number;
   }
 
-  /** Keeps commands on strict databases from the kernel of the node, which does not have them. */
+  /** Keeps commands on strict databases away from the node's kernel, which does not store them. */
   keepStrict(isStrict: (database: number) => boolean): void {
     this.#isStrict = isStrict;
     this.setHostOnly("strict", isStrict(this.#database));
   }
 
-  /** Whether its database is strict, and nothing else keeps its commands from running as they come. */
+  /** True if the selected database is strict and nothing else requires special handling. */
   get isPlainAndStrict(): boolean {
     return this.#hostReasons === HOST_REASONS.strict && this.#authenticated;
   }
 
-  /** Whether it may run commands: all, or those that its ticket allows. */
+  /** True if the client may run commands. A ticket may still restrict which commands. */
   get authenticated(): boolean {
     return this.#authenticated;
   }
 
-  /** What it has come in with, where that was not the password. */
+  /** The ticket that the client authenticated with, if any. */
   get ticket(): Ticket | undefined {
     return this.#ticket;
   }
@@ -153,10 +161,10 @@ export class ClientState implements Client {
     return this.#ticket !== undefined && !isOfAllKeys(this.#ticket.grant);
   }
 
-  /** Lets it run what the ticket allows, or, without one, everything. */
+  /** Marks the client as authenticated. Without a ticket, the client may run every command. */
   admit(ticket: Ticket | undefined): void {
     this.#authenticated = true;
-    // It may let the client read other keys than before.
+    // The new ticket may grant access to different keys.
     if (ticket !== undefined) this.follow(undefined);
     this.#ticket = ticket;
     if (ticket !== undefined) {
@@ -167,7 +175,7 @@ export class ClientState implements Client {
     this.setHostOnly("ticket", this.isRestricted);
   }
 
-  /** Lets it run nothing before it is admitted again. */
+  /** Marks the client as unauthenticated and ends its subscriptions. */
   dismiss(): void {
     this.follow(undefined);
     this.subscriber?.keepOnly(undefined);
@@ -177,7 +185,7 @@ export class ClientState implements Client {
     this.setHostOnly("ticket", false);
   }
 
-  /** CLIENT NO-TOUCH: look-ups leave the access clock alone. */
+  /** CLIENT NO-TOUCH: lookups do not update the access time of keys. */
   get noTouch(): boolean {
     return this.#noTouch;
   }
@@ -186,37 +194,43 @@ export class ClientState implements Client {
     this.#writeFlags();
   }
 
-  /** Whether it may do little else than listen: in protocol 2, nobody could tell a reply from a message. */
+  /**
+   * True if the client is subscribed in RESP2. Such a client may run only a few commands, because
+   * replies could not be distinguished from messages.
+   */
   get isListener(): boolean {
     return this.#protocol === 2 && this.subscriber?.isActive === true;
   }
 
-  /** To be called when it has subscribed to something, or does so no more. */
+  /** Updates the kernel flags. Call this whenever the client's subscriptions change. */
   noteSubscriptions(): void {
     if (this.subscriber !== undefined) this.setHostOnly("listens", this.isListener);
   }
 
-  /** The changes that its client is told. */
+  /** The change stream that the client follows, if any. */
   get following(): Following | undefined {
     return this.#following;
   }
 
-  /** Has its client told other changes than before; undefined: none. */
+  /** Stops the current change stream and replaces it with `following`. */
   follow(following: Following | undefined): void {
     this.#following?.stop();
     this.#following = following;
   }
 
-  /** How many replicas its reads and writes hear; undefined where there is no ring, and the client has chosen none. */
+  /**
+   * The read and write consistency levels. Undefined on a standalone node until the client sets
+   * them.
+   */
   get levels(): SessionLevels | undefined {
     return this.#levels;
   }
-  /** Notes what the client of a node that is alone has chosen: the node meets every level. */
+  /** Records the levels on a standalone node, where every level is trivially satisfied. */
   set levels(levels: SessionLevels) {
     this.#levels = levels;
   }
 
-  /** Makes it a client of the ring, or changes its levels. */
+  /** Sets the levels of a ring client, both here and in the kernel. */
   setLevels(levels: SessionLevels): void {
     this.#levels = levels;
     this.#store.kernel.connectionLevels(
@@ -226,14 +240,14 @@ export class ClientState implements Client {
     );
   }
 
-  /** Ends the transaction, whether it ran or not, and forgets what is watched. */
+  /** Ends the transaction, whether or not it ran, and unwatches all keys. */
   endTransaction(): void {
     this.transaction = undefined;
     this.watched.clear();
     this.setHostOnly("transaction", false);
   }
 
-  /** Has every command of the connection come to the host while `reason` holds, whatever other reasons there are. */
+  /** Sets or clears one reason for the kernel to hand all of this client's commands to the host. */
   setHostOnly(reason: HostReason, holds: boolean): void {
     const bit = HOST_REASONS[reason];
     this.#hostReasons = holds ? this.#hostReasons | bit : this.#hostReasons & ~bit;
@@ -250,7 +264,10 @@ export class ClientState implements Client {
   }
 }
 
-/** Where the kernel has the number of a set and 1, up to LAST_NUMBER (assembly/kernel/connection.ts). */
+/**
+ * The byte offset at which the kernel stores the replica set index plus 1, capped at LAST_NUMBER
+ * (see assembly/kernel/connection.ts).
+ */
 const WRITTEN_SET = 19;
 const LAST_NUMBER = 255;
 
@@ -260,10 +277,19 @@ export interface SessionLevels {
 }
 
 /**
- * Why the kernel may not answer a connection's commands itself: a transaction is open, replies are off, clients are paused, a command
- * that was kept runs, whose reply goes elsewhere first, the node's state does not allow all commands, its disk takes no writes, the client
- * has a ticket that does not name all keys, it listens in protocol 2, its database is strict, a script takes long, somebody is told what commands do to keys (events), or which
- * come (monitors).
+ * A reason why the kernel must hand all of a connection's commands to the host:
+ * - transaction: a transaction is open.
+ * - replies: replies are turned off.
+ * - paused: clients are paused.
+ * - queued: a queued command is running, and the host must capture its reply.
+ * - state: the serving state does not allow all commands.
+ * - disk: the disk does not accept writes.
+ * - ticket: the client's ticket does not cover all keys.
+ * - listens: the client is subscribed in RESP2.
+ * - strict: the selected database is strict.
+ * - busy: a script has been running for too long.
+ * - events: keyspace notifications are enabled.
+ * - monitors: a client is running MONITOR.
  */
 export type HostReason =
   | "transaction"

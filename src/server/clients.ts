@@ -1,35 +1,36 @@
-// The clients of a node: who is connected, for CLIENT LIST and KILL, INFO and the metrics. The door fills it.
+// The registry of connected clients, used by CLIENT LIST, CLIENT KILL, INFO and the metrics.
+// Listeners add and remove the entries.
 
 import type { Release } from "../engine/client.ts";
 import type { ClosingReason } from "../transport/closing.ts";
 import type { ClientState } from "./client-state.ts";
 import type { SubscribedClient } from "./messages/subscriber.ts";
 
-/** One connected client, as the door has it. */
+/** A connected client, as exposed by its listener. */
 export interface ClientHandle extends SubscribedClient {
   readonly session: ClientState;
   /** Bytes received and sent since the client connected. */
   readonly inputBytes: number;
   readonly outputBytes: number;
-  /** Bytes of commands that are not whole yet. */
+  /** Bytes of incomplete commands in the input buffer. */
   readonly pendingInputBytes: number;
-  /** Bytes of replies that the client has not taken. */
+  /** Bytes of replies that the client has not read yet. */
   readonly pendingOutputBytes: number;
   /** Time of the last byte received, in ms since the epoch. */
   readonly lastInputAt: number;
-  /** Whether it sends nothing more, and is closed when all is answered. */
+  /** True if no more input is expected. The connection closes once all replies are sent. */
   readonly isFinishing: boolean;
-  /** Closes the connection: at once, or when what was answered has been sent. */
+  /** Closes the connection, either immediately or after pending replies have been sent. */
   kill(afterReplies: boolean): void;
-  /** Says why the connection is about to be closed. */
+  /** Records the reason why the connection is about to be closed. */
   explain(why: ClosingReason): void;
-  /** Answers what has come, then closes the connection. */
+  /** Answers the commands already received, then closes the connection. */
   finish(): void;
 }
 
 interface Waiting {
   readonly release: Release;
-  /** Gives up what it waits for: nobody needs the answer. */
+  /** Cancels the wait because the client no longer needs the reply. */
   readonly giveUp: (() => void) | undefined;
 }
 
@@ -39,9 +40,9 @@ export class ClientRegistry {
   readonly #onAdd: ((handle: ClientHandle) => void)[] = [];
   #closedInputBytes = 0;
   #closedOutputBytes = 0;
-  /** Clients that were ever taken in. */
+  /** The total number of accepted connections. */
   accepted = 0;
-  /** Connections that were refused. */
+  /** The total number of rejected connections. */
   rejected = 0;
 
   add(handle: ClientHandle): void {
@@ -59,7 +60,7 @@ export class ClientRegistry {
     this.#closedOutputBytes += handle.outputBytes;
   }
 
-  /** Calls `listener` with every client that is taken in from now on. */
+  /** Calls `listener` for every client that connects from now on. */
   onAdd(listener: (handle: ClientHandle) => void): void {
     this.#onAdd.push(listener);
   }
@@ -68,7 +69,7 @@ export class ClientRegistry {
     return this.#handles.get(id);
   }
 
-  /** All clients, the longest connected first. */
+  /** Iterates over all clients, oldest connection first. */
   [Symbol.iterator](): Iterator<ClientHandle> {
     return this.#handles.values();
   }
@@ -77,7 +78,7 @@ export class ClientRegistry {
     return this.#handles.size;
   }
 
-  /** Clients that wait in a blocking command. */
+  /** The number of clients in a blocking command. */
   get blocked(): number {
     return this.#waiting.size;
   }
@@ -86,12 +87,16 @@ export class ClientRegistry {
     return this.#waiting.has(id);
   }
 
-  /** Notes that a client waits, how to let it go on, and what to do when it is gone; undefined: it no longer waits. */
+  /**
+   * Marks a client as blocked. `release` unblocks it, and `giveUp` is called if it disconnects.
+   * Pass undefined as `release` when the client is no longer blocked.
+   */
   setWaiting(id: number, release: Release | undefined, giveUp?: () => void): void {
     if (release === undefined) this.#waiting.delete(id);
     else this.#waiting.set(id, { release, giveUp });
     if (giveUp === undefined || this.#handles.get(id)?.isFinishing === false) return;
-    // It has gone while its command was on its way: what came now would be taken for nobody.
+    // The client disconnected while its command was in flight. Cancel the wait, or an element would
+    // be popped and lost.
     void Promise.resolve().then(() => {
       const handle = this.#handles.get(id);
       if (handle === undefined) this.giveUp(id);
@@ -99,7 +104,10 @@ export class ClientRegistry {
     });
   }
 
-  /** A client that may wait for ever takes no answer any more; false where none does under this id. */
+  /**
+   * Cancels the wait of a client that will not read its reply. Returns false if the client has no
+   * wait that can be cancelled.
+   */
   giveUp(id: number): boolean {
     const waiting = this.#waiting.get(id);
     if (waiting?.giveUp === undefined) return false;
@@ -108,19 +116,19 @@ export class ClientRegistry {
     return true;
   }
 
-  /** Lets a client go on that waits; false when none does under this id. */
+  /** Unblocks a client. Returns false if no client with this ID is blocked. */
   release(id: number, reason: "timeout" | "error"): boolean {
     return this.#waiting.get(id)?.release(reason) ?? false;
   }
 
-  /** Bytes received from all clients ever. */
+  /** Total bytes received from all clients, including closed connections. */
   get inputBytes(): number {
     let bytes = this.#closedInputBytes;
     for (const handle of this.#handles.values()) bytes += handle.inputBytes;
     return bytes;
   }
 
-  /** Bytes sent to all clients ever. */
+  /** Total bytes sent to all clients, including closed connections. */
   get outputBytes(): number {
     let bytes = this.#closedOutputBytes;
     for (const handle of this.#handles.values()) bytes += handle.outputBytes;

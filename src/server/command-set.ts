@@ -1,4 +1,4 @@
-// The commands that a node knows, and what some of them need.
+// Describes the set of commands that a node is built with.
 
 import type { Scripts } from "../scripts/scripts.ts";
 import type { Arguments } from "../store/arguments.ts";
@@ -9,16 +9,20 @@ import type { SessionCommand } from "./session-command.ts";
 export interface CommandSet {
   readonly keyspace: readonly Command[];
   readonly session: readonly SessionCommand[];
-  /** Makes what runs scripts; undefined: there are none. */
+  /** Creates the scripting engine. Undefined if scripts are not supported. */
   readonly scripts?: MakeScripts | undefined;
-  /** Has the others come when they are needed: lateCommands(). Undefined: there are no others. */
+  /**
+   * Loads the remaining commands on demand (see lateCommands()). Undefined if the set is complete.
+   */
   readonly late?: ((dispatcher: DispatcherWithout) => CommandsToCome) | undefined;
 }
 
-/** The commander that gets them. */
+/** The view of the dispatcher that lazily loaded commands are added to. */
 export type DispatcherWithout = Parameters<MakeScripts>[0] & { scripts: Scripts | undefined };
 
 export interface CommandsToCome {
-  /** What a command has to wait for before it can run: it never rejects. Undefined: nothing. */
+  /**
+   * Returns a promise if the command must be loaded before it can run. The promise never rejects.
+   */
   awaits(args: Arguments): Promise<void> | undefined;
 }

@@ -1,5 +1,6 @@
-// The parameters that CONFIG GET and SET know: settings of the node by Redis's names, or by their flags' where Redis has none, and
-// what tools ask for that never changes here, as constants.
+// The parameters of CONFIG GET and CONFIG SET. A setting uses its Redis name, or its flag name if
+// Redis has no equivalent. Redis parameters that tools query but that Ringlet does not implement
+// are constants.
 
 import { formatSetting, parseBytes } from "../base/settings/setting.ts";
 import {
@@ -11,21 +12,21 @@ import {
 import { parseSetting, SettingError, type Settings } from "../base/settings/settings.ts";
 import { eventLetters } from "./messages/event-classes.ts";
 
-/** A parameter. Its names are in lower case. */
+/** A configuration parameter. Parameter names are lower case. */
 export interface Parameter {
-  /** Two names of the same thing (an old and a new one) have the same subject. */
+  /** Identifies the underlying setting. Aliases of a parameter have the same subject. */
   readonly subject: string;
   read(settings: Settings): string;
-  /** What setting it to `text` changes. Throws SettingError or FixedParameter. */
+  /** Returns the settings that the value `text` changes. Throws SettingError or FixedParameter. */
   parse(text: string): Partial<SettingValues>;
-  /** What the log says when it is set to `text`; undefined: nothing. */
+  /** Returns a warning to log when the parameter is set to `text`, if any. */
   warning?(text: string): string | undefined;
 }
 
-/** A parameter that cannot be set to something else. */
+/** Thrown on an attempt to change a constant parameter. */
 export class FixedParameter extends Error {}
 
-/** A parameter that is what it is; `why`: it cannot be changed. */
+/** Creates a constant parameter. `why` explains why it cannot be changed. */
 export function fixedParameter(name: string, value: string, why: string): Parameter {
   return {
     subject: name,
@@ -39,7 +40,7 @@ export function fixedParameter(name: string, value: string, why: string): Parame
 
 const DATA_FLAG = "what keeps the data is --data, when the node starts";
 
-/** What Redis calls these, what they always are here, and why. */
+/** Constant parameters: the Redis name, the value, and the reason why it cannot be changed. */
 const FIXED: readonly (readonly [name: string, value: string, why: string])[] = [
   ["save", "", DATA_FLAG],
   ["databases", "16", "can't set immutable config: there are always 16"],
@@ -100,7 +101,7 @@ function settingParameter(setting: SettingName): Parameter {
   };
 }
 
-/** Whether the node has a directory for its data. */
+/** `appendonly` is "yes" if the node has a data directory. */
 const APPEND_ONLY: Parameter = {
   subject: "appendonly",
   read: (settings) => (settings.get("dataFolder") === "" ? "no" : "yes"),
@@ -110,7 +111,7 @@ const APPEND_ONLY: Parameter = {
   },
 };
 
-/** No reply depends on it, so programs that tune their server need not fail. */
+/** Accepted and ignored. It affects no reply, so applications that set it should not fail. */
 const LIST_COMPRESSION: Parameter = {
   subject: "list-compress-depth",
   read: () => "0",
@@ -124,7 +125,7 @@ const LIST_COMPRESSION: Parameter = {
       : "A client has set list-compress-depth. It stays 0: lists are not compressed, and may take more memory than in Redis.",
 };
 
-/** "<class> <hard> <soft> <seconds> …", with hard limits only. */
+/** The format is "<class> <hard> <soft> <seconds> …". Only hard limits are supported. */
 const OUTPUT_LIMIT: Parameter = {
   subject: "outputLimitBytes",
   read: (settings) =>
@@ -159,7 +160,7 @@ function parseLimit([name, hardText, softText, secondsText]: string[]): Partial<
   return { [setting]: hard };
 }
 
-/** By class of clients. */
+/** The setting that holds the limit of each client class. */
 const LIMITED: Readonly<Record<string, "outputLimitBytes" | "subscriberLimitBytes" | "none">> = {
   normal: "outputLimitBytes",
   pubsub: "subscriberLimitBytes",
@@ -169,19 +170,19 @@ const LIMITED: Readonly<Record<string, "outputLimitBytes" | "subscriberLimitByte
 
 const limitError = (reason: string) => new SettingError("outputLimitBytes", reason);
 
-/** Redis's letters, in its order. */
+/** `notify-keyspace-events`, with the same letters and order as Redis. */
 const EVENTS: Parameter = {
   subject: "keyspaceEvents",
-  // Redis leaves out the letter of new keys where it says A.
+  // Redis omits "n" (new keys) when it reports "A".
   read: (settings) => eventLetters(settings.get("keyspaceEvents")).replace("An", "A"),
   parse: (text) => ({ keyspaceEvents: eventLetters(text) }),
 };
 
-/** Settings that Redis writes in another way. */
+/** Settings whose Redis parameter has a different format. */
 const WRITTEN_OTHERWISE: Readonly<Partial<Record<SettingName, Parameter>>> = {
   outputLimitBytes: OUTPUT_LIMIT,
   keyspaceEvents: EVENTS,
 };
 
-/** Every parameter by name, but for the port, which the door knows. */
+/** All parameters by name, except `port`, which depends on the listener. */
 export const PARAMETERS: ReadonlyMap<string, Parameter> = new Map(parameters());

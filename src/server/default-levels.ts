@@ -1,4 +1,4 @@
-/** The consistency levels that the connections of clients begin with. */
+/** The default consistency levels of new client connections. */
 import type { Settings } from "../base/settings/settings.ts";
 import { type ConsistencyLevel, parseLevel } from "../ring/quorum/levels.ts";
 import type { SessionLevels } from "./client-state.ts";
@@ -8,7 +8,7 @@ export const defaultLevels = (settings: Settings): SessionLevels => ({
   write: levelNamed(settings.get("writeConsistency")),
 });
 
-/** A level as the settings name it. */
+/** Parses a consistency level from the settings. */
 function levelNamed(name: string): ConsistencyLevel {
   return parseLevel(name) ?? "DC_ONE";
 }

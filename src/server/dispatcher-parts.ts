@@ -1,4 +1,4 @@
-// What runs the commands of clients works with.
+// The dependencies of the Dispatcher.
 
 import type { HostPort } from "../base/host-port.ts";
 import type { Logger } from "../base/logger.ts";
@@ -26,28 +26,28 @@ export interface DispatcherParts {
   readonly log: Logger;
   readonly facts: NodeFacts;
   readonly commands: CommandSet;
-  /** Has the ring run what clients ask for; undefined for a node that is alone. */
+  /** Creates the keyspace of a ring member. Undefined on a standalone node. */
   readonly ring?: ((parts: KeyspaceParts) => RingKeyspace) | undefined;
-  /** The server that keeps the data; undefined where the node does. */
+  /** The backend that stores the data. Undefined unless the node is in proxy mode. */
   readonly backend?: Backend | undefined;
-  /** Takes and sends snapshots; undefined where the node does neither. */
+  /** Receives and sends snapshots. Undefined if the node does neither. */
   readonly entropy?: EntropyChannel | undefined;
-  /** What is agreed on by consensus; undefined where clients have nothing to do with it. */
+  /** The node's Raft groups. Undefined if clients cannot use them. */
   readonly groups?: GroupsOfNode | undefined;
   readonly persisted?: PersistedTable | undefined;
-  /** What reads the tickets of clients; undefined where the node takes none. */
+  /** Verifies client tickets. Undefined if the node does not accept tickets. */
   readonly tickets?: Tickets | undefined;
-  /** The members of the cluster; undefined where the node is alone. */
+  /** The cluster members. Undefined on a standalone node. */
   readonly members?: ClusterMembers | undefined;
-  /** Where clients reach the node, as others are told; undefined: nowhere. */
+  /** Returns the client address that the node advertises, if it has one. */
   readonly clientAddress?: (() => HostPort | undefined) | undefined;
   readonly changes: ChangePushes;
-  /** What brings messages to the clients of other members; undefined: nothing does. */
+  /** Forwards Pub/Sub messages to other members. Undefined if messages stay on this node. */
   readonly messages?: MessageLinks | undefined;
-  /** Databases that a majority of the members agrees on; undefined: there are none. */
+  /** The keyspace of the strict (Raft) databases, if there are any. */
   readonly strict?: StrictKeyspace | undefined;
-  /** Moves keys to other servers; undefined: nothing does. */
+  /** Implements MIGRATE. Undefined if it is not supported. */
   readonly migrate?: Migrate | undefined;
-  /** Begins to close the node, for SHUTDOWN; undefined: clients may not. */
+  /** Starts closing the node, for SHUTDOWN. Undefined if clients may not shut the node down. */
   readonly shutdown?: () => void;
 }

@@ -1,4 +1,5 @@
-// Runs the commands that the kernel hands over, if their clients may, and turns what goes wrong into error replies.
+// Runs the commands that the kernel hands to the host. The dispatcher checks that the client may
+// run a command, routes it, and converts failures into error replies.
 
 import { toHex } from "../base/hex.ts";
 import type { Logger } from "../base/logger.ts";
@@ -73,9 +74,9 @@ export class Dispatcher implements CommandHost {
   readonly monitors: Monitors;
   readonly runId: string;
   readonly startedAt: number;
-  /** Gives long commands their time. */
+  /** Schedules long commands in time slices. */
   readonly slicer: Slicer;
-  /** Made with the commands that need them. */
+  /** The scripting engine. Created when the scripting commands are loaded. */
   scripts: Scripts | undefined;
   readonly migrate: Migrate | undefined;
   readonly #late: CommandsToCome | undefined;
@@ -174,19 +175,24 @@ export class Dispatcher implements CommandHost {
     };
   }
 
-  /** The work of every tick: samples for the rates, and tickets that have expired. */
+  /**
+   * Does periodic work: closes clients with expired tickets, samples rates and updates clustering.
+   */
   tick(): void {
     this.access.tick();
     this.statistics.sample(this.runtime.monotonic());
     this.clustering.tick();
   }
 
-  /** Whether a command runs now that was queued. */
+  /** True while EXEC is running a queued command. */
   get isInTransaction(): boolean {
     return this.#inTransaction;
   }
 
-  /** Runs one command of a client: writes its reply, or returns a promise of it, or what it has to wait for first. */
+  /**
+   * Runs one client command. Writes the reply or returns a promise of it. Returns ComesAgain if the
+   * command has to be loaded first.
+   */
   execute(session: ClientState, args: Arguments, reply: RespWriter): Outcome {
     const missing = this.#late?.awaits(args);
     if (missing !== undefined) return new ComesAgain(missing);
@@ -194,7 +200,7 @@ export class Dispatcher implements CommandHost {
     return silently(session, reply, () => this.#perform(session, args, reply));
   }
 
-  /** Whether the reply to a command may be large: one that reads values, or runs others. */
+  /** Returns true if the reply may be large, because the command reads values or is EXEC. */
   mayReplyMuch(args: Arguments): boolean {
     try {
       const row = this.table.find(args);
@@ -221,7 +227,10 @@ export class Dispatcher implements CommandHost {
     return reply.view().slice();
   }
 
-  /** Runs a command that was kept; in a ring all of it here, where its reply is caught, and not in the kernel. */
+  /**
+   * Runs a queued command. In a ring the host runs it instead of the kernel, so that the reply can
+   * be captured.
+   */
   #runQueuedCommand(
     session: ClientState,
     command: readonly Uint8Array[],
@@ -238,7 +247,7 @@ export class Dispatcher implements CommandHost {
     }
   }
 
-  /** Checks that a command may run, in the order of Redis, and runs it. */
+  /** Looks up a command, checks that the client may run it, and then runs or queues it. */
   #perform(session: ClientState, args: Arguments, reply: RespWriter): LaterReply | undefined {
     let row: ServerRow | undefined;
     try {
@@ -260,7 +269,7 @@ export class Dispatcher implements CommandHost {
     return this.#run(session, row, args, reply);
   }
 
-  /** Answers a command that may not run: a transaction that it was to be part of cannot be run either. */
+  /** Replies with an error to a rejected command. An open transaction is aborted as well. */
   #refuse(
     session: ClientState,
     row: ServerRow | undefined,
@@ -308,7 +317,7 @@ export class Dispatcher implements CommandHost {
     return later;
   }
 
-  /** Keeps a command until the pause is over, and runs it then. */
+  /** Delays a command until CLIENT PAUSE ends, and then runs it. */
   async #holdBack(session: ClientState, args: Arguments): LaterReply {
     const { id } = session.facts;
     const command = args.copy();

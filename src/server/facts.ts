@@ -1,7 +1,7 @@
-/** Facts of members by their names, as CLUSTER and SENTINEL answer them. */
+/** Writes member metadata as name-value pairs, for CLUSTER and SENTINEL replies. */
 import type { RespWriter } from "../codec/resp-writer.ts";
 
-/** `areTexts`: numbers are texts, too, as those of a Sentinel. */
+/** Writes `facts` as a map. With `areTexts`, numbers are written as strings, as Sentinel does. */
 export function writeFacts(
   reply: RespWriter,
   facts: Readonly<Record<string, string | number>>,

@@ -1,5 +1,6 @@
-// The commands that a node can begin with: what clients send when they connect, and what tests do before they begin. The kernel runs the usual
-// ones on keys by itself. All others come together, with the first of them that a client sends (late-commands.ts).
+// The minimal command set for a fast start: the commands that clients send on connect and that
+// tests send during setup. The kernel runs the common key commands by itself. All other commands
+// are loaded together on first use (see late-commands.ts).
 
 import { flushall } from "../store/commands/generic/flushall.ts";
 import { flushdb } from "../store/commands/generic/flushdb.ts";

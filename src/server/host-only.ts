@@ -1,10 +1,13 @@
-// While the node does not allow all commands, the kernel runs none by itself.
+// Disables the kernel's fast path while the node rejects some commands.
 
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { ClientRegistry } from "./clients.ts";
 import type { ServingState } from "./serving-state.ts";
 
-/** Has every command of all clients come to the host while the disk takes no writes, or the state of the node is not the usual one. */
+/**
+ * Routes all client commands to the host while the disk rejects writes or the serving state is not
+ * "normal".
+ */
 export function followRefusals(
   store: EmbeddedStore,
   state: ServingState,

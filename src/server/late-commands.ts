@@ -1,10 +1,10 @@
-// The commands that a node does not begin with: all come with the first of them that a client sends.
+// Loads the remaining commands on demand, all at once, when a client first sends one of them.
 
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/commands/command.ts";
 import type { CommandSet, CommandsToCome, DispatcherWithout } from "./command-set.ts";
 
-/** For a `CommandSet` that lacks commands: `loadAll` resolves to one that has all. */
+/** Creates the `late` loader of a partial CommandSet. `loadAll` resolves to the complete set. */
 export const lateCommands =
   (loadAll: () => Promise<CommandSet>) =>
   (dispatcher: DispatcherWithout): CommandsToCome =>
@@ -12,7 +12,7 @@ export const lateCommands =
 
 class LateCommands implements CommandsToCome {
   readonly #dispatcher: DispatcherWithout;
-  /** Undefined: all are there, or cannot be. */
+  /** Undefined once loading has succeeded or failed. */
   #loadAll: (() => Promise<CommandSet>) | undefined;
   #loading: Promise<void> | undefined;
 

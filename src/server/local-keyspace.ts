@@ -70,7 +70,7 @@ export class LocalKeyspace implements Keyspace<ClientState> {
     if (!this.store.makeRoom(bytes)) throw this.store.outOfMemory();
   }
 
-  /** Refuses a write while it could not be persisted. */
+  /** Rejects a write while the node is unable to persist it. */
   protected requireDisk({ transaction }: ClientState, row: CommandRow): void {
     const { refusal } = this.store;
     if (refusal === undefined) return;

@@ -1,4 +1,4 @@
-/** What members do about RINGLET MEMBER. A node that is alone has none of this, nor has its bundle. */
+/** Implements RINGLET MEMBER on ring members. Standalone bundles do not include this file. */
 
 import { capitalised } from "../base/capitalised.ts";
 import { RingletError } from "../base/errors.ts";
@@ -11,13 +11,13 @@ import type { Arguments } from "../store/arguments.ts";
 import { CommandError, syntaxError } from "../store/commands/command.ts";
 import { readComer } from "./member-address.ts";
 
-/** What they change, and look at. */
+/** The parts of the TopologyKeeper that the command uses. */
 export type ManagedMembers = Pick<
   TopologyKeeper,
   "memberRequests" | "document" | "underWay" | "decisions"
 >;
 
-/** Runs the command; `keeper`: undefined where the members cannot change. Throws CommandError. */
+/** Runs RINGLET MEMBER. `keeper` is undefined if membership is static. Throws CommandError. */
 export function manageMembers(
   { args, reply }: { readonly args: Arguments; readonly reply: RespWriter },
   keeper: ManagedMembers | undefined,
@@ -69,7 +69,7 @@ function statusOf({ document: { change }, underWay, decisions }: ManagedMembers)
 
 const LOSS_WORDS = ["lose-group", "lose-copy", "lose-writes"];
 
-/** Values by the word in front of them. */
+/** Groups the arguments from `first` on by the keyword that precedes them. */
 function partsFrom(
   args: Arguments,
   first: number,

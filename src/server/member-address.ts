@@ -1,4 +1,4 @@
-// Where a new member will be, as operators write it: host:port, and where they want it to stand: host:port:rack or host:port:rack:datacenter.
+// Parses the address of a new member: host:port, host:port:rack or host:port:rack:datacenter.
 
 import { RingletError } from "../base/errors.ts";
 import { parseHostPort } from "../base/host-port.ts";
@@ -8,7 +8,7 @@ import { CommandError } from "../store/commands/command.ts";
 
 const FORM = /^(\[[^\]]+\]|[^:]+):(\d+)(?::([^:]+))?(?::([^:]+))?$/;
 
-/** Throws CommandError for anything else. */
+/** Parses the address. Throws CommandError if it is malformed. */
 export function readComer(text: string): JoinOptions {
   const [, host, port, rack, datacenter] = FORM.exec(text.trim()) ?? [];
   const address = host === undefined ? undefined : parseHostPort(`${host}:${port}`);

@@ -1,5 +1,5 @@
-// MIGRATE at work: keys leave this node when the other server has said that it has them. Clients go on meanwhile, so a key that one of them changes
-// on the way is sent again.
+// Implements MIGRATE. A key is deleted locally only after the target has acknowledged it. Other
+// clients keep running during the transfer, so a key that is modified meanwhile is sent again.
 
 import type { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
@@ -16,31 +16,33 @@ export interface Migration {
   readonly to: HostPort;
   readonly toDatabase: number;
   readonly timeoutMs: number;
-  /** The database of this node. */
+  /** The source database on this node. */
   readonly database: number;
   readonly keys: readonly Uint8Array[];
   readonly copies: boolean;
   readonly replaces: boolean;
-  /** The arguments of AUTH; none: the server asks for no password. */
+  /** The arguments for AUTH. Empty if the target needs no password. */
   readonly password: readonly Uint8Array[];
 }
 
-/** Resolves to a reply: a simple string, or an error, which begins with its code. */
+/** Resolves to the reply text: a simple string, or an error that starts with its code. */
 export type Migrate = (migration: Migration) => Promise<string>;
 
 export interface MigrationParts {
   readonly runtime: Pick<Runtime, "after">;
   readonly codec: ClientCodec;
   readonly dial: Transport["dial"];
-  /** Opens a connection of a client to this node. */
+  /** Opens a client connection to this node. */
   readonly connect: (database: number) => NodeConnection;
 }
 
-/** Keys that are on their way together, and how often those are sent that others change meanwhile. */
+/**
+ * The number of keys per batch, and the maximum number of attempts for a key that keeps changing.
+ */
 const AT_ONCE = 32;
 const MOST_ROUNDS = 10;
 
-/** The other server has said no, or nothing. */
+/** Thrown when the target rejects AUTH or SELECT. */
 class Refusal extends Error {}
 
 export async function migrate(parts: MigrationParts, migration: Migration): Promise<string> {
@@ -80,7 +82,9 @@ export async function migrate(parts: MigrationParts, migration: Migration): Prom
 
 const targetError = (text: string) => `ERR Target instance replied with error: ${text}`;
 
-/** Resolves to what the other server says against one of the keys, which stays here. */
+/**
+ * Moves a batch of keys. Resolves to the first error, if any. A rejected key stays on this node.
+ */
 async function moveSome(
   own: Asker,
   target: Asker,
@@ -88,7 +92,7 @@ async function moveSome(
   { copies, replaces }: Migration,
 ): Promise<string | undefined> {
   let refusal: string | undefined;
-  // Each by itself: in a ring, keys have different owners.
+  // Each key needs its own transaction, because keys in a ring have different owners.
   await Promise.all(
     keys.map(async (key) => {
       const error = await own.alone(() => moveKey(own, target, key, copies, replaces));
@@ -108,7 +112,7 @@ async function moveKey(
   for (let round = 0; round < MOST_ROUNDS; round++) {
     if (!copies) await own.ask("WATCH", key);
     const [value, ttl] = await Promise.all([own.ask("DUMP", key), own.ask("PTTL", key)]);
-    // It has gone meanwhile.
+    // The key was deleted in the meantime.
     if (value.type !== "bulk") {
       await own.ask("UNWATCH");
       return undefined;
@@ -128,7 +132,7 @@ async function moveKey(
   return `${JSON.stringify(new TextDecoder().decode(key))} is changed all the time: it is there, and still here`;
 }
 
-/** Asks over one connection. */
+/** Sends commands over one connection, with a timeout. */
 class Asker {
   readonly #runtime: Pick<Runtime, "after">;
   readonly #connection: Pick<NodeConnection, "send" | "hangUp">;
@@ -145,7 +149,7 @@ class Asker {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Resolves to the reply, an error too. Rejects where none has come in time. */
+  /** Resolves to the reply, which may be an error reply. Rejects on timeout. */
   ask(...command: readonly RequestArgument[]): Promise<RespValue> {
     return new Promise((resolve, reject) => {
       const isEndless = this.#timeoutMs === Number.POSITIVE_INFINITY;
@@ -164,7 +168,10 @@ class Asker {
     });
   }
 
-  /** Has work with WATCH wait for all before it: a connection watches keys for one transaction. */
+  /**
+   * Runs `work` after all earlier work. A connection can WATCH keys for only one transaction at a
+   * time.
+   */
   alone<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#last.then(work);
     this.#last = done.catch(() => {});

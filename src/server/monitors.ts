@@ -1,4 +1,6 @@
-/** Clients that see which commands come (MONITOR). While there are any, the kernel runs none by itself. */
+/**
+ * Implements MONITOR. While any client is monitoring, the kernel hands every command to the host.
+ */
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
@@ -7,7 +9,7 @@ import type { Arguments } from "../store/arguments.ts";
 import type { ClientState } from "./client-state.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";
 
-/** From which argument on commands have secrets, by their names. */
+/** The index of the first argument to redact, by command name. */
 const SECRET_FROM: Readonly<Record<string, number>> = { auth: 1, hello: 2 };
 
 type ShownRow = Pick<CommandRow, "facts" | "fullName">;
@@ -16,7 +18,7 @@ export class Monitors {
   readonly #runtime: Pick<Runtime, "now">;
   readonly #settings: Settings;
   readonly #clients: ClientRegistry;
-  /** What ends that a client may be silent for as long as it likes. */
+  /** The monitoring clients, each with a function that ends its exemption from the idle timeout. */
   readonly #all = new Map<ClientHandle, () => void>();
 
   constructor(runtime: Pick<Runtime, "now">, settings: Settings, clients: ClientRegistry) {
@@ -32,7 +34,7 @@ export class Monitors {
     return this.#all.size !== 0;
   }
 
-  /** Has a client see all commands from now on. */
+  /** Starts streaming all commands to a client. */
   join(session: ClientState): void {
     const client = this.#clients.get(session.facts.id);
     if (client === undefined || this.#all.has(client)) return;
@@ -59,17 +61,17 @@ export class Monitors {
     }
   }
 
-  /** Shows a command that a client has sent. */
+  /** Sends a client's command to the monitors. */
   tell(session: ClientState, row: CommandRow, args: Arguments): void {
     this.#show(`${session.database} ${session.facts.remoteAddress}`, row, args, session);
   }
 
-  /** Shows a command that a script calls. */
+  /** Sends a command that a script called to the monitors. */
   tellOfScript(database: number, row: ShownRow, args: Arguments): void {
     this.#show(`${database} lua`, row, args, undefined);
   }
 
-  /** Like Redis, leaves out administrative commands. */
+  /** Formats a command and sends it to the monitors. Admin commands are omitted, as in Redis. */
   #show(source: string, row: ShownRow, args: Arguments, session: ClientState | undefined): void {
     if (row.facts.flags.includes("admin")) return;
     const secretFrom = SECRET_FROM[row.fullName] ?? args.length;
@@ -81,7 +83,7 @@ export class Monitors {
     const bytes = fromLatin1(line);
     const most = this.#settings.get("subscriberLimitBytes") || Number.POSITIVE_INFINITY;
     for (const client of this.#all.keys()) {
-      // It waits for the reply, and is no monitor any more.
+      // RESET ends monitoring, so its sender must receive only the reply.
       if (client.session === session && row.fullName === "reset") continue;
       if (client.unsentBytes !== 0 && client.unsentBytes + bytes.length > most) {
         client.cutOff(`client-output-buffer-limit pubsub: ${most}`);
@@ -100,7 +102,7 @@ const ESCAPED: Readonly<Record<string, string>> = {
   "\b": "\\b",
 };
 
-/** A text with one character per byte as Redis shows it: all in one line. */
+/** Quotes and escapes a latin1 string on a single line, as Redis does. */
 const quoted = (text: string): string =>
   `"${text.replace(
     /[^ !#-[\]-~]/g,

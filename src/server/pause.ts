@@ -1,4 +1,4 @@
-// CLIENT PAUSE: commands of clients wait until a time, all of them or only those that write.
+// Implements CLIENT PAUSE, which delays all commands, or only writes, until a deadline.
 
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { CommandRow } from "../engine/command-table.ts";
@@ -19,7 +19,7 @@ export class Pause {
   #over: Promise<void> = Promise.resolve();
   #release: () => void = () => {};
 
-  /** `holdExpiry`: nothing expires during a pause; what no write may change, time does not either. */
+  /** `holdExpiry` suspends key expiration, so that the data does not change during a pause. */
   constructor(runtime: Runtime, clients: ClientRegistry, holdExpiry: (held: boolean) => void) {
     this.#runtime = runtime;
     this.#clients = clients;
@@ -29,23 +29,23 @@ export class Pause {
     });
   }
 
-  /** What waits; undefined: nothing. */
+  /** The current mode. Undefined if clients are not paused. */
   get mode(): PauseMode | undefined {
     return this.#mode;
   }
 
-  /** Whether a command of a session must wait. */
+  /** Returns true if the command must wait for the pause to end. */
   holds(session: ClientState, row: CommandRow, args: Arguments, node: PausedNode): boolean {
     if (this.#mode === undefined) return false;
     return this.#mode === "all" || waitsInWritePause(node, session, row, args);
   }
 
-  /** Resolves when the pause that is on now is over. */
+  /** Resolves when the current pause ends. */
   get over(): Promise<void> {
     return this.#over;
   }
 
-  /** Begins a pause of `durationMs`, or makes the one that is on longer and stricter, never shorter or looser. */
+  /** Starts a pause. An active pause can become longer or stricter, but never shorter or weaker. */
   begin(durationMs: number, mode: PauseMode): void {
     const until = this.#runtime.monotonic() + durationMs;
     if (this.#mode === undefined) {

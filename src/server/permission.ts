@@ -1,6 +1,7 @@
 /**
- * What a client with a ticket may run. What a command does with each of its keys decides whether the ticket must let it read the key,
- * write it, or both. All other commands are for operators, unless their rows say something else (isForAnyTicket, isAllowed).
+ * Checks commands against the permissions in a client's ticket. The way a command accesses each key
+ * determines whether it needs read permission, write permission or both. All other commands require
+ * an admin ticket, unless their definition says otherwise (isForAnyTicket, isAllowed).
  */
 
 import { keyIndexes } from "../ring/commands/command-keys.ts";
@@ -11,7 +12,7 @@ import { keyFlagsOf } from "./commands/command/key-flags.ts";
 import type { ServerRow } from "./session-command.ts";
 import type { Grant } from "./tickets/grant.ts";
 
-/** Throws CommandError NOPERM when a ticket does not allow a command. */
+/** Throws a NOPERM CommandError if the ticket does not allow the command. */
 export function requirePermission(grant: Grant, row: ServerRow, args: Arguments): void {
   if (isAllowed(grant, row, args)) return;
   throw new CommandError(
@@ -32,7 +33,9 @@ function isAllowed(grant: Grant, row: ServerRow, args: Arguments): boolean {
   return (keyspace !== undefined || facts.keys.first !== 0) && hasKeys(grant, row, args);
 }
 
-/** What a client must know so that it sends no command that closes its connection. */
+/**
+ * Limits that any client may read, so that it can avoid requests that would close its connection.
+ */
 const LIMITS: ReadonlySet<string> = new Set(["proto-max-bulk-len", "client-query-buffer-limit"]);
 
 const asksForLimits = (args: Arguments): boolean =>
@@ -44,7 +47,10 @@ function isNamed(commands: ReadonlySet<string>, row: ServerRow): boolean {
   return categoriesOf(row).some((category) => commands.has(`@${category}`));
 }
 
-/** Whether a command may do what it does with all of its keys; one that names none, with all there are. */
+/**
+ * Returns true if the ticket covers all keys of the command. A command without key arguments needs
+ * access to the whole keyspace.
+ */
 function hasKeys({ read, write }: Grant, row: ServerRow, args: Arguments): boolean {
   const words = Array.from({ length: args.length }, (_, index) => args.view(index));
   const indexes = keyIndexes(row.keyspace ?? row.facts, words);
@@ -59,14 +65,14 @@ function hasKeys({ read, write }: Grant, row: ServerRow, args: Arguments): boole
   });
 }
 
-/** Behind the name of a command, a key and a value. */
+/** The index of the first option, after the command name, the key and the value. */
 const FIRST_OPTION = 3;
 
 function textsFrom(args: Arguments, start: number): string[] {
   return Array.from({ length: Math.max(0, args.length - start) }, (_, i) => args.text(start + i));
 }
 
-/** Names of a ticket that an error repeats. */
+/** The maximum number of a ticket's patterns or commands that an error message lists. */
 const SHOWN_NAMES = 8;
 
 function told({ read, write, commands }: Grant): string {

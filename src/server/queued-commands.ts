@@ -1,5 +1,5 @@
-// Runs commands that the node has kept for a client: queued in MULTI, or held back while clients were paused. They go through
-// feeders of their own, so that the kernel answers what it can.
+// Runs commands that were queued by MULTI or delayed by CLIENT PAUSE. They go through separate
+// KernelDrivers, so that the kernel can still run the commands that it implements.
 
 import { ReplyTooLong, type RespWriter } from "../codec/resp-writer.ts";
 import { encodeRequest, KernelDriver, type LaterReply } from "../engine/kernel-driver.ts";
@@ -17,8 +17,8 @@ export class QueuedCommands {
   }
 
   /**
-   * Runs one command of a session and writes its reply, or returns a promise of it. `execute` runs it where the kernel hands it
-   * over.
+   * Runs one command and writes its reply, or returns a promise of the reply. `execute` is called
+   * if the kernel hands the command to the host.
    */
   run(
     session: ClientState,

@@ -40,22 +40,22 @@ import { LocalKeyspace } from "./local-keyspace.ts";
 import { type ManagedMembers, manageMembers } from "./managing-members.ts";
 import { WriteHolders } from "./write-holders.ts";
 
-/** What the clients' part needs of the ring's driver. */
+/** The parts of the ring that client commands use. */
 export interface ClientsRing extends RingPort {
-  /** What is agreed on with each member. */
+  /** The capabilities negotiated with each member. */
   readonly capabilities: Pick<MemberCapabilities, "with">;
-  /** Writes that are kept for members. */
+  /** Writes stored for unavailable members (hinted handoff). */
   readonly hints: HintsView;
   onRetry: RetryHandler | undefined;
   onPeerCommand: PeerCommandHandler | undefined;
   readonly replies: Pick<ReplyGates, "isGated" | "settled">;
-  /** Compares and repairs replicas; a text: why nothing does. */
+  /** Compares and repairs replicas. A string gives the reason why repair is unavailable. */
   readonly antiEntropy?: Pick<AntiEntropy, "repair"> | string;
-  /** Has members leave. */
+  /** Manages membership changes. */
   readonly keeper?: ManagedMembers;
 }
 
-/** What commands on keys depend on of a client's session. */
+/** The client state that affects commands on keys. */
 export type SessionOptions = Pick<ClientState, "database" | "protocol" | "noTouch" | "levels">;
 
 /** The parts that the dispatcher provides for the keyspace of the node's own table. */
@@ -65,7 +65,7 @@ export interface KeyspaceParts extends LocalKeyspaceParts {
   /** Available after the keyspace has been created. */
   readonly shares: () => Pick<Shares, "keysOf">;
   readonly codeOf: RingCommandsParts["codeOf"];
-  /** Reads a command that the kernel began, and its name in lower case. */
+  /** Parses a request that the kernel started. The command name is in lower case. */
   readonly parse: (request: Uint8Array) => {
     readonly name: string;
     readonly args: readonly Uint8Array[];
@@ -74,7 +74,7 @@ export interface KeyspaceParts extends LocalKeyspaceParts {
 
 export interface RingKeyspaceParts extends KeyspaceParts {
   readonly ring: ClientsRing;
-  /** What keeps the keys in place of the store: see RingCommandsParts. */
+  /** The backend that stores the keys in proxy mode (see RingCommandsParts). */
   readonly server: RingCommandsParts["server"];
   readonly items: RingCommandsParts["items"];
 }
@@ -82,7 +82,7 @@ export interface RingKeyspaceParts extends KeyspaceParts {
 export class RingKeyspace extends LocalKeyspace {
   readonly ring: ClientsRing;
   readonly commands: RingCommands;
-  /** Who else has what clients write. */
+  /** Counts the replicas that have a client's writes, for WAIT and WAITAOF. */
   readonly holders: WriteHolders;
   readonly #parts: RingKeyspaceParts;
 
@@ -111,12 +111,12 @@ export class RingKeyspace extends LocalKeyspace {
     parts.clients.onAdd(({ session }) => session.setLevels(this.defaultLevels));
   }
 
-  /** The levels that connections begin with. */
+  /** The consistency levels of new connections. */
   get defaultLevels(): SessionLevels {
     return defaultLevels(this.#parts.settings);
   }
 
-  /** RINGLET MEMBER. */
+  /** Runs RINGLET MEMBER. */
   manageMembers(call: Parameters<typeof manageMembers>[0]): LaterReply | undefined {
     return manageMembers(call, this.ring.keeper);
   }
@@ -178,13 +178,16 @@ export class RingKeyspace extends LocalKeyspace {
     });
   }
 
-  /** Notes where WAIT is to look. */
+  /** Records the replica set of a write, for WAIT. */
   #noteWritten(session: ClientState, key: Uint8Array | undefined): void {
     const { ring } = this;
     session.writtenSet = key === undefined ? -1 : ring.sets.indexOf(ring.replicasOf(key));
   }
 
-  /** The same for a command that the kernel does not see; `after`: the client's commands that it comes after have their replies. */
+  /**
+   * Routes a command for a client that bypasses the kernel, as in proxy mode. `after` resolves when
+   * the client's earlier commands have been answered.
+   */
   runFor(
     session: SessionOptions,
     name: string,
@@ -194,7 +197,10 @@ export class RingKeyspace extends LocalKeyspace {
     return this.commands.run({ name, args, client: this.#optionsOf(session), after });
   }
 
-  /** WATCH for such a client: the versions of keys that have one replica set. Rejects with RingletError. */
+  /**
+   * Implements WATCH for a client that bypasses the kernel. Resolves to the versions of the keys,
+   * which must share a replica set. Rejects with RingletError.
+   */
   versionsFor(
     session: SessionOptions,
     keys: readonly Uint8Array[],
@@ -203,7 +209,7 @@ export class RingKeyspace extends LocalKeyspace {
     return this.commands.versions(keys, this.#optionsOf(session), after);
   }
 
-  /** EXEC for such a client. Rejects with RingletError. */
+  /** Implements EXEC for a client that bypasses the kernel. Rejects with RingletError. */
   transactionFor(
     session: SessionOptions,
     set: ReplicaSet,
@@ -216,7 +222,7 @@ export class RingKeyspace extends LocalKeyspace {
     return this.commands.transaction(set, commands, watched, this.#optionsOf(session), after);
   }
 
-  /** WATCH: notes the versions of keys as their executor's level has them. */
+  /** Records the current versions of the keys, as read by their executor. */
   override async watch(session: ClientState, args: Arguments): LaterReply {
     const keys = args.copy().slice(1);
     try {
@@ -260,7 +266,10 @@ export class RingKeyspace extends LocalKeyspace {
     }
   }
 
-  /** Runs a read that the kernel began and cannot end: its replica is lost, or what is newer is more than it writes back. */
+  /**
+   * Retries a read that the kernel started but could not finish, because its replica was lost or
+   * because the kernel cannot perform the required read repair.
+   */
   async #runAgain({ connection, request, database }: Retry): Promise<Uint8Array> {
     const session = this.#sessionOf(connection);
     const { name, args } = this.#parts.parse(request);
@@ -273,7 +282,10 @@ export class RingKeyspace extends LocalKeyspace {
     return reply;
   }
 
-  /** Resolves when the commands of a client that the kernel has run have their replies; undefined: they have. */
+  /**
+   * Returns a promise that resolves when the client's earlier commands in the kernel have been
+   * answered. Undefined if none are pending.
+   */
   #earlier({ kernelConnection }: ClientState): Promise<void> | undefined {
     const { replies } = this.ring;
     return replies.isGated(kernelConnection) ? replies.settled(kernelConnection) : undefined;
@@ -292,13 +304,13 @@ export class RingKeyspace extends LocalKeyspace {
     return { database, protocol, noTouch, readLevel: read, writeLevel: write };
   }
 
-  /** Of a client that has gone meanwhile. */
+  /** Returns the options to use for a client that has disconnected. */
   #optionsOfNobody(): ClientOptions {
     const { read, write } = this.defaultLevels;
     return { database: 0, protocol: 2, noTouch: false, readLevel: read, writeLevel: write };
   }
 }
 
-/** Of EVAL and its kind: behind the script and the number of keys. */
+/** The index of the first key of EVAL and similar commands, after the script and the key count. */
 const FIRST_KEY_OF_SCRIPT = 3;
 const DOLLAR = 36;

@@ -1,4 +1,5 @@
-// The commands that scripts call, as the door knows them: what may run for whom, and those about the session and the node.
+// Connects the scripting engine to the dispatcher. Checks permissions for the commands that scripts
+// call, and runs those that concern the connection or the node.
 
 import type { RespWriter } from "../codec/resp-writer.ts";
 import { REDIS_VERSION } from "../engine/versions.ts";
@@ -14,15 +15,15 @@ import { requirePermission } from "./permission.ts";
 import type { ServingState } from "./serving-state.ts";
 import type { CommandHost, ServerRow } from "./session-command.ts";
 
-/** What scripts need of the commander. */
+/** The parts of the dispatcher that scripts use. */
 interface ScriptDispatcher extends CommandHost {
   readonly state: ServingState;
 }
 
-/** Makes the scripts of a node. A runtime without Lua has none, and does not load their code. */
+/** Creates a node's scripting engine. A runtime without Lua omits it and never loads its code. */
 export type MakeScripts = (dispatcher: ScriptDispatcher) => Scripts;
 
-/** The scripts of a node, which its store runs from now on. `modules`: loads Lua when the first one comes. */
+/** Creates the scripting engine and attaches it to the store. `modules` loads Lua on first use. */
 export function makeScripts(dispatcher: ScriptDispatcher, modules: () => LuaModules): Scripts {
   const { store, runtime, log, settings, clients, state } = dispatcher;
   const scripts = new Scripts({
@@ -58,7 +59,7 @@ export function makeScripts(dispatcher: ScriptDispatcher, modules: () => LuaModu
 
 class DoorCommands implements ScriptHost {
   readonly #host: ScriptDispatcher;
-  /** The connection that scripts have for commands about one. */
+  /** The client state in which scripts run connection commands such as SELECT. */
   #session: ClientState | undefined;
 
   constructor(host: ScriptDispatcher) {

@@ -1,14 +1,18 @@
-// What a node answers its clients: everything, or less while an operator prepares or ends a maintenance. The states are those of the
-// Dynomite's page /state. They are about clients alone: the node goes on as a replica for the other members.
+// The serving state, which operators use to restrict client commands around maintenance. The states
+// are those of Dynomite's /state endpoint. They affect only clients: the node continues to act as a
+// replica for other members.
 
-/** normal: all commands. standby: none on keys. writes_only, resuming: those on keys that write. */
+/**
+ * "normal" allows all commands. "standby" allows no commands on keys. "writes_only" and "resuming"
+ * allow writes but not reads.
+ */
 export const SERVING_STATES = ["normal", "standby", "writes_only", "resuming"] as const;
 
 export type ServingStateName = (typeof SERVING_STATES)[number];
 
 export class ServingState {
   readonly #listeners: ((state: ServingStateName) => void)[] = [];
-  /** Why no command on keys may run now, whatever the state; undefined: they may. */
+  /** The error for commands on keys while a script is busy, in any state. Otherwise undefined. */
   busyText: string | undefined;
   #name: ServingStateName = "normal";
 
@@ -26,7 +30,7 @@ export class ServingState {
     this.#listeners.push(listener);
   }
 
-  /** Why a command on keys may not run now, as an error without its code; undefined: it may. */
+  /** Returns the error text (without a code) if a command on keys may not run now. */
   refusal(writes: boolean): string | undefined {
     if (this.busyText !== undefined) return this.busyText;
     if (this.#name === "normal" || (writes && this.#name !== "standby")) return undefined;

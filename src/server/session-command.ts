@@ -1,5 +1,6 @@
-// What a command of the session is, and what it gets to work with. One is a small file in commands/ and a row in
-// session-commands.ts; a subcommand is a row in its parent's list.
+// Types and helpers for session commands, which act on the connection or the node rather than on
+// keys. Each has a file in commands/ and an entry in session-commands.ts. A subcommand is an entry
+// in its parent's list.
 
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
@@ -34,30 +35,30 @@ import type { Statistics } from "./statistics.ts";
 import type { Grant } from "./tickets/grant.ts";
 import type { WriteSeriesTable } from "./write-series.ts";
 
-/** What INFO tells of the process; the runtime knows it. */
+/** Process information for INFO, provided by the runtime. */
 export interface NodeFacts {
   /** The version of this package. */
   readonly version: string;
-  /** The name of the machine; left out where nobody knows. */
+  /** The host name, if known. */
   readonly host?: string;
-  /** Operating system and machine, for example "Linux 6.1 x86_64"; "" where nobody knows. */
+  /** The operating system and architecture, such as "Linux 6.1 x86_64". Empty if unknown. */
   readonly platform: string;
-  /** 0 where there is no such thing. */
+  /** The process ID, or 0 if the runtime has none. */
   readonly processId: number;
-  /** The port that clients connect to, 0 for none. */
+  /** Returns the client port, or 0 if there is none. */
   port(): number;
-  /** Resident memory of the process in bytes, 0 where nobody knows. */
+  /** Returns the resident memory of the process in bytes, or 0 if unknown. */
   residentBytes(): number;
-  /** Processor time of the process in seconds. */
+  /** Returns the CPU time of the process in seconds. */
   cpuSeconds(): { readonly user: number; readonly system: number };
 }
 
-/** What the commands of a session know of the node. */
+/** The parts of the node that session commands can use. */
 export interface CommandHost {
   readonly store: EmbeddedStore;
   readonly settings: Settings;
   readonly clients: ClientRegistry;
-  /** Who may use the node. */
+  /** Authenticates clients. */
   readonly access: Access;
   readonly runtime: Runtime;
   readonly log: Logger;
@@ -65,45 +66,45 @@ export interface CommandHost {
   readonly table: CommandTable<SessionCommand>;
   readonly statistics: Statistics;
   readonly pause: Pause;
-  /** Where commands find their data. */
+  /** Maps each database to its keyspace. */
   readonly keyspaces: Keyspaces<ClientState>;
   /** For commands about the ring itself. Undefined on a standalone node. */
   readonly ring: RingKeyspace | undefined;
-  /** The server that keeps the data; undefined where the node does. */
+  /** The backend that stores the data. Undefined unless the node is in proxy mode. */
   readonly backend: Backend | undefined;
-  /** Takes and sends snapshots; undefined where the node does neither. */
+  /** Receives and sends snapshots. Undefined if the node does neither. */
   readonly entropy: EntropyChannel | undefined;
-  /** What is agreed on by consensus; undefined where clients have nothing to do with it. */
+  /** The node's Raft groups. Undefined if clients cannot use them. */
   readonly groups: GroupsOfNode | undefined;
   /** For commands about the Raft group itself. Undefined without strict databases. */
   readonly strict: StrictKeyspace | undefined;
-  /** For clients that know several members. */
+  /** Support for Cluster and Sentinel clients. */
   readonly clustering: Clustering;
-  /** What keeps the data on a disk; undefined where nothing does. */
+  /** Persists the data to disk. Undefined without persistence. */
   readonly persisted: PersistedTable | undefined;
-  /** Scripts and functions in Lua; undefined where the runtime has none. */
+  /** Lua scripts and functions. Undefined if the runtime does not support them. */
   readonly scripts: Scripts | undefined;
-  /** Moves keys to other servers; undefined where the runtime does without. */
+  /** Implements MIGRATE. Undefined if the runtime does not support it. */
   readonly migrate: Migrate | undefined;
-  /** What clients are told of the members of the cluster. */
+  /** Notifies clients of membership changes. */
   readonly membersNews: MembersNews;
-  /** Writes that clients have numbered. */
+  /** Deduplicates numbered writes that clients resend. */
   readonly writeSeries: WriteSeriesTable;
-  /** Tells clients what changes. */
+  /** Pushes data changes to clients. */
   readonly changes: ChangePushes;
-  /** Who has subscribed to what. */
+  /** Pub/Sub subscriptions. */
   readonly channels: Channels;
-  /** Who sees which commands come. */
+  /** Clients that run MONITOR. */
   readonly monitors: Monitors;
-  /** 40 hexadecimal digits that name this run of the node. */
+  /** A random ID of 40 hexadecimal digits that changes on every start. */
   readonly runId: string;
-  /** When the node began, on the monotonic clock, in ms. */
+  /** The start time of the node, in ms on the monotonic clock. */
   readonly startedAt: number;
-  /** Begins to close the node; undefined where a client may not. */
+  /** Starts closing the node. Undefined if clients may not shut it down. */
   readonly shutdown: (() => void) | undefined;
   /** Runs one command of a transaction on this node. */
   runQueued(session: ClientState, command: readonly Uint8Array[], reply: RespWriter): void;
-  /** Runs a command that stands within another one; resolves to its reply. */
+  /** Runs a command that is wrapped in another command, and resolves to its reply. */
   runWithin(session: ClientState, command: readonly Uint8Array[]): Promise<Uint8Array>;
 }
 
@@ -112,29 +113,38 @@ export interface SessionCall {
   readonly session: ClientState;
   readonly args: Arguments;
   readonly reply: RespWriter;
-  /** Whether EXEC runs it: it must not wait. */
+  /** True if EXEC is running the command, in which case it must not block. */
   readonly inTransaction: boolean;
 }
 
-/** A command that works on the session or the node. It writes one reply, or returns a promise of it, or throws CommandError. */
+/**
+ * A command that acts on the connection or the node. `run` writes one reply, returns a promise of
+ * the reply, or throws CommandError.
+ */
 export interface SessionCommand extends CommandFacts {
-  /** A name that is one of these, with the second argument, is that command. */
+  /** The subcommands, which are selected by the first argument. */
   readonly subcommands?: readonly SessionCommand[];
-  /** Whether a ticket allows it with these arguments. Left out: tickets allow it only for operators. */
+  /** Returns true if a ticket allows this call. If omitted, the command needs an admin ticket. */
   isAllowed?(grant: Grant, args: Arguments): boolean;
-  /** Whether it looks at all other commands, so that these must be there. Left out: it does not, or it comes with them. */
+  /**
+   * Returns true if the call reports on all commands, so that lazily loaded commands must be loaded
+   * first. Not needed for a command that is itself loaded lazily.
+   */
   tellsOfAll?(args: Arguments): boolean;
   run(call: SessionCall): LaterReply | undefined;
 }
 
-/** A row of the command table of a server. */
+/** An entry in the server's command table. */
 export type ServerRow = CommandRow<SessionCommand>;
 
 type Run = SessionCommand["run"];
 type SubcommandFacts = Pick<SessionCommand, "name" | "arity" | "summary" | "since"> &
   Partial<SessionCommand>;
 
-/** A subcommand: group, flags and cost come from what all of its family share. */
+/**
+ * Defines a subcommand. The group and flags default to those of its family, and the complexity to
+ * O(1).
+ */
 export function subcommand(
   family: Pick<SessionCommand, "group" | "flags">,
   facts: SubcommandFacts,
@@ -143,7 +153,7 @@ export function subcommand(
   return { keys: NO_KEYS, complexity: "O(1)", ...family, ...facts, run };
 }
 
-/** A command that only has subcommands, HELP among them. */
+/** Defines a command that consists only of subcommands, and adds HELP to them. */
 export function container(
   facts: Pick<
     SessionCommand,
@@ -166,7 +176,7 @@ export function container(
 
 const HELP_FLAGS: readonly CommandFlag[] = ["loading", "stale"];
 
-/** The HELP of a command: what its subcommands do. */
+/** Creates a HELP subcommand that lists the usage and summary of each subcommand. */
 export function helpOf(
   parent: string,
   group: SessionCommand["group"],

@@ -1,4 +1,4 @@
-// Every command of the session. One more is a file in commands/ and a row here.
+// The list of all session commands. To add a command, create a file in commands/ and list it here.
 
 import { acl } from "./commands/acl.ts";
 import { auth } from "./commands/auth.ts";

@@ -1,10 +1,10 @@
-// CLIENT REPLY OFF and SKIP: commands run, and their replies are dropped.
+// Implements CLIENT REPLY OFF and SKIP, which run commands but discard their replies.
 
 import type { RespWriter } from "../codec/resp-writer.ts";
 import type { LaterReply } from "../engine/kernel-driver.ts";
 import type { ClientState } from "./client-state.ts";
 
-/** Runs a command of a session that has asked for no reply. `perform` runs it, and writes to `reply`. */
+/** Runs a command with `perform`, and discards the reply that it writes. */
 export function silently(
   session: ClientState,
   reply: RespWriter,
@@ -13,13 +13,13 @@ export function silently(
   const before = reply.length;
   if (session.replies === "skip-next") session.replies = "skip";
   const later = perform();
-  // CLIENT REPLY ON is answered.
+  // CLIENT REPLY ON gets a reply.
   if (session.replies === "on") return later;
   if (session.replies === "skip") {
     session.replies = "on";
     session.setHostOnly("replies", false);
   }
-  // What confirms a subscription is no reply, in either protocol.
+  // Subscription confirmations do not count as replies, in either protocol.
   const first = reply.length > before ? reply.view()[before] : undefined;
   if (first === PUSH || (first === ARRAY && session.lastCommand.endsWith("subscribe")))
     return later;
@@ -30,6 +30,6 @@ export function silently(
   });
 }
 
-/** What a push of protocol 3 begins with, and what stands for one in protocol 2. */
+/** The first byte of a RESP3 push, and of the array that represents a push in RESP2. */
 const PUSH = 62;
 const ARRAY = 42;

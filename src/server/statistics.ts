@@ -1,5 +1,5 @@
-// What the node counts of its commands: calls, time, errors, rates. CONFIG RESETSTAT sets what INFO shows to zero; the
-// totals that the metrics show go on.
+// Command statistics: calls, time, errors and rates. CONFIG RESETSTAT resets the values in INFO,
+// but not the totals in the metrics.
 
 import { KERNEL_COMMANDS } from "../base/generated/commands.ts";
 import { latin1 } from "../base/latin1.ts";
@@ -10,7 +10,10 @@ import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { COUNTER } from "../store/kernel/kernel.ts";
 import type { ClientRegistry } from "./clients.ts";
 
-/** What the kernel counts of a command: calls, those that failed included, and refusals for want of memory. */
+/**
+ * The kernel's counters for one command. `calls` includes failed calls. `rejected` counts calls
+ * that were refused for lack of memory.
+ */
 export interface KernelCounts {
   readonly calls: number;
   readonly failed: number;
@@ -19,14 +22,14 @@ export interface KernelCounts {
 
 const NO_CALLS: KernelCounts = { calls: 0, failed: 0, rejected: 0 };
 
-/** The code words of the kernel's errors, and where it counts them. */
+/** The error codes that the kernel produces, each with the name of its counter. */
 const KERNEL_ERRORS = [
   ["ERR", "plainErrors"],
   ["WRONGTYPE", "wrongTypeErrors"],
   ["OOM", "outOfMemoryErrors"],
 ] as const;
 
-/** Figures of the kernel that begin at zero again with CONFIG RESETSTAT. */
+/** The kernel counters that CONFIG RESETSTAT resets. */
 const GROWING_COUNTERS: readonly (keyof typeof COUNTER)[] = [
   "expired",
   "expiredFields",
@@ -40,11 +43,13 @@ const GROWING_COUNTERS: readonly (keyof typeof COUNTER)[] = [
 ];
 
 const MINUS = 45;
-/** Samples that a rate is the mean of. */
+/** The number of samples that a rate is averaged over. */
 const SAMPLES = 16;
-/** Kinds of errors that are told apart; clients can make up no kinds of their own. */
+/**
+ * The maximum number of distinct error codes, so that clients cannot grow the map without bound.
+ */
 const MAX_ERROR_KINDS = 128;
-/** Longest code word of an error. */
+/** The maximum length of an error code. */
 const MAX_ERROR_CODE = 32;
 
 export class Statistics {
@@ -53,9 +58,9 @@ export class Statistics {
   readonly #clients: ClientRegistry;
   /** Commands that the host ran. */
   readonly hostCommands = new Counter();
-  /** Error replies of the host by code word. */
+  /** The host's error replies, by error code. */
   readonly #hostErrors = new Map<string, Counter>();
-  /** What the kernel counted of each of its commands at the last reset. */
+  /** The kernel's per-command counters at the last reset. */
   #kernelAtReset: readonly KernelCounts[] = KERNEL_COMMANDS.map(() => NO_CALLS);
   readonly #countersAtReset = new Map<string, number>();
   readonly #opsPerSecond = new Rate();
@@ -74,7 +79,10 @@ export class Statistics {
     added?.onError((line) => this.countError(line));
   }
 
-  /** Takes a sample for the rates and the peak: call it several times a second. `now`: ms of a monotonic clock. */
+  /**
+   * Samples the rates and the peak memory. Call this several times a second. `now` is a monotonic
+   * time in ms.
+   */
   sample(now: number): void {
     this.#opsPerSecond.sample(this.commands("total"), now);
     this.#inputPerSecond.sample(this.#clients.inputBytes, now);
@@ -82,7 +90,7 @@ export class Statistics {
     this.notePeak();
   }
 
-  /** Commands that the kernel answered, ever. */
+  /** The total number of commands that the kernel ran. */
   get kernelCommands(): number {
     let calls = 0;
     for (let number = 1; number < KERNEL_COMMANDS.length; number++) {
@@ -95,26 +103,29 @@ export class Statistics {
     return this.kernelCommands - this.#kernelAtReset.reduce((sum, { calls }) => sum + calls, 0);
   }
 
-  /** Commands that have gone to strict databases, and that neither kernel nor host have counted. */
+  /** Returns the number of commands on strict databases that neither kernel nor host counted. */
   strictCommands(since: "total" | "sinceReset"): number {
     let calls = 0;
     for (const counter of this.#added?.calls.values() ?? []) calls += counter[since];
     return calls;
   }
 
-  /** All commands, whoever has run them. */
+  /** Returns the number of commands run by the kernel, the host and strict databases together. */
   commands(since: "total" | "sinceReset"): number {
     const ofKernel = since === "total" ? this.kernelCommands : this.kernelCommandsSinceReset;
     return ofKernel + this.hostCommands[since] + this.strictCommands(since);
   }
 
-  /** Calls of a command since the last reset, whoever has run them. */
+  /** Returns the number of calls of a command since the last reset, wherever they ran. */
   callsOf(row: { fullName: string; kernelNumber: number; counters: CommandCounters }): number {
     const ofStrict = this.#added?.calls.get(row.fullName)?.sinceReset ?? 0;
     return row.counters.calls.sinceReset + this.kernelCounts(row.kernelNumber).calls + ofStrict;
   }
 
-  /** What the kernel has counted of a command since the last reset. `number`: of KERNEL_COMMANDS, 0 for none. */
+  /**
+   * Returns the kernel's counters for a command since the last reset. `number` is an index into
+   * KERNEL_COMMANDS, or 0 if the kernel does not implement the command.
+   */
   kernelCounts(number: number): KernelCounts {
     if (number === 0) return NO_CALLS;
     const now = this.#kernelCountsEver(number);
@@ -135,12 +146,12 @@ export class Statistics {
     };
   }
 
-  /** A figure of the kernel, of all databases together. */
+  /** Returns a kernel counter, summed over all databases. */
   counter(name: keyof typeof COUNTER): number {
     return this.#store.counter(name) + (this.#added?.of(name) ?? 0);
   }
 
-  /** The same of one that only grows, since the last reset. */
+  /** Returns the increase of a cumulative kernel counter since the last reset. */
   counterSinceReset(name: keyof typeof COUNTER): number {
     return this.counter(name) - (this.#countersAtReset.get(name) ?? 0);
   }
@@ -167,7 +178,7 @@ export class Statistics {
     return this.#outputPerSecond.mean;
   }
 
-  /** Error replies by code word, ever or since the last reset; none that are 0. */
+  /** Returns the number of error replies per error code. Codes with a count of 0 are omitted. */
   errors(since: "ever" | "reset"): Map<string, number> {
     const counts = new Map<string, number>();
     for (const [code, counter] of this.#hostErrors) {
@@ -186,7 +197,7 @@ export class Statistics {
     return [...this.errors("reset").values()].reduce((sum, count) => sum + count, 0);
   }
 
-  /** Most bytes that the data has taken, as far as samples saw. */
+  /** The highest sampled memory usage of the data, in bytes. */
   get peakBytes(): number {
     this.notePeak();
     return this.#peakBytes;
@@ -204,7 +215,7 @@ export class Statistics {
     this.countError(replies.subarray(start));
   }
 
-  /** Counts an error reply: its bytes from the "-" on. */
+  /** Counts an error reply. `line` starts at the "-". */
   countError(line: Uint8Array): void {
     let end = 1;
     while (end < line.length && end <= MAX_ERROR_CODE && line[end]! > 32) end++;
@@ -218,7 +229,7 @@ export class Statistics {
     counter.total++;
   }
 
-  /** CONFIG RESETSTAT, but for the counters of each command. */
+  /** Implements CONFIG RESETSTAT, except for the counters in the command table. */
   reset(): void {
     this.hostCommands.reset();
     this.#added?.reset();
@@ -233,7 +244,7 @@ export class Statistics {
   }
 }
 
-/** How fast a total grows: the mean of the last samples. */
+/** The growth rate of a counter, averaged over the most recent samples. */
 class Rate {
   readonly #perSecond: number[] = [];
   #next = 0;

@@ -1,4 +1,5 @@
-// A client of a cluster that waits until others hold what it has written: see write-holders.ts.
+// Blocks a client until enough replicas have its writes, for WAIT and WAITAOF in a cluster. See
+// write-holders.ts.
 
 import type { LaterReply, LateWrite } from "../engine/kernel-driver.ts";
 import type { SessionCall } from "./session-command.ts";
@@ -7,17 +8,17 @@ import type { Asking } from "./write-holders.ts";
 
 export interface ReplicationTarget {
   readonly onDisk: boolean;
-  /** So many others are to hold it. */
+  /** The number of other members that must have the write. */
   readonly others: number;
-  /** 0: for ever. */
+  /** The timeout in ms. 0 waits forever. */
   readonly timeoutMs: number;
-  /** Resolves when this node has what it is to have; left out: it has. */
+  /** Resolves when this node meets its own part of the target. Omitted if it already does. */
   readonly here?: Promise<void> | undefined;
-  /** Writes the answer. */
+  /** Writes the reply, given the number of other members that have the write. */
   readonly write: (others: number) => LateWrite;
 }
 
-/** Has a client of a cluster wait until enough others hold what it has written last, or the time is over. */
+/** Blocks the client until enough other members have its last write, or until the timeout. */
 export function untilHeld(call: SessionCall, request: ReplicationTarget): LaterReply {
   const { host, session } = call;
   const { clients, runtime } = host;

@@ -1,4 +1,4 @@
-// A client that waits in a command: until it is answered, until a time, or until another client lets it go on.
+// Tracks a blocked client until it gets a reply, times out, or is released by CLIENT UNBLOCK.
 
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
@@ -10,13 +10,13 @@ import type { SessionCall } from "./session-command.ts";
 export interface WaitingParts {
   readonly clients: Pick<ClientRegistry, "setWaiting">;
   readonly runtime: Pick<Runtime, "after">;
-  /** Of the client. */
+  /** The client ID. */
   readonly id: number;
-  /** 0: for ever. */
+  /** The timeout in ms. 0 waits forever. */
   readonly timeoutMs: number;
-  /** Writes what it is answered when the time is over. */
+  /** Writes the reply on timeout. */
   readonly timedOut: LateWrite;
-  /** It waits no more, whatever the reason. */
+  /** Called when the wait ends for any reason. */
   readonly ended?: () => void;
 }
 
@@ -45,7 +45,7 @@ export class WaitingClient {
     return this.#isAnswered;
   }
 
-  /** Lets it go on with this answer, unless it has had one. */
+  /** Unblocks the client with this reply. Does nothing if the client was already answered. */
   answer(write: LateWrite): void {
     if (this.#isAnswered) return;
     this.#isAnswered = true;
@@ -58,8 +58,8 @@ export class WaitingClient {
 }
 
 /**
- * Has the client wait for `timeoutMs` (0: for ever), and answer what `write` writes then. CLIENT UNBLOCK ends it sooner, as if
- * the time had passed or with an error.
+ * Blocks the client for `timeoutMs` (0 means forever), and then replies with `write`. CLIENT
+ * UNBLOCK ends the wait early, either like a timeout or with an error.
  */
 export function waitFor(
   { host, session }: SessionCall,

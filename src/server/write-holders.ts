@@ -1,9 +1,13 @@
 /**
- * How many other members hold what a client has written last: WAIT and WAITAOF.
+ * Counts the other members that have a client's last write, for WAIT and WAITAOF.
  *
- *   REQUEST_KIND.holds   u8 1: on a disk, u64 entry of the log of strict databases, 0: the ring   answer: u8 1: all of it is there
+ * The format of REQUEST_KIND.holds:
+ *   request   u8    1 if the write must be on disk
+ *             u64   Raft log index for a strict database, or 0 for the ring
+ *   response  u8    1 if the member has all of the data
  *
- * What is written in a ring goes over a link in front of the question. So whoever answers has it, unless this node still keeps writes for it.
+ * In a ring, the write travels over the same link before this request. A member that responds
+ * therefore has the write, unless this node still holds hints for that member.
  */
 import { RingletError } from "../base/errors.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
@@ -22,10 +26,10 @@ export interface WriteHoldersParts {
   readonly persisted: PersistedTable | undefined;
 }
 
-/** How long a member may take to answer, in ms. While the client waits it is asked again, and may take twice as long each time. */
+/** The initial timeout for a member's response, in ms. It doubles with each retry. */
 const TIMEOUT_MS = 500;
 const MAX_TIMEOUT_MS = 30_000;
-/** Between two questions to a member that does not have it yet, in ms: the first time, and at most. */
+/** The initial and the maximum delay in ms before retrying a member that lacks the write. */
 const PAUSE_MS = 5;
 const LONGEST_PAUSE_MS = 250;
 const NOTHING = new Uint8Array(0);
@@ -38,13 +42,13 @@ export class WriteHolders {
     parts.ring.onRequest(REQUEST_KIND.holds, (request) => this.#answer(request));
   }
 
-  /** So many others hold it for certain, without asking them. */
+  /** Returns the number of other members that are known to have the write without asking them. */
   known({ database }: ClientState): number {
     const { strict } = this.#parts;
     return strict?.covers(database) === true ? (strict.group.status?.votes.needed ?? 1) - 1 : 0;
   }
 
-  /** Begins to ask the others; `changed` is called after each answer. */
+  /** Starts polling the other members. `changed` is called after each response. */
   ask(session: ClientState, onDisk: boolean, changed: () => void): Asking {
     const { ring, strict, runtime } = this.#parts;
     const { self, members } = ring.topology;
@@ -89,7 +93,10 @@ export class WriteHolders {
     }
   }
 
-  /** Another datacenter gets a write once, and passes it on: whoever may have got it has done so when it answers. */
+  /**
+   * Waits until the write has been forwarded within a remote datacenter. Only one member there
+   * receives the write, and that member forwards it before responding to a later request.
+   */
   async #passOn({ datacenter }: Member, waitLimitMs: number): Promise<void> {
     const { ring } = this.#parts;
     const { self, members } = ring.topology;
@@ -100,7 +107,7 @@ export class WriteHolders {
     );
   }
 
-  /** Another member asks whether this one holds what its client has written. */
+  /** Answers another member's request whether this member has a write. */
   readonly #answer: RequestHandler = async ({ body, deadline }) => {
     const { strict, persisted, runtime } = this.#parts;
     const reader = new FieldReader(body);
@@ -116,10 +123,10 @@ export class WriteHolders {
   };
 }
 
-/** Asks a member whether it does. */
+/** Asks a member whether it has the write. */
 type Holds = (member: Member, waitLimitMs: number) => Promise<boolean>;
 
-/** Who holds what a client has written, as others tell one by one. */
+/** Polls the replicas of a write and tracks which of them have it. */
 export class Asking {
   readonly #sets: readonly (readonly Member[])[];
   readonly #self: Member;
@@ -129,7 +136,7 @@ export class Asking {
   readonly #unheard: Set<Member>;
   #isEnded = false;
 
-  /** `sets`: the replicas of what was written; several where it may be any of them. */
+  /** `sets` holds the replica set of the write, or all possible sets if it is unknown. */
   constructor(
     sets: readonly (readonly Member[])[],
     self: Member,
@@ -148,7 +155,7 @@ export class Asking {
     return this;
   }
 
-  /** Others that hold it, as far as they have told. */
+  /** The number of other members that have confirmed the write so far. */
   get others(): number {
     const counts = this.#sets.map(
       (set) => set.filter((one) => one === this.#self || this.#holders.has(one)).length,
@@ -156,7 +163,7 @@ export class Asking {
     return Math.max(0, Math.min(...counts) - 1);
   }
 
-  /** Whether each has answered, or cannot. */
+  /** True once every member has responded or failed at least once. */
   get isHeard(): boolean {
     return this.#unheard.size === 0;
   }

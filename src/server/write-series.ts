@@ -1,23 +1,24 @@
-// Series of numbered writes: what a client sends again over another connection is answered as it was, not run again.
+// Deduplicates numbered writes. If a client resends a write after reconnecting, it gets the
+// original reply and the write does not run again.
 
 import { toHex } from "../base/hex.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { MAX_SERIES_WRITES } from "../edge/protocol.ts";
 import { RememberedWrites } from "../ring/commands/remembered-writes.ts";
 
-/** Bytes of replies that are remembered of one series. */
+/** The maximum bytes of cached replies per series. */
 const MAX_SERIES_BYTES = 16 * 1024;
-/** Series of a node; beyond them the one that was used least recently is forgotten. */
+/** The maximum number of series per node. Beyond it, the least recently used series is evicted. */
 export const MAX_SERIES = 4096;
-/** How long a series is remembered that nobody uses, in ms. */
+/** How long an unused series is retained, in ms. */
 export const SERIES_RETENTION_MS = 5 * 60_000;
 
 /** The numbered writes of one client. */
 export class WriteSeries {
-  /** Nobody but its client knows it. */
+  /** A random name that only the client knows. */
   readonly name: string;
   readonly #writes = new RememberedWrites(() => MAX_SERIES_WRITES, MAX_SERIES_BYTES);
-  /** In ms of Runtime.monotonic(). */
+  /** The time of last use, in ms from Runtime.monotonic(). */
   usedAt = 0;
 
   constructor(name: string) {
@@ -25,25 +26,26 @@ export class WriteSeries {
   }
 
   /**
-   * The reply to a write: of `run`, or as it was when the write of that number was run. Rejects with OUTCOME_UNKNOWN where that may have
-   * been and is forgotten. Numbers ascend; a write that is sent again has the one that it had.
+   * Calls `run`, or returns the cached reply if a write with this number has already run. Rejects
+   * with OUTCOME_UNKNOWN if the write may have run but its reply was evicted. Numbers must
+   * increase, and a resent write must reuse its original number.
    */
   once(number: bigint, run: () => Promise<Uint8Array>): Promise<Uint8Array> {
     return this.#writes.once("", number, true, run);
   }
 }
 
-/** The series of all clients. */
+/** The write series of all clients. */
 export class WriteSeriesTable {
   readonly #runtime: Pick<Runtime, "monotonic" | "randomBytes">;
-  /** The one that was used least recently first. */
+  /** Ordered from least to most recently used. */
   readonly #byName = new Map<string, WriteSeries>();
 
   constructor(runtime: Pick<Runtime, "monotonic" | "randomBytes">) {
     this.#runtime = runtime;
   }
 
-  /** The series of that name, or another one that begins where this run of the node remembers none. */
+  /** Returns the named series, or a new series with a new name if this node does not know it. */
   resume(name: string): WriteSeries {
     this.#forgetUnused();
     const series = this.#byName.get(name) ?? new WriteSeries(toHex(this.#runtime.randomBytes(16)));
@@ -51,7 +53,7 @@ export class WriteSeriesTable {
     return series;
   }
 
-  /** Notes that a series is in use: one that was forgotten meanwhile is known again. */
+  /** Marks a series as recently used, and restores it if it was evicted. */
   use(series: WriteSeries): void {
     series.usedAt = this.#runtime.monotonic();
     this.#byName.delete(series.name);
