@@ -42,21 +42,28 @@ export function fitsArity(facts: Pick<CommandFacts, "arity">, length: number): b
   return facts.arity < 0 ? length >= -facts.arity : length === facts.arity;
 }
 
-/** Longest name that is looked for. */
+/** The length of the longest argument that is looked up as a command name. */
 const MAX_NAME_BYTES = 64;
-/** Characters of a name, and of all arguments together, that an error repeats. */
+/**
+ * An error reply quotes at most this many characters of the name, and of all arguments together.
+ */
 const SHOWN_CHARACTERS = 128;
 
-/** A power of two. */
+/** The number of slots in the cache of command names. Must be a power of two. */
 const RECENT = 512;
 
 export class CommandTable<Session extends SessionFacts<Session> = CommandFacts> {
-  /** Makes the row of each command: a node at its start has no use for hundreds of them. */
+  /**
+   * Row factories by command name. Rows are created lazily, because a node needs few at startup.
+   */
   readonly #makers = new Map<string, () => CommandRow<Session>>();
   readonly #rows = new Map<string, CommandRow<Session>>();
-  /** Why there are not more; undefined: these are all. */
+  /** If set, the table is incomplete, and unknown commands fail with this error, which says why. */
   refusal: CommandError | undefined;
-  /** Names as clients have written them, by their first letter and length: to make a text of one takes longer than many a command. */
+  /**
+   * Caches names as clients spell them, indexed by first letter and length. Converting a name to a
+   * string takes longer than running many commands.
+   */
   readonly #recent = new Array<{ letters: Uint8Array; row: CommandRow<Session> } | undefined>(
     RECENT,
   ).fill(undefined);
@@ -65,7 +72,7 @@ export class CommandTable<Session extends SessionFacts<Session> = CommandFacts> 
     this.take(keyspace, session);
   }
 
-  /** Has these commands from now on, with all that it had: their rows stay, and what those have counted. */
+  /** Replaces the command list with a superset. Existing rows and their counters are preserved. */
   take(keyspace: readonly Command[], session: readonly Session[]): void {
     this.#makers.clear();
     for (const command of keyspace) this.#add(command.name, () => keyspaceRow(command, ""));
@@ -93,12 +100,12 @@ export class CommandTable<Session extends SessionFacts<Session> = CommandFacts> 
     return this.#row(fullName.slice(0, bar))?.subcommands?.get(fullName.slice(bar + 1));
   }
 
-  /** The command that the first argument names, whatever subcommand follows. */
+  /** Returns the command that the first argument names, ignoring any subcommand. */
   commandOf(args: Arguments): CommandRow<Session> | undefined {
     return this.#named(args, 0);
   }
 
-  /** The command that the arguments name. Throws the error of an unknown one. */
+  /** Returns the command or subcommand that `args` names. Throws CommandError if it is unknown. */
   find(args: Arguments): CommandRow<Session> {
     const row = this.#named(args, 0);
     if (row === undefined) throw this.refusal ?? unknownCommand(args);
@@ -114,7 +121,9 @@ export class CommandTable<Session extends SessionFacts<Session> = CommandFacts> 
     return this.#named(args, start + 1, row);
   }
 
-  /** The command that an argument names, or the subcommand of `parent`. */
+  /**
+   * Returns the command that the argument at `index` names, or the subcommand if `parent` is given.
+   */
   #named(
     args: Arguments,
     index: number,
@@ -202,7 +211,7 @@ function unknownCommand(args: Arguments): CommandError {
   return new CommandError(`ERR unknown command '${name}', with args beginning with: ${rest}`);
 }
 
-/** The beginning of an argument, as C shows it: up to the first NUL. */
+/** Returns the start of an argument, cut at the first NUL byte as a C string would be. */
 function shown(args: Arguments, index: number, most: number): string {
   const text = latin1(args.view(index), 0, Math.min(most, args.size(index)));
   const nul = text.indexOf("\0");

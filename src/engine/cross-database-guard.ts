@@ -1,35 +1,41 @@
 /**
- * Commands that name other databases than the one of their client. Strict databases have a table of their own, so what passed between them and
- * others would be out of reach. It is refused before anything changes.
+ * Refuses commands that span strict and non-strict databases. Strict databases have their own
+ * table, so data moved from one kind to the other would be unreachable. Such a command is refused
+ * before it changes anything.
  */
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/commands/command.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 
-/** Throws CommandError for a command of a client whose database is `from`. */
+/** Throws CommandError if the command must be refused. `from` is the client's selected database. */
 type Check = (guard: CrossDatabaseGuard, from: number, args: Arguments) => void;
 
 export class CrossDatabaseGuard {
   readonly #strict: ReadonlySet<number>;
   readonly #isThere: boolean;
 
-  /** `strict`: the databases that are. */
+  /** `strict` holds the indexes of the strict databases. */
   constructor(strict: ReadonlySet<number>) {
     this.#strict = strict;
     this.#isThere = strict.size > 0 && strict.size < DATABASES;
   }
 
-  /** Whether a command could pass it, by its name in lower case. */
+  /** Returns true if the command needs check(). `fullName` is in lower case. */
   concerns(fullName: string): boolean {
     return this.#isThere && CHECKS.has(fullName);
   }
 
-  /** Throws CommandError where a command of a client in the database `from` would pass it. */
+  /**
+   * Throws CommandError if the command, run in database `from`, would span both kinds of database.
+   */
   check(from: number, fullName: string, args: Arguments): void {
     if (this.#isThere) CHECKS.get(fullName)?.(this, from, args);
   }
 
-  /** The same for a command that a script calls, which runs in one of the two tables as a whole. */
+  /**
+   * Like check(), for a command called by a script. A script runs entirely in one table, so SELECT
+   * is checked too.
+   */
   checkOfScript(from: number, fullName: string, args: Arguments): void {
     if (fullName !== "select") this.check(from, fullName, args);
     else if (this.#isThere && this.isBetween(from, databaseIn(args, 1))) {
@@ -39,7 +45,10 @@ export class CrossDatabaseGuard {
     }
   }
 
-  /** Whether one of two databases is strict and the other is not. What is no database is refused by the command itself. */
+  /**
+   * Returns true if exactly one of the two databases is strict. Returns false for an invalid index,
+   * which the command itself refuses.
+   */
   isBetween(one: number, other: number): boolean {
     const areDatabases = [one, other].every((index) => index >= 0 && index < DATABASES);
     return areDatabases && this.#strict.has(one) !== this.#strict.has(other);
@@ -95,7 +104,7 @@ const CHECKS: ReadonlyMap<string, Check> = new Map<string, Check>([
   ],
 ]);
 
-/** The database that an argument names; NaN where that is no number. */
+/** Returns the database index in an argument, or NaN if the argument is not a number. */
 function databaseIn(args: Arguments, index: number): number {
   const text = args.text(index);
   return text.trim() === "" ? Number.NaN : Number(text);

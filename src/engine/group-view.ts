@@ -1,42 +1,47 @@
-/** The members that agree on strict databases, as operators and clients of clusters see them. */
+/**
+ * The Raft group of the strict databases, as seen by operators and by Cluster and Sentinel clients.
+ */
 import type { GroupStatus } from "../group/status.ts";
 
-/** A log, and when it was shortened last because the state stands for its beginning. */
+/** The size of a Raft log and the time of its last compaction. */
 export interface LogCounters {
   readonly entries: number;
   readonly bytes: number;
-  /** So many ms ago; undefined: never. */
+  /** Milliseconds since the log was last compacted. Undefined if it never was. */
   readonly shortenedMs: number | undefined;
 }
 
 /** The results of comparing this member's data with that of the others. */
 export interface DataCheckCounters {
-  /** How often the data of this member was found wrong. */
+  /** The number of times that this member's data was found to be wrong. */
   readonly differences: number;
-  /** Slices of the data that were found equal to the majority's. */
+  /** The number of data slices that matched the majority's. */
   readonly matches: number;
-  /** How long the last full scan took, in ms. Only the leader knows. */
+  /** The duration of the last full scan in ms. Known only on the leader. */
   readonly fullScanMs: number | undefined;
 }
 
-/** The group of members that agrees on them, for operators. */
+/** Monitoring and administration of the Raft group. */
 export interface GroupView {
-  /** Who leads, as groups name members; undefined: nobody is known to. */
+  /** The leader's member name in the group. Undefined if no leader is known. */
   readonly leader: string | undefined;
-  /** Whether this member does. */
+  /** Whether this member is the leader. */
   readonly leads: boolean;
-  /** Why nothing can be done for a while; undefined: it can, or somebody will lead in a moment. */
+  /**
+   * The reason for a lasting outage. Undefined if the group is available or about to elect a
+   * leader.
+   */
   readonly outageReason: string | undefined;
-  /** Calls `listener` when somebody else leads than before, or nobody; returns what ends that. */
+  /** Calls `listener` when the leader changes or is lost. Returns a function that unsubscribes. */
   onLeader(listener: () => void): () => void;
   readonly status: GroupStatus | undefined;
   readonly unavailableReason: string | undefined;
   readonly isReady: boolean;
-  /** What lies in the log of this member; undefined: it has none yet. */
+  /** Statistics of this member's log. Undefined if it has no log yet. */
   readonly log: LogCounters | undefined;
-  /** States that it has copied from others. */
+  /** The number of snapshots that this member has copied from other members. */
   readonly takenStates: number;
-  /** Undefined: the group has not begun. */
+  /** Undefined until the group has been founded. */
   readonly checks: DataCheckCounters | undefined;
   manage(action: "add" | "remove" | "lead", member: string): Promise<void>;
   recover(): void;
@@ -44,6 +49,6 @@ export interface GroupView {
 
 export interface AgreedDatabases {
   readonly group: GroupView;
-  /** Whether a database is one of them. */
+  /** Returns true if the database is strict. */
   covers(database: number): boolean;
 }

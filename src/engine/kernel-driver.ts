@@ -1,4 +1,5 @@
-// Feeds requests to the kernel, and runs what the kernel hands over: the loop around feed() and resume().
+// Passes a client's requests to the kernel, and runs the commands that the kernel hands back to the
+// host. This is the loop around the kernel's feed() and resume().
 
 import { Views } from "../base/views.ts";
 import { RespWriter } from "../codec/resp-writer.ts";
@@ -9,20 +10,22 @@ import type { KernelMemory } from "../store/kernel/memory.ts";
 
 const TEXT = new TextEncoder();
 
-/** A reply that comes later: resolves to what writes it. The client's next commands wait for it. */
+/**
+ * A deferred reply. Resolves to a function that writes it, and delays the client's next commands.
+ */
 export type LaterReply = Promise<LateWrite>;
 
 /** Writes a reply, or the next part of it. */
 export interface LateWrite {
   (reply: RespWriter): void;
-  /** What is to come behind that; left out: nothing. */
+  /** The remaining parts of the reply. Absent if this is the last part. */
   readonly rest?: RestOfReply | undefined;
 }
 
-/** What comes of a command that does not reply at once. */
+/** The result of running a command on the host. Undefined if the reply has already been written. */
 export type Outcome = LaterReply | ComesAgain | undefined;
 
-/** The command was not run, and comes again when this has resolved. */
+/** Signals that the command did not run, and must be retried when `when` resolves. */
 export class ComesAgain {
   readonly when: Promise<void>;
 
@@ -31,19 +34,19 @@ export class ComesAgain {
   }
 }
 
-/** The parts of a reply that are still to come. */
+/** The parts of a reply that have not been written yet. */
 export interface RestOfReply {
-  /** Bytes of them that wait in memory. */
+  /** The number of bytes held in memory for these parts. */
   readonly heldBytes: number;
-  /** Whether the next part may not wait for the client to take those before. */
+  /** Whether the next part must be produced even if the client has not read the previous parts. */
   readonly isPressed: boolean;
-  /** Has the next part made, when the one before is written. */
+  /** Produces the next part. Call it after the previous part has been written. */
   next(): LaterReply;
-  /** Nobody needs them any more. */
+  /** Discards the remaining parts. */
   abandon(): void;
 }
 
-/** Writes all parts of a reply, one behind the other. */
+/** Writes all parts of a deferred reply in order. */
 export async function writeWhole(later: LaterReply, reply: RespWriter): Promise<void> {
   for (let next: LaterReply | undefined = later; next !== undefined; ) {
     const write: LateWrite = await next;
@@ -52,65 +55,71 @@ export async function writeWhole(later: LaterReply, reply: RespWriter): Promise<
   }
 }
 
-/** Whose requests are fed. */
+/** The client whose requests a KernelDriver runs. */
 export interface FeedClient {
-  /** Address of its connection in the kernel. */
+  /** The address of the client's connection in kernel memory. */
   readonly kernelConnection: number;
-  /** 2 or 3: how its replies are written. */
+  /** The RESP version of the client's replies. */
   readonly protocol: 2 | 3;
-  /** Runs one command: writes its reply, or returns a promise of it, or has it come again. */
+  /** Runs one command. Writes its reply, returns a promise of it, or returns ComesAgain. */
   execute(args: Arguments, reply: RespWriter): Outcome;
-  /** Whether the client is to close: no more of its commands run. */
+  /** Whether the connection is closing, in which case no further commands run. */
   readonly closing: boolean;
-  /** Whether replies that wait must leave before this client may have a large one. */
+  /** Whether buffered replies must be flushed before this client may get a large reply. */
   readonly mustWait: boolean;
-  /** Whether a command of the host may have a large reply. */
+  /** Returns true if a command that runs on the host may have a large reply. */
   mayReplyMuch(args: Arguments): boolean;
-  /** Sends reply bytes, which are only there until this returns. */
+  /** Sends reply bytes. The bytes are valid only during the call. */
   send(bytes: Uint8Array): void;
 }
 
-/** What a feeder tells the ring that its node is part of. */
+/** The hooks through which a KernelDriver notifies its node's ring. */
 export interface RingTurn {
-  /** Commands have run: frames and replies may wait for the end of the turn. */
+  /** Reports that commands ran, so frames and replies may need flushing at the end of the turn. */
   touch(): void;
-  /** Sends what waits for other nodes now: there is no room for more. */
+  /** Sends the frames queued for other nodes now, because the outbox is full. */
   flushLinks(): void;
 }
 
-/** How a feed ended. */
+/** The result of KernelDriver.feed(). */
 export interface FeedOutcome {
-  /** Bytes of the input that are done with. */
+  /** The number of input bytes that were consumed. */
   consumed: number;
-  /** Bytes that the command in progress needs beyond the input, at least; 0: nothing is in progress. */
+  /**
+   * The minimum number of further bytes that an incomplete command needs, or 0 if there is none.
+   */
   wanted: number;
-  /** A command waits for this; what is behind it has not been run. */
+  /** The deferred reply of the last command. The commands after it have not run. */
   later: LaterReply | undefined;
-  /** The feed stopped because the client must wait: what is behind `consumed` has not been run. */
+  /** Whether feeding stopped for backpressure. The input after `consumed` has not run. */
   stopped: boolean;
-  /** Where it stopped in front of a command that `consumed` counts: this is it, to be fed again before the rest. */
+  /** A command that `consumed` includes but that did not run. Feed it again before the rest. */
   again: Uint8Array | undefined;
-  /** The client sent what is no request; the error has been sent, and the connection must close. */
+  /**
+   * Whether the input was not a valid request. The error has been sent, and the caller must close
+   * the connection.
+   */
   broken: boolean;
 }
 
 /**
- * One context of the kernel and the loop around it. Not re-entrant: a command that runs other commands uses another Feeder.
+ * Drives one kernel context. A driver is not re-entrant: a command that runs other commands needs a
+ * second KernelDriver.
  */
 export class KernelDriver {
   readonly #store: EmbeddedStore;
   readonly #kernel: KernelExports;
   readonly #memory: KernelMemory;
-  /** Address of the context, and the same in words. */
+  /** The byte address of the context. #fields is the same address in 32-bit words. */
   readonly #context: number;
   readonly #fields: number;
   readonly #output: number;
   readonly #outputBytes: number;
   readonly #input: number;
   readonly #inputBytes: number;
-  /** Whether the kernel has taken pages for input that is longer than that. */
+  /** Whether the kernel has allocated extra pages for input longer than #inputBytes. */
   #isInputLong = false;
-  /** Views of the output, of the memory as it was when they were made. */
+  /** Cached views of the output region. They are valid as long as the memory is still #viewed. */
   #views: Views<Uint8Array> | undefined;
   #viewed: Uint8Array | undefined;
   readonly #args: Arguments;
@@ -124,7 +133,7 @@ export class KernelDriver {
     again: undefined,
     broken: false,
   };
-  /** Commands that the host has run. */
+  /** The number of commands that ran on the host. */
   hostCommands = 0;
 
   constructor(store: EmbeddedStore, ring?: RingTurn) {
@@ -142,20 +151,20 @@ export class KernelDriver {
     this.#args = new Arguments(store.memory);
   }
 
-  /** Where its context lies, in words. */
+  /** The address of the context, in 32-bit words. */
   get fields(): number {
     return this.#fields;
   }
 
-  /** Gives the context's memory back; the feeder cannot be used any more. */
+  /** Frees the context. The driver cannot be used afterwards. */
   close(): void {
     this.#kernel.contextClose(this.#context);
   }
 
   /**
-   * Runs every whole command in `parts`, `total` bytes altogether, that the client sent. Replies go to client.send() in the
-   * order of the commands. The outcome is the feeder's own: read it before the next feed().
-   * Throws OutOfMemory when linear memory cannot take the input; nothing has been run then.
+   * Runs every complete command in `parts`, which hold `total` bytes. Replies go to client.send()
+   * in command order. The returned object is reused, so read it before the next call.
+   * Throws OutOfMemory, before running anything, if the input does not fit in linear memory.
    */
   feed(client: FeedClient, parts: readonly Uint8Array[], total: number): FeedOutcome {
     const input = this.#place(parts, total);
@@ -206,8 +215,9 @@ export class KernelDriver {
   }
 
   /**
-   * Reads on in a long command that came in part: `bytes` follow what the kernel has read of it. Returns how many bytes are
-   * still needed at least, 0 when all of the command should be fed.
+   * Continues parsing a long command that has arrived only in part. `bytes` follow the bytes that
+   * the kernel has already parsed. Returns the minimum number of bytes still needed, or 0 when the
+   * whole command should be passed to feed().
    */
   scan(client: FeedClient, bytes: Uint8Array): number {
     const input = this.#place([bytes], bytes.length);
@@ -231,7 +241,7 @@ export class KernelDriver {
     return input;
   }
 
-  /** Where input of so many bytes goes. */
+  /** Returns the address of an input region that holds `total` bytes. */
   #reserve(total: number): number {
     const isLong = total > this.#inputBytes;
     if (!isLong && !this.#isInputLong) return this.#input;
@@ -255,7 +265,10 @@ export class KernelDriver {
     return this.#finish(client, input);
   }
 
-  /** Stops in front of the command that the kernel has handed over, if its reply may be large. */
+  /**
+   * Stops before the command that the kernel handed over, and returns true, if its reply may be
+   * large.
+   */
   #holdsBack(client: FeedClient): boolean {
     const args = this.#args.point(this.#field(CONTEXT.argv), this.#field(CONTEXT.argc));
     if (!client.mayReplyMuch(args)) return false;
@@ -277,7 +290,10 @@ export class KernelDriver {
     this.#store.afterCommand();
   }
 
-  /** Has `write` write a reply, and puts it behind the kernel's output, or sends both where it does not fit. */
+  /**
+   * Calls `write` and appends its reply to the kernel's output. Sends both if the reply does not
+   * fit.
+   */
   #reply(client: FeedClient, write: (reply: RespWriter) => void): void {
     const writer = this.#writer;
     writer.protocol = client.protocol;
@@ -294,7 +310,7 @@ export class KernelDriver {
     writer.clear();
   }
 
-  /** A value that is larger than the output region: its header behind the output, then the value itself. */
+  /** Sends a value that is larger than the output region directly from kernel memory. */
   #sendLarge(client: FeedClient): void {
     const start = this.#field(CONTEXT.large);
     const length = this.#field(CONTEXT.largeLength);
@@ -339,7 +355,7 @@ export class KernelDriver {
 const requestOf = (args: Arguments): Uint8Array =>
   encodeRequest(Array.from({ length: args.length }, (_, index) => args.view(index)));
 
-/** A command as clients send it: an array of bulk strings. */
+/** Encodes a command as a RESP array of bulk strings. */
 export function encodeRequest(command: readonly Uint8Array[]): Uint8Array {
   const headers = command.map((argument) => TEXT.encode(`$${argument.length}\r\n`));
   const count = TEXT.encode(`*${command.length}\r\n`);
@@ -361,12 +377,12 @@ export function encodeRequest(command: readonly Uint8Array[]): Uint8Array {
   return request;
 }
 
-/** Writes a reply whose bytes are there already, a long one part by part. */
+/** Wraps the promise of an encoded reply as a LaterReply. A long reply is written in parts. */
 export function laterBytes(bytes: Promise<Uint8Array>): LaterReply {
   return bytes.then((reply) => partFrom(reply, 0));
 }
 
-/** Bytes of a part. */
+/** The size of one part of a long reply. */
 const PART_BYTES = 192 * 1024;
 
 function partFrom(reply: Uint8Array, start: number): LateWrite {

@@ -1,11 +1,12 @@
-// Reads a request that came before, as the kernel reads it: an array of bulk strings or an inline command.
+// Parses a request that was received earlier, using the kernel's parser. The request is either an
+// array of bulk strings or an inline command.
 
 import type { Arguments } from "../store/arguments.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { CONNECTION } from "../store/kernel/kernel.ts";
 import { KernelDriver } from "./kernel-driver.ts";
 
-/** A request that was read. */
+/** A parsed request. */
 export type ReadRequest<T> = T & { readonly args: readonly Uint8Array[] };
 
 export class RequestReader {
@@ -17,7 +18,10 @@ export class RequestReader {
     this.#store = store;
   }
 
-  /** The arguments of the one request in `bytes`, and what `look` says about it. Throws where it is none. */
+  /**
+   * Returns the arguments of the single request in `bytes`, merged with the result of `look`.
+   * Throws if `bytes` is not a request.
+   */
   read<T>(bytes: Uint8Array, look: (args: Arguments) => T): ReadRequest<T> {
     const driver = this.#open();
     let read: ReadRequest<T> | undefined;
@@ -39,7 +43,7 @@ export class RequestReader {
     return read;
   }
 
-  /** A connection of which the kernel runs nothing itself. */
+  /** Opens a kernel connection on which every command is handed to the host. */
   #open(): KernelDriver {
     if (this.#driver !== undefined) return this.#driver;
     this.#connection = this.#store.kernel.connectionOpen() >>> 0;

@@ -1,18 +1,21 @@
-/** The reply to a command that goes over very much: made and sent part by part, while other clients come in between. */
+/**
+ * Produces and sends the reply of a long-running command in parts, so that other clients are served
+ * in between.
+ */
 import { RespWriter } from "../codec/resp-writer.ts";
 import type { Slicer } from "../store/slices/slicer.ts";
 import type { LongWork, Steps } from "../store/slices/steps.ts";
 import type { LaterReply, LateWrite, RestOfReply } from "./kernel-driver.ts";
 
-/** Bytes of a part from which on it is sent. */
+/** A part is sent once it reaches this size. */
 const PART_BYTES = 192 * 1024;
 
 export interface SlicedReplyParts {
   readonly slicer: Slicer;
   readonly work: LongWork;
-  /** Where the reply was to go: its protocol and limit hold for all parts. */
+  /** The original reply writer. Its protocol and size limit apply to all parts. */
   readonly reply: Pick<RespWriter, "protocol" | "limitBytes">;
-  /** The text of the error that takes the reply's place where the work throws. */
+  /** Returns the error reply to send if the work throws. */
   readonly textOf: (error: unknown) => string;
 }
 
@@ -21,7 +24,7 @@ export class SlicedReply implements RestOfReply {
   readonly #writer = new RespWriter();
   readonly #steps: Steps;
   readonly #isEnough = () => this.#writer.length >= PART_BYTES;
-  /** A part has been sent. */
+  /** Whether a part has been sent. */
   #isBegun = false;
 
   constructor(parts: SlicedReplyParts) {
@@ -39,7 +42,10 @@ export class SlicedReply implements RestOfReply {
     return this.#parts.work.isPressed === true;
   }
 
-  /** Does the first slice at once: writes the reply where that was all, and else returns a promise of it. Throws as the work does. */
+  /**
+   * Runs the first slice immediately. Writes the reply if that completes the command, and otherwise
+   * returns a promise of the reply. Exceptions from the first slice propagate.
+   */
   begin(reply: RespWriter): LaterReply | undefined {
     if (this.#parts.slicer.run(this.#steps, this.#isEnough) !== true) return this.next();
     reply.raw(this.#writer.view());
@@ -56,7 +62,7 @@ export class SlicedReply implements RestOfReply {
       }
       return this.#part(isOver ? undefined : this);
     } catch (error) {
-      // Behind a part there is no place for an error.
+      // An error reply cannot follow a partial reply.
       if (this.#isBegun) throw error;
       writer.errorInstead(0, textOf(error));
       return this.#part(undefined);

@@ -1,4 +1,4 @@
-// What the store has of the settings, kept as these change.
+// Applies the node's settings to a store, and updates the store when they change.
 
 import type { Settings } from "../base/settings/settings.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
@@ -38,7 +38,7 @@ export function followReplyLimit(
   return update;
 }
 
-/** Up to which size collections call themselves "listpack" or "intset". */
+/** Applies the size limits up to which collections report the "listpack" or "intset" encoding. */
 function followPackedLimits(settings: Settings, store: EmbeddedStore): void {
   const set = () => {
     const entries = settings.get("hashListpackEntries");

@@ -45,7 +45,7 @@ export interface SplitTransaction {
   merge(replies: readonly Uint8Array[] | undefined, runQueued: RunQueued): LateWrite;
 }
 
-/** `limit`: bytes that a client may queue. */
+/** Returns the error for a transaction that queues more than `limit` bytes. */
 export const transactionTooLong = (limit: number): CommandError =>
   new CommandError(
     `ERR the transaction is longer than ${limit} bytes (client-query-buffer-limit); nothing of it was run`,
@@ -53,17 +53,17 @@ export const transactionTooLong = (limit: number): CommandError =>
 
 /** The commands that a client has queued since MULTI. */
 export class Transaction {
-  /** As they came. */
+  /** The arguments of each command, as received. */
   readonly commands: Uint8Array[][] = [];
-  /** Their names, in lower case. */
+  /** The full name of each command, in lower case. */
   readonly names: string[] = [];
   /** Undefined until a ring has seen the first key. */
   owner: KeyOwner | undefined;
-  /** Bytes of all their arguments. */
+  /** The total size of all queued arguments. */
   bytes = 0;
-  /** A command was wrong: EXEC will refuse. */
+  /** Whether a command could not be queued, in which case EXEC fails. */
   broken = false;
-  /** Whether one of them writes; whether one may be refused for want of memory. */
+  /** Whether any queued command has the "write" flag, and whether any has the "denyoom" flag. */
   writes = false;
   denyOom = false;
 
@@ -107,7 +107,7 @@ export class Transaction {
     return { onKeys, merge };
   }
 
-  /** Lets go of the commands: the transaction cannot be run any more. */
+  /** Marks the transaction as failed and frees its commands. */
   break(): void {
     this.broken = true;
     this.commands.length = 0;
@@ -132,15 +132,21 @@ function databaseAfter(args: readonly Uint8Array[], before: number): number {
   return /^(?:[0-9]|1[0-5])$/.test(text) ? Number(text) : before;
 }
 
-/** What a key was like when a client began to watch it: its version, or, where it was missing, how often it had been made. */
+/**
+ * The state of a key at WATCH: its version or, for a missing key, the kernel's count of how often
+ * the key has been created.
+ */
 type Seen = { readonly version: bigint | string } | { readonly made: number };
 
-/** The keys that a client watches. Who lets go of it must clear() it: the kernel looks after those that are missing. */
+/**
+ * The keys that a client watches. The owner must call clear() before discarding this object,
+ * because the kernel tracks the watched keys that do not exist.
+ */
 export class WatchedKeys {
-  /** By database and key. */
+  /** Watched keys in this node's table, indexed by "database:key". */
   readonly #seen = new Map<string, Seen>();
   #store: EmbeddedStore | undefined;
-  /** The same in a ring, where their executor compares them, and the replicas that all of them have. */
+  /** Watched keys that the member running EXEC compares. In a ring, #owner is their replica set. */
   readonly #remote = new Map<string, WatchedKey>();
   #owner: KeyOwner | undefined;
   #release: (() => void)[] = [];
@@ -149,17 +155,17 @@ export class WatchedKeys {
     return this.#seen.size + this.#remote.size;
   }
 
-  /** Whether keys are watched that the table of this node alone has. */
+  /** Whether any watched key is in this node's own table. */
   get hasLocal(): boolean {
     return this.#seen.size !== 0;
   }
 
-  /** In a ring: the keys that are watched. */
+  /** The watched keys of ring or strict databases. */
   get remote(): readonly WatchedKey[] {
     return [...this.#remote.values()];
   }
 
-  /** In a ring: the replicas of the keys, undefined where none is watched. */
+  /** The replica set of the watched keys in a ring. Undefined if no such key is watched. */
   get owner(): KeyOwner | undefined {
     return this.#owner;
   }
@@ -178,12 +184,12 @@ export class WatchedKeys {
     for (const task of release) task();
   }
 
-  /** Calls `task` when the keys are watched no more. */
+  /** Calls `task` when the keys are no longer watched. */
   onceCleared(task: () => void): void {
     this.#release.push(task);
   }
 
-  /** Watches keys in a ring, all of `set`; those that are watched already keep their versions. */
+  /** Watches keys of a ring or strict database. A key that is already watched keeps its version. */
   addRemote(keys: readonly WatchedKey[], owner: KeyOwner | undefined): void {
     this.#owner ??= owner;
     for (const watched of keys) {
@@ -193,7 +199,10 @@ export class WatchedKeys {
     }
   }
 
-  /** Watches the key that an argument is; of one that is watched already the first state counts. Throws OutOfMemory. */
+  /**
+   * Watches the key in argument `index`. A key that is already watched keeps its first state.
+   * Throws OutOfMemory.
+   */
   add(store: EmbeddedStore, database: number, args: Arguments, index: number): void {
     const name = `${database}:${args.text(index)}`;
     if (this.#seen.has(name)) return;
@@ -209,7 +218,10 @@ export class WatchedKeys {
     this.#seen.set(name, { made });
   }
 
-  /** Whether a key is not as it was: written, removed or expired since, or made, though it may be missing again. */
+  /**
+   * Returns true if a key has been written, deleted or has expired since WATCH. A key that was
+   * created and deleted again also counts as changed.
+   */
   haveChanged(): boolean {
     const store = this.#store!;
     for (const [name, seen] of this.#seen) {
@@ -228,7 +240,9 @@ export class WatchedKeys {
   }
 }
 
-/** The key of a name, where the kernel can read it until the next one is placed. */
+/**
+ * Copies the key of a "database:key" name into kernel memory, where it stays until the next copy.
+ */
 function placed(store: EmbeddedStore, name: string) {
   const colon = name.indexOf(":");
   const key = store.place(fromLatin1(name.slice(colon + 1)));

@@ -1,3 +1,3 @@
-// The version of Redis whose commands the node speaks: what clients look at before they use a command.
+// The Redis version that the node reports. Clients check it before they use newer commands.
 
 export const REDIS_VERSION = "7.2.4";
