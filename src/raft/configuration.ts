@@ -1,50 +1,51 @@
 /**
- * Who decides in a group. Majorities are always those of the configuration, whoever can be reached. A change of several voters goes
- * through a joint configuration, in which the voters before and after it both have to agree (Ongaro's dissertation, 4.3).
+ * The membership of a Raft group, and its quorums. A quorum is always a majority of the configured
+ * voters, whether or not they are reachable. A change of several voters goes through a joint
+ * configuration, in which both the old and the new voters must agree (Ongaro's dissertation, 4.3).
  */
 import type { LogIndex, NodeId } from "./position.ts";
 
 export interface Configuration {
   readonly voters: readonly NodeId[];
-  /** Voters before a change that is under way, which must agree as well; none: no change is. */
+  /** The old voters of a joint configuration, who must also agree. Empty otherwise. */
   readonly outgoing: readonly NodeId[];
-  /** They get the log and decide nothing, as long as they are no voters too. */
+  /** Members that receive the log but do not vote, unless they are also listed as voters. */
   readonly learners: readonly NodeId[];
 }
 
-/** Whom a group shall consist of. */
+/** The target of a membership change. */
 export interface Membership {
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
 }
 
-/** More than half of `count`. */
+/** Returns the smallest number that is more than half of `count`. */
 export const majority = (count: number): number => Math.floor(count / 2) + 1;
 
 export function isVoter({ voters, outgoing }: Configuration, id: NodeId): boolean {
   return voters.includes(id) || outgoing.includes(id);
 }
 
-/** Each once. */
+/** Returns the new and the outgoing voters, without duplicates. */
 export const votersOf = ({ voters, outgoing }: Configuration): readonly NodeId[] => [
   ...new Set([...voters, ...outgoing]),
 ];
 
 export const isJoint = ({ outgoing }: Configuration): boolean => outgoing.length > 0;
 
-/** All that get the log, each once. */
+/** Returns all members that receive the log, without duplicates. */
 export function membersOf({ voters, outgoing, learners }: Configuration): readonly NodeId[] {
   return [...new Set([...voters, ...outgoing, ...learners])];
 }
 
-/** Whether a majority has what `has` asks for: of the voters, and of those before a change. */
+/** Returns true if `has` is true for a majority of the voters and of any outgoing voters. */
 export function isAgreed(configuration: Configuration, has: (id: NodeId) => boolean): boolean {
   return groupsOf(configuration).every(
     (group) => group.filter((id) => has(id)).length >= majority(group.length),
   );
 }
 
-/** The last index that a majority holds; `heldBy`: the last that a voter does. */
+/** Returns the highest index that a quorum holds. `heldBy` returns the last index of a voter. */
 export function agreedIndex(
   configuration: Configuration,
   heldBy: (id: NodeId) => LogIndex,
@@ -54,7 +55,7 @@ export function agreedIndex(
   return outgoing.length === 0 ? agreed : Math.min(agreed, heldByMajority(outgoing, heldBy));
 }
 
-/** Voters are few, and this is asked with each answer: comparing each with each takes less than to sort them. */
+/** Compares all pairs instead of sorting. This runs for every response, and voters are few. */
 function heldByMajority(voters: readonly NodeId[], heldBy: (id: NodeId) => LogIndex): LogIndex {
   const held: LogIndex[] = [];
   for (const id of voters) held.push(heldBy(id));
@@ -69,7 +70,7 @@ function heldByMajority(voters: readonly NodeId[], heldBy: (id: NodeId) => LogIn
   return agreed;
 }
 
-/** What a leader and one other member know to be held for good. */
+/** The durable log indexes of the leader and one other member. */
 export interface HeldByTwo {
   readonly leader: NodeId;
   readonly leaderHolds: LogIndex;
@@ -77,7 +78,10 @@ export interface HeldByTwo {
   readonly memberHolds: LogIndex;
 }
 
-/** The last index that both hold and a majority does, whatever the others do: of three voters, two are enough. 0: these two are none. */
+/**
+ * Returns the highest index that `member` holds and that a quorum is known to hold, counting only
+ * the leader and `member`. Two of three voters are enough. Returns 0 if the two are not a quorum.
+ */
 export function agreedByTwo(
   configuration: Configuration,
   { leader, leaderHolds, member, memberHolds }: HeldByTwo,
@@ -89,7 +93,7 @@ export function agreedByTwo(
   return Math.min(agreed, memberHolds);
 }
 
-/** What an election has come to; `votes`: true for a vote, false for a refusal. */
+/** Returns the result of an election. In `votes`, true is a granted vote and false a rejection. */
 export function tally(
   configuration: Configuration,
   votes: ReadonlyMap<NodeId, boolean>,
@@ -98,7 +102,7 @@ export function tally(
   return isAgreed(configuration, (id) => votes.get(id) !== false) ? "open" : "lost";
 }
 
-/** The same where every one of `all` has to vote for it. */
+/** Like tally(), for an election that needs the vote of every member in `all`. */
 export function tallyAll(
   all: readonly NodeId[],
   votes: ReadonlyMap<NodeId, boolean>,
@@ -108,8 +112,9 @@ export function tallyAll(
 }
 
 /**
- * The configuration that begins a change. Where one voter comes or goes, every majority before it meets every one after it, so that
- * is all; else the next one is joint, and settled() ends it.
+ * Returns the configuration that starts a membership change. If only one voter is added or removed,
+ * every old majority overlaps every new majority, so one step is enough. Otherwise the result is a
+ * joint configuration, and settled() completes the change.
  */
 export function changed(from: Configuration, to: Membership): Configuration {
   const learners = to.learners.filter((id) => !to.voters.includes(id));
@@ -119,7 +124,7 @@ export function changed(from: Configuration, to: Membership): Configuration {
   return { voters: [...new Set(to.voters)], outgoing, learners };
 }
 
-/** The configuration behind a joint one. */
+/** Returns the configuration that follows a joint configuration. */
 export function settled({ voters, learners }: Configuration): Configuration {
   return { voters, outgoing: [], learners };
 }

@@ -1,9 +1,9 @@
 /**
- * Who leads, as one member knows it: its term, its vote and its role, and the elections that change them.
+ * Leader election: one member's term, vote and role, and the transitions between roles.
  *
- *               no word of a leader           a majority would vote          a majority votes
- *     follower ────────────────────> candidate (pre-vote) ────> candidate ────────────────────> leader
- *        ^ ────────── a leader of this term, or a newer term, or nobody listens any more ──────────┘
+ *               election timeout               pre-vote won            vote won
+ *     follower ──────────────────> pre-candidate ────────> candidate ──────────> leader
+ *        ^ ────── leader of this term seen, newer term seen, or quorum lost ───────┘
  */
 import { type Configuration, isVoter, tally, tallyAll, votersOf } from "./configuration.ts";
 import { ElectionTimer } from "./election-timer.ts";
@@ -22,29 +22,29 @@ import {
 } from "./position.ts";
 import type { HardState } from "./ready.ts";
 
-/** A log that begins where the one before it is lost. */
+/** Describes a new log that replaces a log that all members have lost. */
 export interface NewLog {
-  /** All that may have something of the one before it. */
+  /** All members that might still have part of the old log. */
   readonly witnesses: readonly NodeId[];
-  /** Where it begins: behind all that there was. */
+  /** The index after which the new log starts. It is beyond every index of the old log. */
   readonly after: LogIndex;
   readonly configuration: Configuration;
 }
 
-/** What elections need of the member whose they are. */
+/** The parts of a Raft member that Elections uses. */
 export interface ElectingMember {
   readonly id: NodeId;
   readonly log: Log;
   readonly limits: RaftLimits;
-  /** Undefined: there are no leases. */
+  /** Undefined if leases are disabled. */
   readonly lease: LeaseTerms | undefined;
-  /** Any number. */
+  /** The seed of the randomized election timeout. It can be any number. */
   readonly seed: number;
-  /** Sends a message of the member's term. */
+  /** Sends a message with the member's current term. */
   send(to: NodeId, body: MessageBody): void;
-  /** Sends a message that may be of another term, once all that it promises is durable. */
+  /** Sends a message that carries its own term, after the state that it depends on is durable. */
   reply(message: Message): void;
-  /** The member leads from now on; `anew`: it has found the log lost, and begins this one. */
+  /** Makes the member the leader. `anew` is set if the election was for replacing a lost log. */
   elected(anew: NewLog | undefined): Leadership;
 }
 
@@ -52,14 +52,14 @@ type Role =
   | {
       readonly is: "follower";
       readonly leader: NodeId | undefined;
-      /** Up to where the leader holds its log for good, as it has said. */
+      /** The index up to which the leader has reported its own log as durable. */
       leaderHolds: LogIndex;
     }
   | {
       readonly is: "candidate";
       readonly isPre: boolean;
       readonly votes: Map<NodeId, boolean>;
-      /** What it would begin, where the log that there was is lost. */
+      /** The log that the candidate will start if the election is for replacing a lost log. */
       readonly anew: NewLog | undefined;
     }
   | { readonly is: "leader"; readonly leadership: Leadership };
@@ -72,7 +72,7 @@ export class Elections {
   #vote: NodeId | undefined;
   #role: Role = { is: "follower", leader: undefined, leaderHolds: 0 };
 
-  /** `state`: as it was persisted last. */
+  /** `state` is the last persisted state. */
   constructor(member: ElectingMember, state: HardState) {
     this.#member = member;
     this.#promise = new VotePromise(member.lease);
@@ -86,7 +86,7 @@ export class Elections {
     return this.#term;
   }
 
-  /** Whom this member has voted for in its term. */
+  /** The candidate that this member voted for in the current term. */
   get vote(): NodeId | undefined {
     return this.#vote;
   }
@@ -95,15 +95,15 @@ export class Elections {
     return this.#role;
   }
 
-  /** Who leads in this term, as far as this member knows. */
+  /** The leader of the current term, if this member knows it. */
   get leader(): NodeId | undefined {
     if (this.#role.is === "leader") return this.#member.id;
     return this.#role.is === "follower" ? this.#role.leader : undefined;
   }
 
-  // ---- Standing for election -----------------------------------------------------------------------------------------
+  // ---- Campaigning ----
 
-  /** Time has gone on by a tick, and this member does not lead. */
+  /** Advances time by one tick. Called only while this member is not the leader. */
   tick(): void {
     if (this.#timer.tick()) this.#timeOut();
     else if (this.#member.lease !== undefined) this.#askAgain();
@@ -119,19 +119,21 @@ export class Elections {
     else this.follow(this.#term, undefined);
   }
 
-  /** Stands for election now, if the others have no leader, and this member has promised nothing. */
+  /** Starts a pre-vote now, unless this member leads or has promised not to vote. */
   campaign(): void {
     if (this.#role.is !== "leader" && !this.#promise.holds) this.stand(true);
   }
 
-  /** Stands for election, or finds out first whether it could win; `isForced`: the leader wants it. */
+  /**
+   * Starts an election, or a pre-vote if `isPre` is set. `isForced` marks a leadership transfer.
+   */
   stand(isPre: boolean, isForced = false): void {
     this.#timer.rest();
     const { id, log } = this.#member;
     if (isVoter(log.configuration, id)) this.#ask(isPre, undefined, isForced);
   }
 
-  /** Stands for election before all witnesses of a log that is lost. */
+  /** Starts an election to replace a lost log. Every witness must grant its vote. */
   standFor(anew: NewLog): void {
     this.#ask(true, anew);
   }
@@ -153,7 +155,10 @@ export class Elections {
     this.#considerVotes(role);
   }
 
-  /** Others may have promised something until a moment ago: they are asked again before the next election would begin. */
+  /**
+   * Repeats the pre-vote request to voters that have not answered. Their lease promise may have
+   * just expired, and asking again avoids waiting for another election timeout.
+   */
   #askAgain(): void {
     const role = this.#role;
     if (role.is !== "candidate" || !role.isPre || role.anew !== undefined) return;
@@ -184,7 +189,7 @@ export class Elections {
     else this.#role = { is: "leader", leadership: this.#member.elected(anew) };
   }
 
-  // ---- Following -----------------------------------------------------------------------------------------------------
+  // ---- Following ----
 
   follow(term: Term, leader: NodeId | undefined): void {
     if (term > this.#term) {
@@ -195,25 +200,28 @@ export class Elections {
     this.#timer.rest();
   }
 
-  /** The leader of this term has sent something. */
+  /** Records a message from the leader of the current term. */
   heardLeader(id: NodeId): void {
     if (this.leader !== id) this.follow(this.#term, id);
     this.#timer.heard();
     this.#promise.renew();
   }
 
-  /** The way to a member is gone. Where it was the leader, somebody else may lead soon. */
+  /** Handles the loss of the link to a member. If it was the leader, an election starts soon. */
   lost(id: NodeId): void {
     if (this.#role.is !== "follower" || this.#role.leader !== id) return;
     this.#role = { is: "follower", leader: undefined, leaderHolds: 0 };
     this.#timer.hurry();
   }
 
-  /** Whether a message of a newer term is to be dealt with; this member is of that term then, unless it is only asked what it would do. */
+  /**
+   * Handles a message with a newer term, and returns true if the caller should process it further.
+   * This member then has that term. Pre-vote requests and grants never change the term.
+   */
   meetsNewerTerm(message: Message): boolean {
     const { type, term, from } = message;
     if (type === "ask-vote") {
-      // Who hears a leader does not help to depose it.
+      // A member that still hears a leader does not help to depose it.
       if (!message.isForced && (this.#hearsLeader() || this.#promise.holds)) return false;
       if (message.isPre) {
         this.answerVote(message);
@@ -228,7 +236,9 @@ export class Elections {
     return true;
   }
 
-  /** Who sends from an older term is told the newer one: it might wait for an answer for ever. */
+  /**
+   * Sends the current term in reply to a stale message, whose sender might otherwise wait forever.
+   */
   answerOlderTerm(message: Message): void {
     const { send } = this.#member;
     if (isOfLeader(message)) send(message.from, { type: "alive", round: 0 });
@@ -241,7 +251,7 @@ export class Elections {
     return this.leader !== undefined && this.#timer.isFresh;
   }
 
-  // ---- Voting --------------------------------------------------------------------------------------------------------
+  // ---- Voting ----
 
   answerVote(message: Extract<Message, { type: "ask-vote" }>): void {
     const { from, term, isPre, last, isForced } = message;
@@ -256,12 +266,14 @@ export class Elections {
       this.#timer.rest();
     }
     const answer = { type: "vote", isPre, isGranted } as const;
-    // What it would do, it says of the term that was asked for.
+    // A granted pre-vote carries the term that the candidate asked for.
     if (isPre && isGranted) reply({ ...answer, from: id, to: from, term });
     else send(from, answer);
   }
 
-  /** Where two find out at once whether they could win, one of them stands: both would take each other's votes. */
+  /**
+   * Breaks the tie between two simultaneous pre-votes. If both succeeded, the vote would be split.
+   */
   #outranks(other: NodeId, last: Position): boolean {
     const { is } = this.#role;
     if (is !== "candidate" || !this.#role.isPre || !this.#timer.hasJustBegun) return false;

@@ -1,24 +1,26 @@
-/** What a log consists of. */
+/** Entries of the Raft log, and snapshot metadata. */
 import type { Configuration } from "./configuration.ts";
 import type { Position } from "./position.ts";
 
 export type Entry = Position &
   (
     | { readonly kind: "command"; readonly command: Uint8Array }
-    /** Takes effect as soon as it is in the log, committed or not. */
+    /**
+     * A membership change. It takes effect as soon as it is appended, even before it is committed.
+     */
     | { readonly kind: "configuration"; readonly configuration: Configuration }
-    /** The first of each leader: what came before is committed with it. */
+    /** The first entry of each leader. Committing it commits the entries of earlier terms. */
     | { readonly kind: "empty" }
   );
 
-/** What a snapshot of the state stands for: everything up to a position. */
+/** The metadata of a snapshot, which covers all entries up to and including `at`. */
 export interface Snapshot {
   readonly at: Position;
-  /** The one that held there. */
+  /** The configuration in effect at that position. */
   readonly configuration: Configuration;
 }
 
-/** What an entry takes beside its command, in bytes, where limits are counted. */
+/** The bytes that an entry counts against size limits, in addition to its command. */
 const ENTRY_OVERHEAD_BYTES = 24;
 
 export function sizeOf(entry: Entry): number {

@@ -1,4 +1,7 @@
-/** A rule of the consensus does not hold any more: the member must stop, and its log be looked at. Nothing is applied after it. */
+/**
+ * The error for a violated Raft invariant. The member must stop applying entries, and an operator
+ * should inspect its log.
+ */
 import { RingletError } from "../base/errors.ts";
 
 export class RaftError extends RingletError {}

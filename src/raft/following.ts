@@ -1,4 +1,4 @@
-/** What a member does with what its leader sends: its log becomes the leader's. */
+/** The follower side of log replication: makes the local log match the leader's. */
 import type { Snapshot } from "./entry.ts";
 import type { Log } from "./log.ts";
 import type { Message, MessageBody } from "./message.ts";
@@ -6,9 +6,9 @@ import type { Message, MessageBody } from "./message.ts";
 export type LeaderMessage = Extract<Message, { type: "append" | "heartbeat" | "snapshot" }>;
 
 export interface Followed {
-  /** True only when the log is durable as it is now. */
+  /** The response to the leader. It must not be sent before the current log is durable. */
   readonly answer: MessageBody;
-  /** The log begins anew behind this one. */
+  /** Set if this snapshot has replaced the log. */
   readonly restored?: Snapshot;
 }
 
@@ -31,7 +31,7 @@ function append(
   log: Log,
   { previous, entries, committed }: Extract<Message, { type: "append" }>,
 ): MessageBody {
-  // What is committed is the same everywhere, whether it is still in the log or not.
+  // Committed entries are identical on all members, even if they have been compacted here.
   log.check(previous);
   const known = Math.max(0, log.committed - previous.index);
   if (known === 0 && !log.holds(previous)) {
@@ -44,7 +44,7 @@ function append(
   return { type: "appended", matches };
 }
 
-/** Whether the state that lies here for a snapshot takes the place of the log. */
+/** Handles a snapshot whose data has arrived. Returns true if the snapshot replaces the log. */
 function takeOver(log: Log, snapshot: Snapshot): boolean {
   if (snapshot.at.index <= log.committed) return false;
   if (log.holds(snapshot.at)) {

@@ -1,4 +1,7 @@
-/** What a leader does: gives its log to the others, finds out what is committed, and confirms that it still leads. */
+/**
+ * The leader's role: replicates the log, advances the commit index, and confirms leadership for
+ * reads.
+ */
 import {
   agreedByTwo,
   agreedIndex,
@@ -26,20 +29,26 @@ export class Leadership {
   readonly #progress = new Map<NodeId, Progress>();
   readonly #reads: Reads;
   readonly #lease: Lease | undefined;
-  /** Reads that came before anything was committed in this term. */
+  /** Reads that arrived before any entry of this term was committed. */
   #early: Reader[] = [];
-  /** Reads that a majority has confirmed, whose index is not known to be committed yet. */
+  /** Reads that a quorum has confirmed, but whose index is not yet known to be committed. */
   #confirmed: ConfirmedRead[] = [];
   #uncommittedBytes = 0;
   #ticks = 0;
   #heir: NodeId | undefined;
-  /** There are entries or commits that the others were not told of. */
+  /** Whether there are entries or commits that flush() must send. */
   #hasNews = false;
-  /** The others were not told of commits, and need not be before the next entries: with leases they learn of them from the leader alone. */
+  /**
+   * Whether there are unannounced commits that can wait for the next append. This happens only with
+   * leases, where followers learn of commits only from the leader.
+   */
   #hasSilentCommits = false;
-  /** Entries wait for members that commits do not need: see Progress.mayWait(). */
+  /**
+   * Whether entries are held back from members that the quorum does not need. See
+   * Progress.mayWait().
+   */
   #holdsEntries = false;
-  /** The others are told all, though they could wait. */
+  /** Whether the next flush() also sends everything that could be deferred. */
   #tellsAll = false;
   #committedAtTick: LogIndex = 0;
 
@@ -52,12 +61,14 @@ export class Leadership {
     if (this.#lease !== undefined) this.#beat();
   }
 
-  /** Whom the leadership is being handed to. */
+  /** The target of the leadership transfer in progress, if any. */
   get heir(): NodeId | undefined {
     return this.#heir;
   }
 
-  /** Whether nobody else can have led until now, and all that was committed before is known to be. */
+  /**
+   * Whether no other member can have become leader yet, and the commit index covers earlier terms.
+   */
   get holdsLease(): boolean {
     const { id, log } = this.#member;
     return this.#hasCommitted() && this.#lease?.holds(id, log.configuration) === true;
@@ -67,14 +78,14 @@ export class Leadership {
     return this.#hasSilentCommits || this.#holdsEntries;
   }
 
-  /** The others are told of commits and entries now. */
+  /** Makes the next flush() send all deferred entries and commits. */
   tellAll(): void {
     if (!this.hasUntold) return;
     this.#tellsAll = true;
     this.#hasNews = true;
   }
 
-  /** A member waits until all that is in the log now is committed. */
+  /** Records that a member is waiting for the current end of the log to be committed. */
   hurry(id: NodeId): void {
     this.#isAwaited(id, this.#member.log.last.index);
   }
@@ -86,7 +97,9 @@ export class Leadership {
     if (this.#holdsEntries || progress.told < this.#newsFor(progress)) this.#hasNews = true;
   }
 
-  /** Whether a member that answers still needs entries up to `index`, or will when it has the state that it takes over. */
+  /**
+   * Returns true if a responsive member needs entries up to `index`, or is installing a snapshot.
+   */
   isLogNeeded(index: LogIndex): boolean {
     return [...this.#progress.values()].some((progress) => progress.needsLog(index));
   }
@@ -95,11 +108,11 @@ export class Leadership {
     return this.#progress.get(id);
   }
 
-  /** Appends commands, all or none, one after the other. */
+  /** Appends commands as consecutive entries. Either all or none are appended. */
   propose(commands: readonly Uint8Array[]): Proposed {
     const bytes = commands.reduce((sum, command) => sum + command.length, 0);
     const isFull = this.#uncommittedBytes + bytes > this.#member.limits.maxUncommittedBytes;
-    // One that is longer than the limit passes alone.
+    // A proposal larger than the limit is accepted if nothing else is uncommitted.
     if (this.#heir !== undefined || (isFull && this.#uncommittedBytes > 0))
       return { outcome: "busy" };
     const { term } = this.#member;
@@ -110,10 +123,11 @@ export class Leadership {
     return { outcome: "appended", at };
   }
 
-  /** Begins to change who the members are. */
+  /** Starts a membership change. */
   change(to: Membership): Proposed {
     const { log } = this.#member;
-    // Before it has committed something, an earlier leader's change may still be in the log of others.
+    // Until this leader has committed an entry, other logs may still hold an earlier leader's
+    // change.
     if (
       !this.#hasCommitted() ||
       log.configurationIndex > log.committed ||
@@ -124,12 +138,12 @@ export class Leadership {
     return { outcome: "appended", at: this.#configure(changed(log.configuration, to)) };
   }
 
-  /** Gives the leadership to a voter, as soon as that one has the whole log. */
+  /** Transfers leadership to a voter as soon as that voter has the whole log. */
   transfer(to: NodeId): void {
     const { id, log } = this.#member;
     if (to === id || !isVoter(log.configuration, to)) return;
     this.#heir = to;
-    // The heir is voted for at any time from now on, whatever was promised.
+    // From now on the target can be elected at any time, regardless of lease promises.
     this.#lease?.end();
     this.#ticks = 0;
     this.#handOver();
@@ -138,12 +152,13 @@ export class Leadership {
 
   read(reader: Reader): void {
     const { committed, durable } = this.#member.log;
-    // The lease is looked at behind the index: this process may have stood still in between.
+    // Check the lease after reading the index, because the process may have paused in between.
     if (this.holdsLease) {
       this.#confirm({ ...reader, index: committed });
       return;
     }
-    // Without leases followers may have committed, and answered, whatever this member has told them to be durable.
+    // Without leases, a follower may already have committed and answered any entry that this leader
+    // has reported as durable.
     const index = this.#lease === undefined ? Math.max(committed, durable) : committed;
     if (!this.#hasCommitted()) this.#early.push(reader);
     else if (this.#reads.add(reader, index)) this.#beat();
@@ -170,18 +185,22 @@ export class Leadership {
         this.#confirmReads();
         break;
     }
-    // Where it lacks something that was sent, only the answer to another message tells whether that was lost.
+    // If the member is missing entries that were sent, only its response to another append shows
+    // whether they were lost.
     const mayLack = message.type === "alive" && progress.matches < this.#member.log.last.index;
     this.#sendTo(message.from, progress, mayLack);
   }
 
-  /** Called every tick; whether it still leads: it has heard a majority within the time of an election. */
+  /**
+   * Advances time by one tick. Returns false if the leader must step down because no quorum has
+   * responded within an election timeout.
+   */
   tick(): boolean {
     const { id, log, limits } = this.#member;
     this.#ticks++;
     for (const progress of this.#progress.values()) {
       progress.pace.tick(log.committed < log.last.index);
-      // The next commit may need it.
+      // Nothing was committed since the last tick, so the next commit may need this member.
       if (log.committed === this.#committedAtTick) progress.isSpare = false;
     }
     this.#committedAtTick = log.committed;
@@ -196,12 +215,12 @@ export class Leadership {
     return leads;
   }
 
-  /** The member's own log is durable further on. */
+  /** Called when more of the leader's own log has become durable. */
   madeDurable(): void {
     this.#commit();
   }
 
-  /** What was sent to a member may be lost. */
+  /** Called when messages to a member may have been lost. */
   lost(id: NodeId): void {
     this.#progress.get(id)?.lost();
   }
@@ -210,7 +229,7 @@ export class Leadership {
     this.#progress.get(id)?.snapshotFailed();
   }
 
-  /** Tells the others what they have not been told. */
+  /** Sends pending entries and commits to the other members. */
   flush(): void {
     if (!this.#hasNews) return;
     this.#hasNews = false;
@@ -225,7 +244,9 @@ export class Leadership {
     }
   }
 
-  /** Whether it leads no more: it is no voter of a configuration that is committed. */
+  /**
+   * Whether a committed configuration excludes this leader from the voters, so it must step down.
+   */
   get isRemoved(): boolean {
     const { id, log } = this.#member;
     return log.configurationIndex <= log.committed && !isVoter(log.configuration, id);
@@ -240,7 +261,7 @@ export class Leadership {
     return this.#member.log.last.index + 1;
   }
 
-  /** `entry`: with the index #next, and the term of this member. */
+  /** `entry` must have the index #next() and the current term. */
   #append(entry: Entry): Position {
     const { log } = this.#member;
     log.append([entry]);
@@ -269,7 +290,10 @@ export class Leadership {
     }
   }
 
-  /** Commits what a majority holds: entries of this term, and with them all before (Raft, 5.4.2). */
+  /**
+   * Advances the commit index to the highest entry of this term that a quorum holds. Entries of
+   * earlier terms are committed only indirectly (Raft paper, 5.4.2).
+   */
   #commit(): void {
     const { id, term, log } = this.#member;
     const before = log.committed;
@@ -293,7 +317,7 @@ export class Leadership {
     this.#answerReads();
   }
 
-  /** Sends what a member has not been sent; `always`: a message at least. */
+  /** Sends a member its pending entries. With `always`, sends an append even if it is empty. */
   #sendTo(id: NodeId, progress: Progress, always = false): void {
     const { log, limits, snapshot } = this.#member;
     const isUrgent = always || this.#tellsAll || id === this.#heir;
@@ -305,7 +329,7 @@ export class Leadership {
       const previous = progress.next - 1;
       const term = log.termAt(previous);
       if (term === undefined) {
-        // To one that does not answer, the offer would be lost.
+        // An offer to an unresponsive member would be lost.
         if (!progress.isActive) return;
         progress.needsSnapshot(snapshot.at.index);
         this.#member.send(id, { type: "snapshot", snapshot });
@@ -332,28 +356,29 @@ export class Leadership {
   }
 
   /**
-   * Up to where a member is told that the log is committed. With leases it is what this one has applied, so that it can tell what came of that; who
-   * waits for more hears of all.
+   * Returns the commit index to announce to a member. With leases this is the leader's applied
+   * index, so that the leader can send the results of those entries along with it. A member that is
+   * waiting for a commit gets the actual commit index.
    */
   #newsFor({ awaits, told }: Progress): LogIndex {
     const { applied, committed } = this.#member.log;
     return this.#lease === undefined || awaits > told ? committed : Math.max(told, applied);
   }
 
-  /** What a member commits by itself when it holds the log up to `index`. */
+  /** Returns the index that a follower commits on its own once it holds the log up to `index`. */
   #committedBy(member: NodeId, index: LogIndex): LogIndex {
     const { id, term, log } = this.#member;
-    // With leases followers commit only what they are told: a leader answers from what it has committed itself.
+    // With leases the leader serves reads at its own commit index, so no follower may be ahead.
     if (this.#lease !== undefined) return 0;
     const holders = { leader: id, leaderHolds: log.durable, member, memberHolds: index };
     const agreed = agreedByTwo(log.configuration, holders);
     return log.termAt(agreed) === term ? agreed : 0;
   }
 
-  /** A heartbeat to everybody. */
+  /** Sends a heartbeat to every other member. */
   #beat(): void {
     const { log } = this.#member;
-    // Each answer has to say which heartbeat it answers.
+    // With leases every heartbeat gets its own round, so that a response identifies its send time.
     this.#lease?.begins(this.#reads.beginRound());
     const known = this.#lease === undefined ? log.committed : log.applied;
     for (const [id, { matches }] of this.#progress) {
@@ -378,7 +403,7 @@ export class Leadership {
     for (const read of waiting) if (read.index <= committed) this.#confirm(read);
   }
 
-  /** Who reads elsewhere waits for the commit. */
+  /** Releases a read. If it came from another member, that member is now waiting for the commit. */
   #confirm(read: ConfirmedRead): void {
     if (read.from !== this.#member.id) this.#isAwaited(read.from, read.index);
     this.#member.confirmed(read);

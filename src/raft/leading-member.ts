@@ -1,4 +1,4 @@
-/** What passes between a leadership and the member that has it. */
+/** The interface between Leadership and the Raft member that owns it. */
 import type { Snapshot } from "./entry.ts";
 import type { LeaseTerms } from "./lease.ts";
 import type { RaftLimits } from "./limits.ts";
@@ -7,25 +7,28 @@ import type { MessageBody } from "./message.ts";
 import type { NodeId, Position, Term } from "./position.ts";
 import type { ConfirmedRead } from "./reads.ts";
 
-/** What a leader needs of the member that it is. */
+/** The parts of a Raft member that Leadership uses. */
 export interface LeadingMember {
   readonly id: NodeId;
   readonly term: Term;
   readonly log: Log;
   readonly limits: RaftLimits;
-  /** The newest one that others can take over. */
+  /** The latest snapshot that other members can install. */
   readonly snapshot: Snapshot;
-  /** Undefined: there are no leases. */
+  /** Undefined if leases are disabled. */
   readonly leaseTerms: LeaseTerms | undefined;
   send(to: NodeId, body: MessageBody): void;
   confirmed(read: ConfirmedRead): void;
 }
 
-/** What became of a proposal: its place in the log, where it is committed or lost with its leader; or why it surely is in none. */
+/**
+ * The result of a proposal. An appended proposal is either committed at that position or lost in a
+ * leader change. Every other outcome guarantees that the proposal is in no log.
+ */
 export type Proposed =
   | { readonly outcome: "appended"; readonly at: Position }
   | { readonly outcome: "not-leader"; readonly leader: NodeId | undefined }
-  /** Too much waits to be committed, or the leadership is being handed over. */
+  /** Too many bytes are uncommitted, or a leadership transfer is in progress. */
   | { readonly outcome: "busy" }
-  /** Another change of the members is under way. */
+  /** Another membership change is in progress. */
   | { readonly outcome: "changing" };

@@ -1,33 +1,37 @@
 /**
- * Leases: a leader that a majority has heard a moment ago may answer reads by itself, since nobody else can lead yet. That rests on a promise:
- * who hears a leader votes for nobody until the promise has run out, also when its link to the leader is lost.
+ * Leader leases. A leader that a quorum has recently acknowledged can serve reads locally, because
+ * no other leader can exist yet. This relies on a promise: after hearing from a leader, a member
+ * does not vote until the lease time has passed, even if it loses its link to the leader.
  */
 import { agreedIndex, type Configuration } from "./configuration.ts";
 import type { NodeId } from "./position.ts";
 
 export interface LeaseTerms {
-  /** How long a member votes for nobody after it has heard a leader, in ms. */
+  /** How long a member refuses to vote after hearing from a leader, in ms. */
   readonly ms: number;
-  /** In ms, on a clock that never goes back. */
+  /** Returns the time of a monotonic clock, in ms. */
   now(): number;
 }
 
-/** Share of the promise that a leader counts on: clocks run at different speeds. */
+/** The fraction of the lease time that a leader relies on. The rest allows for clock drift. */
 const CERTAIN_SHARE = 0.9;
-/** Rounds of heartbeats whose beginning is remembered. */
+/** The number of heartbeat rounds whose send time is remembered. */
 const MAX_ROUNDS = 256;
 
-/** What a member has promised to its leader. */
+/** A follower's promise not to vote while the leader's lease may be valid. */
 export class VotePromise {
   readonly #terms: LeaseTerms | undefined;
   #until = Number.NEGATIVE_INFINITY;
 
-  /** Undefined: nothing is ever promised. */
+  /** Without `terms`, leases are disabled and the promise never holds. */
   constructor(terms: LeaseTerms | undefined) {
     this.#terms = terms;
   }
 
-  /** The leader was heard; or this member was started again, and does not know when that was. */
+  /**
+   * Restarts the promise. Called on each message from the leader, and after a restart, when the
+   * time of the last such message is unknown.
+   */
   renew(): void {
     if (this.#terms !== undefined) this.#until = this.#terms.now() + this.#terms.ms;
   }
@@ -37,15 +41,18 @@ export class VotePromise {
   }
 }
 
-/** What a leader may count on. */
+/** The leader's side of the lease. */
 export class Lease {
   readonly #terms: LeaseTerms;
-  /** When the first heartbeat of each round left. */
+  /** The time at which the first heartbeat of each round was sent. */
   readonly #begun = new Map<number, number>();
-  /** When the last heartbeat left that a member has answered. */
+  /** For each member, the send time of the latest heartbeat that it has acknowledged. */
   readonly #heard = new Map<NodeId, number>();
   #isEnded = false;
-  /** Until when it holds in a configuration, since somebody answered last; it is looked at for each read. */
+  /**
+   * The expiry time for #configuration. Every read checks it, so it is cached until the next
+   * response.
+   */
   #until = Number.NEGATIVE_INFINITY;
   #configuration: Configuration | undefined;
 
@@ -53,7 +60,7 @@ export class Lease {
     this.#terms = terms;
   }
 
-  /** Heartbeats of a new round leave now. */
+  /** Records that the heartbeats of a new round are being sent now. */
   begins(round: number): void {
     this.#begun.set(round, this.#terms.now());
     if (this.#begun.size <= MAX_ROUNDS) return;
@@ -68,12 +75,17 @@ export class Lease {
     this.#configuration = undefined;
   }
 
-  /** Somebody else shall lead, whatever was promised: it never holds again. */
+  /**
+   * Ends the lease permanently, because a leadership transfer overrides the followers' promises.
+   */
   end(): void {
     this.#isEnded = true;
   }
 
-  /** Whether nobody else can have led until now. What is to be proven by that must have been read before. */
+  /**
+   * Returns true if no other member can have become leader yet. Call it after reading the data that
+   * it is meant to validate.
+   */
   holds(self: NodeId, configuration: Configuration): boolean {
     if (this.#isEnded) return false;
     if (this.#configuration !== configuration) {

@@ -1,21 +1,29 @@
-/** What a group may be set to. Ticks are told to it: how long one is, its host decides. */
+/** Timeouts and size limits of a Raft member. The host decides how long a tick lasts. */
 
 export interface RaftLimits {
-  /** Ticks without a word of the leader after which a member stands for election: drawn anew each time, up to twice as many. */
+  /**
+   * The minimum election timeout in ticks. The actual timeout is random, up to twice this value.
+   */
   readonly electionTicks: number;
-  /** Ticks between two heartbeats of the leader. */
+  /** The heartbeat interval in ticks. */
   readonly heartbeatTicks: number;
-  /** Bytes of entries in one message, unless one entry is longer. */
+  /** The maximum bytes of entries in one message. A single larger entry is still sent. */
   readonly maxAppendBytes: number;
-  /** Messages with entries that a member has not answered, at most. */
+  /** The maximum number of unacknowledged append messages per member. */
   readonly maxAppendsInFlight: number;
-  /** The same in bytes of entries. A member that returns would else get all that it lacks in one go, while clients wait. */
+  /**
+   * The maximum bytes of unacknowledged entries per member. Without this limit, a returning member
+   * would get its whole backlog at once while clients wait.
+   */
   readonly maxBytesInFlight: number;
-  /** Bytes of proposals that are not committed, at most; beyond, proposals are refused. */
+  /** The maximum bytes of uncommitted entries. Further proposals are refused. */
   readonly maxUncommittedBytes: number;
-  /** Bytes of committed entries that are handed out at a time. */
+  /** The maximum bytes of committed entries in one Ready. */
   readonly maxAppliedBytes: number;
-  /** Bytes of entries that wait for a member without which the last ones were committed, until Raft.tellAll(); 0: none do. */
+  /**
+   * The maximum bytes of entries held back, until Raft.tellAll(), from a member that the last
+   * commit did not need. 0 disables holding back.
+   */
   readonly maxHeldBytes: number;
 }
 

@@ -1,48 +1,51 @@
 /**
- * The log of one member, as far as it is in memory: the entries behind the last that was compacted away. It knows how far the log
- * is durable here, committed, and handed out to be applied.
+ * The in-memory Raft log of one member: the entries after the last compaction. It tracks how far
+ * the log is durable on this member, committed, and handed out to be applied.
  */
 import type { Configuration } from "./configuration.ts";
 import { type Entry, type Snapshot, sizeOf } from "./entry.ts";
 import { RaftError } from "./error.ts";
 import type { LogIndex, Position, Term } from "./position.ts";
 
-/** The last entry that is being made durable; it goes down where the log is cut off. */
+/** The last index of a pending disk write. The index is lowered if the log is truncated. */
 export interface DurableMark {
   index: LogIndex;
 }
 
-/** Where the bytes of commands lie as long as they are in a log. */
+/** Storage for the command bytes of the entries in a log. */
 export interface EntryMemory {
-  /** A copy of the command of an entry. */
+  /** Returns a copy of an entry's command. */
   keep(command: Uint8Array, index: LogIndex): Uint8Array;
-  /** Entries up to `index` are gone from the log; messages that were made before may still have them. */
+  /** Releases the entries up to `index`. Messages created earlier may still refer to them. */
   free(index: LogIndex): void;
-  /** All are gone, and others may have them for long. */
+  /** Drops all entries. Other code may keep referring to them for a long time. */
   forget(): void;
 }
 
 const NO_ENTRIES: readonly Entry[] = [];
 
 export class Log {
-  /** Entries from #start.index + 1 on. */
+  /** The entries from #start.index + 1 onwards. */
   #entries: Entry[];
   #start: Position;
-  /** Where the configuration changed, oldest first; the first one holds at #start. */
+  /** The configuration changes, oldest first. The first is the configuration at #start. */
   #configurations: { readonly from: LogIndex; readonly configuration: Configuration }[];
   #committed: LogIndex;
   #applied: LogIndex;
   #durable: LogIndex;
-  /** Last index that is being made durable. */
+  /** The last index that has been handed to the host for persisting. */
   #written: LogIndex;
   readonly #isVolatile: boolean;
   readonly #memory: EntryMemory | undefined;
-  /** What is being made durable beside all else. */
+  /** The pending disk writes that complete in the background. */
   readonly #marks = new Set<DurableMark>();
 
   /**
-   * `entries`: those behind the snapshot, all durable; `committed`: as it was known last. `isVolatile`: nothing outlives the process, so
-   * what is in the log is as durable as it will ever be. `memory`: has the commands copied; left out: they must not change.
+   * Creates a log from its persisted parts.
+   * - `entries` are the entries after the snapshot. All of them are durable.
+   * - `committed` is the last known commit index.
+   * - `isVolatile` means that nothing is persisted, so entries count as durable once appended.
+   * - `memory` stores copies of the commands. Without it, callers must not modify their commands.
    */
   constructor(
     snapshot: Snapshot,
@@ -68,7 +71,7 @@ export class Log {
     return this.#entries.at(-1) ?? this.#start;
   }
 
-  /** The last entry that is gone; those behind it are here. */
+  /** The position of the last compacted entry. All later entries are in memory. */
   get start(): Position {
     return this.#start;
   }
@@ -81,17 +84,17 @@ export class Log {
     return this.#applied;
   }
 
-  /** Up to here the log is durable on this member. */
+  /** The index up to which the log is durable on this member. */
   get durable(): LogIndex {
     return this.#isVolatile ? this.last.index : this.#durable;
   }
 
-  /** The newest in the log, committed or not. */
+  /** The latest configuration in the log, whether or not it is committed. */
   get configuration(): Configuration {
     return this.#configurations.at(-1)!.configuration;
   }
 
-  /** Where it came into the log. */
+  /** The index at which the latest configuration was appended. */
   get configurationIndex(): LogIndex {
     return this.#configurations.at(-1)!.from;
   }
@@ -100,7 +103,7 @@ export class Log {
     return this.#configurations.findLast(({ from }) => from <= index)!.configuration;
   }
 
-  /** Undefined for what is gone or not there yet. */
+  /** Returns the term of an entry, or undefined if the entry is compacted or beyond the log. */
   termAt(index: LogIndex): Term | undefined {
     if (index === this.#start.index) return this.#start.term;
     return this.#entries[index - this.#start.index - 1]?.term;
@@ -110,13 +113,15 @@ export class Log {
     return this.termAt(index) === term;
   }
 
-  /** Throws where another log has something else at a place that is committed here. */
+  /**
+   * Throws RaftError if a position in another log conflicts with an entry that is committed here.
+   */
   check(other: Position): void {
     const isHere = other.index >= this.#start.index && other.index <= this.#committed;
     if (isHere && !this.holds(other)) this.#contradicts(other.index);
   }
 
-  /** Entries from `from` on, at most `maxBytes` of them, but one at least where there is one. */
+  /** Returns entries starting at `from`, up to `maxBytes` but at least one if any exists. */
   slice(from: LogIndex, maxBytes: number, to: LogIndex = this.last.index): readonly Entry[] {
     const first = from - this.#start.index - 1;
     let end = first;
@@ -129,7 +134,7 @@ export class Log {
     return end <= first ? NO_ENTRIES : this.#entries.slice(first, end);
   }
 
-  /** Bytes of the entries behind `after`, up to `to`. */
+  /** Returns the size of the entries in (after, to]. */
   bytesBetween(after: LogIndex, to: LogIndex): number {
     const start = this.#start.index;
     let bytes = 0;
@@ -137,7 +142,10 @@ export class Log {
     return bytes;
   }
 
-  /** Takes entries that follow each other and an entry that is here. Those that are here already stay, those that contradict go. */
+  /**
+   * Appends consecutive entries that follow an entry in this log. Entries that are already present
+   * are skipped, and conflicting entries are truncated.
+   */
   append(entries: readonly Entry[]): void {
     const isNew = (entry: Entry): boolean => !this.holds(entry);
     const first = entries.findIndex(isNew);
@@ -147,14 +155,17 @@ export class Log {
     this.#push(first === 0 ? entries : entries.slice(first));
   }
 
-  /** The newest place at or before `index` whose term is not above `term`: where logs that differ there may agree at best. */
+  /**
+   * Returns the last position at or before `index` whose term is at most `term`. Two logs that
+   * conflict at `index` can match up to this position at best.
+   */
   latestUpTo(index: LogIndex, term: Term): Position {
     let at = Math.min(index, this.last.index);
     while (at > this.#start.index && this.termAt(at)! > term) at--;
     return { index: at, term: this.termAt(at) ?? 0 };
   }
 
-  /** Everything up to `index` is committed. */
+  /** Advances the commit index to `index`. */
   commit(index: LogIndex): void {
     if (index <= this.#committed) return;
     if (index > this.last.index) {
@@ -166,7 +177,7 @@ export class Log {
     this.#committed = index;
   }
 
-  /** Entries that are to be made durable; until madeDurable(), there are no others. */
+  /** Returns the entries that the host has to persist. Each entry is returned only once. */
   takeUnwritten(): readonly Entry[] {
     if (this.#written === this.last.index) return NO_ENTRIES;
     const entries = this.#entries.slice(this.#written - this.#start.index);
@@ -174,25 +185,27 @@ export class Log {
     return entries;
   }
 
-  /** What was taken is durable, as far as it is still in the log. */
+  /** Marks the entries from takeUnwritten() as durable, unless they have been truncated since. */
   madeDurable(): void {
     this.#durable = this.#written;
   }
 
-  /** All that was taken until now is being made durable: what it is to be told of then. */
+  /**
+   * Returns a mark for all entries taken so far. Pass it to durableUpTo() when they are durable.
+   */
   beginDurable(): DurableMark {
     const mark = { index: this.#written };
     this.#marks.add(mark);
     return mark;
   }
 
-  /** What was taken until a mark is durable, as far as it is still in the log. */
+  /** Marks the entries up to `mark` as durable, unless they have been truncated since. */
   durableUpTo(mark: DurableMark): void {
     this.#marks.delete(mark);
     this.#durable = Math.max(this.#durable, mark.index);
   }
 
-  /** Entries that are committed and were not handed out to be applied. */
+  /** Returns committed entries that have not been handed out yet, and counts them as applied. */
   takeCommitted(maxBytes: number): readonly Entry[] {
     if (this.#applied === this.#committed) return NO_ENTRIES;
     const entries = this.slice(this.#applied + 1, maxBytes, this.#committed);
@@ -200,7 +213,7 @@ export class Log {
     return entries;
   }
 
-  /** Lets go of what a snapshot stands for, up to `index`, which has been applied. */
+  /** Discards the entries up to `index`, which must be applied and covered by a snapshot. */
   compact(index: LogIndex): void {
     if (index <= this.#start.index) return;
     if (index > this.#applied || index > this.durable) {
@@ -217,7 +230,7 @@ export class Log {
     ];
   }
 
-  /** The state is that of a snapshot from now on, and nothing of the log is left. */
+  /** Replaces the whole log with a snapshot. */
   restore({ at, configuration }: Snapshot): void {
     this.#start = at;
     this.#entries = [];
@@ -238,7 +251,7 @@ export class Log {
     }
   }
 
-  /** Takes out everything from `from` on: another leader's log has won there. */
+  /** Removes the entries from `from` onwards, because they conflict with a newer leader's log. */
   #truncate(from: LogIndex): void {
     if (from <= this.#committed) this.#contradicts(from);
     this.#entries.length = from - this.#start.index - 1;

@@ -1,16 +1,21 @@
-/** What the members of a group say to each other. Messages may be lost, doubled and reordered. */
+/** The messages that Raft members exchange. Messages may be lost, duplicated and reordered. */
 import type { Entry, Snapshot } from "./entry.ts";
 import type { LogIndex, NodeId, Position, Term } from "./position.ts";
 
 export type Message = {
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The sender's; of a request for a pre-vote, and of its grant, the one that the candidate would have. */
+  /**
+   * The sender's term. Pre-vote requests and grants carry the term that the candidate would have.
+   */
   readonly term: Term;
 } & MessageBody;
 
 export type MessageBody =
-  /** Entries that follow `previous`; none: a probe, or news of the commit index. `durable`: up to there the leader holds its log for good. */
+  /**
+   * AppendEntries, with the entries that follow `previous`. Without entries it is a probe or
+   * announces the commit index. `durable` is the index up to which the leader's log is durable.
+   */
   | {
       readonly type: "append";
       readonly previous: Position;
@@ -18,16 +23,25 @@ export type MessageBody =
       readonly committed: LogIndex;
       readonly durable: LogIndex;
     }
-  /** The sender's log is the leader's up to `matches`. */
+  /** Accepts an append. The sender's log matches the leader's up to `matches`. */
   | { readonly type: "appended"; readonly matches: LogIndex }
-  /** The sender has no entry like `previous`; its log may be the leader's up to `hint` at best. */
+  /** Rejects an append because `previous` does not match. The logs match up to `hint` at best. */
   | { readonly type: "mismatch"; readonly previous: LogIndex; readonly hint: Position }
-  /** `committed`: what is committed of that which the receiver surely holds. `round`: which reads its answer confirms. */
+  /**
+   * `committed` is the commit index, capped at the last index that the receiver is known to hold.
+   * `round` identifies the reads that the response confirms.
+   */
   | { readonly type: "heartbeat"; readonly committed: LogIndex; readonly round: number }
   | { readonly type: "alive"; readonly round: number }
-  /** Entries that the receiver lacks are gone: it has to take over a state. Told to it when that lies there. */
+  /**
+   * Offers a snapshot because the entries that the receiver needs are compacted. The host passes
+   * this message to Raft only after the snapshot's data has arrived.
+   */
   | { readonly type: "snapshot"; readonly snapshot: Snapshot }
-  /** `isForced`: the leader wants it, so that nobody protects that one. */
+  /**
+   * RequestVote. `isForced` marks a leadership transfer, so voters do not protect the current
+   * leader.
+   */
   | {
       readonly type: "ask-vote";
       readonly isPre: boolean;
@@ -35,18 +49,21 @@ export type MessageBody =
       readonly isForced: boolean;
     }
   | { readonly type: "vote"; readonly isPre: boolean; readonly isGranted: boolean }
-  /** The receiver shall stand for election at once. */
+  /** TimeoutNow: asks the receiver to start an election immediately. */
   | { readonly type: "take-over" }
-  /** A member wants to read what is committed now; `id` is its own number for that. */
+  /** Asks the leader for a read index. `id` is the sender's identifier for the read. */
   | { readonly type: "ask-read"; readonly id: number }
   | { readonly type: "read"; readonly id: number; readonly index: LogIndex };
 
-/** Messages that only the leader of their term sends. */
+/** Returns true for the messages that only the leader of a term sends to replicate its log. */
 export function isOfLeader({ type }: MessageBody): boolean {
   return type === "append" || type === "heartbeat" || type === "snapshot";
 }
 
-/** A message of these parts. The two that come with every batch of commands are put together by hand: spreading costs more than all else about them. */
+/**
+ * Builds a message from its body and header. The two types sent for every batch of commands are
+ * built field by field, because an object spread would be most of their cost.
+ */
 export function addressed(body: MessageBody, from: NodeId, to: NodeId, term: Term): Message {
   if (body.type === "appended") return { type: body.type, from, to, term, matches: body.matches };
   if (body.type !== "append") return { ...body, from, to, term };

@@ -1,6 +1,6 @@
 /**
- * What a member wants done, as it comes together until its host asks. The host has one Ready at a time: what it says is persisted by then, so the
- * next one can build on it.
+ * Collects a member's pending work until the host asks for the next Ready. Only one Ready is
+ * outstanding at a time, so each Ready can assume that the previous one has been persisted.
  */
 import type { Snapshot } from "./entry.ts";
 import { RaftError } from "./error.ts";
@@ -10,14 +10,14 @@ import { type HardState, persistOf, type Ready, type ReadyRead } from "./ready.t
 
 export class Outbox {
   readonly #log: Log;
-  /** Bytes of committed entries that are handed out at a time. */
+  /** The maximum bytes of committed entries in one Ready. */
   readonly #maxAppliedBytes: number;
   #messages: Message[] = [];
   #replies: Message[] = [];
   #reads: ReadyRead[] = [];
-  /** A state that has been taken over and not been handed out. */
+  /** A restored snapshot that has not been included in a Ready yet. */
   #restored: Snapshot | undefined;
-  /** What the host was told to keep last: only what differs is persisted again. */
+  /** The last state given to the host to persist. An unchanged state is not persisted again. */
   #persisted: HardState;
   #isHandling = false;
 
@@ -27,36 +27,37 @@ export class Outbox {
     this.#persisted = persisted;
   }
 
-  /** Whether a Ready is out that is not done. */
+  /** Whether the host is still processing a Ready. */
   get isHandling(): boolean {
     return this.#isHandling;
   }
 
   /**
-   * A message of the member's term leaves when that is safe. What a leader says promises nothing of its own disk: a majority of others may hold an
-   * entry before it does. All else promises what is persisted with it, such as a vote, and leaves behind that.
+   * Queues a message of the current term. A leader's messages are sent before persisting, because
+   * they promise nothing about its own disk: a quorum of followers may store an entry first. Every
+   * other message, such as a vote, depends on persisted state and is sent afterwards.
    */
   send(message: Message): void {
     if (isOfLeader(message) || message.type === "take-over") this.#messages.push(message);
     else this.#replies.push(message);
   }
 
-  /** A message leaves when all that was said until now is persisted. */
+  /** Queues a message to be sent after all current state has been persisted. */
   reply(message: Message): void {
     this.#replies.push(message);
   }
 
-  /** A read of this member may be answered when everything up to its index is applied. */
+  /** Queues a local read, which can be served once its index has been applied. */
   answer(read: ReadyRead): void {
     this.#reads.push(read);
   }
 
-  /** The state is that of a snapshot from now on. */
+  /** Queues a snapshot that replaces the state machine's state. */
   install(snapshot: Snapshot): void {
     this.#restored = snapshot;
   }
 
-  /** Undefined: there is nothing to do. */
+  /** Returns the next Ready, or undefined if there is nothing to do. */
   take(state: HardState): Ready | undefined {
     const log = this.#log;
     const entries = log.takeUnwritten();
@@ -81,7 +82,7 @@ export class Outbox {
     return ready;
   }
 
-  /** The last Ready is done. Throws RaftError RAFT_NOT_READY. */
+  /** Completes the outstanding Ready. Throws RaftError RAFT_NOT_READY if there is none. */
   done(): void {
     if (!this.#isHandling) throw new RaftError("RAFT_NOT_READY", "advance() without a Ready");
     this.#isHandling = false;

@@ -1,28 +1,36 @@
 /**
- * How fast a member catches up while the others commit without it. What it gets takes time from clients, at the leader and wherever it shares a
- * machine. So it gets a multiple of what is appended, which grows the longer it takes, and a little more with each tick.
+ * Limits the rate at which a lagging member catches up while the others commit without it. Catching
+ * up takes time away from clients, on the leader and on any machine that the member shares. The
+ * member's budget is a multiple of the bytes being appended, plus a fixed amount per tick. The
+ * multiple grows the longer catching up takes.
  */
 
-/** For each byte that is appended: at first, and at most. */
+/** The initial and the maximum budget per appended byte. */
 const FIRST_FACTOR = 2;
 const MOST_FACTOR = 4;
-/** After so many ticks it is one more. */
+/** The factor grows by one every this many ticks. */
 const TICKS_PER_STEP = 60;
 
 export class Pace {
   readonly #tickBytes: number;
-  /** What may be sent; Infinity until the next entry is appended. */
+  /** The remaining budget. It is Infinity on an idle leader, until the next entry is appended. */
   #bytes = Number.POSITIVE_INFINITY;
-  /** Ticks in which it has caught up, of which each other one forgets half; and whether it has in this one. */
+  /**
+   * The number of ticks spent catching up, which is halved on every other kind of tick. #catchesUp
+   * is true if the member was sent a backlog during the current tick.
+   */
   #ticks = 0;
   #catchesUp = false;
 
-  /** `tickBytes`: what each tick allows; as much is saved up at most, beside the last entry. */
+  /**
+   * `tickBytes` is the budget per tick. It also caps the savings, apart from the last entry's
+   * share.
+   */
   constructor(tickBytes: number) {
     this.#tickBytes = tickBytes;
   }
 
-  /** Bytes that may be sent now; 0 or less: none. */
+  /** The number of bytes that may be sent now. Nothing may be sent if it is 0 or less. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -32,13 +40,13 @@ export class Pace {
     this.#bytes = Math.min(this.#bytes, this.#tickBytes) + factor * bytes;
   }
 
-  /** An entry may be longer than what was allowed. That costs a tick at most. */
+  /** Charges the budget. A large entry can overdraw it, but by at most one tick's worth. */
   sent(bytes: number): void {
     this.#catchesUp = true;
     this.#bytes = Math.max(-this.#tickBytes, this.#bytes - bytes);
   }
 
-  /** `isBusy`: entries wait to be committed. */
+  /** `isBusy` is true if there are uncommitted entries. */
   tick(isBusy: boolean): void {
     this.#ticks = this.#catchesUp ? this.#ticks + 1 : this.#ticks >> 1;
     this.#catchesUp = false;

@@ -1,22 +1,28 @@
-/** Places in a replicated log. Numbers are safe integers; terms and indexes cannot be mixed by accident. */
+/**
+ * Positions in the Raft log. Terms and indexes are safe integers with distinct types, so that they
+ * cannot be mixed up.
+ */
 
-/** The number of an election: at most one leader has it. */
+/** A Raft term. Each term has at most one leader. */
 export type Term = number & { readonly unit?: "term" };
-/** Place of an entry in the log, from 1 on. */
+/** The index of a log entry, starting at 1. */
 export type LogIndex = number & { readonly unit?: "index" };
-/** Who a member of a group is. Never used again for a node that has lost its log. */
+/** The ID of a member. A node that has lost its log never reuses its old ID. */
 export type NodeId = string;
 
-/** An entry is the same on all nodes that have one with its index and term, and so is all before it. */
+/** Identifies an entry. Logs that share a position are identical up to that position. */
 export interface Position {
   readonly index: LogIndex;
   readonly term: Term;
 }
 
-/** In front of the first entry. */
+/** The position before the first entry. */
 export const START: Position = { index: 0, term: 0 };
 
-/** Whether a log that ends at `a` is at least as complete as one that ends at `b` (Raft, 5.4.1). */
+/**
+ * Returns true if a log that ends at `a` is at least as up to date as a log that ends at `b` (Raft
+ * paper, 5.4.1).
+ */
 export function isAtLeast(a: Position, b: Position): boolean {
   return a.term === b.term ? a.index >= b.index : a.term > b.term;
 }

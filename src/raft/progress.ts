@@ -1,9 +1,12 @@
 /**
- * What a leader knows of the log of one member, and how it sends to it:
+ * The leader's view of one follower's log, and the flow control for that follower.
  *
- *   probe ──── the member has answered ────> replicate     one message at a time; then many, without waiting for answers
- *     │  <──── a message was lost ──────────
- *     └─ what it lacks is compacted away ──> snapshot      nothing, until it has taken over the state
+ *     probe ─────── follower accepts ───────> replicate
+ *       │   <────── message lost ────────────
+ *       └── needed entries are compacted ───> snapshot
+ *
+ * In "probe" the leader sends one append at a time. In "replicate" it pipelines appends without
+ * waiting for responses. In "snapshot" it sends none until the snapshot is installed.
  */
 import type { RaftLimits } from "./limits.ts";
 import { Pace } from "./pace.ts";
@@ -12,30 +15,30 @@ import type { LogIndex } from "./position.ts";
 type WindowLimits = Pick<RaftLimits, "maxAppendBytes" | "maxAppendsInFlight" | "maxBytesInFlight">;
 
 export class Progress {
-  /** Up to here its log is the leader's, and durable. */
+  /** The index up to which the follower's log is durable and matches the leader's. */
   matches: LogIndex = 0;
-  /** The next entry to send. */
+  /** The index of the next entry to send. */
   next: LogIndex;
-  /** The commit index that it was told last. */
+  /** The last commit index sent to the follower. */
   told: LogIndex = 0;
-  /** How often it has answered this leader. */
+  /** The number of responses that this leader has received from the follower. */
   answers = 0;
-  /** Up to there somebody at it waits for commits. */
+  /** The highest index whose commit a client of the follower is waiting for. */
   awaits: LogIndex = 0;
-  /** The last commit has not waited for it. */
+  /** Whether the last commit was made without this follower. */
   isSpare = false;
-  /** Bytes of entries that it was not sent; Infinity: it lacks more than those that came last. */
+  /** Bytes of entries not sent yet. Infinity if the follower lacks more than the latest entries. */
   unsentBytes = Number.POSITIVE_INFINITY;
-  /** It has said something since the leader looked last. */
+  /** Whether the follower has responded since the leader's last quorum check. */
   isActive = true;
   #wasActive = true;
   #state: "probe" | "replicate" | "snapshot" = "probe";
-  /** Of a probe: it has been sent, and nothing has come back. */
+  /** Whether a probe has been sent and not answered. */
   #isWaiting = false;
-  /** Messages that were not answered: the last index of each, and how many bytes were sent before it. */
+  /** The unacknowledged appends: the last index of each, and the total bytes sent before it. */
   #inFlight: { readonly last: LogIndex; readonly bytesBefore: number }[] = [];
   #sentBytes = 0;
-  /** What the state that it takes over stands for. */
+  /** The index of the snapshot that the follower is installing. */
   #snapshot: LogIndex = 0;
   readonly #limits: WindowLimits;
   readonly pace: Pace;
@@ -50,7 +53,7 @@ export class Progress {
     return this.#state;
   }
 
-  /** Nothing may be sent to it now. */
+  /** Whether flow control forbids sending appends now. */
   get isPaused(): boolean {
     if (this.#state === "probe") return this.#isWaiting;
     if (this.#state === "snapshot") return true;
@@ -62,15 +65,16 @@ export class Progress {
   }
 
   /**
-   * Whether new entries may wait for more, up to `mostBytes`: the others commit them, and nobody at it waits. Many in one message cost both sides
-   * little more than one.
+   * Returns true if new entries can be held back, up to `mostBytes`, because the other members
+   * commit them and no client of this follower is waiting. A message with many entries costs both
+   * sides little more than a message with one.
    */
   mayWait(mostBytes: number): boolean {
     const isNeeded = !this.isSpare || this.awaits > this.told;
     return !isNeeded && this.#state === "replicate" && this.unsentBytes < mostBytes;
   }
 
-  /** Bytes of entries in the next message, unless one entry is longer; 0 or less: it has to wait. */
+  /** The size limit of the next append, which a single entry may exceed. 0 or less means wait. */
   get allowedBytes(): number {
     const { maxAppendBytes } = this.#limits;
     const catchesUp = this.isSpare && this.unsentBytes === Number.POSITIVE_INFINITY;
@@ -78,25 +82,31 @@ export class Progress {
     return isPaced ? Math.min(maxAppendBytes, this.pace.bytes) : maxAppendBytes;
   }
 
-  /** An entry of so many bytes has come into the log. */
+  /** Records that an entry of this size was appended to the leader's log. */
   appended(bytes: number): void {
     this.unsentBytes += bytes;
     this.pace.appended(bytes);
   }
 
-  /** The leader looks whether it says something. */
+  /** Starts a new quorum check interval. */
   look(): void {
     this.#wasActive = this.isActive;
     this.isActive = false;
   }
 
-  /** Whether it answers, and needs entries up to `index` still, or will when it has the state that it takes over. */
+  /**
+   * Returns true if the follower is responsive and either needs entries up to `index` or is
+   * installing a snapshot, after which it will need the log.
+   */
   needsLog(index: LogIndex): boolean {
     if (!this.isActive && !this.#wasActive) return false;
     return this.#state === "snapshot" || this.matches < index;
   }
 
-  /** Entries of so many bytes up to `last` were sent; none where that is below `next`. */
+  /**
+   * Records an append of `bytes` that ends at `last`. The append was empty if `last` is below
+   * `next`.
+   */
   sent(last: LogIndex, bytes: number): void {
     if (this.#state === "probe") this.#isWaiting = true;
     if (this.#state !== "replicate" || last < this.next) return;
@@ -106,7 +116,7 @@ export class Progress {
     if (this.unsentBytes === Number.POSITIVE_INFINITY) this.pace.sent(bytes);
   }
 
-  /** Its log is the leader's up to `index`. Whether that is news. */
+  /** Records that the follower's log matches up to `index`. Returns true if `matches` advanced. */
   matched(index: LogIndex): boolean {
     const isNews = index > this.matches;
     this.matches = Math.max(this.matches, index);
@@ -121,7 +131,10 @@ export class Progress {
     return isNews;
   }
 
-  /** It had nothing like the entry before those that were sent; its log may agree up to `hint`. Whether that was not known. */
+  /**
+   * Handles the rejection of the append that followed `previous`. The logs may match up to `hint`.
+   * Returns false if the rejection is stale.
+   */
   mismatched(previous: LogIndex, hint: LogIndex): boolean {
     const isOld = this.#state === "probe" ? previous !== this.next - 1 : previous <= this.matches;
     if (isOld || this.#state === "snapshot") return false;
@@ -129,28 +142,28 @@ export class Progress {
     return true;
   }
 
-  /** It is there, and may not have got what was sent: a probe may be sent again. */
+  /** Records a response. The previous probe may have been lost, so another probe is allowed. */
   heard(): void {
     this.answers++;
     this.isActive = true;
     this.#isWaiting = false;
-    // Where all of it is lost, the next one finds that out.
+    // Free one slot. If all appends in flight were lost, the next append detects that.
     if (this.#state === "replicate" && this.isPaused) this.#inFlight.shift();
   }
 
-  /** What was sent may be lost. */
+  /** Falls back to probing, because appends in flight may have been lost. */
   lost(): void {
     if (this.#state === "replicate") this.#probe(this.matches + 1);
   }
 
-  /** It needs the state that stands for everything up to `index`. */
+  /** Pauses replication until the follower has installed the snapshot at `index`. */
   needsSnapshot(index: LogIndex): void {
     this.#state = "snapshot";
     this.#snapshot = index;
     this.#inFlight = [];
   }
 
-  /** It could not take over the state that it was offered. */
+  /** Resumes probing after the follower failed to install the snapshot. */
   snapshotFailed(): void {
     if (this.#state === "snapshot") this.#probe(this.matches + 1);
   }

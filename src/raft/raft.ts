@@ -1,13 +1,15 @@
 /**
- * One member of a group that agrees on a log (Ongaro and Ousterhout, "In search of an understandable consensus algorithm"; Ongaro's
- * dissertation for pre-votes, quorum checks, reads, changes of members and transfers). It holds no socket, clock, disk or random
- * source: messages and ticks go in, and what is to be done comes out as a Ready. What its host must do in which order, and why, stands
- * there.
+ * One member of a Raft group. See Ongaro and Ousterhout, "In search of an understandable consensus
+ * algorithm", and Ongaro's dissertation for pre-vote, quorum checks, reads, membership changes and
+ * leadership transfer.
  *
- *     messages, ticks ──> Elections ──> Leadership, where this member leads ──┐
- *                             └──────> takeFromLeader(), where another does ──┴──> Log ──> Outbox ──> Ready
+ * The member has no socket, clock, disk or source of randomness. Messages and ticks go in, and the
+ * resulting work comes out as a Ready. ready.ts explains the order in which the host must do it.
  *
- * This file is what the host sees of all that, and what concerns more than one part of it.
+ *     messages, ticks ──> Elections ──> Leadership (on the leader) ────┐
+ *                             └──────> takeFromLeader() (follower) ────┴──> Log ──> Outbox ──> Ready
+ *
+ * This file holds the interface for the host, and the logic that spans several of these parts.
  */
 import {
   agreedByTwo,
@@ -33,20 +35,25 @@ import type { HardState, Ready } from "./ready.ts";
 
 export interface RaftOptions {
   readonly id: NodeId;
-  /** Makes members stand for election at different times; any number, another one for each member and start. */
+  /**
+   * Seeds the randomized election timeout. Use a different number for each member and each start.
+   */
   readonly seed: number;
   readonly limits?: Partial<RaftLimits>;
-  /** As it was persisted last. */
+  /** The last persisted state. */
   readonly state: HardState;
-  /** Where the log begins; a new group begins at START, with the configuration of its founders. */
+  /** The start of the log. A new group starts at START, with its founders as the configuration. */
   readonly snapshot: Snapshot;
-  /** The log behind it. */
+  /** The entries after the snapshot. */
   readonly entries: readonly Entry[];
-  /** Nothing is kept: who ends comes back as another member, with another id. */
+  /** Whether nothing is persisted. A member that restarts must then rejoin with a new ID. */
   readonly isVolatile?: boolean;
-  /** Has leaders answer reads under a lease; the same on all members. Left out: each read is confirmed by a majority. */
+  /**
+   * Enables lease reads, and must be the same on all members. By default a quorum confirms each
+   * read.
+   */
   readonly lease?: LeaseTerms | undefined;
-  /** See Log. */
+  /** Storage for the commands in the log. See Log. */
   readonly memory?: EntryMemory | undefined;
 }
 
@@ -88,7 +95,7 @@ export class Raft {
     return this.#elections.role.is;
   }
 
-  /** Who leads in this term, as far as this member knows. */
+  /** The leader of the current term, if this member knows it. */
   get leader(): NodeId | undefined {
     return this.#elections.leader;
   }
@@ -97,98 +104,115 @@ export class Raft {
     return this.log.configuration;
   }
 
-  /** Whether it leads, and nobody else can have led until now: what was read before, of all that is committed here, was the newest. */
+  /**
+   * Whether this member is the leader and holds a valid lease. If so, a read of its committed state
+   * that was made before this check is linearizable.
+   */
   get holdsLease(): boolean {
     return this.#leadership()?.holdsLease === true;
   }
 
-  /** Whether it gives the lead to another voter now. */
+  /** Whether a leadership transfer is in progress. */
   get isHandingOver(): boolean {
     return this.#leadership()?.heir !== undefined;
   }
 
-  /** Whether there is anything in its log. */
+  /** Whether the log has ever received an entry or a snapshot. */
   get holdsLog(): boolean {
     return this.log.last.term !== START.term;
   }
 
-  /** The newest state that lies here for others to take over. */
+  /** The latest snapshot that other members can copy from this member. */
   get snapshot(): Snapshot {
     return this.#snapshot;
   }
 
-  /** Of a leader: up to where a member holds its log; undefined on others, and for who is no member. */
+  /**
+   * Returns a member's match index. Undefined if this member is not the leader or `id` is unknown.
+   */
   matchOf(id: NodeId): LogIndex | undefined {
     const leadership = this.#leadership();
     return leadership && id === this.id ? this.log.durable : leadership?.progressOf(id)?.matches;
   }
 
-  /** Of a leader: how often a member has answered it, which tells whether it still does; undefined as for matchOf(). */
+  /**
+   * Returns how often a member has responded to this leader, which shows whether it is still alive.
+   * Undefined in the same cases as matchOf().
+   */
   answersOf = (id: NodeId): number | undefined => this.#leadership()?.progressOf(id)?.answers;
 
-  /** Of a leader: see Leadership. */
+  /** See Leadership.isLogNeeded(). Returns false if this member is not the leader. */
   isLogNeeded = (index: LogIndex): boolean => this.#leadership()?.isLogNeeded(index) === true;
 
-  // ---- What goes in --------------------------------------------------------------------------------------------------
+  // ---- Input ----
 
-  /** Time has gone on by a tick. */
+  /** Advances time by one tick. */
   tick(): void {
     const leadership = this.#leadership();
     if (leadership === undefined) this.#elections.tick();
-    // Who hears no majority any more is perhaps cut off. Clients shall not wait at it for what another leader does by now.
+    // A leader without a quorum may be partitioned. It steps down, so that clients do not wait here
+    // while another leader makes progress.
     else if (!leadership.tick()) this.#elections.follow(this.term, undefined);
   }
 
-  /** Stands for election now, if the others have no leader, and this member has promised nothing. */
+  /** Starts a pre-vote now, unless this member leads or has promised not to vote. */
   campaign(): void {
     this.#elections.campaign();
   }
 
-  /** Appends commands to the log, all or none; only a leader does. */
+  /** Appends all of the commands to the log, or none. Only the leader accepts proposals. */
   propose(commands: readonly Uint8Array[]): Proposed {
     return this.#asLeader((leadership) => leadership.propose(commands));
   }
 
-  /** Begins to change who the members are; over when Raft.configuration is the wanted one and committed. */
+  /**
+   * Starts a membership change. It is complete when `configuration` equals `to` and is committed.
+   */
   change(to: Membership): Proposed {
     return this.#asLeader((leadership) => leadership.change(to));
   }
 
   /**
-   * Of a leader with a lease: whether others learn of commits, or get entries, only when more follow or tellAll() is called. Under load they follow
-   * at once, and fewer messages are sent.
+   * Whether this leader is deferring commits or entries until more entries follow or tellAll() is
+   * called. Under load more entries follow at once, so deferring saves messages. Requires leases.
    */
   get hasUntold(): boolean {
     return this.#leadership()?.hasUntold === true;
   }
 
-  /** Nothing has followed for a while, or the members that are asked do not answer: all are told all. */
+  /**
+   * Sends all deferred entries and commits. The host calls this when the log has been idle for a
+   * while, or when the members that were sent the entries do not respond.
+   */
   tellAll(): void {
     this.#leadership()?.tellAll();
   }
 
-  /** Of a leader: a member waits for the commit of what is in the log now, and is told of it at once. */
+  /** Makes the leader notify a member as soon as the current end of the log is committed. */
   hurry(id: NodeId): void {
     this.#leadership()?.hurry(id);
   }
 
-  /** Has another voter lead; whether this member could begin that. */
+  /**
+   * Starts a leadership transfer to another voter. Returns false if this member is not the leader.
+   */
   transfer(to: NodeId): boolean {
     this.#leadership()?.transfer(to);
     return this.#leadership() !== undefined;
   }
 
   /**
-   * An operator says that a majority of the voters is lost for good: this member decides alone from now on, with the log that it has.
-   * What it lacks of what was committed is lost; and where the others are not lost, there are two groups.
+   * Makes this member the only voter, after an operator has declared a majority permanently lost.
+   * Committed entries that this member does not have are lost. If the other voters are in fact
+   * still running, the group splits in two.
    */
   recover(): void {
     if (this.role === "leader") return;
-    // Nobody may go on as the leader of a term in which this member changes the log by itself.
+    // Start a new term: no leader may continue in a term in which this member edits its own log.
     this.#elections.follow(this.term + 1, undefined);
     const { configuration, last } = this.log;
     const learners = membersOf(configuration).filter((member) => member !== this.id);
-    // A configuration counts as soon as it is in the log, so this member's own vote is a majority from here on.
+    // A configuration takes effect when appended, so this member's own vote is now a quorum.
     const alone = { voters: [this.id], outgoing: [], learners };
     const at = { index: last.index + 1, term: this.term };
     this.log.append([{ ...at, kind: "configuration", configuration: alone }]);
@@ -196,19 +220,21 @@ export class Raft {
   }
 
   /**
-   * Stands for election before all witnesses, with a log that has nothing in it. Who votes for that has nothing either, and takes nothing of an
-   * earlier term any more. So where all do, the log that there was is nowhere, and this member begins another one.
+   * Campaigns with an empty log, and needs the vote of every witness. A witness that grants its
+   * vote also has an empty log, and rejects entries of earlier terms from then on. A unanimous vote
+   * therefore proves that the old log is gone, and this member starts a new log.
    */
   beginAnew(anew: NewLog): void {
-    // Those that are left of the voters may still elect one of them.
+    // The remaining voters may still be able to elect a leader.
     const isAlive = isAgreed(this.configuration, (id) => anew.witnesses.includes(id));
     if (this.leader !== undefined || this.holdsLog || isAlive) return;
     this.#elections.standFor(anew);
   }
 
   /**
-   * Asks up to where the log must be applied so that a read is as new as all that was answered before it. The answer is among the reads
-   * of a Ready; it may get lost with a message or a leader. False: no leader is known, and nothing was asked.
+   * Requests the index that must be applied before a read is linearizable (ReadIndex). The result
+   * appears in Ready.reads, unless a message is lost or the leader changes. Returns false, and
+   * sends nothing, if no leader is known.
    */
   readIndex(id: number): boolean {
     const leadership = this.#leadership();
@@ -222,29 +248,33 @@ export class Raft {
     return true;
   }
 
-  /** The way to a member is gone; what was sent to it may be lost. Where it was the leader, somebody else may lead soon. */
+  /**
+   * Reports that the link to a member is down, so messages to it may have been lost. If that member
+   * was the leader, an election starts soon.
+   */
   lost(id: NodeId): void {
     this.#leadership()?.lost(id);
     this.#elections.lost(id);
   }
 
   /**
-   * A state that stands for everything up to its position, which has been applied, lies here for others. The log keeps `trailing` entries before it:
-   * a member that is a little behind gets those, and not the whole state.
+   * Registers a snapshot of applied state that other members can copy, and compacts the log. The
+   * log retains `trailing` entries before the snapshot, so that a member that lags only slightly
+   * does not need the whole snapshot.
    */
   snapshotTaken(snapshot: Snapshot, trailing: number): void {
     if (snapshot.at.index <= this.#snapshot.at.index) return;
     this.#snapshot = snapshot;
-    // What is not durable here may be asked for again, by this member itself when it starts.
+    // Retain entries that are not durable here, because this member may need them after a restart.
     this.log.compact(Math.min(snapshot.at.index - trailing, this.log.durable));
   }
 
-  /** A member could not take over the state that it was sent. */
+  /** Reports that a member failed to install the snapshot that it was offered. */
   snapshotFailed(id: NodeId): void {
     this.#leadership()?.snapshotFailed(id);
   }
 
-  /** A message of another member. */
+  /** Processes a message from another member. */
   step(message: Message): void {
     const elections = this.#elections;
     if (message.term > elections.term && !elections.meetsNewerTerm(message)) return;
@@ -262,7 +292,7 @@ export class Raft {
       case "mismatch":
       case "alive":
         this.#leadership()?.received(message);
-        // The answer may have committed that this member goes.
+        // The response may have committed this member's removal.
         this.#considerRemoval();
         return;
       case "ask-vote":
@@ -272,7 +302,7 @@ export class Raft {
         elections.countVote(message);
         return;
       case "take-over":
-        // No pre-vote: the leader has asked for it, and all others would say that they hear one.
+        // Skip the pre-vote. The other members would reject it, because they still hear the leader.
         if (this.role === "follower") elections.stand(false, true);
         return;
       case "ask-read":
@@ -284,24 +314,32 @@ export class Raft {
     }
   }
 
-  // ---- What comes out ------------------------------------------------------------------------------------------------
+  // ---- Output ----
 
-  /** What is to be done now; undefined: nothing, or the last one is not done. */
+  /**
+   * Returns the pending work. Undefined if there is none, or if the previous Ready is unfinished.
+   */
   ready(): Ready | undefined {
     if (this.#outbox.isHandling) return undefined;
-    // All that came in since the last time leaves in one message for each member.
+    // Everything proposed since the last call is batched into one message per member.
     this.#leadership()?.flush();
     return this.#outbox.take(this.#state());
   }
 
-  /** All that the last Ready asked for is done. `isDurable`: false where its `persist` is only written, and durable() follows. */
+  /**
+   * Reports that the last Ready has been processed. Pass false if `persist` has been written but
+   * not synced, and call durable() after the sync.
+   */
   advance(isDurable = true): void {
     this.#outbox.done();
     if (isDurable) this.log.madeDurable();
     this.#isDurableFurther();
   }
 
-  /** What was written until a mark of the log is durable. So a leader need not wait for its own disk where others have synced. */
+  /**
+   * Reports that the log is durable up to `mark`. Because syncs complete in the background, a
+   * leader need not wait for its own disk once a quorum of followers has synced.
+   */
   durable(mark: DurableMark): void {
     this.log.durableUpTo(mark);
     this.#isDurableFurther();
@@ -313,20 +351,20 @@ export class Raft {
     this.#considerRemoval();
   }
 
-  /** For the roles of this member: sends a message when that is safe. */
+  /** Queues a message with the current term. Used by Elections and Leadership. */
   send(to: NodeId, body: MessageBody): void {
     this.#outbox.send(addressed(body, this.id, to, this.term));
   }
 
-  /** For the leader that this member is: a read may be answered. */
+  /** Releases a confirmed read to the member that requested it. Used by Leadership. */
   confirmed({ from, id, index }: ConfirmedRead): void {
     if (from === this.id) this.#outbox.answer({ id, index });
     else this.send(from, { type: "read", id, index });
   }
 
-  // ---- Leading and following -----------------------------------------------------------------------------------------
+  // ---- Leading and following ----
 
-  /** Undefined: another member leads, or none does. */
+  /** Returns undefined if this member is not the leader. */
   #leadership(): Leadership | undefined {
     const { role } = this.#elections;
     return role.is === "leader" ? role.leadership : undefined;
@@ -334,7 +372,7 @@ export class Raft {
 
   #lead(anew: NewLog | undefined): Leadership {
     if (anew !== undefined) {
-      // The log that there was is lost: this one begins behind it, with an empty state.
+      // The old log is lost. The new log starts after it, with an empty state.
       const at = { index: anew.after, term: this.term };
       this.#snapshot = { at, configuration: anew.configuration };
       this.#outbox.install(this.#snapshot);
@@ -345,7 +383,8 @@ export class Raft {
 
   #hearLeader(message: LeaderMessage): void {
     const { from } = message;
-    // Each member votes once in a term, so two majorities would share a member that has forgotten its vote. Nothing can be trusted then.
+    // Each member votes once per term, so two leaders mean that a member has forgotten its vote. No
+    // safety guarantee holds after that.
     if (this.role === "leader") {
       throw new RaftError(
         "RAFT_TWO_LEADERS",
@@ -364,9 +403,12 @@ export class Raft {
     this.send(from, answer);
   }
 
-  /** Commits what a majority holds already when this member and its leader do: that needs no answer, and no word of the leader. */
+  /**
+   * Commits entries on a follower if the follower and the leader together form a quorum. This saves
+   * waiting for the leader to announce the commit.
+   */
   #commitWithLeader(): void {
-    // A leader with a lease answers from what it has committed itself, so nobody may be ahead of it.
+    // With leases the leader serves reads at its own commit index, so no follower may be ahead.
     if (this.leaseTerms !== undefined) return;
     const { role, term } = this.#elections;
     if (role.is !== "follower" || role.leader === undefined) return;
@@ -377,7 +419,7 @@ export class Raft {
       member: this.id,
       memberHolds: durable,
     });
-    // Entries of this term are the leader's own, so both hold the same.
+    // Entries of this term came from the leader, so both logs match up to this index.
     if (this.log.termAt(index) === term) this.log.commit(index);
   }
 
@@ -392,11 +434,11 @@ export class Raft {
     return { outcome: "not-leader", leader: this.leader };
   }
 
-  /** A leader that is no member any more has told the others so, and ends. */
+  /** Steps down if this leader's removal from the voters has been committed. */
   #considerRemoval(): void {
     const leadership = this.#leadership();
     if (leadership?.isRemoved !== true) return;
-    // The others must hear that its removal is committed, or they would go on asking it.
+    // Announce the commit first, or the other members would keep contacting this member.
     leadership.flush();
     this.#elections.follow(this.term, undefined);
   }

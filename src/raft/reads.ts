@@ -1,18 +1,19 @@
 /**
- * Reads of what is committed now, without a log entry (Ongaro's dissertation, 6.4). A leader may have been replaced without knowing
- * it; so what was committed when a read came counts once a majority has answered a heartbeat that left after that. One round of
- * heartbeats confirms all reads that have come before it.
+ * Linearizable reads without a log entry (ReadIndex; Ongaro's dissertation, 6.4). A leader may have
+ * been replaced without knowing it. The commit index at the arrival of a read is therefore valid
+ * only after a quorum has acknowledged a heartbeat that was sent later. One round of heartbeats
+ * confirms all reads that arrived before it.
  */
 import type { LogIndex, NodeId } from "./position.ts";
 
-/** Who wants to read: a member, and its own number for it. */
+/** Identifies a read: the requesting member, and that member's ID for the read. */
 export interface Reader {
   readonly from: NodeId;
   readonly id: number;
 }
 
 export interface ConfirmedRead extends Reader {
-  /** What has to be applied before it is answered. */
+  /** The index that must be applied before the read is served. */
   readonly index: LogIndex;
 }
 
@@ -21,41 +22,43 @@ interface WaitingRead extends ConfirmedRead {
 }
 
 export class Reads {
-  /** Number of the last round of heartbeats that was begun. */
+  /** The number of the latest heartbeat round. */
   #round = 0;
   #waiting: WaitingRead[] = [];
   readonly #answered: Map<NodeId, number>;
 
-  /** `leader`: it needs no answer of its own. */
+  /** `leader` counts as having acknowledged every round. */
   constructor(leader: NodeId) {
     this.#answered = new Map([[leader, Number.POSITIVE_INFINITY]]);
   }
 
-  /** The round that heartbeats belong to. */
+  /** The round number to put in heartbeats. */
   get round(): number {
     return this.#round;
   }
 
-  /** Heartbeats leave that have a round of their own, whatever reads wait; its number. */
+  /** Starts a new round, whether or not reads are waiting, and returns its number. */
   beginRound(): number {
     return ++this.#round;
   }
 
-  /** A read comes that has to see everything up to `index`. Whether a new round has to be sent for it now. */
+  /**
+   * Adds a read that must see the log up to `index`. Returns true if heartbeats must be sent now.
+   */
   add(reader: Reader, index: LogIndex): boolean {
-    // The round that is under way has left already, so the next one counts; it begins when this one is over.
+    // A round in flight was sent too early for this read. The next round starts when it completes.
     const isUnderWay = this.#waiting.some(({ round }) => round <= this.#round);
     this.#waiting.push({ ...reader, index, round: this.#round + 1 });
     if (!isUnderWay) this.#round++;
     return !isUnderWay;
   }
 
-  /** A member has answered a heartbeat. */
+  /** Records a member's response to a heartbeat. */
   answered(from: NodeId, round: number): void {
     this.#answered.set(from, Math.max(round, this.#answered.get(from) ?? 0));
   }
 
-  /** The reads that are confirmed, by who says whether a majority has what is asked for. */
+  /** Removes and returns the confirmed reads. `isAgreed` tests whether a quorum satisfies `has`. */
   takeConfirmed(isAgreed: (has: (id: NodeId) => boolean) => boolean): readonly ConfirmedRead[] {
     const confirmed: ConfirmedRead[] = [];
     const rest: WaitingRead[] = [];
@@ -75,7 +78,7 @@ export class Reads {
     return confirmed;
   }
 
-  /** Whether reads wait for a round that has not begun, and none is under way; then it begins. */
+  /** Starts the next round, and returns true, if reads are waiting and no round is in flight. */
   beginNext(): boolean {
     if (this.#waiting.length === 0 || this.#waiting.some(({ round }) => round <= this.#round)) {
       return false;

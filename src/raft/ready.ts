@@ -1,9 +1,12 @@
-/** What a member wants done, and what it keeps on disk. */
+/** The work that a Raft member asks its host to do, and the state that the host must persist. */
 import type { Entry, Snapshot } from "./entry.ts";
 import type { Message } from "./message.ts";
 import type { LogIndex, NodeId, Term } from "./position.ts";
 
-/** What a member must find again when it starts, with its log: without it, it could vote twice in one term. */
+/**
+ * The state that must survive a restart along with the log. Without it, a member could vote twice
+ * in one term.
+ */
 export interface HardState {
   readonly term: Term;
   readonly vote: NodeId | undefined;
@@ -11,41 +14,49 @@ export interface HardState {
 }
 
 /**
- * Work for the host, in this order: send `messages`; make `persist` durable; send `replies`; install `snapshot`; apply `committed`;
- * answer `reads`; call Raft.advance(). There is no other Ready before that.
+ * A batch of work for the host, which must do it in this order:
+ * 1. Send `messages`.
+ * 2. Make `persist` durable.
+ * 3. Send `replies`.
+ * 4. Install `snapshot`.
+ * 5. Apply `committed`.
+ * 6. Serve `reads`.
+ * 7. Call Raft.advance(). No other Ready is produced before that call.
  */
 export interface Ready {
-  /** They depend on nothing that is not durable: a leader's entries may reach others before its own disk. */
+  /** Messages that do not depend on `persist`. A leader may send entries before it stores them. */
   readonly messages: readonly Message[];
-  /** All of it or nothing, and durable before any of `replies` leaves. Undefined: nothing has changed. */
+  /**
+   * State to store atomically and durably before `replies` are sent. Undefined if nothing changed.
+   */
   readonly persist: Persist | undefined;
-  /** They promise what `persist` says. */
+  /** Messages that are valid only once `persist` is durable. */
   readonly replies: readonly Message[];
-  /** The state is that which lies here for this snapshot, in place of all that was applied. */
+  /** A snapshot whose data, already on this member, replaces all applied state. */
   readonly snapshot: Snapshot | undefined;
-  /** To be applied, in their order, each once. */
+  /** Entries to apply in order, exactly once. */
   readonly committed: readonly Entry[];
-  /** Reads of this member that may be answered when everything up to their index has been applied. */
+  /** Local reads, each of which can be served once its index has been applied. */
   readonly reads: readonly ReadyRead[];
 }
 
 export interface Persist {
   readonly state: HardState;
-  /** They take the place of everything in the log from the first one's index on. */
+  /** These entries replace the stored log from the index of the first entry onwards. */
   readonly entries: readonly Entry[];
-  /** The log begins behind it; what was in the log before is gone. */
+  /** If set, the stored log is discarded and restarts after this snapshot. */
   readonly snapshot: Snapshot | undefined;
-  /** Only the commit index has changed: losing it does no harm. */
+  /** Whether only the commit index has changed, which is safe to lose. */
   readonly isOptional: boolean;
 }
 
 export interface ReadyRead {
-  /** The number that readIndex() gave it. */
+  /** The ID that was passed to readIndex(). */
   readonly id: number;
   readonly index: LogIndex;
 }
 
-/** What is to be made durable where `persisted` is; undefined where that is all. */
+/** Returns the changes to persist on top of `persisted`, or undefined if there are none. */
 export function persistOf(
   persisted: HardState,
   { state, entries, snapshot }: Omit<Persist, "isOptional">,
