@@ -1,4 +1,4 @@
-/** What a node does for clients that know several members: those of Redis Cluster and of Redis Sentinel. */
+/** Support for Redis Cluster and Redis Sentinel clients, which connect to several members. */
 import type { HostPort } from "../../base/host-port.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";
@@ -16,16 +16,16 @@ export interface ClusteringParts {
   readonly clients: ClientRegistry;
   readonly channels: Pick<Channels, "tell">;
   readonly strict: StrictKeyspace | undefined;
-  /** Undefined for a node that is alone. */
+  /** Undefined on a standalone node. */
   readonly members: ClusterMembers | undefined;
-  /** Where clients reach this node; left out: nowhere. */
+  /** Returns the client address that the node advertises, if it has one. */
   readonly clientAddress?: (() => HostPort | undefined) | undefined;
   readonly runId: string;
-  /** Of the cluster; undefined for a node that is alone. */
+  /** The cluster name. Undefined on a standalone node. */
   readonly name: string | undefined;
   /** The setting --cluster-enabled. */
   readonly isEnabled: boolean;
-  /** The port of Redis clients. */
+  /** Returns the port for Redis clients. */
   readonly port: () => number;
 }
 
@@ -34,10 +34,10 @@ export class Clustering {
   readonly isEnabled: boolean;
   readonly serving: ServingMembers;
   readonly shares: Shares;
-  /** Undefined: there is nobody to send clients to. */
+  /** Undefined without strict databases, because there is no leader to redirect to. */
   readonly redirects: Redirects | undefined;
   readonly news: SwitchNews;
-  /** Undefined: there are no strict databases, and every node is a master. */
+  /** Undefined without strict databases, in which case every node is a master. */
   readonly replication: Replication | undefined;
 
   constructor(parts: ClusteringParts) {
@@ -57,7 +57,7 @@ export class Clustering {
     return this.isEnabled && !this.serving.isLed ? undefined : this.replication?.view;
   }
 
-  /** To be called several times a second. */
+  /** Does periodic work. Call this several times a second. */
   tick(): void {
     this.replication?.tick();
     this.news.tick();

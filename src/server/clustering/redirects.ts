@@ -1,6 +1,7 @@
 /**
- * Sends clients of Redis Cluster to the leader of strict databases (-MOVED). Only a connection that has shown that it knows what this means gets it:
- * it has sent CLUSTER SLOTS, CLUSTER SHARDS, READONLY, READWRITE or ASKING. For all others the node passes commands on.
+ * Redirects Redis Cluster clients to the Raft leader with MOVED errors. A connection is redirected
+ * only after it has shown that it understands MOVED, by sending CLUSTER SLOTS, CLUSTER SHARDS,
+ * READONLY, READWRITE or ASKING. For all other clients, the node forwards commands to the leader.
  */
 
 import type { AgreedDatabases } from "../../engine/group-view.ts";
@@ -18,7 +19,7 @@ export interface RedirectsParts {
   readonly clients: ClientRegistry;
 }
 
-/** What is to be known of a command; without `keyspace`, it is none on keys. */
+/** The parts of a command that redirection needs. `keyspace` is undefined for session commands. */
 interface Redirected {
   readonly keyspace: Pick<Command, "keys" | "findKeys"> | undefined;
   readonly write: boolean;
@@ -34,14 +35,14 @@ export class Redirects {
     });
   }
 
-  /** A client has shown that it knows what MOVED means. */
+  /** Records that a client understands MOVED, and whether it should currently be redirected. */
   note(session: ClientState): void {
     const { leader, leads } = this.#parts.strict.group;
     session.knowsMoved = true;
     session.isMoved = leader !== undefined && !leads;
   }
 
-  /** Throws CommandError MOVED for a command on keys that the client should send to the leader. */
+  /** Throws a MOVED CommandError if the client should send this command to the leader. */
   check(session: ClientState, row: Redirected, args: Arguments): void {
     const { keyspace } = row;
     if (!session.isMoved || keyspace === undefined) return;

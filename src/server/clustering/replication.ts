@@ -1,4 +1,7 @@
-/** Strict databases in the words of Redis's replication: the leader is the master, and every other member follows it. Offsets are entries of the log. */
+/**
+ * Describes the Raft group in terms of Redis replication. The leader is the master, all other
+ * members are replicas, and replication offsets are Raft log indexes.
+ */
 import type { Runtime } from "../../base/runtime.ts";
 import type { GroupView } from "../../engine/group-view.ts";
 import type { ServingMember, ServingMembers } from "./serving-members.ts";
@@ -11,13 +14,13 @@ export interface ReplicationParts {
 
 export interface Follower {
   readonly member: ServingMember;
-  /** Up to where it holds the log; undefined until it has confirmed an entry to this leader. */
+  /** The follower's match index. Undefined until it has acknowledged an entry to this leader. */
   readonly offset: number | undefined;
-  /** How long it has not held all that was committed, in s. */
+  /** The seconds since the follower last had all committed entries. */
   readonly lagSeconds: number;
 }
 
-/** This node leads. */
+/** The replication state of the leader. */
 export interface Leading {
   readonly role: "master";
   readonly self: ServingMember | undefined;
@@ -27,18 +30,18 @@ export interface Leading {
 
 export interface Following {
   readonly role: "slave";
-  /** Undefined: nobody leads. */
+  /** Undefined if there is no leader. */
   readonly leader: ServingMember | undefined;
   readonly offset: number;
-  /** Whether it copies the whole state. */
+  /** True while this node is catching up with the leader's state. */
   readonly isCopying: boolean;
-  /** Since when nobody leads, in s. */
+  /** The seconds since this node last knew a leader. */
   readonly leaderlessSeconds: number;
 }
 
 export class Replication {
   readonly #parts: ReplicationParts;
-  /** When each member held all that was committed last, by its place. */
+  /** The time at which each member last had all committed entries, by member name. */
   readonly #caughtUp = new Map<string, number>();
   #committedBefore = 0;
   #ledAt: number;
@@ -48,7 +51,7 @@ export class Replication {
     this.#ledAt = parts.runtime.monotonic();
   }
 
-  /** To be called several times a second. */
+  /** Updates the lag of each member. Call this several times a second. */
   tick(): void {
     const { group, runtime } = this.#parts;
     const now = runtime.monotonic();
@@ -65,7 +68,7 @@ export class Replication {
     this.#committedBefore = status?.committed ?? 0;
   }
 
-  /** How this node stands to the others. */
+  /** This node's current replication role and state. */
   get view(): Leading | Following {
     const { group, serving, runtime } = this.#parts;
     const { status } = group;
@@ -90,7 +93,9 @@ export class Replication {
     return { role: "master", self: all.find(({ isSelf }) => isSelf), offset, followers };
   }
 
-  /** Of a leader: how long a member has not held all that was committed, in s. */
+  /**
+   * Returns the seconds since a member last had all committed entries. Valid only on the leader.
+   */
   lagOf(place: string): number {
     const now = this.#parts.runtime.monotonic();
     return secondsOf(now - (this.#caughtUp.get(place) ?? now));

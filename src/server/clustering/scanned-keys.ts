@@ -1,4 +1,7 @@
-/** All keys of the database of a client, by the command SCAN, so that others are served in between. */
+/**
+ * Iterates over all keys of a client's database with SCAN, so that other clients can run in
+ * between.
+ */
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { CommandError } from "../../store/commands/command.ts";
 import type { SessionCall } from "../session-command.ts";
@@ -6,7 +9,10 @@ import type { SessionCall } from "../session-command.ts";
 const KEYS_OF_A_PAGE = "1000";
 const [MINUS, CR] = [45, 13];
 
-/** One page after the other; a key may come twice while the table grows. Throws CommandError as SCAN does. */
+/**
+ * Yields the keys page by page. A key may appear twice if the table grows. Throws CommandError if
+ * SCAN fails.
+ */
 export async function* scannedKeys({
   host,
   session,
@@ -22,7 +28,7 @@ export async function* scannedKeys({
   } while (cursor !== "0");
 }
 
-/** The texts in a reply, whatever arrays they are in. */
+/** Returns all bulk strings in a reply, flattening nested arrays. */
 function bulksIn(reply: Uint8Array): Uint8Array[] {
   const found: Uint8Array[] = [];
   for (let at = 0; at < reply.length; ) {

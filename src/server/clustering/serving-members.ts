@@ -1,6 +1,7 @@
 /**
- * Which members serve clients, where these reach them, and who leads: what CLUSTER, SENTINEL, ROLE and INFO tell. Every member takes every command, so
- * this only has clients come to the best one, and find another one when that is gone.
+ * Tracks which members serve clients, their client addresses, and the leader. CLUSTER, SENTINEL,
+ * ROLE and INFO report this information. Every member accepts every command, so it only helps
+ * clients to pick the best member and to fail over.
  */
 import { type HostPort, isAnywhere, LOCAL_HOST } from "../../base/host-port.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -14,45 +15,48 @@ import { SLOTS } from "./key-slot.ts";
 
 export interface ServingParts {
   readonly runtime: Pick<Runtime, "after">;
-  /** Undefined for a node that is alone. */
+  /** Undefined on a standalone node. */
   readonly members: ClusterMembers | undefined;
   readonly strict: AgreedDatabases | undefined;
-  /** Where clients reach this node, as it tells others; undefined: nowhere. */
+  /** Returns the client address that the node advertises, if it has one. */
   readonly clientAddress: () => HostPort | undefined;
-  /** Forty hexadecimal digits that name a node that is alone. */
+  /** The ID of a standalone node: 40 hexadecimal digits. */
   readonly runId: string;
   /** The setting --cluster-enabled. */
   readonly isEnabled: boolean;
 }
 
 export interface ServingMember {
-  /** Forty hexadecimal digits; those of a member of a cluster are the same after every restart. */
+  /** 40 hexadecimal digits. The ID of a cluster member is stable across restarts. */
   readonly id: string;
-  /** Where clients connect. */
+  /** The address for clients. */
   readonly address: HostPort;
-  /** Where other members connect; 0: nowhere. */
+  /** The port for other members, or 0 if there is none. */
   readonly peerPort: number;
   readonly datacenter: string;
   readonly rack: string;
-  /** As groups name it. */
+  /** The member's name in Raft groups. */
   readonly place: string;
   readonly isSelf: boolean;
-  /** Whether clients should use it: this node reaches it, and it is not about to end. */
+  /** True if clients should use the member: it is reachable from this node and is not leaving. */
   readonly isUp: boolean;
-  /** Since when, in ms since the epoch. */
+  /** The time of the member's last state change, in ms since the epoch. */
   readonly since: number;
 }
 
-/** A range of slots, and who serves it: who takes writes comes first. */
+/** A range of slots and the members that serve it. The first member is the master. */
 export interface Shard {
   readonly from: number;
   readonly to: number;
   readonly members: readonly ServingMember[];
 }
 
-/** How long clients that ask who leads wait for an election, in ms: some give up after a second. */
+/**
+ * How long a request for the leader waits for an election, in ms. Some clients time out after one
+ * second.
+ */
 const TIMEOUT_MS = 700;
-/** How often it is looked meanwhile. */
+/** The polling interval during that wait, in ms. */
 const LOOK_MS = 20;
 const ID_DIGITS = 40;
 
@@ -63,17 +67,20 @@ export class ServingMembers {
     this.#parts = parts;
   }
 
-  /** Whether there is anything to choose from: clients of Redis Cluster are told of the members. */
+  /** True if the node answers CLUSTER commands. */
   get isCluster(): boolean {
     return this.#parts.members !== undefined || this.isLed || this.#parts.isEnabled;
   }
 
-  /** Whether one member leads: the database that clients begin with is strict. */
+  /** True if the cluster has a single master, because database 0 is strict. */
   get isLed(): boolean {
     return this.#parts.strict?.covers(0) === true;
   }
 
-  /** Resolves when clients can be told who leads, or that takes too long; undefined: they can, or there is nothing to wait for. */
+  /**
+   * Returns a promise that resolves when a leader is known, or after a timeout. Returns undefined
+   * if a leader is already known or waiting would not help.
+   */
   whenLed(): Promise<void> | undefined {
     const { runtime } = this.#parts;
     if (!this.#awaitsLeader) return undefined;
@@ -92,7 +99,10 @@ export class ServingMembers {
     return this.leaderAmong(this.all()) === undefined;
   }
 
-  /** All members whose clients know where to connect, in the order of their indexes. `session`: who asks. */
+  /**
+   * Returns all members with a known client address, in index order. `session` is the requesting
+   * client.
+   */
   all(session?: ClientState): readonly ServingMember[] {
     const { members, clientAddress, runId } = this.#parts;
     const own = clientAddress();
@@ -115,20 +125,23 @@ export class ServingMembers {
     ];
   }
 
-  /** Where other members are reached, by the names that groups have for them. */
+  /** Returns the peer address of each member, together with its name in Raft groups. */
   peers(): readonly { readonly place: string; readonly address: HostPort }[] {
     const views = this.#parts.members?.list() ?? [];
     return views.map(({ member }) => ({ place: placeName(member), address: member.address }));
   }
 
-  /** Who leads, as far as this node knows, and if clients know where to connect. */
+  /** Returns the leader, if this node knows it and its client address. */
   leaderAmong(all: readonly ServingMember[]): ServingMember | undefined {
     const group = this.#parts.strict?.group;
     if (group?.leader === undefined) return undefined;
     return all.find(({ isSelf, place }) => (group.leads ? isSelf : place === group.leader));
   }
 
-  /** Who takes the writes of a client that wants to know one address: the leader, or this node where all members are equal. */
+  /**
+   * Returns the member that a single-address client should write to: the leader, or this node if
+   * there is none.
+   */
   master(all: readonly ServingMember[]): ServingMember | undefined {
     return (this.isLed ? this.leaderAmong(all) : undefined) ?? all.find(({ isSelf }) => isSelf);
   }
@@ -144,7 +157,7 @@ export class ServingMembers {
     return all.filter(({ datacenter }) => datacenter === self?.datacenter);
   }
 
-  /** Returns who serves which slots. `near`: the result of cluster(). */
+  /** Assigns the slots to members. `near` is the result of cluster(). */
   shards(near: readonly ServingMember[]): readonly Shard[] {
     const master = this.master(near);
     if (master === undefined) return [];
@@ -163,7 +176,10 @@ export class ServingMembers {
   }
 }
 
-/** A member as clients find it; none where these do not know where to connect. */
+/**
+ * Converts a member to its client-facing form. Returns an empty list if its client address is
+ * unknown.
+ */
 function memberOf(
   { member, state, since, life, clients, hints }: MemberView,
   own: HostPort | undefined,
@@ -189,6 +205,6 @@ function memberOf(
   ];
 }
 
-/** An address with a host that clients can reach: who listens at all addresses is found at `host`. */
+/** Replaces a wildcard listen address with `host`, so that clients can connect to it. */
 const placed = (address: HostPort, host: string): HostPort =>
   isAnywhere(address.host) ? { ...address, host } : address;

@@ -11,7 +11,7 @@ import type { ServingMembers } from "./serving-members.ts";
 export interface SharesParts {
   readonly isEnabled: boolean;
   readonly serving: ServingMembers;
-  /** The port of Redis clients. */
+  /** Returns the port for Redis clients. */
   readonly port: () => number;
 }
 

@@ -12,26 +12,26 @@ export interface SwitchNewsParts {
   readonly strict: AgreedDatabases | undefined;
   readonly serving: ServingMembers;
   readonly channels: Pick<Channels, "tell">;
-  /** Of the cluster; undefined for a standalone node. */
+  /** The cluster name. Undefined on a standalone node. */
   readonly name: string | undefined;
 }
 
-/** What Sentinels call a master by default. */
+/** The conventional Sentinel master name. */
 const DEFAULT_NAME = "mymaster";
 
-/** Names that are remembered. */
+/** The maximum number of master names to remember. */
 const MAX_NAMES = 64;
 const TEXT = new TextEncoder();
 
 export class SwitchNews {
   readonly #parts: SwitchNewsParts;
-  /** What clients call the master: any name means this cluster. */
+  /** The master names that clients have used. Every name refers to this cluster. */
   readonly #names: Set<string>;
-  /** In strict databases: the master that clients know from this member. */
+  /** With strict databases, the master that this member last reported to clients. */
   #master: ServingMember | undefined;
-  /** In a ring: the members that were up at the last check. */
+  /** In a ring, the members that were up at the last check. */
   #up: readonly ServingMember[] = [];
-  /** Whether a client has asked for the master. Until then, only elections are followed. */
+  /** True once a client has asked for the master. Until then, only elections are tracked. */
   #isWatched = false;
 
   constructor(parts: SwitchNewsParts) {
@@ -40,12 +40,12 @@ export class SwitchNews {
     parts.strict?.group.onLeader(() => this.#followLeader());
   }
 
-  /** What the master is called: some clients look for theirs in a list. */
+  /** The known master names. Some clients search SENTINEL MASTERS for their own name. */
   get names(): ReadonlySet<string> {
     return this.#names;
   }
 
-  /** A client has called the master so. */
+  /** Records a master name that a client has used. */
   note(name: string): void {
     if (this.#names.size < MAX_NAMES) this.#names.add(name);
   }
@@ -66,7 +66,7 @@ export class SwitchNews {
     );
   }
 
-  /** To be called several times a second. */
+  /** Checks for a change of master. Call this several times a second. */
   tick(): void {
     const { serving, strict } = this.#parts;
     if (serving.isLed) {
@@ -90,7 +90,10 @@ export class SwitchNews {
     if (isSame === false) this.#announce(before!, leader, all);
   }
 
-  /** In a ring every member names itself, so it offers itself in place of a member that is gone. */
+  /**
+   * In a ring every member reports itself as the master, so it offers itself to the clients of a
+   * failed member.
+   */
   #followRing(): void {
     const near = this.#parts.serving.cluster();
     const up = near.filter(({ isUp }) => isUp);

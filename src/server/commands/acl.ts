@@ -1,4 +1,4 @@
-// ACL: there is one user, "default", who may run every command.
+// ACL: reports the single user, "default", and the command categories.
 
 import { CommandError } from "../../store/commands/command.ts";
 import { USER } from "../access.ts";

@@ -1,4 +1,4 @@
-// AUTH: shows the password, or a ticket. There is one user, "default".
+// AUTH: authenticates with the password or a ticket. The only user is "default".
 
 import { CommandError, NO_KEYS, syntaxError } from "../../store/commands/command.ts";
 import { USER } from "../access.ts";

@@ -1,4 +1,4 @@
-// DISCARD: ends a transaction without running it.
+// DISCARD: aborts a transaction.
 
 import { CommandError, NO_KEYS } from "../../store/commands/command.ts";
 import type { SessionCommand } from "../session-command.ts";

@@ -1,4 +1,4 @@
-// DYNO_CONFIG:CONN_CONSISTENCY: the levels of this connection, under the name that Dynomite clients know.
+// DYNO_CONFIG:CONN_CONSISTENCY: the Dynomite command for setting a connection's consistency level.
 
 import { NO_KEYS } from "../../store/commands/command.ts";
 import type { SessionCommand } from "../session-command.ts";

@@ -1,4 +1,4 @@
-// ECHO: says the argument again. The kernel answers it wherever it may; this is the same for the host.
+// ECHO: returns its argument. This is the host's version, used when the kernel may not run it.
 
 import { ECHO } from "../../engine/connection-commands.ts";
 import type { SessionCommand } from "../session-command.ts";

@@ -1,4 +1,5 @@
-// EXEC: runs the queued commands, nothing of another client in between. One that fails does not stop the others.
+// EXEC: runs the queued commands without interleaving other clients. A failed command does not stop
+// the others.
 
 import type { RunQueued } from "../../engine/transaction.ts";
 import { CommandError, NO_KEYS } from "../../store/commands/command.ts";

@@ -1,4 +1,5 @@
-// HELLO: chooses RESP 2 or 3, shows the password or a ticket and names the connection, all at once; what most clients send first.
+// HELLO: the connection handshake. Selects RESP2 or RESP3, and optionally authenticates and names
+// the connection.
 
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import { REDIS_VERSION } from "../../engine/versions.ts";
@@ -53,7 +54,7 @@ function readProtocol({ args }: SessionCall): 2 | 3 {
   return version === 2n ? 2 : 3;
 }
 
-/** `password`: the argument that is it, 0 for none. */
+/** Parses the options. `password` is the index of the password argument, or 0 if there is none. */
 function readOptions({ args }: SessionCall): { password: number; name: string | undefined } {
   let password = 0;
   let name: string | undefined;
@@ -77,7 +78,7 @@ function describe({ host, session }: SessionCall, reply: RespWriter): void {
   const { isEnabled, role } = host.clustering;
   reply.map(7);
   reply.bulk("server");
-  // What every client expects here; INFO says which server it is.
+  // Clients expect "redis" here. INFO identifies the server as Ringlet.
   reply.bulk("redis");
   reply.bulk("version");
   reply.bulk(REDIS_VERSION);

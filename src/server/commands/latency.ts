@@ -1,4 +1,5 @@
-// LATENCY: nothing is monitored, and latency-monitor-threshold says so (0).
+// LATENCY: returns empty results. Latency is not monitored, and latency-monitor-threshold is always
+// 0.
 
 import { CommandError } from "../../store/commands/command.ts";
 import { container, type SessionCommand, subcommand } from "../session-command.ts";

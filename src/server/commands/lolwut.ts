@@ -1,4 +1,4 @@
-// LOLWUT: a ring of dots, since Redis draws something here, too.
+// LOLWUT: draws a ring in ASCII art and prints the version.
 
 import { NO_KEYS } from "../../store/commands/command.ts";
 import type { SessionCommand } from "../session-command.ts";

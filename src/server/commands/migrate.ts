@@ -1,4 +1,4 @@
-// MIGRATE host port <key | ""> destination-db timeout [COPY] [REPLACE] [AUTH password | AUTH2 username password] [KEYS key [key …]]
+// MIGRATE: parses the arguments and starts the transfer, which ../migration.ts implements.
 
 import type { LaterReply } from "../../engine/kernel-driver.ts";
 import type { Arguments } from "../../store/arguments.ts";
@@ -29,7 +29,7 @@ export const migrate: SessionCommand = {
         "it would take keys from one server, and the others would bring them back. Read keys with DUMP, write them with RESTORE, and delete them with DEL",
     },
   },
-  // It connects to any address, with the rights of the node.
+  // Requires an admin ticket, because the node would connect to any address that the client names.
   isAllowed: () => false,
   run({ host, session, args, inTransaction }) {
     const migration = readMigration(args, session.database);

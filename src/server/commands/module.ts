@@ -1,4 +1,4 @@
-// MODULE: this node loads none.
+// MODULE: reports that no modules are loaded. Ringlet does not support Redis modules.
 
 import { OF_SERVERS } from "../../store/commands/other-engines.ts";
 import { container, type SessionCommand, subcommand } from "../session-command.ts";

@@ -1,4 +1,5 @@
-// MONITOR: the client sees every command that comes to the node, until it closes its connection or sends RESET.
+// MONITOR: streams the commands that the node receives, until the client disconnects or sends
+// RESET.
 
 import { NO_KEYS } from "../../store/commands/command.ts";
 import { OF_SERVERS } from "../../store/commands/other-engines.ts";

@@ -1,4 +1,4 @@
-// MULTI: begins a transaction; the commands that follow are queued until EXEC.
+// MULTI: starts a transaction. Subsequent commands are queued until EXEC.
 
 import { Transaction } from "../../engine/transaction.ts";
 import { CommandError, NO_KEYS } from "../../store/commands/command.ts";

@@ -1,12 +1,12 @@
-// PFSELFTEST: whether HyperLogLogs count right, sparse and dense ones.
+// PFSELFTEST: checks the accuracy of the sparse and dense HyperLogLog encodings.
 
 import { CommandError, NO_KEYS } from "../../store/commands/command.ts";
 import { countOf, Sketch } from "../../store/commands/hyperloglog/sketch.ts";
 import type { SessionCommand } from "../session-command.ts";
 
-/** Elements that are added: some milliseconds. */
+/** The number of elements to add. This takes a few milliseconds. */
 const ELEMENTS = 10_000;
-/** Six times the standard error, 1.04 / sqrt(16384). */
+/** The maximum relative error: six times the standard error of 1.04 / sqrt(16384). */
 const MOST_OFF = 0.049;
 const ALWAYS_SPARSE = Number.POSITIVE_INFINITY;
 

@@ -1,4 +1,4 @@
-// PING: is the node there? The kernel answers it wherever it may; this is the same for the host.
+// PING: tests the connection. This is the host's version, used when the kernel may not run it.
 
 import { PING } from "../../engine/connection-commands.ts";
 import { wrongArity } from "../../store/commands/command.ts";

@@ -1,4 +1,4 @@
-// QUIT: closes the connection when everything before it is answered.
+// QUIT: closes the connection after all earlier replies have been sent.
 
 import { NO_KEYS } from "../../store/commands/command.ts";
 import type { SessionCommand } from "../session-command.ts";

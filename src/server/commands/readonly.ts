@@ -1,4 +1,4 @@
-/** READONLY, READWRITE and ASKING: what clients of Redis Cluster say of their connections. */
+/** READONLY, READWRITE and ASKING: the connection commands of Redis Cluster clients. */
 
 import type { ReadsFrom } from "../../engine/client.ts";
 import { NO_KEYS } from "../../store/commands/command.ts";

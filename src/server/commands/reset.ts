@@ -1,4 +1,4 @@
-// RESET: the session as it was when the client connected, but for the library that CLIENT SETINFO told.
+// RESET: restores the initial state of a connection, except for the values set by CLIENT SETINFO.
 
 import { NO_KEYS } from "../../store/commands/command.ts";
 import { defaultLevels } from "../default-levels.ts";

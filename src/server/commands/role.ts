@@ -1,4 +1,5 @@
-// ROLE: who leads strict databases, and who follows. A node without any is a master without replicas.
+// ROLE: reports the Raft leader as a master and its followers as replicas. A node without strict
+// databases is a master without replicas.
 
 import { NO_KEYS } from "../../store/commands/command.ts";
 import type { SessionCommand } from "../session-command.ts";

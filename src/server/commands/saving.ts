@@ -1,5 +1,6 @@
-// SAVE, BGSAVE, BGREWRITEAOF and LASTSAVE. A node with --data writes each change to its disk by itself, so that these say when that is done, or have
-// the files made anew. Without --data there is nothing that could be saved.
+// SAVE, BGSAVE, BGREWRITEAOF and LASTSAVE. A node with --data persists every change automatically,
+// so these commands only sync or rewrite its files and report the last sync. Without --data,
+// nothing can be saved.
 
 import type { LaterReply } from "../../engine/kernel-driver.ts";
 import { CommandError, NO_KEYS, syntaxError } from "../../store/commands/command.ts";
@@ -78,7 +79,7 @@ export const bgrewriteaof: SessionCommand = {
   summary:
     "Has the files in --data made anew, without what has changed since, and does not wait for it.",
   run({ host, reply }) {
-    // A failure is in the log and in INFO, and the old files stay.
+    // A failure appears in the log and in INFO, and leaves the old files in place.
     requireDisk(host)
       .writeTable()
       .catch(() => {});

@@ -1,4 +1,4 @@
-// SELECT: which of the databases 0 to 15 the client's commands work on.
+// SELECT: changes the connection's database (0 to 15).
 
 import { SELECT, selectedBy } from "../../engine/connection-commands.ts";
 import type { SessionCommand } from "../session-command.ts";

@@ -1,4 +1,5 @@
-// SHUTDOWN: closes the node. A node that keeps its data has it on the disk then, whether SAVE was said or not; one that keeps none says so.
+// SHUTDOWN: stops the node. A node with --data always persists its data first, with or without
+// SAVE. On a node without --data, SHUTDOWN SAVE fails.
 
 import { CommandError, NO_KEYS, syntaxError } from "../../store/commands/command.ts";
 import type { SessionCommand } from "../session-command.ts";
@@ -36,5 +37,8 @@ export const shutdown: SessionCommand = {
 const NOT_PERSISTED =
   "ERR nothing can be saved: this node keeps no data on a disk (--data); it goes on. SHUTDOWN NOSAVE closes it";
 
-/** NOW and FORCE change nothing: there are no replicas to wait for, and no save that could fail. */
+/**
+ * NOW and FORCE have no effect, because there are no replicas to wait for and no save that could
+ * fail.
+ */
 const OPTIONS: ReadonlySet<string> = new Set(["nosave", "save", "now", "force", "abort"]);

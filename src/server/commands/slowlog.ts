@@ -1,4 +1,5 @@
-// SLOWLOG: nothing is recorded, and slowlog-log-slower-than says so (-1).
+// SLOWLOG: returns empty results. Slow commands are not logged, and slowlog-log-slower-than is
+// always -1.
 
 import { CommandError } from "../../store/commands/command.ts";
 import { readInteger } from "../../store/commands/parse.ts";

@@ -1,4 +1,5 @@
-// SYNC and PSYNC, with which redis-cli --rdb and replicas of Redis ask for a whole copy: refused, with what does it here.
+// SYNC and PSYNC, which Redis replicas and redis-cli --rdb use to request a full copy. Both fail
+// with an error that points to `ringlet snapshot export`.
 
 import { CommandError, NO_KEYS } from "../../store/commands/command.ts";
 import { EQUALS } from "../../store/commands/server-only/servers.ts";

@@ -1,4 +1,4 @@
-// TIME: the node's clock.
+// TIME: returns the node's current time.
 
 import { TIME } from "../../engine/connection-commands.ts";
 import type { SessionCommand } from "../session-command.ts";

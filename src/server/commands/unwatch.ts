@@ -1,4 +1,4 @@
-// UNWATCH: forgets what WATCH was told.
+// UNWATCH: stops watching all keys.
 
 import { NO_KEYS } from "../../store/commands/command.ts";
 import type { SessionCommand } from "../session-command.ts";

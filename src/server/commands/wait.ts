@@ -1,5 +1,5 @@
-// WAIT: how many other members hold what the client has written. A node on its own has none, so 0 is the answer, after the timeout when
-// more were asked for.
+// WAIT: blocks until enough other members have the client's writes. A standalone node always
+// replies 0, and waits for the timeout first if replicas were requested.
 
 import { CommandError, NO_KEYS } from "../../store/commands/command.ts";
 import { readInteger } from "../../store/commands/parse.ts";

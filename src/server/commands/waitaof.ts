@@ -1,4 +1,5 @@
-// WAITAOF: whether the client's writes are synced to the disk of this node, and to those of how many others.
+// WAITAOF: blocks until the client's writes are synced to disk on this node and on enough other
+// members.
 
 import { CommandError, NO_KEYS } from "../../store/commands/command.ts";
 import { readInteger } from "../../store/commands/parse.ts";

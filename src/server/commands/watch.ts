@@ -1,4 +1,4 @@
-// WATCH: EXEC runs nothing when one of these keys is written or removed in between.
+// WATCH: makes the next EXEC fail if one of the keys is modified or deleted first.
 
 import { ALL_KEYS, CommandError } from "../../store/commands/command.ts";
 import type { SessionCommand } from "../session-command.ts";

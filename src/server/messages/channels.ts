@@ -1,6 +1,7 @@
 /**
- * Who has subscribed to what, and the messages that they hear. Those of a turn leave at its end, in one write for each client. A client that
- * publishes pays only for those who listen.
+ * Pub/Sub subscriptions and message delivery. Messages are buffered until the end of the event loop
+ * turn and then sent in one write per client. The cost of publishing depends only on the
+ * subscribers.
  */
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -12,35 +13,35 @@ import { Tape } from "./tape.ts";
 
 export interface ChannelsParts {
   readonly runtime: Pick<Runtime, "endOfTurn" | "after" | "monotonic">;
-  /** The other members of the ring; undefined for a node that is alone. */
+  /** The links to other ring members. Undefined on a standalone node. */
   readonly elsewhere: MessageLinks | undefined;
-  /** Bytes that may wait for a subscriber. */
+  /** Returns the output buffer limit of a subscriber, in bytes. */
   readonly limitBytes: () => number;
 }
 
-/** Whose subscribers are counted: those of this member, or those of all members. */
+/** Selects whether counts cover the subscribers of this member or of all members. */
 type CountScope = "member" | "cluster";
 
-/** Something that clients have subscribed to. */
+/** A channel or pattern together with its subscribers. */
 interface Subscription {
   readonly name: Uint8Array;
   readonly subscribers: Set<Subscriber>;
-  /** The compiled name of a pattern subscription, from the first message on. */
+  /** The compiled pattern of a pattern subscription. Created with the first message. */
   glob?: Glob;
 }
 
-/** Bytes of messages that leave before the turn is over. */
+/** Buffered messages are flushed before the end of the turn once they exceed this many bytes. */
 const MANY_BYTES = 256 * 1024;
 /**
- * Writing to many clients takes time that commands wait for. When it has, the next messages are gathered for so many times as long: with fifty
- * clients, that is one or two milliseconds.
+ * Writing to many clients delays commands. After a flush, messages are therefore buffered for this
+ * multiple of the time that the flush took. With 50 clients, that is 1 to 2 ms.
  */
 const REST = 4;
-/** To so few clients, messages always leave at once. */
+/** Up to this many recipients, messages are never delayed. */
 const FEW_CLIENTS = 8;
-/** Shorter times are not worth a timer. */
+/** Shorter delays are not worth a timer. */
 const MIN_REST_MS = 0.3;
-/** What a message is called that comes by a subscription of each kind. */
+/** The message type for each kind of subscription. */
 const HEARD_AS = { channel: "message", pattern: "pmessage", shard: "smessage" } as const;
 
 export class Channels {
@@ -53,10 +54,10 @@ export class Channels {
   /** Compiled patterns of other members' clients. Cleared when most of them are out of use. */
   readonly #remoteGlobs = new Map<string, Glob>();
   readonly #tapes = { 2: new Tape(2), 3: new Tape(3) };
-  /** Those who have heard something in this turn. */
+  /** Subscribers with buffered messages. */
   #hearing: Subscriber[] = [];
   #isScheduled = false;
-  /** Until when messages are gathered, on the monotonic clock. */
+  /** The monotonic time until which messages are buffered. */
   #restsUntil = 0;
   readonly counters = { published: 0, delivered: 0, subscribers: 0 };
 
@@ -74,7 +75,7 @@ export class Channels {
     });
   }
 
-  /** Has a client hear of something until it is gone. */
+  /** Subscribes a client until it unsubscribes or disconnects. */
   subscribe(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
     const names = subscriber.names[kind];
     if (names.has(name)) return;
@@ -96,7 +97,7 @@ export class Channels {
 
   unsubscribe(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
     if (!subscriber.names[kind].delete(name)) return;
-    // What it has heard comes before the reply that says that it hears no more.
+    // Buffered messages must arrive before the unsubscribe confirmation.
     subscriber.flush(this.#parts.limitBytes());
     const subscription = this.#all[kind].get(name)!;
     subscription.subscribers.delete(subscriber);
@@ -108,14 +109,17 @@ export class Channels {
     subscriber.leave = undefined;
   }
 
-  /** Sends a message to all who have subscribed to its channel; how many they are. Throws RingletError TOO_LONG. */
+  /**
+   * Publishes a message to subscribers on all members and returns their number. Throws RingletError
+   * TOO_LONG.
+   */
   publish(kind: "channel" | "shard", channel: Uint8Array, text: Uint8Array): number {
     this.#parts.elsewhere?.publish(kind, channel, text);
     this.counters.published++;
     return this.tell(kind, channel, text) + this.#countElsewhere(kind, channel);
   }
 
-  /** What somebody has subscribed to, at this node or another one, with the number of subscribers. */
+  /** Returns the subscriber count of every channel or pattern that has subscribers. */
   counts(kind: SubscriptionKind, scope: CountScope = "cluster"): ReadonlyMap<string, number> {
     const own = [...this.#all[kind]].map(
       ([name, { subscribers }]) => [name, subscribers.size] as const,
@@ -128,14 +132,14 @@ export class Channels {
     return counts;
   }
 
-  /** How many have subscribed to one thing. */
+  /** Returns the subscriber count of one channel or pattern. */
   count(kind: SubscriptionKind, name: string, scope: CountScope = "cluster"): number {
     const own = this.#all[kind].get(name)?.subscribers.size ?? 0;
     if (scope === "member") return own;
     return own + (this.#parts.elsewhere?.audience.counts(kind).get(name) ?? 0);
   }
 
-  /** Has those who listen at this node hear a message; how many they are. */
+  /** Delivers a message to the subscribers on this node and returns their number. */
   tell(kind: SubscriptionKind, channel: Uint8Array, text: Uint8Array): number {
     const subscription = this.#all[kind].get(latin1(channel));
     let count = 0;
@@ -160,7 +164,7 @@ export class Channels {
     channel: Uint8Array,
     text: Uint8Array,
   ): number {
-    // Where the message is on the tape of each protocol; -1: nobody needs it there yet.
+    // The message's offset on each protocol's tape, or -1 if it has not been written there yet.
     let of2 = -1;
     let of3 = -1;
     for (const subscriber of subscribers) {
@@ -209,7 +213,10 @@ export class Channels {
     this.#restsUntil = end + (end - start) * REST;
   }
 
-  /** Clients of other members that hear a message, as far as these have told. */
+  /**
+   * Counts the recipients on other members, from the subscriptions that those members have
+   * reported.
+   */
   #countElsewhere(kind: "channel" | "shard", channel: Uint8Array): number {
     const audience = this.#parts.elsewhere?.audience;
     if (audience === undefined) return 0;

@@ -1,21 +1,24 @@
-/** Which events of keys notify-keyspace-events asks for, in Redis's letters. */
+/** Parses the event class letters of notify-keyspace-events. */
 import { SettingError } from "../../base/settings/settings.ts";
 
-/** g: any type, $: strings, l: lists, s: sets, h: hashes, z: sorted sets, x: expired, e: evicted, t: streams, n: new keys, m: missed keys. */
+/**
+ * g: generic, $: string, l: list, s: set, h: hash, z: sorted set, x: expired, e: evicted, t:
+ * stream, n: new key, m: key miss.
+ */
 export type EventClass = "g" | "$" | "l" | "s" | "h" | "z" | "x" | "e" | "t" | "n" | "m";
 
 export interface WantedEvents {
-  /** Whether they are told in the channels of keys, and in those of events. */
+  /** Whether to publish on the __keyspace channels (K) and on the __keyevent channels (E). */
   readonly byKey: boolean;
   readonly byEvent: boolean;
   readonly classes: ReadonlySet<string>;
 }
 
-/** Those that A stands for; d is for types of modules. */
+/** The classes that "A" stands for. "d" is the class of module types. */
 const ALL = "g$lshzxetd";
 const ORDER = "g$lshzxetdnKEm";
 
-/** The letters in Redis's order, as CONFIG GET tells them. Throws SettingError. */
+/** Normalizes the letters to the order that CONFIG GET uses in Redis. Throws SettingError. */
 export function eventLetters(setting: string): string {
   const text = setting.trim().replaceAll("A", ALL);
   if ([...text].some((letter) => !ORDER.includes(letter))) {
@@ -28,13 +31,16 @@ export function eventLetters(setting: string): string {
   return letters.replace(ALL, "A");
 }
 
-/** What a setting asks for; nothing where no channels are named. Throws SettingError. */
+/** Parses the setting. No classes are enabled unless K or E is present. Throws SettingError. */
 export function wantedEvents(setting: string): WantedEvents {
   const letters = eventLetters(setting).replace("A", ALL);
   const [byKey, byEvent] = [letters.includes("K"), letters.includes("E")];
   return { byKey, byEvent, classes: new Set(byKey || byEvent ? letters : "") };
 }
 
-/** Whether a setting asks for more than the keys that expire and are evicted, of which rings tell. */
+/**
+ * Returns true if the setting asks for more than expiration and eviction events, which are all that
+ * a ring supports.
+ */
 export const wantsCommands = (setting: string): boolean =>
   [...wantedEvents(setting).classes].some((letter) => !"xeKEd".includes(letter));

@@ -1,13 +1,21 @@
-/** What Redis calls that which a command has done to a key: the class of the event in front of its name. */
+/**
+ * Maps commands to their keyspace notification events. Each event is written as its class letter
+ * followed by its Redis name, so "gdel" is the event "del" of class "g".
+ */
 
-/** Of a command: its events for the key at `position` among its keys. `words`: the command, its options in lower case. `now`: in ms since the epoch. */
+/**
+ * Returns a command's events for the key at `position` among its keys. `words` holds the command
+ * with its options in lower case. `now` is in ms since the epoch.
+ */
 export type EventsOf = (
   words: readonly string[],
   position: number,
   now: number,
 ) => readonly string[];
 
-/** Where nothing is left of a key, "del" tells of it; these commands say so themselves, or would not tell of what they have not made. */
+/**
+ * Commands that send only "del", and not their usual event, if the key no longer exists afterwards.
+ */
 export const ONLY_GONE: ReadonlySet<string> = new Set([
   "bitop",
   "expire",
@@ -27,19 +35,22 @@ export const ONLY_GONE: ReadonlySet<string> = new Set([
   "zrangestore",
   "zunionstore",
 ]);
-/** The events that say that a key is gone. */
+/** Events that already imply that the key is gone, so that no "del" follows. */
 export const SAYS_GONE: ReadonlySet<string> = new Set(["gdel", "grename_from", "gmove_from"]);
 
 const EXPIRES = ["ex", "px", "exat", "pxat"];
 const hasExpiry = (words: readonly string[]): boolean =>
   words.slice(2).some((word) => EXPIRES.includes(word));
 
-/** The side of a list or sorted set that a command names. */
+/** Returns the end of a list or sorted set that a command's options select. */
 const side = (words: readonly string[], names: readonly string[]): string =>
   words.find((word, at) => at > 1 && names.includes(word)) ?? names[0]!;
 const listSide = (word: string | undefined): string => (word === "right" ? "r" : "l");
 
-/** By name of the command; several events for one key are separated by commas, those of several keys by spaces: the last is for all others. */
+/**
+ * Events by command name. Commas separate the events of one key, and spaces separate keys. The last
+ * entry applies to all remaining keys, and "-" means no event.
+ */
 const FIXED: Readonly<Record<string, string>> = {
   append: "$append",
   bitfield: "$setbit",
@@ -137,7 +148,7 @@ const zmpop: EventsOf = (words) => [`zzpop${side(words, ["min", "max"])}`];
 
 /** Returns true if an expiry is not in the future. `unit` is one of EXPIRES. */
 function isOver(unit: string, time: string | undefined, now: number): boolean {
-  // A word that is too long for an option is empty here, and is a time far in the future.
+  // A word that is too long for an option is empty here, and stands for a time far in the future.
   const ms = (time ? Number(time) : Number.POSITIVE_INFINITY) * (unit.startsWith("e") ? 1000 : 1);
   return ms <= (unit.endsWith("at") ? now : 0);
 }
@@ -162,7 +173,7 @@ const HSETEX = {
   over: ["hhset", "hhexpire", "hhexpired"],
 };
 
-/** Those that depend on their options. */
+/** Commands whose events depend on their options. */
 const BY_OPTIONS: Readonly<Record<string, EventsOf>> = {
   set: (words) => (hasExpiry(words.slice(1)) ? ["$set", "gexpire"] : ["$set"]),
   getex: (words) => [hasExpiry(words) ? "gexpire" : "gpersist"],
@@ -181,7 +192,10 @@ const BY_OPTIONS: Readonly<Record<string, EventsOf>> = {
   bzmpop: zmpop,
 };
 
-/** The events of a command that changes keys; undefined: it tells of none. `name`: in lower case, of a subcommand behind its parent's. */
+/**
+ * Returns the events of a write command, or undefined if it has none. `name` is in lower case, and
+ * is "parent|subcommand" for a subcommand.
+ */
 export function eventsOf(name: string): EventsOf | undefined {
   const fixed = FIXED[name];
   if (fixed === undefined) return BY_OPTIONS[name];
@@ -189,9 +203,9 @@ export function eventsOf(name: string): EventsOf | undefined {
   return (_, position) => rows[Math.min(position, rows.length - 1)]!;
 }
 
-/** Commands that say that a key is new before they say of another one that it is gone. */
+/** Commands that send "new" for the destination before any event for the source. */
 export const NEW_FIRST: ReadonlySet<string> = new Set(["move", "rename", "renamenx"]);
-/** Commands that fill their second key before they take from the first one. */
+/** Commands that send the event for their second key before that for the first key. */
 export const LAST_FIRST: ReadonlySet<string> = new Set([
   "lmove",
   "blmove",

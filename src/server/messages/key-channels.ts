@@ -1,13 +1,14 @@
 /**
- * Redis's channels of keys.
+ * Publishes keyspace notifications on the two kinds of channels that Redis uses:
  *
- *   __keyspace@DATABASE__:KEY   EVENT        __keyevent@DATABASE__:EVENT   KEY
+ *   __keyspace@DATABASE__:KEY     the message is the event
+ *   __keyevent@DATABASE__:EVENT   the message is the key
  */
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { Channels } from "./channels.ts";
 import type { WantedEvents } from "./event-classes.ts";
 
-/** Tells those who listen what has become of a key, on the channels that are wanted. */
+/** Publishes an event for a key on the enabled channels. */
 export function tellOfKey(
   channels: Pick<Channels, "tell">,
   { byKey, byEvent }: Pick<WantedEvents, "byKey" | "byEvent">,

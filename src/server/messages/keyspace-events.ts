@@ -1,6 +1,7 @@
 /**
- * Tells clients that listen to Redis's channels of keys what commands do to them, as notify-keyspace-events asks for it. The host runs all commands
- * while somebody does, and looks at their keys before and afterwards: what has not changed has no event.
+ * Sends keyspace notifications for commands, as configured by notify-keyspace-events. While they
+ * are enabled, the host runs all commands and compares their keys before and after. An unchanged
+ * key produces no event.
  */
 import { SettingError, type Settings } from "../../base/settings/settings.ts";
 import type { Keyspaces } from "../../engine/keyspace.ts";
@@ -23,17 +24,17 @@ export interface KeyspaceEventsParts {
   readonly keyspaces: Keyspaces<ClientState>;
 }
 
-/** A key of a command: what it was before, undefined where it was missing. */
+/** A key as it was before the command. `stamp` is undefined if the key did not exist. */
 interface Seen {
   readonly database: number;
   readonly key: Uint8Array;
   readonly stamp: bigint | undefined;
 }
 
-/** Longest option of a command. */
+/** The maximum length of a command option. */
 const MAX_WORD_BYTES = 16;
 
-/** Why a member of a ring cannot tell what is asked for. */
+/** The error for event classes that a ring does not support. */
 export const RING_TELLS =
   "a ring tells of expired keys only, with Kx, Ex or KEx, and with e of evicted ones; RINGLET CHANGES tells of all that changes, and strict databases have all events";
 
@@ -115,7 +116,7 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
     return keys.map((one) => ({ ...one, stamp: stampOf(store, one) }));
   }
 
-  /** Tells of what has become of a key. */
+  /** Sends the events for a key if the command changed it. */
   #compare(store: EmbeddedStore, command: string, before: Seen, names: readonly string[]): void {
     const stamp = stampOf(store, before);
     if (stamp === before.stamp) return;
@@ -137,7 +138,7 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
   }
 }
 
-/** The name of a command, of a subcommand behind its parent's. */
+/** Returns the command's name, or "parent|subcommand" for a subcommand. */
 function nameOf({ command, args }: WatchedCommand<EmbeddedStore>): string {
   const parent = args.word(0);
   return command.name === parent ? parent : `${parent}|${command.name}`;

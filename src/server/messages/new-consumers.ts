@@ -1,4 +1,6 @@
-/** Commands that make a consumer of a stream's group in passing, where it is not there yet. */
+/**
+ * Detects stream commands that implicitly create a consumer, for the xgroup-createconsumer event.
+ */
 import type { Arguments } from "../../store/arguments.ts";
 import { Group } from "../../store/commands/stream/groups.ts";
 import { readStreamOptions } from "../../store/commands/stream/read-options.ts";
@@ -7,7 +9,10 @@ import type { EmbeddedStore } from "../../store/embedded-store.ts";
 
 export const MAKE_CONSUMERS: ReadonlySet<string> = new Set(["xautoclaim", "xclaim", "xreadgroup"]);
 
-/** Whether the stream at a key has the consumer that such a command names. Throws CommandError as the command would. */
+/**
+ * Returns true if the stream already has the consumer that the command names. Throws the same
+ * CommandError as the command would.
+ */
 export function hasConsumer(
   store: EmbeddedStore,
   { database, key }: { readonly database: number; readonly key: Uint8Array },

@@ -1,41 +1,52 @@
-/** A client that has subscribed: to what, and which messages of this turn it has still to be sent. */
+/**
+ * A Pub/Sub subscriber: its subscriptions, and the buffered messages that it has not been sent yet.
+ */
 import { concat } from "../../codec/concat.ts";
 import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "../../ring/messages/audience.ts";
 import type { PushedClient } from "../pushes/pushes.ts";
 import type { KeyNames } from "../tickets/key-names.ts";
 import type { Tape } from "./tape.ts";
 
-/** What a subscriber is sent over. */
+/** The connection that a subscriber's messages are written to. */
 export interface SubscribedClient extends PushedClient {
   readonly protocol: 2 | 3;
-  /** Sends pushes that are written already, behind all that was answered. */
+  /** Sends already encoded pushes after all earlier replies. */
   pushBytes(bytes: Uint8Array): void;
-  /** Closes the connection of a client that does not take what it is sent. `limit`: the setting, and the bytes that it allows. */
+  /**
+   * Closes the connection of a client that reads too slowly. `limit` names the setting and its
+   * value.
+   */
   cutOff(limit: string): void;
 }
 
-/** Where it has subscribed. */
+/** The registry that holds the subscriptions. */
 interface SubscribedAt {
   unsubscribe(subscriber: Subscriber, kind: SubscriptionKind, name: string): void;
 }
 
-/** Whether a ticket that names keys to read lets its client subscribe to something: a channel counts as a key of its name. */
+/**
+ * Returns true if a ticket allows a subscription. A channel needs read permission for the key of
+ * the same name.
+ */
 export const mayHear = (read: KeyNames, kind: SubscriptionKind, name: string): boolean =>
   kind === "pattern" ? read.hasAllThatFit(name) : read.has(name);
 
 export class Subscriber {
   readonly client: SubscribedClient;
   readonly #channels: SubscribedAt;
-  /** Names, one character per byte. */
+  /** The subscribed channels and patterns, as latin1 strings. */
   readonly names: Readonly<Record<SubscriptionKind, Set<string>>> = {
     channel: new Set(),
     pattern: new Set(),
     shard: new Set(),
   };
-  /** Ends that the client may be silent for as long as it likes. */
+  /** Ends the client's exemption from the idle timeout. */
   leave: (() => void) | undefined;
   #tape: Tape | undefined;
-  /** The last piece of the tape that it has to be sent, and those before: starts and ends by turns. */
+  /**
+   * The last range of the tape to send. `#before` holds earlier ranges as alternating starts and
+   * ends.
+   */
   #start = 0;
   #end = 0;
   readonly #before: number[] = [];
@@ -45,7 +56,7 @@ export class Subscriber {
     this.#channels = channels;
   }
 
-  /** Has it hear only what a ticket allows; undefined: nothing. */
+  /** Drops the subscriptions that `read` does not allow, or all of them if it is undefined. */
   keepOnly(read: KeyNames | undefined): void {
     for (const kind of SUBSCRIPTION_KINDS) {
       for (const name of this.names[kind]) {
@@ -61,7 +72,7 @@ export class Subscriber {
     return channel.size + pattern.size + shard.size !== 0;
   }
 
-  /** Notes that it hears what is between two places of a tape; whether that is the first of this turn. */
+  /** Queues a range of the tape for sending. Returns true if nothing was queued before. */
   hear(tape: Tape, start: number, end: number): boolean {
     if (this.#tape === tape && this.#end === start) {
       this.#end = end;
@@ -75,7 +86,9 @@ export class Subscriber {
     return isFirst;
   }
 
-  /** Sends what it has heard. `limitBytes`: more must not wait for it. */
+  /**
+   * Sends the queued messages. Closes the client instead if its backlog would exceed `limitBytes`.
+   */
   flush(limitBytes = Number.POSITIVE_INFINITY): void {
     const tape = this.#tape;
     if (tape === undefined) return;

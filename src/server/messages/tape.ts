@@ -1,4 +1,7 @@
-/** The messages of one turn as clients of a protocol get them, one behind the other. Each is written once, however many hear it. */
+/**
+ * A buffer of encoded Pub/Sub messages for one protocol version. Each message is encoded once,
+ * however many subscribers receive it.
+ */
 import { RespWriter } from "../../codec/resp-writer.ts";
 
 export class Tape {
@@ -12,7 +15,10 @@ export class Tape {
     return this.#writer.length;
   }
 
-  /** Writes a message: its kind in Redis's words, the pattern that it fits (undefined: none is told), its channel and its text. */
+  /**
+   * Appends a message. `kind` is "message", "pmessage" or "smessage". `pattern` is set only for
+   * "pmessage".
+   */
   write(
     kind: string,
     pattern: Uint8Array | undefined,
@@ -27,7 +33,7 @@ export class Tape {
     writer.bulk(text);
   }
 
-  /** What is between two places; good until more is written. */
+  /** Returns a view of a byte range. The view is valid until the next write. */
   part(start: number, end: number): Uint8Array {
     return this.#writer.view().subarray(start, end);
   }

@@ -1,10 +1,14 @@
 /**
- * Changes of keys as pushes of RESP 3, to each client as fast as it takes them: what it has not taken yet stays in the log of the node, and
- * a client that is so slow that the log has let go of it is told to begin anew.
+ * Sends changes of keys as RESP3 pushes, at the pace at which each client reads them. Unsent
+ * changes stay in the node's change log. A client that falls behind the start of that log is sent
+ * "resync".
  *
- *   ringlet:changes   set                  position   key   value (only with values; null: it has to be read)
+ *   ringlet:changes   set                  position   key   [value]
  *                     deleted | expired    position   key
  *                     flushed | resync     position
+ *
+ * The value is sent only with the VALUES option. A null value means that the client must read the
+ * key.
  */
 
 import { CHANGES_TOPIC } from "../../client/changes.ts";
@@ -16,28 +20,31 @@ import type { ChangeStreams } from "../../store/changes/streams.ts";
 import type { ChangesRequest } from "./changes-request.ts";
 import type { PushedClient } from "./pushes.ts";
 
-/** Bytes of pushes that leave at a time, and that may wait for a client before it is sent more. */
+/** The bytes sent per write, and the backlog at which sending to a client pauses. */
 const CHUNK_BYTES = 16 * 1024;
 const MAX_UNSENT_BYTES = 64 * 1024;
 
-/** What clients of a node follow. */
+/** Creates and counts the change streams of a node's clients. */
 export class ChangePushes {
   readonly streams: ChangeStreams;
   readonly #relay: ChangeRelay | undefined;
   readonly counters = { followers: 0, pushed: 0, resyncs: 0 };
 
-  /** `relay`: what brings the changes of keys that this member of a ring does not hold. */
+  /** `relay` fetches the changes of keys that this ring member does not store. */
   constructor(streams: ChangeStreams, relay: ChangeRelay | undefined) {
     this.streams = streams;
     this.#relay = relay;
   }
 
-  /** Sees to it that changes come here; undefined: they do. Rejects with RingletError RANGE_UNREACHABLE. */
+  /**
+   * Asks other members to relay changes. Returns undefined if no relay is needed. Rejects with
+   * RingletError RANGE_UNREACHABLE.
+   */
   cover({ followed }: ChangesRequest): Promise<Cover> | undefined {
     return this.#relay?.cover(followed);
   }
 
-  /** Follows changes for a client; goOn() tells them. Throws OutOfMemory. */
+  /** Creates a change stream for a client. Call goOn() to start sending. Throws OutOfMemory. */
   begin(
     client: PushedClient,
     request: ChangesRequest,
@@ -77,12 +84,12 @@ export class Following {
     counters.followers++;
   }
 
-  /** Behind what the client has been told. */
+  /** The position after the last change that was sent. */
   get position(): string {
     return this.#reader.position;
   }
 
-  /** Tells the client what it has not heard yet, as far as it takes that. */
+  /** Sends pending changes until none are left or the client's backlog is full. */
   goOn(): void {
     while (!this.#isStopped && this.#client.unsentBytes < MAX_UNSENT_BYTES) {
       const first = this.#reader.next();

@@ -1,4 +1,4 @@
-// What a client asks for with RINGLET CHANGES.
+// Parses the arguments of RINGLET CHANGES.
 
 import type { Arguments } from "../../store/arguments.ts";
 import type { FollowedKeys } from "../../store/changes/followers.ts";
@@ -7,15 +7,15 @@ import { syntaxError } from "../../store/commands/command.ts";
 export interface ChangesRequest {
   readonly followed: FollowedKeys;
   readonly withValues: boolean;
-  /** Where it goes on; undefined: from now on. */
+  /** The position to resume from. Undefined to receive only new changes. */
   readonly from: string | undefined;
 }
 
-/** Whether it asks for no more changes. */
+/** Returns true for RINGLET CHANGES OFF. */
 export const endsFollowing = (args: Arguments): boolean =>
   args.length === 3 && args.word(2) === "off";
 
-/** Throws CommandError. */
+/** Parses the request. Throws CommandError on a syntax error. */
 export function readChangesRequest(args: Arguments, database: number): ChangesRequest {
   const keys: Uint8Array[] = [];
   const prefixes: Uint8Array[] = [];

@@ -1,4 +1,5 @@
-// The pushes of one client, and who sends them. None may come within a reply that is sent in parts: it waits until that is whole.
+// Tracks the sources of one client's pushes. A push must not interrupt a reply that is sent in
+// parts, so it is held until that reply is complete.
 
 import { RespWriter } from "../../codec/resp-writer.ts";
 import type { Pusher } from "./pushes.ts";
@@ -8,10 +9,10 @@ const NONE: readonly Uint8Array[] = [];
 export class ClientPushes {
   readonly #pushers = new Set<Pusher>();
   #held: Uint8Array[] = [];
-  /** Bytes that wait for the end of a reply. */
+  /** The bytes of pushes that are being held. */
   heldBytes = 0;
 
-  /** Whether the client is sent what it does not ask for each time. */
+  /** True if the client expects pushes. */
   get isExpected(): boolean {
     return this.#pushers.size > 0;
   }
@@ -31,7 +32,7 @@ export class ClientPushes {
     this.#pushers.clear();
   }
 
-  /** Keeps a push until take(). */
+  /** Encodes a push and holds it until take(). */
   hold(protocol: 2 | 3, write: (push: RespWriter) => void): void {
     const writer = new RespWriter();
     writer.protocol = protocol;
@@ -39,13 +40,13 @@ export class ClientPushes {
     this.holdBytes(writer.view());
   }
 
-  /** The same with one that is written already, and stays as it is. */
+  /** Holds an already encoded push. The caller must not modify `bytes` afterwards. */
   holdBytes(bytes: Uint8Array): void {
     this.#held.push(bytes);
     this.heldBytes += bytes.length;
   }
 
-  /** Those that were kept, in their order. */
+  /** Removes and returns the held pushes, in order. */
   take(): readonly Uint8Array[] {
     const held = this.#held;
     if (held.length === 0) return NONE;

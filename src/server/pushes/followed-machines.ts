@@ -1,4 +1,5 @@
-// What one client follows of a group: sends it pushes as fast as it takes them, and lets go of all when it is gone.
+// The Raft state machines that one client follows. Sends their pushes with backpressure, and stops
+// following them when the client disconnects.
 
 import { GroupError } from "../../group/error.ts";
 import type { FeedSink } from "../../group/observers/machine-feed.ts";
@@ -7,14 +8,14 @@ import type { Observer } from "../../group/observers/observer.ts";
 import { CommandError } from "../../store/commands/command.ts";
 import type { PushedClient } from "./pushes.ts";
 
-/** Machines that one client may follow at once. */
+/** The maximum number of state machines per client. */
 const MAX_MACHINES = 1024;
-/** Bytes that may wait for a client before it is sent more. */
+/** The backlog in bytes at which sending to the client pauses. */
 const MAX_PENDING_BYTES = 256 * 1024;
 
 export class FollowedMachines {
   readonly #client: PushedClient;
-  /** By their names as keys. */
+  /** Observers by collection name. */
   readonly #observers = new Map<string, Observer>();
   #release: (() => void) | undefined;
 
@@ -22,7 +23,10 @@ export class FollowedMachines {
     this.#client = client;
   }
 
-  /** Has `join` make the guest of a machine; `number`: what its pushes begin with. Throws CommandError. */
+  /**
+   * Follows a state machine. `join` creates the observer, and `number` tags its pushes. Throws
+   * CommandError.
+   */
   follow(key: string, number: number, join: (sink: FeedSink) => Observer): void {
     this.leave(key);
     if (this.#observers.size === MAX_MACHINES) {
@@ -50,7 +54,7 @@ export class FollowedMachines {
     this.#observers.set(key, join(sink));
   }
 
-  /** Throws CommandError where the client does not follow it. */
+  /** Returns the observer of a collection. Throws CommandError if the client does not follow it. */
   observerOf(key: string): Observer {
     const observer = this.#observers.get(key);
     if (observer !== undefined) return observer;
@@ -62,7 +66,7 @@ export class FollowedMachines {
     this.#observers.delete(key);
   }
 
-  /** Ends what the client may not read any more; it is told so when it asks again. */
+  /** Stops following the collections that the client may no longer read. */
   keepOnly(mayRead: (key: string) => boolean): void {
     for (const [key, observer] of this.#observers) {
       if (mayRead(key)) continue;

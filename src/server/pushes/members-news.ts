@@ -1,4 +1,5 @@
-// What the node tells clients of the members of its cluster: all of them once, and then each that changes.
+// Reports cluster members to clients for RINGLET MEMBERS: the full list first, then a push per
+// change.
 
 import { formatHostPort } from "../../base/host-port.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
@@ -7,11 +8,11 @@ import type { MemberEvent } from "../../ring/peers/peers.ts";
 import type { MemberView } from "../../ring/report/view.ts";
 import type { PushedClient } from "./pushes.ts";
 
-/** The members as the node sees them. */
+/** This node's view of the members. */
 export interface ClusterMembers {
-  /** In the order of their indexes. */
+  /** Returns the members in index order. */
   list(): readonly MemberView[];
-  /** Calls `listener` when one changes. */
+  /** Calls `listener` whenever a member changes. */
   onChange(listener: (event: MemberEvent) => void): void;
 }
 
@@ -19,7 +20,7 @@ export class MembersNews {
   readonly #members: ClusterMembers | undefined;
   readonly #followers = new Set<PushedClient>();
 
-  /** `members`: undefined for a node that is alone. */
+  /** `members` is undefined on a standalone node. */
   constructor(members: ClusterMembers | undefined) {
     this.#members = members;
     members?.onChange(({ kind, member }) => {
@@ -29,14 +30,14 @@ export class MembersNews {
     });
   }
 
-  /** Writes all members. */
+  /** Writes the list of all members. */
   write(reply: RespWriter): void {
     const views = this.#members?.list() ?? [];
     reply.array(views.length);
     for (const view of views) writeMember(reply, view);
   }
 
-  /** Has a client be told of each change from now on. */
+  /** Subscribes a client to all future changes. */
   follow(client: PushedClient): void {
     if (this.#followers.has(client)) return;
     this.#followers.add(client);
@@ -51,7 +52,7 @@ function writeNews(push: RespWriter, kind: MemberEvent["kind"], view: MemberView
   writeMember(push, view);
 }
 
-/** A member as a map; what is not known is left out. */
+/** Writes a member as a map, omitting unknown fields. */
 function writeMember(reply: RespWriter, view: MemberView): void {
   const { member, state, since, life, finding, link } = view;
   const facts = {
@@ -61,7 +62,8 @@ function writeMember(reply: RespWriter, view: MemberView): void {
     rack: member.rack,
     address: formatHostPort(member.address),
     since,
-    // One that copies what it may have missed answers reads; only that member itself knows it, and it tells no end.
+    // A member that is catching up still serves reads. Only that member knows about this state, and
+    // no event reports its end.
     state: state === "catching-up" ? "up" : state,
     life,
     health: finding?.health,

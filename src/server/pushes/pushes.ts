@@ -1,21 +1,24 @@
-// What a client is sent without asking for it each time, in pushes of RESP 3.
+// Interfaces for sending RESP3 pushes, the messages that a client receives without a request.
 
 import type { RespWriter } from "../../codec/resp-writer.ts";
 
-/** A client, for who sends it pushes. */
+/** A client, as seen by a source of pushes. */
 export interface PushedClient {
-  /** Bytes that the client has not taken, those that wait for other nodes too. */
+  /** Bytes that the client has not read yet, including replies that wait for other nodes. */
   readonly unsentBytes: number;
-  /** Sends a push, which `write` writes, behind all that was answered. */
+  /** Sends the push that `write` encodes, after all earlier replies. */
   push(write: (push: RespWriter) => void): void;
-  /** From now on the client may be silent for as long as it likes, until the function is called that this returns. */
+  /**
+   * Registers a source of pushes, which exempts the client from the idle timeout. Returns a
+   * function that unregisters it.
+   */
   addPusher(pusher: Pusher): () => void;
 }
 
-/** Who sends pushes, and so has to know what becomes of the client. */
+/** A source of pushes, which is notified about the client's connection. */
 export interface Pusher {
-  /** What waited for the client has left. */
+  /** Called when the client's output buffer has drained. */
   drained(): void;
-  /** The client is gone. */
+  /** Called when the client has disconnected. */
   closed(): void;
 }

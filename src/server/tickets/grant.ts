@@ -1,28 +1,31 @@
 /**
- * What a ticket allows: its claim "ringlet".
+ * Parses the permissions in a ticket's "ringlet" claim:
  *
  *     { "read": ["room:*"], "write": ["room:7:ann"], "commands": ["@hash", "get"], "admin": true }
  *
- * All of it may be left out, and what is left out is not allowed; but "commands" only narrows: without it, all commands may be used.
- * "admin" allows what is for operators, and all keys.
- * A member of a cluster shows a ticket with "groups": the groups that it may be in.
+ * Every field is optional, and an omitted field grants nothing. The exception is "commands", which
+ * only restricts: without it, all commands are allowed. "admin" allows administrative commands and
+ * all keys. The ticket of a cluster member has "groups", the Raft groups that it may join.
  */
 import { KeyNames } from "./key-names.ts";
 
 export interface Grant {
   readonly read: KeyNames;
   readonly write: KeyNames;
-  /** Names of commands in lower case, of subcommands as "object|encoding", and categories as "@hash"; undefined: all. */
+  /**
+   * The allowed commands in lower case, with subcommands as "object|encoding" and categories as
+   * "@hash". Undefined allows all commands.
+   */
   readonly commands: ReadonlySet<string> | undefined;
   readonly isAdmin: boolean;
-  /** Groups that a member of the cluster may be in. */
+  /** The groups that a cluster member may join. */
   readonly groups: KeyNames;
 }
 
-/** Names and patterns of a ticket, each list. */
+/** The maximum number of entries in each list of a ticket. */
 export const MAX_NAMES = 256;
 
-/** Reads the claim; a text: what is wrong with it. */
+/** Parses the claim. Returns a string with the reason if it is invalid. */
 export function readGrant(claim: unknown): Grant | string {
   if (!isObject(claim)) return 'it has no claim "ringlet" that says what it allows';
   const unknown = Object.keys(claim).find((name) => !CLAIMS.has(name));
@@ -45,7 +48,9 @@ export function readGrant(claim: unknown): Grant | string {
 const ALL = new KeyNames(["*"]);
 const CLAIMS: ReadonlySet<string> = new Set(["read", "write", "groups", "commands", "admin"]);
 
-/** Whether it allows every command on every key: those that are about keys need not be looked at one by one. */
+/**
+ * Returns true if the grant allows every command on every key, so that key commands need no checks.
+ */
 export function isOfAllKeys({ read, write, commands }: Grant): boolean {
   return read.isAll && write.isAll && commands === undefined;
 }

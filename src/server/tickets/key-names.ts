@@ -1,12 +1,13 @@
-// The keys that a ticket names: "room:7" is that key, "room:*" all that begin with it, "*" all there are.
+// Matches keys against a ticket's patterns. "room:7" matches that key, "room:*" matches every key
+// with the prefix "room:", and "*" matches all keys.
 
 import { latin1 } from "../../base/latin1.ts";
 
 const TEXT = new TextEncoder();
 
-/** Names and beginnings of keys. Keys are text with one character for each byte, as Arguments gives them. */
+/** A set of key names and prefixes. Keys are latin1 strings, as Arguments returns them. */
 export class KeyNames {
-  /** As they were written. */
+  /** The patterns as they appear in the ticket. */
   readonly written: readonly string[];
   readonly #names: ReadonlySet<string>;
   readonly #beginnings: readonly string[];
@@ -21,7 +22,7 @@ export class KeyNames {
     this.#beginnings = names.filter((name) => name.endsWith("*")).map((name) => name.slice(0, -1));
   }
 
-  /** Whether every key is meant. */
+  /** True if every key matches. */
   get isAll(): boolean {
     return this.#beginnings.includes("");
   }
@@ -30,13 +31,13 @@ export class KeyNames {
     return this.#names.has(key) || this.hasAllFrom(key);
   }
 
-  /** Whether all keys are meant that a glob pattern can mean. */
+  /** Returns true if the set includes every key that a glob pattern can match. */
   hasAllThatFit(pattern: string): boolean {
     const beginning = /^[^*?[\\]*/.exec(pattern)![0];
     return beginning === pattern ? this.has(pattern) : this.hasAllFrom(beginning);
   }
 
-  /** Whether all keys are meant that begin so. */
+  /** Returns true if the set includes every key with this prefix. */
   hasAllFrom(beginning: string): boolean {
     return this.#beginnings.some((own) => beginning.startsWith(own));
   }

@@ -1,42 +1,45 @@
 /**
- * The keys that tickets are signed with, as an operator gives them: a JSON Web Key Set (RFC 7517) or one key of it, or a secret that is
- * the text itself. A key has one algorithm, which its type decides and no ticket can choose.
+ * Reads the keys that verify tickets. The input is a JSON Web Key Set (RFC 7517), a single JSON Web
+ * Key, or a plain-text secret. The type of a key determines its algorithm, so a ticket cannot
+ * choose one.
  */
 import { decodeBase64Url } from "../../base/base64.ts";
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 
-/** The algorithms of tickets (RFC 7518, 3.1, and RFC 8037, 3.1). */
+/** The supported signature algorithms (RFC 7518, 3.1, and RFC 8037, 3.1). */
 export type TicketAlgorithm = "HS256" | "ES256" | "EdDSA";
 
 export interface TicketKey {
   readonly algorithm: TicketAlgorithm;
-  /** Its name in a key set, with which a ticket may say that this key is meant. */
+  /** The key ID ("kid"), which a ticket may use to select the key. */
   readonly id: string | undefined;
-  /** The same for the same key, whatever it is called and whenever it was read. */
+  /** A fingerprint that depends only on the key material, not on its ID or when it was read. */
   readonly print: string;
   readonly key: CryptoKey;
 }
 
-/** Fewest bytes of a secret: as many as its signatures have (RFC 7518, 3.2). */
+/** The minimum length of a secret, which is the length of its signatures (RFC 7518, 3.2). */
 export const MIN_SECRET_BYTES = 32;
-/** Keys of a set: a ticket without a name of its key is compared with all. */
+/**
+ * The maximum number of keys in a set. A ticket without a key ID is checked against all of them.
+ */
 export const MAX_KEYS = 64;
 
 const HMAC = { name: "HMAC", hash: "SHA-256" };
 const P256 = { name: "ECDSA", namedCurve: "P-256" };
 const ED25519 = { name: "Ed25519" };
 
-/** What a file of keys has come to. */
+/** The result of reading a key file. */
 export interface TicketKeys {
   readonly keys: readonly TicketKey[];
-  /** Why others of its set are not used, one sentence for each. */
+  /** The reason for each key of the set that was skipped. */
   readonly passedOver: readonly string[];
 }
 
 /**
- * Reads keys. A set may have keys for other programs, or of kinds that are not known here: they are passed over (RFC 7517, 5). Rejects
- * with RingletError TICKET_KEYS_BAD when there is none that can be used.
+ * Reads the keys in `text`. Keys in a set that are for other uses or of unknown types are skipped
+ * (RFC 7517, 5). Rejects with RingletError TICKET_KEYS_BAD if no key is usable.
  */
 export async function readTicketKeys(text: string, subtle: SubtleCrypto): Promise<TicketKeys> {
   const written = text.trim();
@@ -62,7 +65,7 @@ export async function readTicketKeys(text: string, subtle: SubtleCrypto): Promis
   throw bad(`none of the set can be: ${passedOver.slice(0, SHOWN_FAULTS).join("; ")}`);
 }
 
-/** Tells an operator of the keys that are not used. */
+/** Logs the keys that were skipped. */
 export function sayPassedOver(reasons: readonly string[], log: Logger): void {
   if (reasons.length === 0) return;
   log.info("Some keys of the set cannot verify tickets here; the node ignores them.", {
@@ -70,14 +73,17 @@ export function sayPassedOver(reasons: readonly string[], log: Logger): void {
   });
 }
 
-/** Keys of a set of which none can be used, of which is said why. */
+/** The maximum number of reasons in the error for a set without usable keys. */
 const SHOWN_FAULTS = 5;
 
-/** How public keys begin that are written without the lines of PEM: RSA, P-256, Ed25519. */
+/** Matches the start of RSA, P-256 and Ed25519 public keys without their PEM header. */
 const PUBLIC_KEY =
   /^(?:MII...ANBgkqhkiG9w0BAQE|MIGfMA0GCSqGSIb3DQEBAQ|MFkwEwYHKoZIzj0|MCowBQYDK2Vw)/;
 
-/** A secret stands alone on its line: what has more lines or words is something else, perhaps a key that everybody may know. */
+/**
+ * Reads a secret, which must be a single word. Longer text might be a public key, which would let
+ * anyone sign tickets.
+ */
 function readSecret(text: string, subtle: SubtleCrypto): Promise<TicketKey> {
   if (/\s/.test(text)) {
     throw bad("it is neither a JSON Web Key Set nor a secret, which is one word");
@@ -100,7 +106,7 @@ async function importSecret(
   return { algorithm: "HS256", id, print: `HS256 ${secret.join()}`, key };
 }
 
-/** Members of a key, as strings; others are not looked at. */
+/** A JSON Web Key. Only its string members are used. */
 type Jwk = Readonly<Record<string, unknown>>;
 
 async function readKey(given: unknown, subtle: SubtleCrypto): Promise<TicketKey> {
@@ -123,7 +129,7 @@ async function readKey(given: unknown, subtle: SubtleCrypto): Promise<TicketKey>
   }
 }
 
-/** Imports what is public of a key, whether the file has its private part too or not. */
+/** Imports only the public part of a key, even if the file also has the private part. */
 async function importPublic(
   jwk: Jwk,
   coordinates: readonly string[],
@@ -146,7 +152,7 @@ async function importPublic(
   }
 }
 
-/** A key may say what it is for, by one of the names of that. */
+/** Throws if the key declares an "alg" that is not one of `names`. */
 function requireAlgorithm({ alg }: Jwk, ...names: readonly string[]): void {
   if (alg === undefined || alg === null || names.includes(alg as string)) return;
   throw bad(`a key for ${names[0]} by its type says that it is for ${alg}`);
@@ -172,7 +178,7 @@ function parseJson(text: string): unknown {
   }
 }
 
-/** Why a key, or a file of them, cannot be used. */
+/** The error for an unusable key or key file. */
 class KeyFault extends RingletError {
   readonly reason: string;
 

@@ -1,32 +1,36 @@
 /**
- * Tickets: what clients show in the place of the password. A ticket is a JSON Web Token (RFC 7519) in its compact form (RFC 7515, 3.1),
- * signed with one of the node's keys, that says until when it holds and what it allows (see grant.ts).
+ * Verifies tickets, which clients present instead of the password. A ticket is a JSON Web Token
+ * (RFC 7519) in compact form (RFC 7515, 3.1), signed with one of the node's keys. It carries an
+ * expiration time and permissions (see grant.ts).
  */
 import { decodeBase64Url } from "../../base/base64.ts";
 import { RingletError } from "../../base/errors.ts";
 import { type Grant, readGrant } from "./grant.ts";
 import { readTicketKeys, type TicketAlgorithm, type TicketKey } from "./keys.ts";
 
-/** A ticket that holds. */
+/** A verified ticket. */
 export interface Ticket {
-  /** Whom it was made for, where it says so. */
+  /** The "sub" claim, if present. */
   readonly subject: string | undefined;
-  /** When it ends, in ms since the epoch. */
+  /** The expiration time, in ms since the epoch. */
   readonly expiresAt: number;
   readonly grant: Grant;
-  /** The key that it was signed with. */
+  /** The fingerprint of the signing key. */
   readonly print: string;
 }
 
-/** Longest ticket that is looked at, in bytes. */
+/** The maximum length of a ticket, in bytes. */
 export const MAX_TICKET_BYTES = 8192;
-/** How far the clock of who makes tickets may be ahead of the node's, in ms. */
+/** How far the issuer's clock may be ahead of the node's clock, in ms. */
 export const CLOCK_LEAD_MS = 10_000;
 
 const TEXT = new TextEncoder();
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
 
-/** How each algorithm is checked; signatures of ES256 are the two numbers, as WebCrypto has them. */
+/**
+ * The WebCrypto parameters of each algorithm. JWTs and WebCrypto use the same ES256 signature
+ * format.
+ */
 const CHECKS = {
   HS256: { name: "HMAC" },
   ES256: { name: "ECDSA", hash: "SHA-256" },
@@ -35,7 +39,7 @@ const CHECKS = {
 
 export interface TicketsParts {
   readonly subtle: SubtleCrypto;
-  /** Names that a ticket may be for, if it says whom it is for. */
+  /** The accepted values of the optional "aud" claim. */
   readonly audiences: readonly string[];
 }
 
@@ -48,8 +52,8 @@ export class Tickets {
   }
 
   /**
-   * Reads keys (see readTicketKeys()) and uses them in the place of those before; resolves to why some are not. Rejects with
-   * RingletError TICKET_KEYS_BAD.
+   * Replaces the keys with those in `text` (see readTicketKeys()). Resolves to the reasons for any
+   * skipped keys. Rejects with RingletError TICKET_KEYS_BAD.
    */
   async useKeys(text: string): Promise<readonly string[]> {
     const { keys, passedOver } = await readTicketKeys(text, this.#parts.subtle);
@@ -57,31 +61,34 @@ export class Tickets {
     return passedOver;
   }
 
-  /** Whether a ticket still holds: its time is not over, and its key is still one of the node's. */
+  /** Returns true if a ticket has not expired and its signing key is still configured. */
   holds({ expiresAt, print }: Ticket, now: number): boolean {
     return now < expiresAt && this.#keys.some((key) => key.print === print);
   }
 
-  /** Reads a ticket; `now` in ms since the epoch. Rejects with RingletError TICKET_BAD, TICKET_EXPIRED or TICKET_EARLY. */
+  /**
+   * Verifies a ticket. `now` is in ms since the epoch. Rejects with RingletError TICKET_BAD,
+   * TICKET_EXPIRED or TICKET_EARLY.
+   */
   async read(token: string, now: number): Promise<Ticket> {
     if (token.length > MAX_TICKET_BYTES) throw bad(`it is longer than ${MAX_TICKET_BYTES} bytes`);
     const [head, body, signature, ...more] = token.split(".");
     const given = signature === undefined ? undefined : decodeBase64Url(signature);
     if (given === undefined || more.length !== 0) throw bad("it is not a JSON Web Token");
-    // What it says counts for nothing before the signature is found to be right; of its head, only what helps to find the key.
+    // Trust no claim until the signature is verified. The header is used only to select the key.
     const key = await this.#signer(readPart(head!), TEXT.encode(`${head}.${body}`), given);
     if (key === undefined) throw bad("none of the node's keys has signed it");
     return this.#check(readPart(body!), key, now);
   }
 
-  /** The key that has signed `text`. */
+  /** Returns the key that signed `text`, if any. */
   async #signer(
     { alg, kid, crit }: Claims,
     text: Uint8Array<ArrayBuffer>,
     signature: Uint8Array<ArrayBuffer>,
   ): Promise<TicketKey | undefined> {
     if (crit !== undefined) throw bad("it needs extensions that are not known here");
-    // RFC 9864 has a name for each curve, and RFC 8037 one for all.
+    // RFC 9864 names the algorithm after its curve, while RFC 8037 uses "EdDSA" for all curves.
     const algorithm = alg === "Ed25519" ? "EdDSA" : alg;
     for (const key of this.#keys) {
       if (key.algorithm !== algorithm) continue;
@@ -110,7 +117,10 @@ export class Tickets {
   }
 }
 
-/** Whether a secret that a client shows can be a ticket: three parts, the first of which is a JSON object. */
+/**
+ * Returns true if a secret has the shape of a JWT: three parts, of which the first is a JSON
+ * object.
+ */
 export function looksLikeTicket(secret: string): boolean {
   return /^ey[^.]*\.[^.]*\.[^.]*$/.test(secret);
 }
@@ -123,7 +133,7 @@ function readPart(part: string): Claims {
     const value: unknown = bytes && JSON.parse(UTF8.decode(bytes));
     if (typeof value === "object" && value !== null) return value as Claims;
   } catch {
-    // What cannot be read is no part of a ticket.
+    // Fall through to the error below.
   }
   throw bad("it is not a JSON Web Token");
 }

@@ -1,4 +1,4 @@
-// What the subcommands of CLIENT share.
+// The group and flags shared by the CLIENT subcommands.
 
 export const CLIENT = {
   group: "connection",

@@ -1,4 +1,4 @@
-// CLIENT ID: the number of the connection, which no later one gets.
+// CLIENT ID: returns the connection's unique ID.
 
 import { type SessionCommand, subcommand } from "../../session-command.ts";
 import { CLIENT } from "./family.ts";

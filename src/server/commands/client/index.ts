@@ -1,4 +1,4 @@
-// CLIENT: what a client can ask and say about its connection, and about others'.
+// CLIENT: the container for the subcommands that inspect and manage connections.
 
 import { container, type SessionCommand } from "../../session-command.ts";
 import { clientId } from "./id.ts";

@@ -1,4 +1,5 @@
-// CLIENT KILL: closes connections, by address as it always was, or by filters that must all fit.
+// CLIENT KILL: closes connections, selected by address (the legacy form) or by filters that must
+// all match.
 
 import { CommandError, syntaxError } from "../../../store/commands/command.ts";
 import { parseInteger } from "../../../store/commands/parse.ts";
@@ -40,7 +41,7 @@ export const kill: SessionCommand = subcommand(
   },
 );
 
-/** The client that asks is answered first. */
+/** Closes the clients. The calling client is closed only after it has received its reply. */
 function close({ session }: SessionCall, handles: readonly ClientHandle[]): void {
   for (const handle of handles) {
     if (handle.session === session) session.closing = true;

@@ -1,4 +1,4 @@
-// CLIENT LIST and CLIENT INFO: a line for each client.
+// CLIENT LIST and CLIENT INFO: describe connections, one per line.
 
 import { CommandError, syntaxError } from "../../../store/commands/command.ts";
 import { readInteger } from "../../../store/commands/parse.ts";

@@ -1,4 +1,4 @@
-// CLIENT GETNAME, SETNAME, SETINFO: what a client says it is.
+// CLIENT GETNAME, SETNAME and SETINFO: the connection's name and client library.
 
 import { CommandError } from "../../../store/commands/command.ts";
 import { checkClientName } from "../../client-name.ts";

@@ -1,4 +1,5 @@
-// CLIENT NO-EVICT and NO-TOUCH: what the node spares this client, and what this client spares the keys.
+// CLIENT NO-EVICT exempts a connection from client eviction. CLIENT NO-TOUCH stops its commands
+// from updating the access time of keys.
 
 import { syntaxError } from "../../../store/commands/command.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";

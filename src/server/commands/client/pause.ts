@@ -1,4 +1,4 @@
-// CLIENT PAUSE and UNPAUSE: the commands of all clients wait.
+// CLIENT PAUSE and UNPAUSE: suspend and resume the commands of all clients.
 
 import { CommandError } from "../../../store/commands/command.ts";
 import { readInteger } from "../../../store/commands/parse.ts";

@@ -1,4 +1,4 @@
-// CLIENT REPLY: whether the client hears of what its commands do.
+// CLIENT REPLY: controls whether the client receives replies.
 
 import { syntaxError } from "../../../store/commands/command.ts";
 import type { ClientState } from "../../client-state.ts";
@@ -34,7 +34,7 @@ export const reply: SessionCommand = subcommand(
   },
 );
 
-/** Sets what is sent of the replies. While it is not all of them, every command comes to the host. */
+/** Sets the reply mode. In any mode but "on", the kernel hands all commands to the host. */
 export function setReplies(
   session: Pick<ClientState, "replies" | "setHostOnly">,
   replies: ClientState["replies"],

@@ -1,4 +1,5 @@
-// CLIENT TRACKING, CACHING, GETREDIR, TRACKINGINFO: there is no tracking of keys, so turning it on is refused.
+// CLIENT TRACKING, CACHING, GETREDIR and TRACKINGINFO. Client-side caching is not supported, so
+// tracking cannot be turned on.
 
 import { CommandError, syntaxError } from "../../../store/commands/command.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";

@@ -1,9 +1,10 @@
-// The types of clients that CLIENT LIST and KILL know. Every client here is normal, unless it has subscribed to something.
+// The TYPE filter of CLIENT LIST and CLIENT KILL. A client is "pubsub" if it has subscriptions, and
+// "normal" otherwise.
 
 import { CommandError } from "../../../store/commands/command.ts";
 import type { ClientHandle } from "../../clients.ts";
 
-/** Which clients are of the type that `text` names. Throws for what is no type. */
+/** Returns a predicate for the client type `text`. Throws CommandError for an unknown type. */
 export function isOfType(text: string): (handle: ClientHandle) => boolean {
   const type = text.toLowerCase();
   if (!TYPES.includes(type)) throw new CommandError(`ERR Unknown client type '${text}'`);

@@ -1,4 +1,4 @@
-// CLIENT UNBLOCK: a client that waits in a command goes on.
+// CLIENT UNBLOCK: releases a client from a blocking command.
 
 import { CommandError } from "../../../store/commands/command.ts";
 import { readInteger } from "../../../store/commands/parse.ts";

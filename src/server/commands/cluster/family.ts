@@ -1,4 +1,4 @@
-/** What the subcommands of CLUSTER have in common. */
+/** Helpers for defining the CLUSTER subcommands. */
 import type { RespWriter } from "../../../codec/resp-writer.ts";
 import { CommandError } from "../../../store/commands/command.ts";
 import type { ServingMember } from "../../clustering/serving-members.ts";
@@ -7,21 +7,23 @@ import { type SessionCall, type SessionCommand, subcommand } from "../../session
 export type ClusterFacts = Pick<SessionCommand, "name" | "arity" | "summary" | "since"> &
   Partial<SessionCommand>;
 
-/** How a node answers that has nobody beside it; clients know the text. */
+/** Throws on a node that is not a cluster. Clients match the exact text of this error. */
 export const requireCluster = ({ host }: SessionCall): void => {
   if (!host.clustering.serving.isCluster) {
     throw new CommandError("ERR This instance has cluster support disabled");
   }
 };
 
-/** A subcommand of a member. */
+/** Defines a subcommand that is available only in a cluster. */
 export const ofCluster = (facts: ClusterFacts, run: SessionCommand["run"]): SessionCommand =>
   subcommand({ group: "server", flags: ["loading", "stale"] }, facts, (call) => {
     requireCluster(call);
     return run(call);
   });
 
-/** One that tells of the members: it waits while a leader is elected. */
+/**
+ * Defines a subcommand that reports on the members. It waits briefly if an election is in progress.
+ */
 export function ofMembers(
   facts: ClusterFacts,
   write: (reply: RespWriter, all: readonly ServingMember[], call: SessionCall) => void,

@@ -1,4 +1,4 @@
-/** CLUSTER: the members of the cluster, as clients of Redis Cluster want to know them. */
+/** CLUSTER: describes the members in the format that Redis Cluster clients expect. */
 import { container, type SessionCommand } from "../../session-command.ts";
 import { info } from "./info.ts";
 import { countkeysinslot, getkeysinslot, keyslot } from "./keys.ts";

@@ -1,4 +1,4 @@
-/** CLUSTER INFO: whether clients can use the cluster. */
+/** CLUSTER INFO: reports the state and size of the cluster. */
 import { SLOTS } from "../../clustering/key-slot.ts";
 import type { SessionCommand } from "../../session-command.ts";
 import { ofMembers } from "./family.ts";

@@ -1,4 +1,7 @@
-/** CLUSTER KEYSLOT, COUNTKEYSINSLOT and GETKEYSINSLOT. Keys do not lie by slots: the last two look through all keys, and others are served meanwhile. */
+/**
+ * CLUSTER KEYSLOT, COUNTKEYSINSLOT and GETKEYSINSLOT. Keys are not indexed by slot, so the last two
+ * scan all keys. Other clients keep running during the scan.
+ */
 import { latin1 } from "../../../base/latin1.ts";
 import type { RespWriter } from "../../../codec/resp-writer.ts";
 import type { LaterReply } from "../../../engine/kernel-driver.ts";
@@ -76,7 +79,7 @@ async function findKeys(
   most: number,
   write: (reply: RespWriter, keys: readonly string[]) => void,
 ): LaterReply {
-  // A key may come twice.
+  // SCAN may return a key twice.
   const found = new Set<string>();
   try {
     for await (const keys of scannedKeys(call)) {

@@ -1,4 +1,4 @@
-/** CLUSTER LINKS: the other members that this one reaches. */
+/** CLUSTER LINKS: lists the members that this node is connected to. */
 import { writeFacts } from "../../facts.ts";
 import type { SessionCommand } from "../../session-command.ts";
 import { ofMembers } from "./family.ts";

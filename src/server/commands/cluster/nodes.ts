@@ -1,4 +1,4 @@
-/** CLUSTER NODES, REPLICAS, MYID and MYSHARDID: the members, one a line. */
+/** CLUSTER NODES, REPLICAS, MYID and MYSHARDID: list and identify the members. */
 import { CommandError } from "../../../store/commands/command.ts";
 import type { ServingMember } from "../../clustering/serving-members.ts";
 import type { SessionCall, SessionCommand } from "../../session-command.ts";
@@ -13,7 +13,7 @@ export const nodes: SessionCommand = ofMembers(
     summary: "Returns all members in the form of Redis Cluster, one in each line.",
   },
   (reply, all, call) => {
-    // StackExchange.Redis asks every server, and would then use no other database than 0.
+    // StackExchange.Redis sends this to every server, and uses only database 0 if it succeeds.
     const { serving, isEnabled } = call.host.clustering;
     if (call.session.library.startsWith("SE.Redis") && !serving.isLed && !isEnabled) {
       reply.error("ERR This instance has cluster support disabled");

@@ -1,4 +1,4 @@
-/** CLUSTER SLOTS and SHARDS: which member clients should send a key to. */
+/** CLUSTER SLOTS and SHARDS: map hash slots to the members that clients should use. */
 import type { RespWriter } from "../../../codec/resp-writer.ts";
 import type { ServingMember, Shard } from "../../clustering/serving-members.ts";
 import { writeFacts } from "../../facts.ts";
@@ -33,7 +33,7 @@ function writeNode(reply: RespWriter, { id, address }: ServingMember): void {
   reply.bulk(address.host);
   reply.integer(address.port);
   reply.bulk(id);
-  // Other names of the host.
+  // Additional networking metadata, such as host names.
   reply.array(0);
 }
 

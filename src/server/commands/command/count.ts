@@ -1,4 +1,4 @@
-// COMMAND COUNT: how many commands there are.
+// COMMAND COUNT: returns the number of commands.
 
 import { type SessionCommand, subcommand } from "../../session-command.ts";
 import { COMMAND } from "./family.ts";

@@ -1,4 +1,4 @@
-// COMMAND DOCS: what commands do, in a sentence each, and what their arguments are.
+// COMMAND DOCS: returns the summary and arguments of commands.
 
 import type { RespWriter } from "../../../codec/resp-writer.ts";
 import type { CommandRow } from "../../../engine/command-table.ts";
@@ -61,11 +61,11 @@ function writeArguments(all: readonly Argument[], keys: KeyRange, reply: RespWri
   for (const argument of all) writeArgument(argument, keys, reply);
 }
 
-/** As Redis 7.2 has it. */
+/** Writes one argument in the format of Redis 7.2. */
 function writeArgument(argument: Argument, keys: KeyRange, reply: RespWriter): void {
   const { name, type, token, arguments: parts } = argument;
   const flags = FLAGS.filter(([flag]) => argument[flag]);
-  // COMMAND INFO has one specification for all keys that it can say the places of.
+  // COMMAND INFO has a single key specification, which covers all keys at fixed positions.
   const isSpecified = type === "key" && keys.first !== 0;
   const given = [parts === undefined, isSpecified, token !== undefined, flags.length > 0];
   reply.map(2 + given.filter(Boolean).length + (parts === undefined ? 0 : 1));

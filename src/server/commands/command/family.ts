@@ -1,3 +1,3 @@
-// What the subcommands of COMMAND share.
+// The group and flags shared by the COMMAND subcommands.
 
 export const COMMAND = { group: "server", flags: ["loading", "stale"] } as const;

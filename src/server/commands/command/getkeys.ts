@@ -1,4 +1,4 @@
-// COMMAND GETKEYS and GETKEYSANDFLAGS: which arguments of a command are keys.
+// COMMAND GETKEYS and GETKEYSANDFLAGS: extract the keys from a command's arguments.
 
 import { type CommandRow, fitsArity } from "../../../engine/command-table.ts";
 import { CommandError, type KeyRange } from "../../../store/commands/command.ts";
@@ -50,7 +50,7 @@ export const getkeysandflags: SessionCommand = subcommand(
   },
 );
 
-/** Where the command begins that is asked about. */
+/** The index at which the inspected command starts. */
 const START = 2;
 
 function findKeys({ host, args }: SessionCall): { row: CommandRow; keys: readonly number[] } {

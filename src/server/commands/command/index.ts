@@ -1,4 +1,4 @@
-// COMMAND: which commands there are, and what they are like.
+// COMMAND: describes all commands, and contains the introspection subcommands.
 
 import { NO_KEYS } from "../../../store/commands/command.ts";
 import { helpOf, type SessionCommand } from "../../session-command.ts";

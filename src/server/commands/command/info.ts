@@ -1,4 +1,4 @@
-// COMMAND INFO: arity, flags, keys and categories of commands, in the shape of Redis 7.
+// COMMAND INFO: returns the arity, flags, keys and categories of commands in the format of Redis 7.
 
 import type { RespWriter } from "../../../codec/resp-writer.ts";
 import type { CommandRow } from "../../../engine/command-table.ts";
@@ -34,7 +34,10 @@ export const info: SessionCommand = subcommand(
   },
 );
 
-/** Ten fields: name, arity, flags, first, last and step of the keys, categories, tips, key specifications, subcommands. */
+/**
+ * Writes the ten fields of a command: name, arity, flags, first key, last key, key step,
+ * categories, tips, key specifications and subcommands.
+ */
 export function writeInfo(row: CommandRow, reply: RespWriter): void {
   const { facts } = row;
   reply.array(10);
@@ -83,7 +86,7 @@ function writeKeySpecs(row: CommandRow, reply: RespWriter): void {
   reply.bulk("spec");
   reply.map(3);
   reply.bulk("lastkey");
-  // Counted from the first key, or from the end.
+  // The last key is relative to the first key or, if negative, to the end.
   reply.integer(last < 0 ? last : last - first);
   reply.bulk("keystep");
   reply.integer(step);

@@ -1,11 +1,11 @@
-// What a command does with its keys, in the words of Redis's key specifications.
+// Describes how a command accesses its keys, using the flags of Redis's key specifications.
 
 import type { CommandRow } from "../../../engine/command-table.ts";
 import type { KeyFlag } from "../../../store/commands/command.ts";
 
 /**
- * The flags of a command's key at `position` among its keys (0 is the first). `options`: the arguments in lower case, where
- * they are known.
+ * Returns the flags of the key at `position` among the command's keys, counting from 0. `options`
+ * holds the arguments in lower case, if they are known.
  */
 export function keyFlagsOf(
   row: CommandRow,

@@ -1,4 +1,4 @@
-// COMMAND LIST: the names of commands and subcommands, all or filtered.
+// COMMAND LIST: returns the names of commands and subcommands, optionally filtered.
 
 import { fromLatin1 } from "../../../base/latin1.ts";
 import type { CommandRow } from "../../../engine/command-table.ts";

@@ -1,4 +1,4 @@
-// What the subcommands of CONFIG share.
+// Flags and parameter lookup shared by the CONFIG subcommands.
 
 import { fixedParameter, PARAMETERS, type Parameter } from "../../config-parameters.ts";
 import type { CommandHost } from "../../session-command.ts";
@@ -8,12 +8,12 @@ export const CONFIG = {
   flags: ["admin", "noscript", "loading", "stale"],
 } as const;
 
-/** A parameter by its name in lower case. */
+/** Looks up a parameter by its lower-case name. */
 export function findParameter(host: CommandHost, name: string): Parameter | undefined {
   return name === "port" ? portOf(host) : PARAMETERS.get(name);
 }
 
-/** All parameters by name. */
+/** Returns all parameters with their names. */
 export function allParameters(host: CommandHost): [string, Parameter][] {
   return [...PARAMETERS, ["port", portOf(host)]];
 }

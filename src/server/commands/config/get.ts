@@ -1,4 +1,4 @@
-// CONFIG GET: the parameters whose names fit one of the patterns.
+// CONFIG GET: returns the parameters whose names match any of the patterns.
 
 import { fromLatin1 } from "../../../base/latin1.ts";
 import { Glob } from "../../../store/commands/glob.ts";
@@ -21,7 +21,7 @@ export const get: SessionCommand = subcommand(
     for (let i = 2; i < args.length; i++) {
       const name = args.text(i);
       if (!/[*?[]/.test(name)) {
-        // Answered under the name as it was asked for.
+        // The reply repeats the name in the letter case that the client used.
         const parameter = findParameter(host, name.toLowerCase());
         if (parameter !== undefined) found.set(name, parameter.read(host.settings));
         continue;

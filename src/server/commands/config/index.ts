@@ -1,4 +1,4 @@
-// CONFIG: the node's settings by Redis's names.
+// CONFIG: exposes the node's settings under their Redis names.
 
 import { container, type SessionCommand } from "../../session-command.ts";
 import { get } from "./get.ts";

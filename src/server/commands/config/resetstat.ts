@@ -1,4 +1,4 @@
-// CONFIG RESETSTAT: the counters that INFO shows begin at zero again.
+// CONFIG RESETSTAT: resets the counters that INFO reports.
 
 import { type SessionCommand, subcommand } from "../../session-command.ts";
 import { CONFIG } from "./family.ts";

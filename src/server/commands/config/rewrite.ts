@@ -1,4 +1,4 @@
-// CONFIG REWRITE: there is no file to write to.
+// CONFIG REWRITE: always fails, because the node has no redis.conf to rewrite.
 
 import { CommandError } from "../../../store/commands/command.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";

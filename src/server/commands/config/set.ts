@@ -1,4 +1,4 @@
-// CONFIG SET: changes parameters, all of those named or none.
+// CONFIG SET: changes one or more parameters atomically.
 
 import type { SettingValues } from "../../../base/settings/setting-table.ts";
 import { SettingError } from "../../../base/settings/settings.ts";
@@ -43,7 +43,7 @@ export const set: SessionCommand = subcommand(
   },
 );
 
-/** The parameters by the index of the argument that names them. */
+/** Looks up the parameters, keyed by the index of the argument that names each. */
 function findAll({ host, args }: SessionCall): Map<number, Parameter> {
   const found = new Map<number, Parameter>();
   const subjects = new Set<string>();
@@ -71,7 +71,7 @@ function textAfter({ args }: SessionCall, name: number): string {
 
 const UTF_8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Runs `change`; what is wrong with the parameter `name` becomes the error that says so. */
+/** Runs `change`, and converts a validation failure into an error reply for parameter `name`. */
 function explained<T>(name: string, change: () => T): T {
   try {
     return change();

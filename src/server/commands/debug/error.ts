@@ -1,4 +1,4 @@
-// DEBUG ERROR: an error of the client's own wording.
+// DEBUG ERROR: replies with the given error text.
 
 import { CommandError } from "../../../store/commands/command.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";

@@ -1,4 +1,4 @@
-// What the subcommands of DEBUG share.
+// The group and flags shared by the DEBUG subcommands.
 
 export const DEBUG = {
   group: "server",

@@ -1,4 +1,4 @@
-// DEBUG: for tests of clients and of the node. It can stop or harm nothing but its own client.
+// DEBUG: subcommands for testing clients and the node. None of them can crash or stop the node.
 
 import { CommandError, NO_KEYS } from "../../../store/commands/command.ts";
 import { OF_SERVERS } from "../../../store/commands/other-engines.ts";

@@ -1,4 +1,4 @@
-// DEBUG OBJECT: where the entry of a key lies, and how its value is represented.
+// DEBUG OBJECT: reports the memory address and encoding of a key's record.
 
 import { CommandError } from "../../../store/commands/command.ts";
 import { encodingOf } from "../../../store/commands/generic/object.ts";

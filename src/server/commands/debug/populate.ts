@@ -1,4 +1,4 @@
-// DEBUG POPULATE: many keys at once.
+// DEBUG POPULATE: creates many string keys for tests.
 
 import { fromLatin1 } from "../../../base/latin1.ts";
 import { CommandError } from "../../../store/commands/command.ts";
@@ -6,7 +6,7 @@ import { readInteger } from "../../../store/commands/parse.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";
 import { DEBUG } from "./family.ts";
 
-/** Keys that one command may make: it holds up every client while it does. */
+/** The maximum number of keys per call. The command blocks all other clients while it runs. */
 const MAX_KEYS = 10_000_000;
 
 export const populate: SessionCommand = subcommand(

@@ -1,4 +1,4 @@
-// DEBUG PROTOCOL: a reply of each type, the same as Redis's, for tests of clients.
+// DEBUG PROTOCOL: returns the same sample reply of each RESP type as Redis, for testing clients.
 
 import type { RespWriter } from "../../../codec/resp-writer.ts";
 import { CommandError } from "../../../store/commands/command.ts";

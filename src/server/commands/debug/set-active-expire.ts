@@ -1,4 +1,4 @@
-// DEBUG SET-ACTIVE-EXPIRE: whether keys that have expired go before somebody looks for them.
+// DEBUG SET-ACTIVE-EXPIRE: turns the background deletion of expired keys on or off.
 
 import { CommandError } from "../../../store/commands/command.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";

@@ -1,5 +1,5 @@
-// DEBUG SLEEP: this client waits; all others go on. (Redis stops the whole server. A node that stopped would also stop its
-// timers and its links, which nobody wants to test by accident.)
+// DEBUG SLEEP: blocks only the calling client. Redis stops the whole server instead, but here that
+// would also stop the node's timers and peer links.
 
 import { CommandError } from "../../../store/commands/command.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";

@@ -1,4 +1,4 @@
-// FUNCTION: libraries of functions in Lua.
+// FUNCTION: manages libraries of Lua functions.
 
 import { RespWriter } from "../../../codec/resp-writer.ts";
 import type { LaterReply } from "../../../engine/kernel-driver.ts";
@@ -16,7 +16,7 @@ const READS = { group: "scripting", flags: ["noscript"] } as const;
 const WRITES = { group: "scripting", flags: ["write", "noscript"] } as const;
 const ADDS = { group: "scripting", flags: ["write", "denyoom", "noscript"] } as const;
 
-/** Runs a subcommand on the libraries that the client means. */
+/** Runs a subcommand, either on this node's libraries or through the Raft log. */
 const on =
   (name: keyof typeof FUNCTION_ACTIONS): SessionCommand["run"] =>
   (call) => {

@@ -1,4 +1,5 @@
-// INFO backend: the server that keeps the data, and what passes between it and the node; names as in Dynomite where it has them.
+// INFO backend: the state and traffic of the backend in proxy mode. Fields have Dynomite's names
+// where these exist.
 
 import type { Section } from "./section.ts";
 

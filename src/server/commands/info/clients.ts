@@ -1,4 +1,4 @@
-// INFO clients: who is connected.
+// INFO clients: connected and blocked clients.
 
 import type { Section } from "./section.ts";
 

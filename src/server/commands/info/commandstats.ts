@@ -1,5 +1,6 @@
-// INFO commandstats and errorstats: a line for each command that was called, and for each code word of an error. All are
-// those of the kernel and the host, but for the time: the kernel does not measure it, so it is the host's.
+// INFO commandstats and errorstats: one line per called command and per error code. The counts
+// cover both kernel and host. The times cover only the host, because the kernel does not measure
+// time.
 
 import type { CommandRow } from "../../../engine/command-table.ts";
 import type { CommandHost } from "../../session-command.ts";

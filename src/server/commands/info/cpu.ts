@@ -1,4 +1,4 @@
-// INFO cpu: processor time of the process.
+// INFO cpu: the CPU time of the process.
 
 import type { Section } from "./section.ts";
 

@@ -1,4 +1,4 @@
-// INFO: what the node is and does, in sections of lines "name:value".
+// INFO: reports the node's state and statistics as sections of "name:value" lines.
 
 import type { Arguments } from "../../../store/arguments.ts";
 import { NO_KEYS } from "../../../store/commands/command.ts";
@@ -44,7 +44,10 @@ const OF_ALL_COMMANDS: ReadonlySet<string> = new Set(["commandstats", "all", "ev
 const sectionsIn = (args: Arguments): string[] =>
   Array.from({ length: args.length - 1 }, (_, index) => args.word(index + 1));
 
-/** The text of the sections named, in the order of the table; none named: the default ones. */
+/**
+ * Formats the requested sections in their standard order, or the default sections if none are
+ * requested.
+ */
 export function infoText(
   host: CommandHost,
   asked: readonly string[] = [],
@@ -63,7 +66,7 @@ export function infoText(
     .join("\r\n");
 }
 
-/** All sections as an object of objects, numbers as numbers: what /info serves as JSON. */
+/** Returns all sections as nested objects, for the /info HTTP endpoint. Numbers stay numbers. */
 export function infoSnapshot(host: CommandHost): Record<string, Record<string, string | number>> {
   return Object.fromEntries(
     SECTIONS.map((section) => [

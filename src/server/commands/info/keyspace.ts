@@ -1,4 +1,4 @@
-// INFO keyspace: the databases that hold keys.
+// INFO keyspace: key counts for each non-empty database.
 
 import type { Line, Section } from "./section.ts";
 

@@ -1,4 +1,4 @@
-// INFO memory: what the data takes, from the kernel's own figures, and what the process takes.
+// INFO memory: the memory used by the data, according to the kernel's counters, and by the process.
 
 import type { Scripts } from "../../../scripts/scripts.ts";
 import { humanBytes, type Line, type Section } from "./section.ts";
@@ -44,7 +44,7 @@ export const memory: Section = {
   },
 };
 
-/** What only the process knows; nothing where it does not. */
+/** Returns the fields based on resident memory, or none if the runtime does not report it. */
 function processLines(resident: number, used: number): Line[] {
   if (resident === 0) return [];
   return [

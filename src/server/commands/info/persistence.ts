@@ -1,4 +1,5 @@
-// What INFO says of the files that keep the data, in Redis's names for its append-only file, and whether the node answers commands yet.
+// INFO persistence: the loading state and the state of the data files, under Redis's AOF field
+// names.
 
 import { isLoading } from "../../../ring/commands/elsewhere.ts";
 import type { CommandHost } from "../../session-command.ts";
@@ -10,7 +11,9 @@ export const persistence: Section = {
   lines: (host) => [...loadingLines(host), ...fileLines(host)],
 };
 
-/** Clients wait while this says 1: as long as commands on keys are answered with -LOADING. */
+/**
+ * Reports loading:1 for as long as commands on keys fail with LOADING. Clients wait until it is 0.
+ */
 function loadingLines({ ring, runtime, startedAt }: CommandHost): readonly Line[] {
   if (ring === undefined || !isLoading(ring.ring)) {
     return [
@@ -23,18 +26,18 @@ function loadingLines({ ring, runtime, startedAt }: CommandHost): readonly Line[
     ["loading", 1],
     ["async_loading", 0],
     ["loading_start_time", Math.floor(startedMs / 1000)],
-    // What is missing is other members or their servers, and no bytes of this node.
+    // The node is waiting for other members or their backends, not loading its own files.
     ["loading_total_bytes", 0],
     ["loading_loaded_bytes", 0],
     ["loading_loaded_perc", "0.00"],
-    // So long clients wait before they look again.
+    // Clients wait this long before they check again.
     ["loading_eta_seconds", 1],
   ];
 }
 
 function fileLines({ store, statistics, persisted }: CommandHost): readonly Line[] {
   return [
-    // There are no snapshots of Redis's kind: all changes since the start.
+    // There are no RDB snapshots, so this counts all changes since the start.
     ["rdb_changes_since_last_save", statistics.counter("changes")],
     ["rdb_bgsave_in_progress", 0],
     ["rdb_last_bgsave_status", "ok"],

@@ -1,4 +1,7 @@
-/** INFO replication: who leads strict databases, and how far the others are. A node without any is a master without replicas. */
+/**
+ * INFO replication: the Raft leader and the progress of its followers. A node without strict
+ * databases reports itself as a master without replicas.
+ */
 import type { Following, Leading } from "../../clustering/replication.ts";
 import type { Line, Section } from "./section.ts";
 
@@ -40,7 +43,7 @@ function followerLines(view: Following, runId: string): readonly Line[] {
     ["slave_repl_offset", offset],
     ...(isDown ? ([["master_link_down_since_seconds", leaderlessSeconds]] as const) : []),
     ["slave_priority", 100],
-    // It takes writes, and passes them on.
+    // A follower accepts writes and forwards them to the leader.
     ["slave_read_only", 0],
     ["replica_announced", 1],
     ["connected_slaves", 0],

@@ -13,7 +13,7 @@ export const ring: Section = {
       : [["ring_enabled", 1], ...ringLines(host.ring.ring)],
 };
 
-/** What there is to say of a node in its cluster. */
+/** Returns the fields that describe this node's place in the ring. */
 export function ringLines(driver: ClientsRing): readonly Line[] {
   const { cluster, members, self, distribution, hash } = driver.topology;
   const ofC = members.filter((member) => driver.dnode(member) === "up");
@@ -38,7 +38,7 @@ export function ringLines(driver: ClientsRing): readonly Line[] {
   ];
 }
 
-/** What the link with each member has agreed on. */
+/** Returns the capabilities negotiated with each connected member. */
 function capabilityLines(driver: ClientsRing): Line[] {
   const { members, self } = driver.topology;
   return members.flatMap((member): Line[] => {
@@ -51,10 +51,10 @@ function capabilityLines(driver: ClientsRing): Line[] {
   });
 }
 
-/** What would end a name, a value or the line is written as in an address of the web. */
+/** Percent-encodes the characters that would end a name, a value or the line. */
 const escaped = (text: string): string => text.replace(/[%,=\s\p{Cc}]/gu, encodeURIComponent);
 
-/** The writes that are kept for members that cannot take them: all, and a line for each member that some wait for. */
+/** Returns the hinted handoff totals, and a line for each member that has pending hints. */
 function hintLines({ hints, topology }: ClientsRing): Line[] {
   const { kept, delivered, dropped } = hints.counts;
   const waiting = topology.members.map((member) => ({ member, ...hints.waiting(member.index) }));

@@ -1,4 +1,5 @@
-// INFO ringlet: what Redis has no name for: who answers commands, and the kernel's memory.
+// INFO ringlet: fields that Redis does not have, namely kernel and host command counts and kernel
+// memory.
 
 import type { Section } from "./section.ts";
 

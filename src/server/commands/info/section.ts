@@ -1,21 +1,20 @@
-// What a section of INFO is.
+// Types and formatting helpers for INFO sections.
 
 import type { ClientState } from "../../client-state.ts";
 import type { CommandHost } from "../../session-command.ts";
 
 export interface Section {
-  /** As its heading; clients ask for it in any case. */
+  /** The section heading. Clients may request it in any letter case. */
   readonly title: string;
-  /** Whether INFO shows it when no section is named. */
+  /** True if INFO includes the section when called without arguments. */
   readonly byDefault: boolean;
-  /** `session`: the client that asks; undefined for the HTTP endpoint. */
+  /** Returns the fields. `session` is the requesting client, or undefined for the HTTP endpoint. */
   lines(host: CommandHost, session?: ClientState): readonly Line[];
 }
 
-/** Name and value. */
 export type Line = readonly [name: string, value: string | number];
 
-/** Bytes for people: "1.50M". */
+/** Formats a byte count in human-readable form, such as "1.50M". */
 export function humanBytes(bytes: number): string {
   let value = bytes;
   for (const unit of ["B", "K", "M", "G"]) {

@@ -1,4 +1,4 @@
-// INFO server: which program this is, since when it runs, where it listens.
+// INFO server: the version, uptime and port of the node.
 
 import { REDIS_VERSION } from "../../../engine/versions.ts";
 import type { Section } from "./section.ts";
@@ -10,14 +10,14 @@ export const server: Section = {
     const { facts, runtime } = host;
     const uptime = Math.floor((runtime.monotonic() - host.startedAt) / 1000);
     return [
-      // Clients look at this before they use a command.
+      // Clients check this version to decide which commands they can use.
       ["redis_version", REDIS_VERSION],
       ["ringlet_version", facts.version],
       ["redis_git_sha1", "00000000"],
       ["redis_git_dirty", 0],
       ["redis_mode", host.clustering.isEnabled ? "cluster" : "standalone"],
       ["os", facts.platform],
-      // Of the addresses of the data.
+      // The data is stored in 32-bit WebAssembly memory.
       ["arch_bits", 32],
       ["process_id", facts.processId],
       ["run_id", host.runId],

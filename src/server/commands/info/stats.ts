@@ -1,4 +1,4 @@
-// INFO stats: what has happened since the start or the last CONFIG RESETSTAT.
+// INFO stats: counters since the start or the last CONFIG RESETSTAT.
 
 import type { Section } from "./section.ts";
 

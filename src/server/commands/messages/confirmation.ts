@@ -1,16 +1,18 @@
+// The confirmation that the SUBSCRIBE and UNSUBSCRIBE commands send for each channel or pattern.
+
 import type { RespWriter } from "../../../codec/resp-writer.ts";
 import type { SubscriptionKind } from "../../../ring/messages/audience.ts";
 import type { Subscriber } from "../../messages/subscriber.ts";
 
-/** Tells a client that it has subscribed to something, or does so no more, and how many such subscriptions it has now. */
+/** Writes one confirmation, including the client's remaining number of subscriptions. */
 export function tellSubscription(
   reply: RespWriter,
   subscriber: Subscriber | undefined,
   about: {
-    /** The command in lower case. */
+    /** The command name in lower case. */
     readonly said: string;
     readonly kind: SubscriptionKind;
-    /** Undefined: there was none. */
+    /** The channel or pattern. Undefined if there was nothing to unsubscribe from. */
     readonly name: Uint8Array | undefined;
   },
 ): void {

@@ -1,4 +1,4 @@
-// PUBLISH, SPUBLISH: all who have subscribed to a channel are sent a message.
+// PUBLISH and SPUBLISH: send a message to the subscribers of a channel.
 
 import { RingletError } from "../../../base/errors.ts";
 import { PUBLISH, SPUBLISH } from "../../../engine/connection-commands.ts";

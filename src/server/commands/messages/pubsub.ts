@@ -1,4 +1,4 @@
-// PUBSUB: what clients have subscribed to.
+// PUBSUB: reports active channels and subscriber counts.
 
 import { fromLatin1 } from "../../../base/latin1.ts";
 import type { SubscriptionKind } from "../../../ring/messages/audience.ts";

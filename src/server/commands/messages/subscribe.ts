@@ -1,4 +1,4 @@
-// SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE: the client is sent what others publish from now on.
+// SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE: subscribe a client to channels or patterns.
 
 import type { SubscriptionKind } from "../../../ring/messages/audience.ts";
 import { NO_KEYS } from "../../../store/commands/command.ts";

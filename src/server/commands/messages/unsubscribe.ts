@@ -1,4 +1,4 @@
-// UNSUBSCRIBE, PUNSUBSCRIBE, SUNSUBSCRIBE: the client hears no more of some channels or patterns, or of all.
+// UNSUBSCRIBE, PUNSUBSCRIBE and SUNSUBSCRIBE: end some or all of a client's subscriptions.
 
 import { fromLatin1 } from "../../../base/latin1.ts";
 import type { SubscriptionKind } from "../../../ring/messages/audience.ts";

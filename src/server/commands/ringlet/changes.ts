@@ -1,4 +1,4 @@
-// RINGLET CHANGES: has this connection told what becomes of keys, as pushes of RESP 3.
+// RINGLET CHANGES: streams changes of keys to the connection as RESP3 pushes.
 
 import { RingletError } from "../../../base/errors.ts";
 import { latin1 } from "../../../base/latin1.ts";
@@ -53,18 +53,18 @@ export const changes: SessionCommand = subcommand(
 
 type Asking = Pick<SessionCall, "host" | "session">;
 
-/** Follows changes for the client; the position, behind which what has changed comes. */
+/** Starts the change stream and returns its position. The client receives all later changes. */
 function begin({ host, session }: Asking, request: ChangesRequest, cover?: Cover): string {
   const { changes } = host.keyspaces.of(session.database);
   const client = host.clients.get(session.facts.id)!;
   const following = host.changes.begin(client, request, changes, cover);
   session.follow(following);
-  // Behind this reply.
+  // Send the first changes only after this reply.
   host.runtime.endOfTurn(() => following.goOn());
   return following.position;
 }
 
-/** The same where other members have to tell of some keys. */
+/** Starts the change stream once other members have agreed to relay changes of their keys. */
 async function beginWhenCovered(
   { host, session }: Asking,
   request: ChangesRequest,
@@ -84,7 +84,7 @@ async function beginWhenCovered(
   return (reply) => reply.bulk(begin({ host, session }, request, cover));
 }
 
-/** Throws where this connection, or this node, can tell nobody of changes. */
+/** Throws CommandError if this connection or this node cannot stream changes. */
 function requireAbility({ host, session, inTransaction }: SessionCall): void {
   if (inTransaction) {
     throw new CommandError("ERR RINGLET CHANGES is not possible in a transaction");

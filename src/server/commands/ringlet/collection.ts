@@ -1,10 +1,12 @@
-// RINGLET COLLECTION FOLLOW|READ|PROPOSE|LEAVE: a collection for a program that runs its machine itself (node/remote-group.ts).
+// RINGLET COLLECTION: gives access to a replicated collection to a client that runs the state
+// machine itself (see remote-group.ts).
 //
-//   FOLLOW name number kind type [origin index term] [GROUP group]
-//                                                      pushes of ringlet:group tell its state and all that is done; `number` is in front
-//   READ name id                                       a push tells how far all lies that was answered anywhere before
-//   PROPOSE name session since first command …         has commands done, each once however often it comes; a push tells their answers
-//   LEAVE name
+// - FOLLOW name number kind type [origin index term] [GROUP group]: sends the state and all later
+//   commands as ringlet:group pushes, each tagged with `number`.
+// - READ name id: sends a push with a log position that covers every write acknowledged so far.
+// - PROPOSE name session since first command …: applies each command once, however often it is
+//   sent. The results arrive in a push.
+// - LEAVE name: stops following the collection.
 
 import { RingletError } from "../../../base/errors.ts";
 import { GroupDefinition } from "../../../group/definition.ts";
@@ -17,7 +19,7 @@ import { FollowedMachines } from "../../pushes/followed-machines.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
 import { RINGLET, whenGroupsCome } from "./family.ts";
 
-/** `key`: the collection's name as a key, as tickets name it. */
+/** `key` is the collection's name in the form that tickets use for keys. */
 type Action = (call: SessionCall, key: string) => void;
 
 const ACTIONS: Readonly<Record<string, Action>> = { follow, read, propose, leave };
@@ -27,7 +29,7 @@ export const collection: SessionCommand = subcommand(
   {
     name: "collection",
     ofConnection: true,
-    // A collection counts as a key of its name.
+    // For permissions, a collection is treated as a key with the same name.
     isAllowed: ({ read, write }, args) =>
       (args.word(2) === "propose" ? write : read).has(args.text(3)),
     arity: -4,
@@ -69,7 +71,7 @@ function follow({ host, session, args }: SessionCall, key: string): void {
   }
   const number = countAt(args, 4);
   const wanted = { name: textAt(args, 3), kind: textAt(args, 5), type: textAt(args, 6) };
-  // The group keeps what is made for ever: who may only read makes nothing.
+  // A group stores collections permanently, so a read-only client may not create one.
   const mayMake = session.ticket?.grant.write.has(key) ?? true;
   const from = length === 7 ? undefined : followedAt(args, 7);
   const group = hasGroup ? groupAt(args, args.length - 1) : undefined;
@@ -99,7 +101,10 @@ function leave({ session, args }: SessionCall, key: string): void {
   session.followed?.leave(key);
 }
 
-/** Numbers of commands count on from here, and must stay exact: they are in the state of the group. */
+/**
+ * The highest first command number. The numbers are part of the replicated state, so they must stay
+ * exact as they increase.
+ */
 const MAX_FIRST = 2 ** 52;
 
 const followedBy = ({ followed }: SessionCall["session"]): FollowedMachines => {
@@ -112,21 +117,21 @@ const followedAt = (args: Arguments, at: number): Followed => ({
   at: { index: countAt(args, at + 1), term: countAt(args, at + 2) },
 });
 
-/** A group by its full name. */
+/** Parses the full name of a group. */
 function groupAt(args: Arguments, at: number): GroupDefinition {
   const group = GroupDefinition.of(textAt(args, at));
   if (group !== undefined) return group;
   throw new CommandError("ERR this is no full name of a group; nothing was opened");
 }
 
-/** An integer from 0 on that a number holds exactly. */
+/** Parses a non-negative safe integer. */
 function countAt(args: Arguments, at: number): number {
   const value = Number(readInteger(args, at));
   if (!Number.isSafeInteger(value) || value < 0) throw notAnInteger();
   return value;
 }
 
-/** Longest name, kind or type, in bytes. */
+/** The maximum length of a name, kind or type, in bytes. */
 const MAX_TEXT_BYTES = 1024;
 
 function textAt(args: Arguments, at: number): string {

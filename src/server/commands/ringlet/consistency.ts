@@ -1,4 +1,4 @@
-// RINGLET CONSISTENCY: how many replicas the reads and writes of this connection hear.
+// RINGLET CONSISTENCY: gets or sets the connection's read and write consistency levels.
 
 import type { ReadsFrom } from "../../../engine/client.ts";
 import { type ConsistencyLevel, LEVELS, parseLevel } from "../../../ring/quorum/levels.ts";
@@ -37,7 +37,7 @@ export const consistency: SessionCommand = subcommand(
   },
 );
 
-/** How strict databases read at each level. */
+/** The read mode that strict databases use for each level. */
 const READS: Readonly<Record<ConsistencyLevel, ReadsFrom>> = {
   DC_ONE: "here",
   DC_QUORUM: "newest",
@@ -45,7 +45,7 @@ const READS: Readonly<Record<ConsistencyLevel, ReadsFrom>> = {
   DC_EACH_SAFE_QUORUM: "logged",
 };
 
-/** Has the client's reads and writes hear so many replicas; on a node that is alone, its own answer meets every level. */
+/** Sets the client's consistency levels. A standalone node satisfies every level by itself. */
 export function setLevels({ host, session }: SessionCall, levels: SessionLevels): void {
   if (host.ring === undefined) session.levels = levels;
   else session.setLevels(levels);
@@ -68,7 +68,7 @@ function readLevels(call: SessionCall, before: SessionLevels): SessionLevels {
   }
 }
 
-/** An argument that names a level. */
+/** Parses an argument as a consistency level. Throws CommandError for an unknown name. */
 export function readLevel({ args }: SessionCall, index: number): ConsistencyLevel {
   const level = parseLevel(args.word(index));
   if (level !== undefined) return level;

@@ -1,4 +1,4 @@
-// RINGLET DIGEST: what this node holds, in a few digits, to compare it with another replica.
+// RINGLET DIGEST: returns a hash of this node's data, for comparison with other replicas.
 
 import { CommandError } from "../../../store/commands/command.ts";
 import { tableDigest } from "../../../store/replication/table-digest.ts";

@@ -1,4 +1,4 @@
-// What the subcommands of RINGLET share.
+// Flags and helpers shared by the RINGLET subcommands.
 
 import { type LaterReply, laterBytes } from "../../../engine/kernel-driver.ts";
 import { CommandError } from "../../../store/commands/command.ts";
@@ -10,7 +10,7 @@ export const RINGLET = {
   flags: ["noscript", "loading", "stale"],
 } as const;
 
-/** The ring that the node is a member of. Throws the error of a node that is alone. */
+/** Returns the node's ring. Throws CommandError on a standalone node. */
 export function ringOf({ host }: SessionCall): RingKeyspace {
   if (host.ring !== undefined) return host.ring;
   throw new CommandError(
@@ -18,7 +18,10 @@ export function ringOf({ host }: SessionCall): RingKeyspace {
   );
 }
 
-/** Where the code of groups comes late: runs a command about them again when it is there, and returns its reply. */
+/**
+ * If the code for Raft groups is still loading, runs the command again once it has loaded and
+ * returns the reply. Otherwise returns undefined.
+ */
 export function whenGroupsCome({ host, session, args }: SessionCall): LaterReply | undefined {
   const coming = host.groups?.coming;
   if (coming === undefined) return undefined;

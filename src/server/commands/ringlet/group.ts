@@ -1,4 +1,4 @@
-// RINGLET GROUP STATUS|ADD|REMOVE|LEAD|RECOVER: who decides in a group, and what an operator changes about it.
+// RINGLET GROUP: shows the status of a Raft group, and lets operators change its voters and leader.
 
 import { RingletError } from "../../../base/errors.ts";
 import type { GroupView } from "../../../engine/group-view.ts";
@@ -39,7 +39,7 @@ export const group: SessionCommand = subcommand(
     const most = nameAt + (action === "recover" ? 2 : 1);
     if (args.length > most || args.length < nameAt) throw syntaxError();
     const name = args.length > nameAt ? args.text(nameAt) : DEFAULT_GROUP;
-    // Where there are strict databases, no program has a group of their name.
+    // The name is reserved if there are strict databases, so no application group can have it.
     const strict = name === STRICT_GROUP ? host.strict?.group : undefined;
     const found = strict ?? host.groups?.all.get(name);
     if (found === undefined) {
@@ -62,7 +62,7 @@ export const group: SessionCommand = subcommand(
   },
 );
 
-/** What there is to say of strict databases besides. */
+/** Returns the additional status lines for strict databases. */
 function logLines(host: CommandHost): readonly string[] {
   const view = host.strict?.describe(host);
   if (view === undefined) return [];
@@ -98,7 +98,7 @@ const ROLES: Readonly<Record<GroupRole, string>> = {
   returns: "has lost its log, votes again when it has caught up",
 };
 
-/** Whether a node may be restarted now. */
+/** Returns advice on whether it is safe to restart a node now. */
 function restartOf({ all, present, needed }: Votes, members: readonly GroupMember[]): string {
   if (present > needed) return "one node, then wait until this line says so again";
   const there = `${present} of ${all} voters are connected, ${needed} are needed`;

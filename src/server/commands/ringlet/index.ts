@@ -1,4 +1,4 @@
-// RINGLET: the ring, and this connection in it.
+// RINGLET: the container for commands that are specific to Ringlet.
 
 import { container, type SessionCommand } from "../../session-command.ts";
 import { changes } from "./changes.ts";

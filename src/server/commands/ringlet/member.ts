@@ -1,4 +1,4 @@
-// RINGLET MEMBER LEAVE|REMOVE|REPLACE|PLAN|COMMIT|CANCEL|STATUS: has members come and go while the cluster runs.
+// RINGLET MEMBER: adds, removes and replaces members while the cluster is running.
 
 import { CommandError } from "../../../store/commands/command.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";

@@ -1,4 +1,4 @@
-// RINGLET MEMBERS: the members of the cluster, for programs.
+// RINGLET MEMBERS: lists the cluster members in machine-readable form.
 
 import { CommandError, syntaxError } from "../../../store/commands/command.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";

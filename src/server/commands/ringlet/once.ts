@@ -1,4 +1,4 @@
-// RINGLET ONCE: a command that is run once, however often it is sent.
+// RINGLET ONCE: runs a numbered command at most once, even if the client resends it.
 
 import { RingletError } from "../../../base/errors.ts";
 import { UNKNOWN } from "../../../base/outcome-texts.ts";
@@ -55,7 +55,10 @@ export const once: SessionCommand = subcommand(
   },
 );
 
-/** In strict databases, the log has the number of a write, so every member knows it. */
+/**
+ * Runs a numbered command in a strict database. The number is stored in the Raft log, so every
+ * member knows it.
+ */
 async function runOnce(
   host: CommandHost,
   session: ClientState,
@@ -65,7 +68,7 @@ async function runOnce(
 ): Promise<Uint8Array> {
   const isInLog = row?.write === true && !row.facts.flags.includes("blocking");
   try {
-    // Of all else only whether it may have run is known to others.
+    // For reads and blocking commands, the log records only that the command may have run.
     if (!isInLog && !(await host.strict!.series!.claim(write))) {
       return errorReply(`UNKNOWN the command was sent before${UNKNOWN}`);
     }
@@ -81,7 +84,9 @@ async function runOnce(
   }
 }
 
-/** A command that is blocked, or held back by CLIENT PAUSE, is dropped when its client disconnects. */
+/**
+ * Creates the error for a blocked or paused command that was dropped when its client disconnected.
+ */
 const lostWhileWaiting = (): RingletError =>
   new RingletError(
     "NOT_RUN",

@@ -1,4 +1,5 @@
-// RINGLET REPAIR: makes this node and the other replicas of its ranges equal, now.
+// RINGLET REPAIR: immediately runs anti-entropy repair with the other replicas of this node's
+// ranges.
 
 import { formatHostPort } from "../../../base/host-port.ts";
 import type { LaterReply } from "../../../engine/kernel-driver.ts";

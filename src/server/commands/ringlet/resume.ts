@@ -1,4 +1,4 @@
-// RINGLET RESUME: the numbered writes of this connection, those of an earlier one among them.
+// RINGLET RESUME: starts a series of numbered writes, or continues one from an earlier connection.
 
 import { CommandError, syntaxError } from "../../../store/commands/command.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";

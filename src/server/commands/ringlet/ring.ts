@@ -1,4 +1,4 @@
-// RINGLET RING: who owns what.
+// RINGLET RING: lists each member with its tokens and state.
 
 import { memberName } from "../../../ring/placement/member.ts";
 import type { Member } from "../../../ring/placement/topology.ts";
@@ -22,7 +22,7 @@ export const ring: SessionCommand = subcommand(
   },
 );
 
-/** Most tokens that a line shows. */
+/** The maximum number of tokens shown per member. */
 const SHOWN_TOKENS = 8;
 
 function lineOf(driver: RingPort, member: Member): string {
@@ -32,7 +32,7 @@ function lineOf(driver: RingPort, member: Member): string {
   return `${memberName(member)} tokens ${tokens}: ${stateOf(driver, member)}`;
 }
 
-/** How a member is, as this node sees it. */
+/** Describes a member's state as this node sees it. */
 export function stateOf(driver: RingPort, member: Member): string {
   const self = member === driver.topology.self ? "this node, " : "";
   if (driver.dnode(member) === "up") return "up, a Dynomite node: catch-up: off";

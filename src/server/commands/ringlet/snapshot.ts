@@ -1,4 +1,4 @@
-// RINGLET SNAPSHOT SEND host:port: sends a snapshot of what this node holds to a channel that takes one.
+// RINGLET SNAPSHOT SEND: sends a snapshot of this node's data to an entropy channel.
 
 import { RingletError } from "../../../base/errors.ts";
 import { type HostPort, parseHostPort } from "../../../base/host-port.ts";

@@ -1,4 +1,4 @@
-// RINGLET STATUS: how this node and its cluster are, in lines for people.
+// RINGLET STATUS: describes this node and its cluster in human-readable lines.
 
 import { type SessionCommand, subcommand } from "../../session-command.ts";
 import { ringLines } from "../info/ring.ts";

@@ -1,4 +1,4 @@
-// What SCRIPT and FUNCTION have in common.
+// Helpers shared by SCRIPT and FUNCTION.
 
 import type { ScriptLog } from "../../../engine/keyspace.ts";
 import { notBusy } from "../../../scripts/not-busy.ts";
@@ -7,13 +7,15 @@ import { CommandError } from "../../../store/commands/command.ts";
 import { NO_FUNCTIONS, runnerOf } from "../../../store/commands/scripting/family.ts";
 import type { CommandHost, SessionCall } from "../../session-command.ts";
 
-/** The scripts of a node, whose functions are meant. Throws where it has none, which is so in a ring. */
+/**
+ * Returns the scripting engine for FUNCTION. Throws CommandError in a ring, which has no functions.
+ */
 export function scriptsOf(call: Pick<SessionCall, "host">): Scripts {
   if (call.host.store.replicated) throw new CommandError(NO_FUNCTIONS);
   return knownScripts(call);
 }
 
-/** The scripts that a node has been sent. Throws where it cannot run any. */
+/** Returns the scripting engine for SCRIPT. Throws CommandError if the node cannot run scripts. */
 export function knownScripts({ host }: Pick<SessionCall, "host">): Scripts {
   runnerOf(host);
   return host.scripts!;
@@ -28,7 +30,9 @@ export function scriptLogOf({ host, session }: SessionCall): ScriptLog | undefin
   return scriptLog ?? (host.store.replicated ? anyScriptLog(host) : undefined);
 }
 
-/** Returns the Raft log whose script KILL concerns, unless this node is running one of its own. */
+/**
+ * Returns the Raft log that a KILL applies to, unless this node is busy with a script of its own.
+ */
 export function scriptLogToKill({ host, inTransaction }: SessionCall): ScriptLog | undefined {
   const scriptLog = anyScriptLog(host);
   if (scriptLog === undefined || host.scripts?.busyText !== undefined) return undefined;

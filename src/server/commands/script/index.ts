@@ -1,4 +1,4 @@
-// SCRIPT: what the node remembers of the scripts that clients have sent.
+// SCRIPT: manages the script cache.
 
 import { SCRIPT_ACTIONS } from "../../../scripts/script-actions.ts";
 import { CommandError } from "../../../store/commands/command.ts";
@@ -8,7 +8,7 @@ import { withRingFlush } from "./ring-flush.ts";
 
 const FAMILY = { group: "scripting", flags: ["noscript"] } as const;
 
-/** Runs a subcommand on the scripts that the client means. */
+/** Runs a subcommand, either on this node's script cache or through the Raft log. */
 const on =
   (name: keyof typeof SCRIPT_ACTIONS): SessionCommand["run"] =>
   (call) => {

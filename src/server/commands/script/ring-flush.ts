@@ -1,7 +1,7 @@
-// SCRIPT FLUSH in a ring. A script runs at the owner of its keys, which remembers it too. So every
-// member must forget its scripts, or EVALSHA would still find them there.
+// SCRIPT FLUSH in a ring. A script runs on the owner of its keys, which caches it too. Every member
+// must therefore flush its cache, or EVALSHA would still find the script there.
 //
-//   REQUEST_KIND.flushScripts   empty   answer: empty
+// The request (REQUEST_KIND.flushScripts) and its response are both empty.
 
 import { REQUEST_KIND } from "../../../ring/ring-api.ts";
 import { readFlushMode } from "../../../scripts/flush-mode.ts";
@@ -10,7 +10,7 @@ import { scriptLogOf } from "./family.ts";
 
 const NOTHING = new Uint8Array(0);
 
-/** Has this member forget its scripts when another member receives SCRIPT FLUSH. */
+/** Flushes this member's script cache when another member receives SCRIPT FLUSH. */
 export function serveFlushRequests(host: CommandHost): void {
   host.ring?.ring.onRequest(REQUEST_KIND.flushScripts, () => {
     host.scripts?.flush();
@@ -30,12 +30,15 @@ export const withRingFlush =
       return later;
     }
     const flushed = flushRing(host);
-    // Strict databases have scripts of their own, and their reply is the client's.
+    // Strict databases have their own script cache, and the client gets the reply from there.
     const later = scriptLogOf(call) === undefined ? undefined : run(call);
     return Promise.all([later, flushed]).then(([write]) => write ?? ((reply) => reply.ok()));
   };
 
-/** Never rejects. A member that is down, or of an earlier release, keeps its scripts. */
+/**
+ * Flushes the caches of all members. Never rejects. A member that is down or runs an earlier
+ * release keeps its scripts.
+ */
 async function flushRing({ ring: clients, scripts, settings }: CommandHost): Promise<void> {
   if (clients === undefined) return;
   scripts?.flush();

@@ -1,4 +1,4 @@
-/** What the subcommands of SENTINEL have in common. */
+/** Helpers for defining the SENTINEL subcommands. */
 import type { RespWriter } from "../../../codec/resp-writer.ts";
 import { CommandError } from "../../../store/commands/command.ts";
 import type { ServingMember } from "../../clustering/serving-members.ts";
@@ -6,7 +6,7 @@ import { type SessionCall, type SessionCommand, subcommand } from "../../session
 
 /** The cluster as a Sentinel sees it. */
 export interface Watched {
-  /** What the client calls the master: any name means this cluster. */
+  /** The master name that the client used. Every name refers to this cluster. */
   readonly name: string;
   readonly all: readonly ServingMember[];
   readonly master: ServingMember;
@@ -14,7 +14,9 @@ export interface Watched {
 
 type Facts = Pick<SessionCommand, "name" | "arity" | "summary"> & Partial<SessionCommand>;
 
-/** A subcommand that tells of the cluster: it waits while a leader is elected. */
+/**
+ * Defines a subcommand that reports on the cluster. It waits briefly if an election is in progress.
+ */
 export function ofSentinel(
   facts: Facts,
   write: (reply: RespWriter, watched: Watched, call: SessionCall) => void,
@@ -49,7 +51,7 @@ export function ofSentinel(
 
 const NOWHERE = "ERR Redis clients cannot connect to this node";
 
-/** What all entries begin with; `flags`: master, slave or sentinel. */
+/** Returns the fields common to all entries. `flags` is "master", "slave" or "sentinel". */
 export const factsOf = (name: string, flags: string, { id, address, isUp }: ServingMember) => ({
   name,
   ip: address.host,

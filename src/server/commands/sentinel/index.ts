@@ -1,4 +1,7 @@
-/** SENTINEL: every node answers as a Sentinel that watches this cluster, so clients that know Sentinels find the leader. */
+/**
+ * SENTINEL: every node acts as a Sentinel for its own cluster, so that Sentinel clients find the
+ * leader.
+ */
 import { container, type SessionCommand } from "../../session-command.ts";
 import { ckquorum, getMasterAddrByName, master, masters, myid } from "./master.ts";
 import { replicas, sentinels, slaves } from "./others.ts";

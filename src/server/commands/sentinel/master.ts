@@ -1,4 +1,7 @@
-/** SENTINEL GET-MASTER-ADDR-BY-NAME, MASTER, MASTERS, CKQUORUM and MYID: who takes the writes. */
+/**
+ * SENTINEL GET-MASTER-ADDR-BY-NAME, MASTER, MASTERS, CKQUORUM and MYID: describe the master and the
+ * quorum.
+ */
 import { writeFacts } from "../../facts.ts";
 import type { SessionCall, SessionCommand } from "../../session-command.ts";
 import { factsOf, ofSentinel, type Watched } from "./family.ts";

@@ -1,4 +1,7 @@
-/** SENTINEL REPLICAS, SLAVES and SENTINELS: the members beside the leader, and those beside this one. */
+/**
+ * SENTINEL REPLICAS and SLAVES list all members but the master. SENTINEL SENTINELS lists all but
+ * this node.
+ */
 import { writeFacts } from "../../facts.ts";
 import type { SessionCommand } from "../../session-command.ts";
 import { factsOf, ofSentinel } from "./family.ts";
