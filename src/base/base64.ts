@@ -1,8 +1,8 @@
-// Text in base64, and in base64url, which is for addresses and tickets (RFC 4648, 4 and 5).
+// Decoders for base64 and for base64url, which URLs and tickets use (RFC 4648, sections 4 and 5).
 
 const DIGITS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-/** The bytes of text in base64 with its padding; undefined for any other text. */
+/** Decodes padded base64. Returns undefined if the input is invalid. */
 export function decodeBase64(text: string): Uint8Array<ArrayBuffer> | undefined {
   if (text.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(text)) return undefined;
   const digits = text.replace(/=+$/, "");
@@ -18,7 +18,7 @@ export function decodeBase64(text: string): Uint8Array<ArrayBuffer> | undefined 
   return bytes;
 }
 
-/** The bytes of text in base64url, which has no padding; undefined for any other text. */
+/** Decodes base64url, which has no padding. Returns undefined if the input is invalid. */
 export function decodeBase64Url(text: string): Uint8Array<ArrayBuffer> | undefined {
   if (!/^[A-Za-z0-9_-]*$/.test(text) || text.length % 4 === 1) return undefined;
   const padding = "=".repeat((4 - (text.length % 4)) % 4);

@@ -1,6 +1,9 @@
-/** Calls what programs have given to be told, so that none of it can keep the rest from being told. */
+/** Calls application listeners so that an exception in one listener does not affect the others. */
 
-/** Calls all of `listeners`, as they are now. What one throws comes up as an unhandled rejection, when all have been called. */
+/**
+ * Calls every listener that is currently in `listeners`. An exception surfaces as an unhandled
+ * rejection after all listeners have run.
+ */
 export function callEach<Args extends readonly unknown[]>(
   listeners: Iterable<(...args: Args) => void>,
   ...args: Args
@@ -14,7 +17,7 @@ export function callEach<Args extends readonly unknown[]>(
   }
 }
 
-/** Has an error come up where nobody here is in the way: as an unhandled rejection. */
+/** Reports an error as an unhandled rejection, without interrupting the caller. */
 export function throwLater(error: unknown): void {
   void Promise.reject(error);
 }

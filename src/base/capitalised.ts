@@ -1,3 +1,3 @@
-/** A text as the beginning of a sentence. */
+/** Converts the first letter to upper case, so that a message can start a sentence. */
 export const capitalised = (text: string): string =>
   `${text.charAt(0).toUpperCase()}${text.slice(1)}`;

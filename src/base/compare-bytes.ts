@@ -1,4 +1,9 @@
-/** Bytes in the order of their values; what another one begins with comes before it. Below 0: `a` comes first. */
+// Ordering and equality of byte strings.
+
+/**
+ * Compares lexicographically, so a prefix sorts first. Returns a negative number if `a` sorts
+ * before `b`.
+ */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const shared = Math.min(a.length, b.length);
   for (let i = 0; i < shared; i++) {

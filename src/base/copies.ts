@@ -1,4 +1,7 @@
-/** Copies of short byte strings that go at about the same time. Many share their memory: with its own, each takes several times as long to make. */
+/**
+ * Copies short byte strings with similar lifetimes into shared blocks. Allocating a separate buffer
+ * for each copy is several times slower.
+ */
 export class Copies {
   #block = new Uint8Array(0);
   #filled = 0;

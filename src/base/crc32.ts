@@ -1,13 +1,16 @@
-/** CRC-32 (ISO 3309, as zlib's) in JavaScript: for short inputs it is quicker than a call into WebAssembly or zlib. */
+/**
+ * CRC-32 (ISO 3309, as in zlib) in JavaScript. For short inputs it is faster than calling
+ * WebAssembly or zlib.
+ */
 
 /**
- * The CRC-32 of `bytes`, unsigned; any single bit that has changed gives another one. `previous`: that of the bytes before them, for input
- * that comes in pieces.
+ * Returns the unsigned CRC-32 of `bytes`, which detects any single-bit error. To checksum input in
+ * pieces, pass the CRC of the preceding bytes as `previous`.
  */
 export function crc32(bytes: Uint8Array, previous = 0): number {
   let crc = ~previous;
   let at = 0;
-  // Eight bytes at a time: what each of them does to the sum is looked up as if it stood in front of the others.
+  // Slicing-by-8: process eight bytes per step, with one lookup table per byte position.
   for (const end = bytes.length - 7; at < end; at += 8) {
     const first =
       crc ^ (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24));
@@ -27,7 +30,7 @@ export function crc32(bytes: Uint8Array, previous = 0): number {
 
 const POLYNOMIAL = 0xedb88320;
 
-/** What each byte does to the sum when it is the last one, and when so many more stand behind it. */
+/** Lookup tables for a byte that comes last (LAST), or is followed by n more bytes (BEFORE_n). */
 const LAST = Int32Array.from({ length: 256 }, (_, byte) => {
   let sum = byte;
   for (let bit = 0; bit < 8; bit++) sum = sum & 1 ? POLYNOMIAL ^ (sum >>> 1) : sum >>> 1;

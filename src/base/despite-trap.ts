@@ -1,4 +1,6 @@
-/** Lets a node finish closing after its kernel has trapped, when every call into the kernel throws. */
+/**
+ * Lets a node finish closing after its kernel has trapped, when every call into the kernel throws.
+ */
 
 /** Runs one step of closing. A trap ends only that step; the node's trap guard reports it. */
 export function despiteTrap(step: () => void): void {

@@ -1,8 +1,14 @@
+// The base class of Ringlet's errors.
+
 /**
- * The error every layer throws: a stable `code` to act on, a message that says what happened and what to do, and the cause.
+ * The error that Ringlet throws. Branch on `code`, which is stable. The message explains what
+ * happened and what to do, and `cause` holds the underlying error, if any.
  */
 export class RingletError extends Error {
-  /** Stable upper-case code, for example `CAP_TRUNCATED`. Messages may change between versions; codes do not. */
+  /**
+   * A stable upper-case code, such as `CAP_TRUNCATED`. Messages may change between versions, but
+   * codes do not.
+   */
   readonly code: string;
 
   constructor(code: string, message: string, options?: ErrorOptions) {

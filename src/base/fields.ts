@@ -1,4 +1,5 @@
-// Bodies of requests between nodes: fields one after the other, integers little-endian, bytes behind their u32 length.
+// Binary encoding of requests between nodes. Fields are concatenated, integers are little-endian,
+// and byte strings have a u32 length prefix.
 
 import { RingletError } from "./errors.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
@@ -8,12 +9,15 @@ import { u32At } from "./little-endian.ts";
 
 const TEXT = new TextEncoder();
 const UTF8 = new TextDecoder();
-/** Up to so many characters, names and ids are written and read here: a call of the coders costs more than a message. */
+/**
+ * ASCII strings up to this length are converted by hand, because one call to TextEncoder or
+ * TextDecoder costs more than processing a whole message.
+ */
 const SHORT_TEXT = 64;
 const WORD = 2 ** 32;
 const ASCII_END = 0x7f;
 
-/** Writes fields into one growing buffer. */
+/** Writes fields into a growing buffer. */
 export class FieldWriter {
   readonly #out = new GrowingBytes();
 
@@ -41,11 +45,11 @@ export class FieldWriter {
     return this;
   }
 
-  /** An integer from 0 on that a number holds exactly, as a u64. */
+  /** Writes a non-negative safe integer as a u64. */
   integer(value: number): this {
     if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`no such field: ${value}`);
     const at = this.#out.take(8);
-    // Without a BigInt for each, of which a message has many.
+    // Write two halves to avoid allocating a BigInt. A message has many such fields.
     this.#out.view.setUint32(at, value, true);
     this.#out.view.setUint32(at + 4, value / WORD, true);
     return this;
@@ -57,17 +61,20 @@ export class FieldWriter {
     return this;
   }
 
-  /** Leaves room for so many bytes, which are written later; where they begin. */
+  /** Reserves space to be filled in later, and returns its offset. */
   skip(bytes: number): number {
     return this.#out.take(bytes);
   }
 
-  /** What was written since skip(4) returned `begun` becomes one field of bytes. */
+  /**
+   * Turns everything written since skip(4) returned `begun` into one byte string, by filling in its
+   * length.
+   */
   endBytes(begun: number): void {
     this.#out.view.setUint32(begun, this.#out.length - begun - 4, true);
   }
 
-  /** Text as UTF-8. */
+  /** Writes a string as UTF-8. */
   text(value: string): this {
     const { length } = value;
     if (length > SHORT_TEXT) return this.bytes(TEXT.encode(value));
@@ -85,31 +92,37 @@ export class FieldWriter {
     return this;
   }
 
-  /** A count, and each of the byte strings. */
+  /** Writes a count, followed by each byte string. */
   list(values: readonly Uint8Array[]): this {
     this.u32(values.length);
     for (const value of values) this.bytes(value);
     return this;
   }
 
-  /** Bytes that have been written. */
+  /** The number of bytes written. */
   get length(): number {
     return this.#out.length;
   }
 
-  /** What has been written. */
+  /** Returns a view of the bytes written. */
   done(): Uint8Array {
     return this.#out.taken;
   }
 
-  /** Begins anew in the same memory, behind the first `kept` bytes: what done() gave is overwritten. */
+  /**
+   * Discards all but the first `kept` bytes and reuses the buffer. Later writes overwrite the view
+   * that done() returned.
+   */
   clear(kept = 0): this {
     this.#out.length = kept;
     return this;
   }
 }
 
-/** Reads what a FieldWriter wrote. Every method throws RingletError MALFORMED_REQUEST where the bytes end too soon. */
+/**
+ * Reads the output of FieldWriter. Every method throws RingletError MALFORMED_REQUEST if the input
+ * is truncated.
+ */
 export class FieldReader {
   readonly #bytes: Uint8Array;
   #at = 0;
@@ -136,7 +149,7 @@ export class FieldReader {
     return (BigInt(u32At(this.#bytes, at + 4)) << 32n) | BigInt(u32At(this.#bytes, at));
   }
 
-  /** A u64 that a number holds exactly. */
+  /** Reads a u64 that must be a safe integer. */
   integer(): number {
     const at = this.#take(8);
     const value = u32At(this.#bytes, at + 4) * WORD + u32At(this.#bytes, at);
@@ -144,7 +157,7 @@ export class FieldReader {
     return value;
   }
 
-  /** A view of the bytes that are read. */
+  /** Reads a byte string. Returns a view, not a copy. */
   bytes(): Uint8Array {
     const length = this.u32();
     const at = this.#take(length);
@@ -158,7 +171,7 @@ export class FieldReader {
     return latin1(bytes);
   }
 
-  /** As text(), for one that is most likely known. */
+  /** Like text(), for a string that is probably cached in `names`. */
   name(names: KnownNames): string {
     const length = this.u32();
     return names.of(this.#bytes, this.#take(length), length);
@@ -166,7 +179,7 @@ export class FieldReader {
 
   list(): Uint8Array[] {
     const values: Uint8Array[] = [];
-    // Each takes four bytes at least, so a wrong count ends at the end of the bytes.
+    // Each element takes at least four bytes, so a corrupt count fails at the end of the input.
     for (let left = this.u32(); left > 0; left--) values.push(this.bytes());
     return values;
   }
@@ -175,7 +188,7 @@ export class FieldReader {
     return this.#at === this.#bytes.length;
   }
 
-  /** Throws unless everything has been read. */
+  /** Throws if any input is left. */
   end(): void {
     if (!this.isAtEnd) throw malformed();
   }

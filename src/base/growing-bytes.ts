@@ -1,9 +1,9 @@
-/** Memory that grows while something is written into it, one thing behind the other. */
+/** An append-only byte buffer that grows as needed. */
 export class GrowingBytes {
-  /** The whole memory, and a view of it: take() may replace both. */
+  /** The whole buffer and a DataView of it. take() may replace both. */
   bytes: Uint8Array<ArrayBuffer>;
   view: DataView<ArrayBuffer>;
-  /** How much of it is taken. */
+  /** The number of bytes in use. */
   length = 0;
 
   constructor(firstBytes = 256) {
@@ -11,7 +11,7 @@ export class GrowingBytes {
     this.view = new DataView(this.bytes.buffer);
   }
 
-  /** Takes so many bytes behind the others; where they begin. */
+  /** Reserves `length` bytes at the end, and returns their offset. */
   take(length: number): number {
     const at = this.length;
     this.length += length;
@@ -24,7 +24,7 @@ export class GrowingBytes {
     this.bytes.set(bytes, at);
   }
 
-  /** What is taken: a view, which is overwritten when `length` is set back. */
+  /** A view of the bytes in use. Later writes overwrite it if `length` is reduced. */
   get taken(): Uint8Array<ArrayBuffer> {
     return this.bytes.subarray(0, this.length);
   }

@@ -1,15 +1,21 @@
-/** Counts of durations by size: cells whose upper bounds double, the same for every histogram, so that they add up. */
+/**
+ * Latency histograms with exponential buckets. All histograms use the same bounds, so they can be
+ * summed.
+ */
 
-/** Upper bounds of the cells, in seconds: 64 µs and its doublings to 8.4 s; what takes longer has a cell behind them. */
+/**
+ * The upper bounds of the buckets, in seconds. They double from 64 µs to 8.4 s. One extra bucket
+ * holds longer durations.
+ */
 export const LATENCY_BOUNDS_SECONDS: readonly number[] = Array.from(
   { length: 18 },
   (_, i) => (64 * 2 ** i) / 1e6,
 );
 
-/** What has been counted so far. */
+/** The current contents of a histogram. */
 export interface HistogramCounts {
-  /** By cell, one more than there are bounds: each value counts in one. */
+  /** The count of each bucket, not cumulative. There is one more bucket than there are bounds. */
   readonly cells: readonly number[];
-  /** Of all values, in seconds. */
+  /** The sum of all values, in seconds. */
   readonly sumSeconds: number;
 }

@@ -1,13 +1,13 @@
-// Addresses as people write them: 127.0.0.1:8102, localhost:8102, [::1]:8102.
+// Parses and formats addresses such as 127.0.0.1:8102, localhost:8102 and [::1]:8102.
 
 export interface HostPort {
-  /** A name or an address; an IPv6 address without its brackets. */
+  /** A host name or IP address. IPv6 addresses have no brackets. */
   readonly host: string;
-  /** 0: any that is free. */
+  /** The TCP port. When listening, 0 selects any free port. */
   readonly port: number;
 }
 
-/** Reads `host:port`; undefined when it is none. */
+/** Parses `host:port`. Returns undefined if the input is invalid. */
 export function parseHostPort(text: string): HostPort | undefined {
   const match = /^(?:\[([0-9a-f:.]+(?:%\w+)?)\]|([\w.-]+)):(\d{1,5})$/i.exec(text);
   if (match === null) return undefined;
@@ -15,10 +15,13 @@ export function parseHostPort(text: string): HostPort | undefined {
   return port > 65_535 ? undefined : { host: (match[1] ?? match[2])!, port };
 }
 
-/** The host that is meant where none is named. */
+/** The default host. */
 export const LOCAL_HOST = "127.0.0.1";
 
-/** Reads an address that a person has written: spaces around it do not count, and `:8102` is on this machine. */
+/**
+ * Parses an address from user input. Ignores surrounding spaces, and treats `:8102` as a loopback
+ * address.
+ */
 export function parseAddress(text: string): HostPort | undefined {
   const written = text.trim();
   return parseHostPort(/^:\d+$/.test(written) ? `${LOCAL_HOST}${written}` : written);
@@ -28,7 +31,9 @@ export function formatHostPort({ host, port }: HostPort): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** One text for all ways to write an address: capitals do not count, and an IPv6 address has many forms. */
+/**
+ * Returns a canonical form for comparing addresses. It normalizes letter case and IPv6 notation.
+ */
 export function addressKey({ host, port }: HostPort): string {
   const name = host.toLowerCase();
   const literal = name.includes(":") ? `http://[${name}]` : "";
@@ -36,17 +41,19 @@ export function addressKey({ host, port }: HostPort): string {
   return formatHostPort({ host: plain, port });
 }
 
-/** Whether only programs on this machine can reach the host. */
+/** Returns true if the host is reachable only from this machine. */
 export function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || /^127\.\d+\.\d+\.\d+$/.test(host);
 }
 
-/** Whether it means every address of a machine: nobody can dial it. */
+/** Returns true for a wildcard address, which can be listened on but not connected to. */
 export function isAnywhere(host: string): boolean {
   return host === "0.0.0.0" || host === "::";
 }
 
-/** Where a client on this machine reaches what listens at a host: at all addresses is at loopback, too. */
+/**
+ * Returns the host at which a local client reaches a listener. Wildcard addresses map to loopback.
+ */
 export function reachableHost(host: string): string {
   return { "0.0.0.0": LOCAL_HOST, "::": "::1" }[host] ?? host;
 }

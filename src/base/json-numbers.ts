@@ -1,8 +1,9 @@
-/** Numbers of JSON with all their digits: JSON.parse() makes them numbers of 53 bits. */
+/** Preserves all digits of JSON numbers, which JSON.parse() would round to 53 bits. */
 
 /**
- * Valid JSON with each number replaced by what `rewrite` makes of it, and with `mark` at the beginning of each text, names of members
- * included. What it is given must have been read by JSON.parse() before.
+ * Replaces each number in `json` with the result of `rewrite`, and inserts `mark` at the start of
+ * each string, including property names. The input must already have been validated by
+ * JSON.parse().
  */
 export function rewriteNumbers(
   json: string,
@@ -10,7 +11,8 @@ export function rewriteNumbers(
   mark = "",
 ): string {
   let isInText = false;
-  // No part of this is longer than a number: an expression for whole texts ends with a full stack at many escapes.
+  // Match only short tokens. A pattern for whole strings overflows the stack if they contain many
+  // escapes.
   return json.replace(/\\.|"|-?\d[\d.eE+-]*/g, (token) => {
     if (token === '"') {
       isInText = !isInText;
@@ -20,17 +22,20 @@ export function rewriteNumbers(
   });
 }
 
-/** Whether JSON may have numbers that another value is read for: 16 digits, or an exponent. */
+/**
+ * Returns true if `json` may contain a number that loses precision: one with 16 digits or an
+ * exponent.
+ */
 export function mayLoseDigits(json: string): boolean {
   return /[\d.]{16}|\d[eE][-+\d]/.test(json);
 }
 
-/** Digits up to which JavaScript writes whole numbers without an exponent. */
+/** JavaScript prints integers with up to this many digits without an exponent. */
 const MOST_DIGITS = 21;
 
 /**
- * A number of JSON as text, with the value that it has there: whole numbers by their digits, others as JavaScript writes them. What it
- * has no number for stays as it is written.
+ * Formats a JSON number without changing its value. Integers keep all their digits, and other
+ * numbers use JavaScript's format. A number that JavaScript cannot represent is returned unchanged.
  */
 export function numberText(written: string): string {
   if (/^-?\d+$/.test(written)) return written === "-0" ? "0" : written;
@@ -42,7 +47,7 @@ export function numberText(written: string): string {
   return `${sign}${digits}${"0".repeat(exponent)}`;
 }
 
-/** A number as whole digits, without zeros at either end, times a power of ten. */
+/** A number as `digits` times a power of ten. `digits` has no leading or trailing zeros. */
 interface Decimal {
   readonly sign: string;
   readonly digits: string;

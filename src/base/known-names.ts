@@ -1,24 +1,22 @@
-/**
- * Names that come in message after message, such as those of members. Each is one string, which is made and hashed once: that takes longer than
- * to read the rest of a message.
- */
+// Interns names that recur in many messages, such as member names. Creating and hashing a new
+// string takes longer than reading the rest of a message.
 
 interface Name {
   readonly bytes: Uint8Array;
   readonly text: string;
 }
 
-/** How many are kept, and bytes of each. */
+/** The number of cached names, and the maximum length of each. */
 const MOST_NAMES = 16;
 const MOST_BYTES = 256;
 const UTF8 = new TextDecoder();
 
 export class KnownNames {
   readonly #names: Name[] = [];
-  /** Whose place the next new one takes. */
+  /** The slot that the next new name replaces. */
   #next = 0;
 
-  /** The text of `length` bytes of UTF-8 from `start` on. */
+  /** Decodes `length` bytes of UTF-8 at `start`. Returns the cached string if there is one. */
   of(bytes: Uint8Array, start: number, length: number): string {
     const names = this.#names;
     for (let index = 0; index < names.length; index++) {

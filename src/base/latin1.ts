@@ -1,9 +1,12 @@
-/** Bytes as text with one character for each, and back: what a protocol calls text, whatever it was meant to be. */
+/**
+ * Converts between bytes and strings with one character per byte. This preserves protocol text in
+ * any encoding.
+ */
 
-/** Characters that one call may have as arguments. */
+/** The maximum number of arguments passed to one String.fromCharCode() call. */
 const CHARACTERS_AT_ONCE = 8192;
 
-/** Text of `length` bytes from `start` on. */
+/** Decodes `length` bytes at `start`. */
 export function latin1(bytes: Uint8Array, start = 0, length = bytes.length - start): string {
   const end = start + length;
   if (length <= CHARACTERS_AT_ONCE) {
@@ -16,7 +19,7 @@ export function latin1(bytes: Uint8Array, start = 0, length = bytes.length - sta
   return text;
 }
 
-/** Bytes of text that has no character above 255. */
+/** Encodes a string that has no character above 255. */
 export function fromLatin1(text: string): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(text.length);
   for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);

@@ -1,4 +1,5 @@
-/** Integers in bytes, without a DataView: making one takes longer than to read a short message. */
+// Reads and writes little-endian integers without a DataView. Creating a DataView takes longer than
+// reading a short message.
 
 export const u32At = (bytes: Uint8Array, at: number): number =>
   (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;

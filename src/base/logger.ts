@@ -1,25 +1,33 @@
-/** Where the engine says what an operator should know. A message is a whole sentence; `fields` are for machines. */
+// The logging interface, and filtering by log level.
+
+/**
+ * Receives a node's log messages. `console` satisfies this interface. Each message is a complete
+ * sentence, and `fields` holds structured data.
+ */
 export interface Logger {
   debug(message: string, fields?: LogFields): void;
   info(message: string, fields?: LogFields): void;
   warn(message: string, fields?: LogFields): void;
   error(message: string, fields?: LogFields): void;
-  /** From which level on messages are kept, and what changes that; left out where it does not change. */
+  /** The minimum level that is logged, and its setter. Omit both if the level is fixed. */
   readonly level?: LogLevel;
   setLevel?(level: LogLevel): void;
 }
 
 export type LogFields = Readonly<Record<string, string | number | boolean>>;
 
-/** A logger that says nothing. */
+/** A logger that discards all messages. */
 export const SILENT: Logger = { debug() {}, info() {}, warn() {}, error() {} };
 
-/** From all of it to none of it. */
+/** The log levels, from most to least verbose. */
 export const LOG_LEVELS = ["debug", "info", "warn", "error", "silent"] as const;
 
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
-/** A logger that passes on what is of this level or above it; the level can change. */
+/**
+ * Returns a logger that forwards messages at or above a level. The level starts at `first` and can
+ * be changed.
+ */
 export function atLevel(log: Logger, first: LogLevel): Logger & { readonly level: LogLevel } {
   let level = first;
   const pass =

@@ -1,10 +1,16 @@
-/** Timers that take any time, made of those of a runtime, which hold 31 bits of milliseconds: what is longer is over at once there. */
+/**
+ * Timers of any duration. Native timers hold only 31 bits of milliseconds, and fire immediately if
+ * the delay is longer.
+ */
 import type { Timer } from "./runtime.ts";
 
-/** Longest time that a timer of the web and of Node.js takes, in ms: 24.8 days. */
+/** The longest delay of a timer in browsers and Node.js, in ms (24.8 days). */
 export const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
-/** Calls `task` once after `delayMs`, with timers of `start`; Infinity: never. */
+/**
+ * Calls `task` once after `delayMs`, by chaining timers from `start`. A delay of Infinity never
+ * fires.
+ */
 export function afterAnyTime(
   start: (delayMs: number, task: () => void) => Timer,
   delayMs: number,

@@ -1,51 +1,54 @@
-// The metrics of a node: a registry of families that are read when somebody asks, never pushed. Counting itself stays with
-// the part that counts; a family only says how to read it.
+// The registry of a node's metric families. Metrics are read on demand and never pushed. Each
+// component keeps its own counters, and a family only describes how to read them.
 
 import { RingletError } from "./errors.ts";
 import type { HistogramCounts } from "./histogram.ts";
 
-/** One value of a family, told apart from its others by its labels. */
+/** One value of a family, identified by its labels. */
 export interface Sample {
   readonly labels?: Readonly<Record<string, string>>;
   readonly value: number;
 }
 
-/** What a family of histograms has for one set of labels. */
+/** One histogram of a family, identified by its labels. */
 export interface HistogramSample {
   readonly labels?: Readonly<Record<string, string>>;
   readonly counts: HistogramCounts;
 }
 
 interface FamilyFacts {
-  /** Snake case, beginning with `ringlet_` and ending with the unit; without the `_total` or `_info` of its samples. */
+  /**
+   * The name in snake case. It starts with `ringlet_` and ends with the unit, without a `_total` or
+   * `_info` suffix.
+   */
   readonly name: string;
-  /** One sentence for operators. */
+  /** A one-sentence description for operators. */
   readonly help: string;
 }
 
 interface ValueFamily extends FamilyFacts {
-  /** Reads the family now: one number, or one sample for each set of labels. */
+  /** Returns the current value, or one sample per label set. */
   readonly read: () => number | readonly Sample[];
 }
 
-/** Only grows while the node lives. */
+/** A value that only increases while the node runs. */
 export interface CounterFamily extends ValueFamily {
   readonly type: "counter";
   readonly unit?: MetricUnit;
 }
 
-/** Goes up and down. */
+/** A value that can increase and decrease. */
 export interface GaugeFamily extends ValueFamily {
   readonly type: "gauge";
   readonly unit?: MetricUnit;
 }
 
-/** Facts that are text: the labels carry them, the value is 1. */
+/** Textual information, carried in the labels. The value is always 1. */
 export interface InfoFamily extends ValueFamily {
   readonly type: "info";
 }
 
-/** Durations, counted by size (base/histogram.ts). */
+/** A distribution of durations. See base/histogram.ts. */
 export interface HistogramFamily extends FamilyFacts {
   readonly type: "histogram";
   readonly unit: "seconds";
@@ -58,11 +61,11 @@ export type MetricUnit = "seconds" | "bytes";
 
 const FAMILY_NAME = /^ringlet(_[a-z0-9]+)+$/;
 
-/** The families of one node, in the order in which they were added. */
+/** The metric families of one node, in registration order. */
 export class MetricRegistry {
   readonly #families = new Map<string, MetricFamily>();
 
-  /** Adds a family. Throws RingletError BAD_METRIC when its name is taken or does not keep the rules. */
+  /** Registers a family. Throws RingletError BAD_METRIC if its name is taken or invalid. */
   add(family: MetricFamily): void {
     const { name } = family;
     const unit = family.type === "info" ? undefined : family.unit;

@@ -1,12 +1,12 @@
-/** Finds the word that somebody most likely meant, among those that there are. */
+/** Suggests the intended word for a misspelled name. */
 
-/** Fewest letters that say which word they begin, and fewest that are looked for anywhere in one. */
+/** The minimum input length for a prefix match, and for a substring match. */
 const SHORTEST_BEGINNING = 2;
 const SHORTEST_PART = 3;
 
 /**
- * The word that was most likely meant; undefined: none is near. Case, hyphens and underscores do not count. Of several that are as near the
- * first one wins.
+ * Returns the closest of `words`, or undefined if none is close. Ignores case, hyphens and
+ * underscores. The first word wins a tie.
  */
 export function nearest(word: string, words: Iterable<string>): string | undefined {
   const meant = lettersOf(word);
@@ -30,7 +30,7 @@ export function nearest(word: string, words: Iterable<string>): string | undefin
   )?.name;
 }
 
-/** `; everysec is the nearest`, or nothing where none is near. */
+/** Returns a suggestion to append to an error message, or an empty string if no choice is close. */
 export function nearestOf(value: string, choices: readonly string[]): string {
   const near = nearest(value, choices);
   return near === undefined ? "" : `; ${near} is the nearest`;
@@ -38,7 +38,10 @@ export function nearestOf(value: string, choices: readonly string[]): string {
 
 const lettersOf = (word: string): string => word.toLowerCase().replace(/(?<=[a-z\d])[-_\s]+/g, "");
 
-/** Letters to be changed, added, left out or swapped with the next one between two words; `most` for all that is not less. */
+/**
+ * Returns the edit distance between two words, capped at `most`. Swapping adjacent letters counts
+ * as one edit.
+ */
 function distanceOf(a: string, b: string, most: number): number {
   if (Math.abs(a.length - b.length) >= most) return most;
   let before: number[] = [];

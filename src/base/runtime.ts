@@ -1,29 +1,36 @@
+// The interface between runtime-neutral code and the platform.
+
 /**
- * What the engine needs from the world it runs in: time, randomness, timers. Every neutral layer gets these from here and
- * nowhere else, so that the simulator can be one of the worlds.
+ * Provides time, randomness and timers. Runtime-neutral code must get them only through this
+ * interface, so that the simulator can replace them.
  */
 export interface Runtime {
-  /** Milliseconds since the Unix epoch. */
+  /** Returns the time in ms since the Unix epoch. */
   now(): number;
-  /** Milliseconds on a clock that never goes back, with fractions, from any start. */
+  /** Returns a monotonic time in fractional ms, from an arbitrary origin. */
   monotonic(): number;
-  /** `length` bytes from a source fit for secrets. */
+  /** Returns cryptographically secure random bytes. */
   randomBytes(length: number): Uint8Array;
-  /** Calls `task` once after at least `delayMs`, however long that is; Infinity: never. */
+  /**
+   * Calls `task` once after at least `delayMs`, which may be arbitrarily long. A delay of Infinity
+   * never fires.
+   */
   after(delayMs: number, task: () => void): Timer;
-  /** Calls `task` again and again, every `periodMs` or later. */
+  /** Calls `task` repeatedly, at intervals of at least `periodMs`. */
   every(periodMs: number, task: () => void): Timer;
   /**
-   * Calls `task` once, never before this returns: when all that has arrived in this turn of the event loop has been handled, or,
-   * where little arrives, already when the callback that called this is through.
+   * Calls `task` asynchronously, after all input of this event loop turn has been handled. Under
+   * light load, `task` may run as soon as the current callback returns.
    */
   endOfTurn(task: () => void): void;
-  /** Calls `task` once, when what has arrived until now has been handled. Left out: after(0) does. */
+  /**
+   * Calls `task` after all input received so far has been handled. If omitted, after(0) is used.
+   */
   nextTurn?(task: () => void): void;
 }
 
-/** A timer of a Runtime. */
+/** A handle for a scheduled task. */
 export interface Timer {
-  /** The task will not be called any more. */
+  /** Prevents any further calls of the task. */
   cancel(): void;
 }

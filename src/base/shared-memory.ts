@@ -1,18 +1,25 @@
 /**
- * Memory that several nodes have together: each may take what the others leave. It is asked before a node does anything, so two that grow one
- * after the other never take the same bytes. A node that says nothing any more has ended, also where nobody told.
+ * A memory budget shared by several nodes, in which each node may use what the others leave free. A
+ * node checks the budget before doing any work, so two nodes never claim the same bytes. A node
+ * that stops reporting is assumed to have exited.
  */
 import { RingletError } from "./errors.ts";
 
-/** What a node takes at its start. */
+/** The memory that a node needs to start. */
 const FIRST_BYTES = 6 * 1024 * 1024;
-/** After how long without a word a node is taken to have ended, in ms: one that runs speaks every 100 ms. */
+/**
+ * A node that has not reported for this many ms is assumed to have exited. Running nodes report
+ * every 100 ms.
+ */
 const SILENT_MS = 15_000;
 
 export class SharedMemory {
   readonly #shares = new Set<MemoryShare>();
 
-  /** `limitBytes`: what all may have, as this one says; `now`: in ms on a clock that never goes back. Throws RingletError MEMORY_SHARED. */
+  /**
+   * Adds a node. `limitBytes` is the total budget as this node sees it, and `now` is a monotonic
+   * clock in ms. Throws RingletError MEMORY_SHARED if too little memory is left.
+   */
   join(limitBytes: number, now: () => number): MemoryShare {
     const share = new MemoryShare(limitBytes, now, {
       others: () => this.#bytesBeside(share, now()),
@@ -44,19 +51,19 @@ interface Neighbours {
   leave(): void;
 }
 
-/** What one node has of it. */
+/** One node's share of the budget. */
 export class MemoryShare {
   readonly limitBytes: number;
   readonly #now: () => number;
   readonly #neighbours: Neighbours;
-  /** Linear memory: it grows while the node runs, so it is measured whenever somebody asks. */
+  /** Returns the size of the node's linear memory. It is measured on demand because it grows. */
   #linearBytes = (): number => FIRST_BYTES;
-  /** Values on the host, and what is held for clients. */
+  /** The size of values stored on the host, and of client buffers. */
   #valueBytes = 0;
   #clientBytes = 0;
   heardAt: number;
 
-  /** By SharedMemory.join() only. */
+  /** Use SharedMemory.join() instead. */
   constructor(limitBytes: number, now: () => number, neighbours: Neighbours) {
     this.limitBytes = limitBytes;
     this.#now = now;
@@ -68,29 +75,32 @@ export class MemoryShare {
     return this.#linearBytes() + this.#valueBytes + this.#clientBytes;
   }
 
-  /** `linearBytes`: how much linear memory the node has. */
+  /** Sets the function that measures the node's linear memory. */
   begin(linearBytes: () => number): void {
     this.#linearBytes = linearBytes;
   }
 
-  /** The node has so much of values on the host. Returns how much linear memory it may have now. */
+  /**
+   * Records the size of the values stored on the host, and returns the current limit for the node's
+   * linear memory.
+   */
   linearRoom(valueBytes: number): number {
     this.heardAt = this.#now();
     this.#valueBytes = valueBytes;
     return Math.max(0, this.#left + this.#linearBytes());
   }
 
-  /** What is held for all clients of the node. */
+  /** Records the total size of the node's client buffers. */
   holdForClients(bytes: number): void {
     this.#clientBytes = bytes;
   }
 
-  /** What may be held for them now. */
+  /** The current limit for the total size of client buffers. */
   get clientRoom(): number {
     return Math.max(0, this.#left + this.#clientBytes);
   }
 
-  /** The node has ended. */
+  /** Releases the share when the node closes. */
   leave(): void {
     this.#neighbours.leave();
   }

@@ -1,4 +1,6 @@
-/** What a value is, for a message that refuses it: "undefined", "an array", "a Date". Never throws, whatever the value. */
+// Describes the type of a value for error messages.
+
+/** Returns a phrase such as "undefined", "an array" or "a Date". Never throws. */
 export function typeName(value: unknown): string {
   if (value === null || value === undefined) return String(value);
   if (typeof value === "string") return "text";
@@ -10,10 +12,10 @@ export function typeName(value: unknown): string {
       return withArticle(name);
     }
   } catch {
-    // A proxy that can say nothing of itself.
+    // The value is a Proxy that throws when inspected.
   }
   return "an object";
 }
 
-/** Most names with u begin as "you". */
+/** Names that start with "u" take "a", as in "a Uint8Array". */
 const withArticle = (name: string): string => `${/^[aeio]/i.test(name) ? "an" : "a"} ${name}`;

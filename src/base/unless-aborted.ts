@@ -1,4 +1,6 @@
-/** As `promise`, or rejected with the signal's reason as soon as that is aborted. */
+/**
+ * Settles like `promise`, but rejects with the signal's reason as soon as the signal is aborted.
+ */
 export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return promise;
   return new Promise((resolve, reject) => {

@@ -1,14 +1,17 @@
-/** Views of the beginning of a buffer. Those of lengths that come again are kept, since making one takes longer than to copy what a short one shows. */
+/**
+ * Caches views of the start of a buffer by length. Creating a view takes longer than copying a
+ * short message.
+ */
 export class Views<Bytes extends Uint8Array> {
   readonly #bytes: Bytes;
-  /** One for all lengths that are equal in their lowest bits. */
+  /** A direct-mapped cache, indexed by the low bits of the length. */
   readonly #kept: (Bytes | undefined)[] = new Array(KEPT).fill(undefined);
 
   constructor(bytes: Bytes) {
     this.#bytes = bytes;
   }
 
-  /** The first `length` bytes. */
+  /** Returns a view of the first `length` bytes. */
   first(length: number): Bytes {
     const at = length & (KEPT - 1);
     const kept = this.#kept[at];
@@ -19,5 +22,5 @@ export class Views<Bytes extends Uint8Array> {
   }
 }
 
-/** A power of two. */
+/** The number of cache slots. Must be a power of two. */
 const KEPT = 256;

@@ -1,42 +1,51 @@
-/** What calls of a client are told besides their command. It is looked at before anything is sent, so that none of it can be ignored. */
+/**
+ * Per-call options of a client. They are validated before anything is sent, so that no option is
+ * silently ignored.
+ */
 import { typeName } from "../base/type-name.ts";
 import { type ConsistencyLevel, LEVELS, parseLevel } from "../ring/quorum/levels.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { badArgument } from "./not-sent.ts";
 
+/** Options for a single command. */
 export interface ExecuteOptions {
   /**
-   * How many replicas the command hears; by default what the settings readConsistency and writeConsistency say. A node that is alone meets
-   * every level.
+   * The consistency level, which decides how many replicas must reply. Defaults to the
+   * `readConsistency` or `writeConsistency` setting. A standalone node satisfies every level.
    */
   readonly consistency?: ConsistencyLevel;
-  /** 0 to 15; 0 by default. */
+  /** The database number, from 0 to 15. Default: 0. */
   readonly database?: number;
-  /** Stops waiting. A command that was sent may have been run. */
+  /** Cancels the wait for the reply. A command that was already sent may still run. */
   readonly signal?: AbortSignal;
   /**
-   * Stops waiting after this many ms; never with Infinity. Without it there is no limit either,
-   * except that an edge node waits only 30 s for a connection.
+   * The time to wait for the reply, in ms. `Infinity` disables the timeout. By default there is no
+   * timeout, except that an edge node waits at most 30 s for a connection.
    */
   readonly timeoutMs?: number;
 }
 
+/** Options for set(). */
 export interface SetOptions extends ExecuteOptions {
-  /** How long the value stays, in ms; without it, and with Infinity, for ever. */
+  /** The key's time to live, in ms. If omitted or `Infinity`, the key does not expire. */
   readonly expiresInMs?: number;
 }
 
+/** Options for ready(). */
 export interface ReadyOptions {
-  /** Stops waiting: its reason is what the call is rejected with. */
+  /** Cancels the wait. The call then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
-/** By the name of an option: reads what was given for it, or throws BAD_ARGUMENT. */
+/** A validator for each option. It returns the parsed value or throws BAD_ARGUMENT. */
 export type OptionReaders<Options> = {
   readonly [Name in keyof Options]-?: (given: unknown, name: string) => Options[Name];
 };
 
-/** The options of a call; null counts as left out. Throws RingletError BAD_ARGUMENT for what is none, or cannot have such a value. */
+/**
+ * Validates the options of a call. Null is treated as omitted. Throws RingletError BAD_ARGUMENT for
+ * an unknown option or an invalid value.
+ */
 export function readOptions<Options extends object>(
   given: Options | null | undefined,
   readers: OptionReaders<Options>,
@@ -60,7 +69,7 @@ export function readOptions<Options extends object>(
 
 const NONE = Object.freeze({});
 
-/** A number, or text that is one. */
+/** Accepts a number or a numeric string. */
 export function readNumber(given: unknown, name: string): number {
   const isText = typeof given === "string" && given.trim() !== "";
   const number = isText || typeof given === "bigint" ? Number(given) : given;

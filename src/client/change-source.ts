@@ -1,6 +1,7 @@
 /**
- * Changes of keys as one sequence, over as many connections as it takes: it goes on behind the last change after a connection was lost,
- * and holds no more of them than its reader can take, since the node remembers the rest.
+ * Delivers key changes as one continuous stream across reconnects. After a disconnect, the stream
+ * resumes from the last change received. Only a bounded number of changes is buffered here, because
+ * the node retains the rest.
  */
 import type { RingletError } from "../base/errors.ts";
 import type { Runtime } from "../base/runtime.ts";
@@ -13,13 +14,16 @@ import { isPermanent } from "./stream-client.ts";
 
 export interface ChangeSourceParts {
   readonly runtime: Pick<Runtime, "after" | "randomBytes">;
-  /** Opens a connection for these changes alone, with their database selected. Throws RingletError where there can be none. */
+  /**
+   * Opens a dedicated connection with the database selected. Throws RingletError if no connection
+   * can be opened.
+   */
   readonly connect: () => NodeConnection;
-  /** Called once when nothing more comes. */
+  /** Called once when the stream ends. */
   readonly closed: (source: ChangeSource) => void;
 }
 
-/** Changes that wait for the reader, from which on the connection is given up until it has taken them. */
+/** Buffer limits. Above either limit, the connection is closed until the reader has caught up. */
 const MAX_WAITING = 10_000;
 const MAX_WAITING_BYTES = 1024 * 1024;
 
@@ -34,7 +38,7 @@ export class ChangeSource implements AsyncIterableIterator<Change> {
   readonly #parts: ChangeSourceParts;
   readonly #options: FollowedChanges;
   readonly #connection: StandingConnection;
-  /** Behind the last change that came. */
+  /** The position after the last change received. */
   #position: string | undefined;
   #waiting: Change[] = [];
   #waitingBytes = 0;
@@ -63,7 +67,7 @@ export class ChangeSource implements AsyncIterableIterator<Change> {
     return this.#isClosed;
   }
 
-  /** Whether the node is sending changes now. */
+  /** True if the node is currently sending changes. */
   get isConnected(): boolean {
     return this.#connection.isEstablished;
   }
@@ -72,7 +76,7 @@ export class ChangeSource implements AsyncIterableIterator<Change> {
     return this;
   }
 
-  /** The next change. Rejects with RingletError, once, when there can be no more. */
+  /** Returns the next change. If the stream has failed, rejects once with RingletError. */
   next(): Promise<IteratorResult<Change>> {
     return new Promise((resolve, reject) => {
       this.#readers.push({ resolve, reject });
@@ -90,7 +94,7 @@ export class ChangeSource implements AsyncIterableIterator<Change> {
     this.#end();
   }
 
-  /** Nothing more comes. `failure`: why, for who has taken what has come. */
+  /** Ends the stream. The reader receives `failure` after all buffered changes. */
   #end(failure?: RingletError): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -101,7 +105,7 @@ export class ChangeSource implements AsyncIterableIterator<Change> {
     this.#give();
   }
 
-  /** Gives those who wait what is there for them. */
+  /** Settles pending next() calls, and reconnects if the buffer is empty. */
   #give(): void {
     while (this.#readers.length !== 0) {
       const change = this.#waiting.shift();
@@ -125,7 +129,7 @@ export class ChangeSource implements AsyncIterableIterator<Change> {
     this.#waiting.push(change);
     this.#waitingBytes += bytesOf(change);
     this.#give();
-    // The reader has the connection opened again when it has taken all of these.
+    // Apply backpressure. The connection is reopened when the reader has emptied the buffer.
     if (this.#waiting.length > MAX_WAITING || this.#waitingBytes > MAX_WAITING_BYTES)
       this.#connection.hangUp();
   }
@@ -164,7 +168,7 @@ export class ChangeSource implements AsyncIterableIterator<Change> {
   }
 }
 
-/** Bytes that a change holds, as far as they may be many. */
+/** Returns the size of the variable-length parts of a change, in bytes. */
 const bytesOf = (change: Change): number =>
   ("key" in change ? change.key.length : 0) + ("value" in change ? change.value.length : 0);
 

@@ -1,34 +1,38 @@
-/** What NodeClient.changes() tells of keys as they change. */
+/** Options and events of NodeClient.changes(), which streams changes to keys. */
 import { typeName } from "../base/type-name.ts";
 import { copyArguments } from "../codec/request-writer.ts";
 import { type OptionReaders, readDatabase, readOptions, readSignal } from "./call-options.ts";
 import { badArgument, notSent } from "./not-sent.ts";
 import type { CommandArgument } from "./pipelined-client.ts";
 
-/** The first item of the pushes that tell it. */
+/** The topic (first element) of the RESP3 pushes that carry changes. */
 export const CHANGES_TOPIC = "ringlet:changes";
 
-/** Which keys are followed: one prefix or several, keys by name, or both. */
+/** Selects the keys to watch, by prefix, by name, or both. */
 export interface ChangesOptions {
-  /** "" is every key of the database. */
+  /** One or more key prefixes. The empty string matches every key in the database. */
   readonly prefix?: CommandArgument | readonly CommandArgument[];
+  /** Exact key names. */
   readonly keys?: readonly CommandArgument[];
-  /** 0 to 15; 0 by default. */
+  /** The database number, from 0 to 15. Default: 0. */
   readonly database?: number;
-  /** Goes on behind this position, where the node still knows what came after it; else the first thing told is a "resync". */
+  /**
+   * Resumes after this position. If the node no longer has the changes that follow the position,
+   * the first event is a "resync".
+   */
   readonly from?: string;
-  /** Whether the values of strings come along; they do not by default. */
+  /** Whether to include the values of strings. Default: false. */
   readonly values?: boolean;
-  /** Ends the iteration. */
+  /** Ends the iteration when aborted. */
   readonly signal?: AbortSignal;
 }
 
-/** What is followed, as it was when it was asked for. */
+/** A validated copy of ChangesOptions. */
 export interface FollowedChanges extends ChangesOptions {
   readonly prefix?: readonly CommandArgument[];
 }
 
-/** Throws RingletError BAD_ARGUMENT for options that cannot be. */
+/** Validates the options. Throws RingletError BAD_ARGUMENT if they are invalid. */
 export function readChangesOptions(options: ChangesOptions): FollowedChanges {
   const read = readOptions<FollowedChanges>(options as FollowedChanges, READERS);
   const { prefix = [], keys = [] } = read;
@@ -61,10 +65,11 @@ const READERS: OptionReaders<FollowedChanges> = {
   signal: readSignal,
 };
 
-/** Something that has happened to a key; `position` is where to go on from behind it. */
+/** A change to a key. Pass `position` as the `from` option to resume after this change. */
 export type Change =
   /**
-   * Written. `value`: with `values`, that of a string up to 64 KiB; a longer one, and what is no string, has to be read (GET, HGETALL).
+   * The key was written. `value` is present if the `values` option is set and the key holds a
+   * string of at most 64 KiB. Read longer strings and other types with GET, HGETALL and so on.
    */
   | {
       readonly kind: "set";
@@ -72,16 +77,17 @@ export type Change =
       readonly value?: Uint8Array;
       readonly position: string;
     }
-  /** Gone: removed or evicted, or its time was over. */
+  /** The key was deleted or evicted ("deleted"), or its time to live ran out ("expired"). */
   | {
       readonly kind: "deleted" | "expired";
       readonly key: Uint8Array;
       readonly position: string;
     }
-  /** The database was emptied: what is still there has to be read anew. */
+  /** The database was flushed. Read the keys again to find out which still exist. */
   | { readonly kind: "flushed"; readonly position: string }
   /**
-   * Changes may have been missed: what is needed of the keys has to be read now, and all that changes from here on is told. It comes first
-   * where there is no `from`, and whenever the node no longer knows what has changed since the last position.
+   * Changes may have been missed, so read the keys that you need now. All later changes are
+   * delivered. This is the first event if `from` is omitted. It also occurs whenever the node no
+   * longer has the changes since the last position.
    */
   | { readonly kind: "resync"; readonly position: string };

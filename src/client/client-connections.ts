@@ -1,4 +1,7 @@
-/** The connections of a client: callers share one for each database and consistency, and a command that may wait has one to itself. */
+/**
+ * The connection pool of a client. Callers share one connection per database and consistency level.
+ * Each blocking command gets a dedicated connection.
+ */
 import { RingletError } from "../base/errors.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import type { ExecuteOptions } from "./call-options.ts";
@@ -7,31 +10,34 @@ import { replyError } from "./plain-reply.ts";
 import type { Way } from "./shared-commands.ts";
 
 export interface ConnectionsParts {
-  /** Opens a connection; `introduce` makes one that is new what it is to be, and is called first with it. */
+  /**
+   * Opens a connection. `introduce` performs the handshake and must be called before anything else
+   * is sent.
+   */
   readonly connect: (introduce: (opened: FreshConnection) => void) => NodeConnection;
-  /** What the node calls the connections. */
+  /** The connection name, sent with CLIENT SETNAME. */
   readonly name: string;
-  /** The password that clients must send; "": none. */
+  /** Returns the password, or an empty string if there is none. */
   readonly password: () => string;
 }
 
-/** What a connection is for. */
+/** The options that determine which connection a command can use. */
 type Kind = Pick<ExecuteOptions, "database" | "consistency">;
 
 export class ClientConnections {
   readonly #parts: ConnectionsParts;
   readonly #shared = new Map<string, NodeConnection>();
-  /** Those of commands that wait, and one of each kind that has none and is kept for the next. */
+  /** Connections in use by blocking commands. One idle connection per kind is kept for reuse. */
   readonly #lent = new Set<NodeConnection>();
   readonly #idle = new Map<string, NodeConnection>();
-  /** Those that were shared, with replies that others wait for. */
+  /** Formerly shared connections on which other callers still wait for replies. */
   readonly #parted = new Set<NodeConnection>();
 
   constructor(parts: ConnectionsParts) {
     this.#parts = parts;
   }
 
-  /** The one that callers share. */
+  /** Returns the shared connection, and opens it if necessary. */
   shared(kind: Kind): NodeConnection {
     const name = nameOf(kind);
     const open = this.#shared.get(name);
@@ -41,20 +47,23 @@ export class ClientConnections {
     return opened;
   }
 
-  /** The one for a command; giveBack() takes it back unless it is shared. */
+  /** Returns a connection for one command. Unless it is shared, release it with giveBack(). */
   take(way: Way, kind: Kind): NodeConnection {
     if (way === "shared") return this.shared(kind);
     return way === "own" ? this.#lend(kind) : this.#part(kind);
   }
 
-  /** The one that callers have shared: they share another one, behind all that was sent over it, from now on. */
+  /**
+   * Takes over the shared connection and opens a replacement. The replacement sends nothing until
+   * all commands on the old connection have been answered, which preserves their order.
+   */
   #part(kind: Kind): NodeConnection {
     const parted = this.shared(kind);
     this.#shared.delete(nameOf(kind));
     this.#lent.add(parted);
     this.#parted.add(parted);
     const goOn = this.shared(kind).hold();
-    // The reply comes behind those that others wait for.
+    // The reply to PING arrives after the replies that other callers are waiting for.
     const free = () => {
       goOn();
       if (this.#parted.delete(parted) && !this.#isKept(parted)) parted.hangUp();
@@ -67,7 +76,7 @@ export class ClientConnections {
     return this.#lent.has(connection) || [...this.#idle.values()].includes(connection);
   }
 
-  /** One that nobody else uses until giveBack(). */
+  /** Returns a connection for the caller's exclusive use until giveBack(). */
   #lend(kind: Kind): NodeConnection {
     const name = nameOf(kind);
     const idle = this.#idle.get(name);
@@ -77,7 +86,10 @@ export class ClientConnections {
     return lent;
   }
 
-  /** `isFree`: its command was answered; else it ends, and with it what the node does for it. */
+  /**
+   * Releases a connection. If its command was not answered (`isFree` is false), the connection is
+   * closed, which also cancels the command on the node.
+   */
   giveBack(lent: NodeConnection, kind: Kind, isFree: boolean): void {
     const name = nameOf(kind);
     if (!this.#lent.delete(lent)) return;
@@ -85,7 +97,7 @@ export class ClientConnections {
     else if (!this.#parted.has(lent)) lent.hangUp();
   }
 
-  /** Another one, which is the caller's to close. */
+  /** Opens a connection outside the pool. The caller must close it. */
   open(kind: Kind): NodeConnection {
     return this.#parts.connect((opened) => this.#introduce(opened, kind));
   }
@@ -103,7 +115,7 @@ export class ClientConnections {
 
   #introduce(connection: FreshConnection, { consistency, database = 0 }: Kind): void {
     const fail = (error: RingletError) => connection.fail(error);
-    // A connection that is not what it was to be must not pass for it.
+    // A connection whose handshake failed must not be used.
     const mustBe = (value: RespValue) => {
       if (value.type === "error") fail(replyError(value.text));
     };
@@ -117,11 +129,12 @@ export class ClientConnections {
     if (password !== "") connection.send(["AUTH", password], mustBe, fail);
     connection.send(["HELLO", "3"], mustBe, fail);
     connection.send(["CLIENT", "SETNAME", this.#parts.name], ignored, ignored);
-    // No command may run elsewhere, or with less, than its caller has said.
+    // Hold back commands until these succeed, so that none runs in the wrong database or at a
+    // weaker consistency level.
     if (database !== 0) connection.sendAhead(["SELECT", database], mustBe, fail);
     if (consistency === undefined) return;
     const levels = (value: RespValue) => {
-      // Nodes of 0.1.0 that are alone refuse every level, and meet them all.
+      // Standalone nodes of version 0.1.0 reject every level, although they satisfy all of them.
       if (value.type !== "error" || !value.text.startsWith(NO_RING)) mustBe(value);
     };
     connection.sendAhead(["RINGLET", "CONSISTENCY", consistency, consistency], levels, fail);

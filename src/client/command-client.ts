@@ -1,4 +1,7 @@
-/** Commands of a program, the one that embeds a node or another: they go the way of a client's, and their replies come back as values. */
+/**
+ * The command API of embedded nodes and remote clients. Commands take the same path as those of any
+ * Redis client, and replies are converted to JavaScript values.
+ */
 
 import { RingletError } from "../base/errors.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
@@ -18,10 +21,10 @@ import { wayOf } from "./shared-commands.ts";
 export type { ExecuteOptions, SetOptions } from "./call-options.ts";
 export type { CommandArgument, NodeConnection } from "./pipelined-client.ts";
 
-/** What a client of the node needs of it. */
+/** The dependencies of a client. */
 export interface NodeClientParts extends ConnectionsParts {
   readonly runtime: Pick<Runtime, "after" | "monotonic" | "randomBytes">;
-  /** Why the node runs no commands; undefined: it does. */
+  /** Set if the node cannot run commands. Every call then fails with this error. */
   readonly refusal?: { readonly code: string; readonly message: string } | undefined;
 }
 
@@ -35,14 +38,20 @@ export class CommandClient {
     this.connections = new ClientConnections(parts);
   }
 
-  /** The value of a string key; undefined where there is none. Throws as execute(). */
+  /**
+   * Returns the value of a string key, or undefined if the key does not exist. Rejects with the
+   * same errors as {@link execute}.
+   */
   async get(key: CommandArgument, options?: ExecuteOptions): Promise<Uint8Array | undefined>;
   async get(key: CommandArgument, options?: ExecuteOptions, ...more: unknown[]) {
     const reply = await this.execute(["GET", key], ofCall(options, more));
     return reply === null ? undefined : (reply as Uint8Array);
   }
 
-  /** Sets the value of a key, whatever was there. Throws as execute(). */
+  /**
+   * Sets a key to a string value, replacing any existing value. Rejects with the same errors as
+   * {@link execute}.
+   */
   async set(key: CommandArgument, value: CommandArgument, options?: SetOptions): Promise<void> {
     const callOptions = readOptions(options, SET_OPTIONS);
     const { expiresInMs = Number.POSITIVE_INFINITY } = callOptions;
@@ -51,7 +60,10 @@ export class CommandClient {
     await this.#run(command, callOptions);
   }
 
-  /** Removes keys; how many were there. Throws as execute(). */
+  /**
+   * Deletes one or more keys and returns how many existed. Rejects with the same errors as {@link
+   * execute}.
+   */
   async del(
     keys: CommandArgument | readonly CommandArgument[],
     options?: ExecuteOptions,
@@ -67,13 +79,24 @@ export class CommandClient {
   }
 
   /**
-   * Runs any command that is no matter of the connection, and resolves to its reply: strings as bytes, simple strings as text,
-   * integers as numbers (bigints beyond 2^53), nulls as null, arrays and sets as arrays, maps as Maps.
+   * Runs a Redis command and resolves to its reply. Commands that change the state of the
+   * connection are not supported.
    *
-   * Rejects with RingletError: an error reply by its code word (WRONGTYPE, OOM, ERR …), NO_QUORUM, OUTCOME_UNKNOWN (a write may
-   * have been run), ABORTED and TIMEOUT (nobody waits any more, and the command may have been run), NOT_SENT (aborted before),
-   * CONNECTION_STATE (MULTI, SELECT, SUBSCRIBE and their kind), BAD_ARGUMENT (what is neither text nor bytes, no such option), TOO_LONG (more
-   * than the node takes), CLOSED. With the last five nothing was sent, and no other call hears of it.
+   * Bulk strings are returned as Uint8Array, simple strings as string, integers as number (or
+   * bigint beyond 2^53), nulls as null, arrays and sets as arrays, and maps as Map.
+   *
+   * Rejects with a RingletError that has one of these codes:
+   * - The first word of an error reply, such as WRONGTYPE, OOM or ERR.
+   * - NO_QUORUM: too few replicas replied.
+   * - OUTCOME_UNKNOWN: the write may or may not have been applied.
+   * - ABORTED, TIMEOUT: the client stopped waiting. The command may still have run.
+   * - CLOSED: the client or its connection is closed. A command that was already sent may have run.
+   *
+   * With the following codes, nothing was sent and other calls are not affected:
+   * - NOT_SENT: the signal was already aborted.
+   * - CONNECTION_STATE: the command changes the connection, as MULTI, SELECT and SUBSCRIBE do.
+   * - BAD_ARGUMENT: an argument has an unsupported type, or an option is invalid.
+   * - TOO_LONG: the command exceeds the node's size limits.
    *
    * @example
    * await client.execute(["HSET", "user:1", "name", "Ada"], { consistency: "DC_QUORUM" });
@@ -86,12 +109,12 @@ export class CommandClient {
     }
   }
 
-  /** Connects now, and not with the first command. */
+  /** Connects immediately instead of on the first command. */
   open(): void {
     this.connections.shared({});
   }
 
-  /** Ends all that waits, with CLOSED. */
+  /** Closes all connections. Pending calls reject with CLOSED. */
   async close(): Promise<void> {
     this.isClosed = true;
     this.connections.close();
@@ -101,7 +124,7 @@ export class CommandClient {
     await this.close();
   }
 
-  /** The same with options that were read. */
+  /** Runs a command whose options have already been validated. */
   #run(command: readonly CommandArgument[], callOptions: ExecuteOptions): Promise<Reply> {
     return new Promise((resolve, reject) => {
       const { signal, timeoutMs } = callOptions;
@@ -141,7 +164,7 @@ export class CommandClient {
     });
   }
 
-  /** Throws where no command can be sent. */
+  /** Throws if the client cannot send commands. */
   protected check({ signal }: Pick<ExecuteOptions, "signal">): void {
     const { refusal } = this.parts;
     if (refusal !== undefined) throw new RingletError(refusal.code, refusal.message);
@@ -154,6 +177,9 @@ export class CommandClient {
   }
 }
 
-/** What a call was told; as the callback of Array.prototype.map() it gets an index and the array instead. */
+/**
+ * Returns the options of a call. Ignores the index and array that Array.prototype.map() passes when
+ * the method is used as its callback.
+ */
 const ofCall = (options: ExecuteOptions | undefined, more: readonly unknown[]) =>
   typeof options === "number" && Array.isArray(more[0]) ? undefined : options;

@@ -1,4 +1,4 @@
-/** What a program has of a node that it embeds: commands, changes of keys, and messages. */
+/** Adds change streams and Pub/Sub to CommandClient. Embedded nodes expose this client. */
 import { ChangeSource } from "./change-source.ts";
 import { type Change, type ChangesOptions, readChangesOptions } from "./changes.ts";
 import { CommandClient } from "./command-client.ts";
@@ -6,17 +6,22 @@ import { readSubscribeOptions, type SubscribeOptions } from "./messages.ts";
 import { Subscription } from "./subscription.ts";
 
 export class FollowingClient extends CommandClient {
-  /** What follows changes. */
+  /** The open change streams. */
   readonly #sources = new Set<ChangeSource>();
   readonly #subscriptions = new Set<Subscription>();
 
   /**
-   * What becomes of keys, in the order in which the node takes it: the latest state of each is told at least once. First comes a "resync",
-   * and again whenever something may be missing: then read what you need of these keys. It goes on by itself after a connection was lost,
-   * and ends with the loop, with `signal` or with close(). Changes that nobody takes wait at the node, as many as its --changes-buffer holds.
+   * Streams changes to keys, in the order in which the node applied them. The latest state of each
+   * key is delivered at least once.
    *
-   * Throws RingletError BAD_ARGUMENT and CLOSED; the loop throws NOCHANGES (a server behind the node has the data) and the codes of other
-   * error replies.
+   * Unless you resume with `from`, the first event is a "resync". Another follows whenever changes
+   * may have been missed. On a "resync", read the keys that you need.
+   *
+   * The stream reconnects automatically. It ends when you leave the loop, abort `signal` or call
+   * close(). The node buffers unread changes up to the size of `--changes-buffer`.
+   *
+   * Throws RingletError BAD_ARGUMENT or CLOSED. The iterator throws NOCHANGES if the node is in
+   * proxy mode, or the code of any other error reply.
    *
    * @example
    * for await (const change of client.changes({ prefix: "user:" })) {
@@ -45,11 +50,15 @@ export class FollowingClient extends CommandClient {
   }
 
   /**
-   * Messages that are published to channels, or to all that fit patterns, as a loop or with onMessage(). Wait for `ready` before you publish what it
-   * must not miss. Messages are missed while there is no connection to the node, and it connects again by itself; it ends with the loop, with
-   * `signal`, or with close().
+   * Subscribes to Pub/Sub channels or patterns. Receive messages by iterating over the subscription
+   * or with onMessage(). Await `ready` before you publish a message that the subscription must not
+   * miss.
    *
-   * Throws RingletError BAD_ARGUMENT and CLOSED; the loop throws SUBSCRIBER_SLOW (too many messages waited), and the codes of error replies.
+   * The subscription reconnects automatically, but messages published while it is disconnected are
+   * lost. It ends when you leave the loop, abort `signal` or call close().
+   *
+   * Throws RingletError BAD_ARGUMENT or CLOSED. The iterator throws SUBSCRIBER_SLOW if too many
+   * messages are unread, or the code of an error reply.
    *
    * @example
    * for await (const { channel, message } of client.subscribe("news")) {

@@ -1,4 +1,5 @@
-// A client of the RESP door in the same process: the stream that the door reads from.
+// An in-process client. It implements the ByteStream that the RESP door reads from, so it needs no
+// socket.
 
 import { RingletError } from "../base/errors.ts";
 import type { ClientCodec } from "../codec/client-codec.ts";
@@ -8,24 +9,28 @@ import { PipelinedClient, type Waiter } from "./pipelined-client.ts";
 
 export interface MemoryClientParts {
   readonly codec: ClientCodec;
-  /** What the door takes; read at every use. */
+  /** The door's request limits. They are read on every use because settings can change. */
   readonly limits: RequestLimits;
-  /** Where the commands come from; by default from the program that embeds the node. */
+  /**
+   * The client address that the door sees. Defaults to the address of the embedding application.
+   */
   readonly remoteAddress?: string;
-  /** Whether all that is sent is one request, of which nothing may be run where a part of it cannot be sent. */
+  /** If true, all commands form one request. If any command cannot be sent, none is run. */
   readonly isWhole?: boolean;
   /** Checks whether the remote client for which the commands are sent is still connected. */
   readonly probePeer?: ByteStream["probePeer"];
 }
 
-/** Where the commands come from, as the door and its rules for other machines see it. */
+/**
+ * The address of the embedding application, as seen by the door and its checks for remote clients.
+ */
 const EMBEDDED = "unix:embedded";
 
 export class MemoryClient extends PipelinedClient implements ByteStream {
   readonly remoteAddress: string;
   readonly localAddress = EMBEDDED;
   readonly probePeer: ByteStream["probePeer"];
-  /** Bytes of what has come that the program has still to take from it. */
+  /** The number of received bytes that the application has not consumed yet. */
   unreadBytes = 0;
   #handler: StreamHandler | undefined;
   protected readonly limits: RequestLimits;
@@ -76,7 +81,8 @@ export class MemoryClient extends PipelinedClient implements ByteStream {
     return isConnected;
   }
 
-  // ---- ByteStream: the door's side ------------------------------------------------------------------------------------
+  // ---- ByteStream, called by the door
+  // ------------------------------------------------------------
 
   start(handler: StreamHandler): void {
     this.#handler = handler;

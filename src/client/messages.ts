@@ -1,33 +1,34 @@
-/** What NodeClient.subscribe() takes and tells. */
+/** Options and messages of NodeClient.subscribe(). */
 import { typeName } from "../base/type-name.ts";
 import { type OptionReaders, readOptions, readSignal } from "./call-options.ts";
 import { badArgument } from "./not-sent.ts";
 
-/** What is listened to: channels by name, all that fit a pattern, or both. */
+/** Selects what to subscribe to: channels, patterns, or both. */
 export interface SubscribeOptions {
+  /** Exact channel names. */
   readonly channels?: string | readonly string[];
-  /** Patterns of Redis, such as "news:*". */
+  /** Glob-style patterns, as for PSUBSCRIBE. Example: "news:*". */
   readonly patterns?: string | readonly string[];
-  /** Ends the subscription. */
+  /** Ends the subscription when aborted. */
   readonly signal?: AbortSignal;
 }
 
-/** What somebody has published. */
+/** A Pub/Sub message. */
 export interface Message {
   readonly channel: string;
   readonly message: Uint8Array;
-  /** The pattern that the channel fits, where the message comes for that. */
+  /** The pattern that matched the channel. Set only for pattern subscriptions. */
   readonly pattern?: string;
 }
 
-/** As it was when it was asked for. */
+/** A validated copy of SubscribeOptions. */
 export interface Subscriptions {
   readonly channels: readonly string[];
   readonly patterns: readonly string[];
   readonly signal: AbortSignal | undefined;
 }
 
-/** `given`: the options, or channels alone. Throws RingletError BAD_ARGUMENT. */
+/** Accepts an options object or just channel names. Throws RingletError BAD_ARGUMENT. */
 export function readSubscribeOptions(
   given: string | readonly string[] | SubscribeOptions,
 ): Subscriptions {

@@ -1,4 +1,4 @@
-/** What a program has of a node that it is connected to: what one that it embeds gives, and collections. */
+/** The client for remote nodes. It adds collections to the API that embedded nodes have. */
 import { type GroupChoice, GroupDefinition } from "../group/definition.ts";
 import type { MachineHost } from "../group/hosted.ts";
 import { FollowingClient } from "./following-client.ts";
@@ -8,15 +8,25 @@ export type { ExecuteOptions, SetOptions } from "./call-options.ts";
 export type { NodeClientParts } from "./command-client.ts";
 export type { CommandArgument, NodeConnection } from "./pipelined-client.ts";
 
+/**
+ * A client for a remote node. It runs Redis commands, subscribes to Pub/Sub channels, streams key
+ * changes and opens collections. Use createClient() to create one.
+ */
 export class NodeClient extends FollowingClient {
   #group: RemoteGroup | undefined;
 
-  /** What collections are opened on: they run here, and the node that this is connected to sends what is done on them. */
+  /**
+   * The default group, on which you open collections. Each collection is replicated in this
+   * process, and the connected node streams its updates.
+   */
   get group(): MachineHost {
     return this.#groups;
   }
 
-  /** The same for those that name a group of their own. Throws RingletError GROUP_BAD_NAME, BAD_SETTING. */
+  /**
+   * Returns a named group on which you can open collections. Throws RingletError GROUP_BAD_NAME or
+   * BAD_SETTING.
+   */
   groupOf(choice: GroupChoice): MachineHost {
     return this.#groups.of(new GroupDefinition(choice));
   }

@@ -1,15 +1,15 @@
-/** Why a command could not be sent, for who has called it. Nothing else is concerned by it. */
+/** Errors for commands that could not be sent. They affect only the call that caused them. */
 import { RingletError } from "../base/errors.ts";
 import { CodecError } from "../codec/codec-error.ts";
 
-/** Codes of the codec for what is longer than a node takes. */
+/** Codec error codes for requests that exceed the node's limits. */
 const LONG: ReadonlySet<string> = new Set([
   "RESP_TOO_MANY_ARGUMENTS",
   "RESP_LONG_ARGUMENT",
   "RESP_LONG_COMMAND",
 ]);
 
-/** TOO_LONG or BAD_ARGUMENT, of what writeRequest() has thrown. */
+/** Converts an exception from writeRequest() to TOO_LONG or BAD_ARGUMENT. */
 export function notSent(cause: unknown): RingletError {
   if (cause instanceof CodecError) {
     return new RingletError(LONG.has(cause.code) ? "TOO_LONG" : "BAD_ARGUMENT", cause.message);
@@ -18,7 +18,7 @@ export function notSent(cause: unknown): RingletError {
   return badArgument(`the command cannot be written: ${why}`, { cause });
 }
 
-/** Whether a command would fail over any connection. */
+/** Returns true if the command would fail on any connection. */
 export const isUnsendable = ({ code }: RingletError): boolean =>
   code === "BAD_ARGUMENT" || code === "TOO_LONG";
 

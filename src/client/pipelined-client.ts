@@ -1,4 +1,5 @@
-// Commands on their way to a node, and who waits for which reply: replies come in the order of the commands.
+// Pipelines commands over one connection and matches replies to callers. Replies arrive in the
+// order of the commands.
 
 import { callEach, throwLater } from "../base/call-each.ts";
 import { RingletError } from "../base/errors.ts";
@@ -9,20 +10,26 @@ import type { RespValue } from "../codec/resp-value.ts";
 import { notSent } from "./not-sent.ts";
 import { type ReplyMaker, ReplyReader } from "./reply-reader.ts";
 
-/** An argument of a command: text goes as UTF-8, numbers and booleans as their text, and bytes, whatever holds them, as they are. */
+/**
+ * A command argument. Strings are sent as UTF-8, numbers and booleans as their string form, and
+ * binary data unchanged.
+ */
 export type CommandArgument = RequestArgument;
 
 export interface Waiter {
   readonly answered: (value: RespValue) => void;
   readonly failed: (error: RingletError) => void;
   readonly long?: LongReplyTaker | undefined;
-  /** Arguments in front of those of the caller. */
+  /** The number of arguments that the client prepended to the caller's command. */
   readonly ahead?: number | undefined;
-  /** Pushes that answer it in the place of a reply: see confirmationsOf(). */
+  /** The number of pushes that answer this command instead of a reply. See confirmationsOf(). */
   readonly confirmations?: number | undefined;
 }
 
-/** How many pushes answer a command that subscribes to something: one for each name. Undefined: a reply does. */
+/**
+ * Returns how many pushes confirm a subscribe or unsubscribe command: one per name. Returns
+ * undefined for commands that get an ordinary reply.
+ */
 export function confirmationsOf(command: readonly CommandArgument[]): number | undefined {
   const [name] = command;
   const subscribes = typeof name === "string" && name.length < 13 && SUBSCRIBES.test(name);
@@ -31,46 +38,54 @@ export function confirmationsOf(command: readonly CommandArgument[]): number | u
 
 const SUBSCRIBES = /^[ps]?(?:un)?subscribe$/i;
 
-/** Takes a reply with very many elements, of which something is made while it comes, in the place of answered(). */
+/**
+ * Receives a large aggregate reply that was converted incrementally. Called instead of answered().
+ */
 export interface LongReplyTaker {
   readonly maker: ReplyMaker<unknown>;
   made(reply: unknown): void;
 }
 
-/** Who takes the pushes of one topic of RESP 3. */
+/** Receives the RESP3 pushes of one topic. */
 export interface PushListener {
-  /** `items`: what stands behind the topic. Strings are views of what has come. */
+  /** Called with the elements after the topic. Strings are views into the receive buffer. */
   readonly pushed: (items: readonly RespValue[]) => void;
-  /** The connection is closed: nothing more comes. */
+  /** Called when the connection has closed. No more pushes follow. */
   readonly ended: (error: RingletError) => void;
 }
 
-/** Waiters that have been answered, from which on they are let go. */
+/** The waiter list is compacted after this many waiters have been answered. */
 const COMPACT_FROM = 256;
-/** Bytes of requests that go as one chunk, unless one of them is longer. */
+/** The maximum size of one write, unless a single request is larger. */
 const CHUNK_BYTES = 1024 * 1024;
 
-/** A client of one connection, whatever that goes over. */
+/** A client on a single connection. Subclasses provide the transport. */
 export abstract class PipelinedClient {
   readonly #codec: ClientCodec;
   readonly #reader: ReplyReader;
-  /** Requests that have not left, and replies that have come in part. */
+  /** Requests that have not been sent yet, and partially received replies. */
   #requests: Uint8Array[] = [];
   #replies: Uint8Array[] = [];
   #replyBytes = 0;
   #neededBytes = 0;
-  /** Those whose requests have left, from #answered on, and those of #requests, in their order. */
+  /**
+   * Waiters in command order. From index #answered: first those of sent requests, then those of
+   * #requests.
+   */
   #waiters: Waiter[] = [];
   #answered = 0;
-  /** Pushes that have come of those that answer the next command. */
+  /** The number of confirmation pushes received for the next command. */
   #confirmed = 0;
-  /** By topic. */
+  /** Push listeners by topic. */
   readonly #listeners = new Map<string, PushListener>();
-  /** Those that nothing behind them may leave before they are answered, and whether one of them has left. */
+  /**
+   * Requests that must be answered before any later request is sent. #isHeld is set while such a
+   * request is in flight.
+   */
   readonly #gates = new Set<Uint8Array>();
   #isHeld = false;
   #isScheduled = false;
-  /** Why it is closed. */
+  /** The reason why the connection was closed. */
   #end: RingletError | undefined;
 
   constructor(codec: ClientCodec) {
@@ -78,14 +93,16 @@ export abstract class PipelinedClient {
     this.#reader = new ReplyReader(codec);
   }
 
-  /** Whether requests can leave now; schedule() is called when they can again. */
+  /**
+   * True if requests can be sent now. The subclass calls schedule() when this becomes true again.
+   */
   protected abstract get isReady(): boolean;
-  /** What the node takes, as far as it is known here. */
+  /** The node's request limits, as far as they are known. */
   protected abstract get limits(): RequestLimits;
   protected abstract deliver(requests: Uint8Array): void;
-  /** What those hear whose connection is gone. */
+  /** Returns the error for callers whose connection was lost. */
   protected abstract lost(): RingletError;
-  /** The client has closed; who waited knows it, and why. */
+  /** Called when the client has closed, after all waiters have been notified. */
   protected abstract gone(error: RingletError): void;
 
   get isClosed(): boolean {
@@ -93,8 +110,9 @@ export abstract class PipelinedClient {
   }
 
   /**
-   * Sends a command at the end of this turn's work, with all others of it; each is answered in its order. One that cannot be sent fails
-   * alone and at once, with the code BAD_ARGUMENT or TOO_LONG, and the others do not hear of it.
+   * Queues a command. All commands of the current task are sent together and answered in order. A
+   * command that cannot be sent fails immediately with BAD_ARGUMENT or TOO_LONG, without affecting
+   * the others.
    */
   send(
     command: readonly CommandArgument[],
@@ -114,7 +132,7 @@ export abstract class PipelinedClient {
     this.sendWritten(request, { answered, failed, long, confirmations });
   }
 
-  /** The same, and what is sent later leaves when it was answered. */
+  /** Like send(), but holds back later commands until this command has been answered. */
   sendAhead(
     command: readonly CommandArgument[],
     answered: Waiter["answered"],
@@ -130,12 +148,12 @@ export abstract class PipelinedClient {
     if (this.#requests.length > before) this.#gates.add(this.#requests.at(-1)!);
   }
 
-  /** A command cannot be sent. */
+  /** Reports a command that cannot be sent. */
   protected refuse(error: RingletError, failed: Waiter["failed"]): void {
     failed(error);
   }
 
-  /** The same for a command that is written already, and stays as it is. */
+  /** Like send(), for a command that is already encoded. The bytes must not change afterwards. */
   sendWritten(request: Uint8Array, waiter: Waiter): void {
     if (this.#end !== undefined) {
       waiter.failed(this.#end);
@@ -146,7 +164,7 @@ export abstract class PipelinedClient {
     this.schedule();
   }
 
-  /** Has nothing leave on a connection that is new; returns what ends that. */
+  /** Holds back all requests on a new connection. Returns a function that releases them. */
   hold(): () => void {
     this.#isHeld = true;
     return () => {
@@ -156,8 +174,9 @@ export abstract class PipelinedClient {
   }
 
   /**
-   * Has `listener` take the pushes whose first item is `topic`, in the place of who took them; undefined: nobody does. A push that nobody
-   * takes is dropped, so listen before the command is sent that asks for them.
+   * Sets the listener for pushes whose first element is `topic`, or removes it if `listener` is
+   * undefined. Pushes without a listener are dropped, so call this before sending the command that
+   * triggers them.
    */
   listen(topic: string, listener: PushListener | undefined): void {
     if (this.#end !== undefined) listener?.ended(this.#end);
@@ -165,12 +184,12 @@ export abstract class PipelinedClient {
     else this.#listeners.set(topic, listener);
   }
 
-  /** Closes the connection; what waits fails. */
+  /** Closes the connection. Pending commands fail. */
   hangUp(): void {
     this.fail(this.lost());
   }
 
-  /** Closes the connection; what waits fails with `error`. */
+  /** Closes the connection. Pending commands fail with `error`. */
   fail(error: RingletError): void {
     if (this.isClosed) return;
     this.#end = error;
@@ -184,7 +203,10 @@ export abstract class PipelinedClient {
     this.gone(error);
   }
 
-  /** Commands of one turn go together, and never from within the work of the node. */
+  /**
+   * Sends queued commands in a microtask. This batches them, and avoids re-entering an in-process
+   * node while it is working.
+   */
   protected schedule(): void {
     if (this.#isScheduled || !this.isReady || this.#requests.length === 0) return;
     this.#isScheduled = true;
@@ -194,7 +216,7 @@ export abstract class PipelinedClient {
     });
   }
 
-  /** Delivers what can leave now. */
+  /** Sends all requests that are not held back. */
   #deliverAll(): void {
     while (!this.isClosed && this.isReady && !this.#isHeld) {
       const requests = this.#nextRequests();
@@ -203,7 +225,7 @@ export abstract class PipelinedClient {
     }
   }
 
-  /** Those that go as one chunk. */
+  /** Removes and returns the requests for the next write. */
   #nextRequests(): Uint8Array[] {
     let count = 0;
     let bytes = 0;
@@ -221,7 +243,7 @@ export abstract class PipelinedClient {
     return requests;
   }
 
-  /** Has those fail, each alone, that have not left and are longer than the node takes. */
+  /** Fails each unsent request that exceeds `limits`. Other requests stay queued. */
   protected refuseLong(limits: RequestLimits): void {
     const kept: Uint8Array[] = [];
     const waiters = this.#waiters.splice(this.#waiters.length - this.#requests.length);
@@ -240,7 +262,7 @@ export abstract class PipelinedClient {
     for (const refuse of refused) refuse();
   }
 
-  /** Takes bytes of replies, which are the caller's again when this returns. */
+  /** Processes received bytes. The caller may reuse the buffer afterwards. */
   protected take(bytes: Uint8Array): void {
     if (this.isClosed) return;
     this.#replies.push(bytes.slice());
@@ -262,7 +284,7 @@ export abstract class PipelinedClient {
         else if (value.type === "made") this.#waiters[this.#answered++]?.long?.made(value.reply);
         else this.#waiters[this.#answered++]?.answered(value);
       } catch (error) {
-        // The replies behind it belong to others.
+        // Keep going: the remaining replies belong to other callers.
         throwLater(error);
       }
       if (this.isClosed) return;
@@ -294,14 +316,20 @@ export abstract class PipelinedClient {
 
 const UTF8 = new TextDecoder();
 
-/** A connection that is to become what its callers want. */
+/** A new connection on which the handshake is performed. */
 export type FreshConnection = Pick<PipelinedClient, "send" | "sendAhead" | "fail">;
 
 /** A connection to the node. */
 export interface NodeConnection
   extends Pick<PipelinedClient, "isClosed" | "hold" | "listen" | "hangUp" | "fail"> {
-  /** `hasTimeout`: the caller limits the wait, so a connection that reconnects sets no limit. */
+  /**
+   * If `hasTimeout` is true, the caller limits the wait, so a reconnecting connection sets no limit
+   * of its own.
+   */
   send(...args: [...Parameters<PipelinedClient["send"]>, hasTimeout?: boolean]): void;
-  /** Nobody waits any more for what `answered` was to be called with: a command that has not left need not. */
+  /**
+   * Signals that the caller of `answered` has stopped waiting. If its command has not been sent
+   * yet, it may be dropped.
+   */
   abandon?(answered: (value: RespValue) => void): void;
 }

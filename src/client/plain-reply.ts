@@ -1,11 +1,14 @@
-// Replies as the values that a program works with.
+// Converts RESP replies to JavaScript values and errors.
 
 import { RingletError } from "../base/errors.ts";
 import { HALF_WRITTEN, UNKNOWN } from "../base/outcome-texts.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import type { ReplyMaker } from "./reply-reader.ts";
 
-/** A reply: strings are bytes, simple strings text, sets arrays. */
+/**
+ * The reply to a command. Bulk strings are Uint8Array, simple strings are string, and sets are
+ * arrays.
+ */
 export type Reply =
   | null
   | boolean
@@ -19,7 +22,7 @@ export type Reply =
 
 const UTF8 = new TextDecoder();
 
-/** The value of a reply, copied where it is a view. Errors inside of arrays are values. */
+/** Converts a reply, copying any views. Errors inside arrays are returned as values. */
 export function plainReply(value: RespValue): Reply {
   switch (value.type) {
     case "simple":
@@ -53,13 +56,18 @@ export function plainReply(value: RespValue): Reply {
   }
 }
 
-/** The error of an error reply: its code is the code word, or says what a ring's error means. */
+/**
+ * Converts an error reply to a RingletError. The code is the first word of the reply, unless the
+ * text indicates NO_QUORUM or OUTCOME_UNKNOWN.
+ */
 export function replyError(text: string): RingletError {
   const [word = "ERR"] = text.split(" ", 1);
   return new RingletError(codeOf(text) ?? word, text);
 }
 
-/** Enough replicas, or the only one that was needed, did not answer. */
+/**
+ * Matches errors which mean that too few replicas replied, or that the only required one did not.
+ */
 const NO_QUORUM =
   /^ERR (Dynomite: Failed to achieve Quorum|Peer: Peer Node (is not connected|refused connection) \(1 of)/;
 
@@ -68,7 +76,7 @@ function codeOf(text: string): string | undefined {
   return NO_QUORUM.test(text) ? "NO_QUORUM" : undefined;
 }
 
-/** Makes the same of a long reply while it comes. */
+/** Produces the same values as plainReply(), incrementally while a large reply arrives. */
 export const PLAIN_REPLIES: ReplyMaker<Reply> = {
   whole: plainReply,
   begin(type) {

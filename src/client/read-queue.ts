@@ -1,4 +1,4 @@
-/** Items on their way to a loop that takes them one by one, until there are no more, or an error says why. */
+/** A queue that feeds an async iterator. It ends normally or with an error. */
 import type { RingletError } from "../base/errors.ts";
 
 interface Reader<Item> {
@@ -12,7 +12,7 @@ export class ReadQueue<Item> {
   #failure: RingletError | undefined;
   #isEnded = false;
 
-  /** Items that nobody has taken. */
+  /** The number of unread items. */
   get size(): number {
     return this.#items.length;
   }
@@ -23,14 +23,14 @@ export class ReadQueue<Item> {
     else reader.resolve({ value: item });
   }
 
-  /** All that nobody has taken; from now on there are none. */
+  /** Removes and returns all unread items. */
   takeAll(): readonly Item[] {
     const items = this.#items;
     this.#items = [];
     return items;
   }
 
-  /** Nothing more comes. `failure`: why, which one reader hears behind what has come. */
+  /** Ends the queue. One reader receives `failure` after all queued items have been read. */
   end(failure?: RingletError): void {
     if (this.#isEnded) return;
     this.#isEnded = true;

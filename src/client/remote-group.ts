@@ -1,6 +1,6 @@
 /**
- * The machines of a group for a program that has a connection to a member and no more. Over that it follows those that it has opened
- * (RINGLET COLLECTION), and over another one when it is lost.
+ * Gives a client access to the state machines of a group without being a member. The client follows
+ * each open machine with RINGLET COLLECTION, and resumes on a new connection after a disconnect.
  */
 import { RingletError } from "../base/errors.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
@@ -20,13 +20,16 @@ import { isPermanent } from "./stream-client.ts";
 
 export interface RemoteGroupParts {
   readonly runtime: Pick<Runtime, "after" | "monotonic" | "randomBytes">;
-  /** A connection to a member, the same one as long as it is open; it may still be on its way. */
+  /**
+   * Returns a connection to a member, which may still be connecting. Returns the same connection
+   * while it is open.
+   */
   connect(): Pick<PipelinedClient, "send" | "listen">;
 }
 
-/** How often it is looked at what waits too long, what is not used any more, and whether there is a connection, in ms. */
+/** The interval between checks for timeouts, unused machines and a lost connection, in ms. */
 const TICK_MS = 250;
-/** Waits between two attempts to reach a member, in ms. */
+/** Bounds of the reconnect backoff, in ms. */
 const RETRY_MS = { reconnectMinMs: 250, reconnectMaxMs: 5000 } as const;
 
 type Connection = ReturnType<RemoteGroupParts["connect"]>;
@@ -34,10 +37,10 @@ type Connection = ReturnType<RemoteGroupParts["connect"]>;
 export class RemoteGroup implements MachineHost {
   readonly #parts: RemoteGroupParts;
   readonly #machines = new Map<string, RemoteMachine>();
-  /** Those that the member was asked for, by the numbers that its pushes have. */
+  /** Machines requested from the member, by the number that identifies them in pushes. */
   readonly #followed = new Map<number, RemoteMachine>();
   #lastNumber = 0;
-  /** Those that nobody here used when it was last looked. */
+  /** Machines that were unused at the last tick. */
   #unused: ReadonlySet<RemoteMachine> = new Set();
   #connection: Connection | undefined;
   #timer: Timer | undefined;
@@ -57,7 +60,7 @@ export class RemoteGroup implements MachineHost {
     return this.#open(kind, identity, options);
   }
 
-  /** The machines of another group, over the same connection. */
+  /** Returns the machines of another group. They use the same connection. */
   of({ fullName }: GroupDefinition): MachineHost {
     const group = fullName === DEFAULT_GROUP ? undefined : fullName;
     return { open: (kind, identity, options) => this.#open(kind, { ...identity, group }, options) };
@@ -76,7 +79,7 @@ export class RemoteGroup implements MachineHost {
     return (await machine.opened(options)) as unknown as Hosted<M>;
   }
 
-  /** All machines are closed. */
+  /** Closes all machines. */
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -96,7 +99,7 @@ export class RemoteGroup implements MachineHost {
     return machine;
   }
 
-  /** Asks a member for all machines that it does not send yet. */
+  /** Sends FOLLOW for every machine that is not being followed yet. */
   #follow(): void {
     if (this.#parts.runtime.monotonic() < this.#retryAt) return;
     const followed = new Set(this.#followed.values());
@@ -110,7 +113,7 @@ export class RemoteGroup implements MachineHost {
       const from = origin === undefined ? [] : [origin, at!.index, at!.term];
       const of = group === undefined ? [] : ["GROUP", group];
       const refused: Refused = (error) => {
-        // Somebody else may make it in a moment.
+        // Retry: another client may create the machine shortly.
         if (error.code === "GROUP_OFFLINE") this.#leftBy(machine, number);
         else this.#end(machine, error);
       };
@@ -136,7 +139,8 @@ export class RemoteGroup implements MachineHost {
       if (told.type === "opened") this.#backoff.reset();
       if (told.type !== "ended" || told.code !== "GROUP_CLOSED") machine.received(told);
       else {
-        // The member leaves the group, or ends: another one may do, or itself when it is back.
+        // The member is leaving the group or shutting down. Retry, because another member or the
+        // restarted member may serve the machine.
         this.#leftBy(machine, Number(number.value));
       }
     } catch (error) {
@@ -146,7 +150,7 @@ export class RemoteGroup implements MachineHost {
     if (machine.isClosed) this.#machines.delete(machine.identity.name);
   }
 
-  /** The member tells nothing of a machine now: it is asked again. */
+  /** Handles a machine that the member is not serving at the moment, and schedules a retry. */
   #leftBy(machine: RemoteMachine, number: number): void {
     this.#followed.delete(number);
     machine.disconnected();
@@ -174,7 +178,7 @@ export class RemoteGroup implements MachineHost {
     const machines = [...this.#machines.values()];
     for (const machine of machines) machine.tick();
     const unused = machines.filter(({ isUsed }) => !isUsed);
-    // Who opens a machine begins to watch it a moment later.
+    // Wait for a second tick, because a caller starts watching a machine shortly after opening it.
     for (const machine of unused) if (this.#unused.has(machine)) this.#leave(machine);
     this.#unused = new Set(unused);
     this.#follow();
@@ -201,7 +205,7 @@ export class RemoteGroup implements MachineHost {
       if (value.type === "error") refused?.(replyError(value.text));
     };
     const failed = (error: RingletError) => {
-      // Where the connection is lost, all that was asked for is asked for again.
+      // Ignore a lost connection: all requests are sent again after reconnecting.
       if (isUnsendable(error)) refused?.(error);
     };
     this.#connection?.send(["RINGLET", "COLLECTION", ...words], answered, failed);

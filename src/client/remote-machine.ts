@@ -1,6 +1,7 @@
 /**
- * A machine of a group on a node that is no member. It runs here, over the state and the commands that a member sends, so reading it costs
- * nobody else anything. It never goes back: over another connection it goes on from where it is, or gets a later state.
+ * A client-side replica of a group's state machine. It applies the snapshots and commands that a
+ * member sends, so reads are local. The replica never goes back in time: after a reconnect it
+ * resumes from its position or receives a newer snapshot.
  */
 import { callEach } from "../base/call-each.ts";
 import type { Runtime } from "../base/runtime.ts";
@@ -15,7 +16,7 @@ import { type LogIndex, type Position, START } from "../raft/position.ts";
 import { RemoteRequests, type RemoteRequestsParts } from "./remote-requests.ts";
 
 export interface RemoteIdentity extends MachineIdentity {
-  /** Full name of its group; undefined: the default one. */
+  /** The full name of the group. Undefined for the default group. */
   readonly group?: string | undefined;
 }
 
@@ -31,21 +32,21 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
   readonly #kind: MachineKind<M>;
   readonly #requests: RemoteRequests;
   readonly #listeners = new Set<(event: HostedEvent) => void>();
-  /** Resolves when it is here. */
+  /** Resolves when the first snapshot has arrived. */
   readonly #whenHere: Promise<void>;
   #isHere: () => void = () => {};
   #isRefused: (error: Error) => void = () => {};
-  /** Who waits for that. */
+  /** The number of opened() calls in progress. */
   #opening = 0;
   #machine: M | undefined;
-  /** The group that it is of. */
+  /** The origin of the group that the state came from. */
   #origin = "";
   #at: Position = START;
   #isOnline = false;
   #isClosed = false;
-  /** What was done last. */
+  /** The last applied log entry. */
   #entry: { readonly index: LogIndex; readonly steps: readonly Step[] } | undefined;
-  /** Of a state that has come in part. */
+  /** The parts of a snapshot that is still arriving. */
   #stateParts: Uint8Array[] = [];
 
   constructor({ kind, identity, runtime, send }: RemoteMachineParts<M>) {
@@ -59,9 +60,12 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
     this.#whenHere.catch(() => undefined);
   }
 
-  // ---- For programs --------------------------------------------------------------------------------------------------
+  // ---- Called by applications
+  // --------------------------------------------------------------------
 
-  /** Resolves when it can be used. Rejects with what a member has refused it for, or the signal's reason. */
+  /**
+   * Resolves when the machine is usable. Rejects with the member's error or the signal's reason.
+   */
   async opened({ signal }: WaitOptions): Promise<this> {
     this.#opening++;
     try {
@@ -97,9 +101,10 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
     return () => this.#listeners.delete(listener);
   }
 
-  // ---- For the connection --------------------------------------------------------------------------------------------
+  // ---- Called by RemoteGroup
+  // ---------------------------------------------------------------------
 
-  /** Whether somebody here waits for it or watches it. */
+  /** True if a caller is opening or watching the machine. */
   get isUsed(): boolean {
     return this.#opening > 0 || this.#listeners.size > 0;
   }
@@ -108,12 +113,12 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
     return this.#isClosed;
   }
 
-  /** Where a member is to go on; undefined: nothing of it is here. */
+  /** The position from which a member should resume. Undefined if no state has arrived yet. */
   get followed(): Followed | undefined {
     return this.#machine && { origin: this.#origin, at: this.#at };
   }
 
-  /** Throws RingletError where a member has sent what cannot be. */
+  /** Handles a message from the member. Throws RingletError if the message is invalid. */
   received(message: FeedMessage): void {
     switch (message.type) {
       case "opened":
@@ -121,7 +126,7 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
         this.#requests.open(message);
         return;
       case "part":
-        // A view of something larger.
+        // Copy the bytes, because they are a view into a larger buffer.
         this.#stateParts.push(message.bytes.slice());
         return;
       case "state":
@@ -156,7 +161,7 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
     this.#requests.tick();
   }
 
-  /** Nothing more comes. `error`: what those are told who wait for it. */
+  /** Closes the machine. Pending opened() calls reject with `error`. */
   close(error: Error): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -191,7 +196,10 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
     this.#tell({ type: "applied" });
   }
 
-  /** Answers follow the entry that they are about, or a state that has it. */
+  /**
+   * Returns the version of each answered command. Answers arrive right after their log entry, or
+   * after a snapshot that includes the entry.
+   */
   #versionsOf({
     version,
     answers,
@@ -202,7 +210,10 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
     return answers.map((_, at) => versionBefore(changedAt, at, length));
   }
 
-  /** Does `change`, which brings the machine there; what a member sends of an earlier place is never shown. */
+  /**
+   * Runs `change` and advances to position `at`. Throws if `at` is older than the current position,
+   * so that stale state is never visible.
+   */
   #reach(at: Position, change?: () => void): void {
     if (at.index < this.#at.index) {
       throw new GroupError(

@@ -1,6 +1,7 @@
 /**
- * What the programs of a node that is no member want of a machine: commands and questions for the newest, on their way through a member.
- * Commands are numbered, and sent again over the next connection where one is lost: the group does each once.
+ * Sends a client's proposals and linearizable reads for one state machine through a member.
+ * Commands are numbered and are sent again after a reconnect. The group applies each command only
+ * once.
  */
 import type { RingletError } from "../base/errors.ts";
 import type { Runtime } from "../base/runtime.ts";
@@ -17,9 +18,9 @@ import type { CommandArgument } from "./pipelined-client.ts";
 
 export interface RemoteRequestsParts {
   readonly runtime: Pick<Runtime, "monotonic" | "randomBytes">;
-  /** How far the machine is here. */
+  /** Returns the log index that the local replica has reached. */
   version(): LogIndex;
-  /** Sends the member a request about the machine. */
+  /** Sends a request for this machine to the member. */
   send(
     action: "PROPOSE" | "READ",
     rest: readonly CommandArgument[],
@@ -30,9 +31,9 @@ export interface RemoteRequestsParts {
 type Answered = Extract<FeedMessage, { readonly type: "answered" }>;
 type Told = Extract<FeedMessage, { readonly type: "forgotten" | "read" }>;
 
-/** Bytes of commands that may wait for one machine. */
+/** The maximum size of the pending commands of one machine. */
 const MAX_WAITING_BYTES = 16 * 1024 * 1024;
-/** After how long without an answer it is asked again, in ms. */
+/** Unanswered requests are sent again after this time, in ms. */
 const ASK_AGAIN_MS = 1000;
 
 export class RemoteRequests {
@@ -40,13 +41,13 @@ export class RemoteRequests {
   readonly #limits = {
     maxBatchBytes: MAX_BATCH_BYTES,
     maxWaitingBytes: MAX_WAITING_BYTES,
-    // Until a member says what its group takes.
+    // Defaults until a member reports the limits of its group.
     maxCommandBytes: 1024 * 1024,
     timeoutMs: 5000,
   };
   readonly #proposals: Proposals;
   readonly #reads = new ReadRequests();
-  /** Number behind the last command that was sent and waits for its answer; undefined: none does. */
+  /** The sequence number after the batch in flight. Undefined if no batch is in flight. */
   #sentTo: number | undefined;
   #isOpen = false;
   #isClosed = false;
@@ -58,7 +59,7 @@ export class RemoteRequests {
     const { runtime } = parts;
     const newSession = () => {
       const random = new DataView(runtime.randomBytes(8).slice().buffer).getBigUint64(0);
-      // Integers of RESP are signed.
+      // RESP integers are signed.
       return BigInt.asUintN(63, random);
     };
     this.#proposals = new Proposals(this.#limits, newSession);
@@ -67,7 +68,7 @@ export class RemoteRequests {
   propose(command: Uint8Array, { signal }: WaitOptions = {}): Promise<Done> {
     if (this.#isClosed) return Promise.reject(closed());
     if (signal?.aborted === true) return Promise.reject(signal.reason);
-    // The member knows the machine's number.
+    // The member fills in the machine's number.
     const done = this.#proposals.add({ machine: 0, command }, this.#deadline);
     this.#schedule();
     return unlessAborted(done, signal);
@@ -81,7 +82,10 @@ export class RemoteRequests {
     return unlessAborted(read, signal);
   }
 
-  /** A member takes requests about the machine from now on. What waits may never have come to one. */
+  /**
+   * Called when a member starts accepting requests for the machine. Sends all pending requests
+   * again, because they may never have reached a member.
+   */
   open(limits: { readonly maxCommandBytes: number; readonly timeoutMs: number }): void {
     this.#limits.maxCommandBytes = limits.maxCommandBytes;
     this.#limits.timeoutMs = limits.timeoutMs;
@@ -89,12 +93,12 @@ export class RemoteRequests {
     this.#askAgain();
   }
 
-  /** The connection is gone. */
+  /** Called when the connection is lost. */
   disconnected(): void {
     this.#isOpen = false;
   }
 
-  /** `places`: where each of the commands lies. */
+  /** Completes the answered commands. `places` holds the version of each command. */
   answered({ session, first, answers }: Answered, places: readonly Version[]): void {
     this.#proposals.answered(session, first, { places, answers });
     if (first + answers.length >= (this.#sentTo ?? 0)) this.#sentTo = undefined;
@@ -112,12 +116,12 @@ export class RemoteRequests {
     this.#schedule();
   }
 
-  /** The machine is further than before. */
+  /** Called when the local replica has advanced. */
   reached(): void {
     this.#reads.applied(this.#parts.version());
   }
 
-  /** Gives up what has waited too long, and asks again where nothing has come. */
+  /** Fails requests that have timed out, and repeats unanswered requests. */
   tick(): void {
     const now = this.#parts.runtime.monotonic();
     this.#proposals.expire(now);
@@ -142,7 +146,7 @@ export class RemoteRequests {
     this.#schedule();
   }
 
-  /** What is wanted in one turn goes together. */
+  /** Sends in a microtask, so that requests from the same task are batched. */
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
@@ -161,7 +165,7 @@ export class RemoteRequests {
         return true;
       },
     });
-    // One batch at a time, so that none can overtake another one, whatever gets lost.
+    // Keep only one batch in flight, so that a lost batch cannot be overtaken by a later one.
     const batch = this.#sentTo === undefined ? this.#proposals.next(version()) : undefined;
     if (batch === undefined) return;
     const { session, since, first, commands } = batch;
@@ -170,7 +174,10 @@ export class RemoteRequests {
     send("PROPOSE", words, (error) => this.#refused(batch, error));
   }
 
-  /** `error`: what the member has answered, or why nothing was sent. A group that is busy takes it later. */
+  /**
+   * Handles a batch that the member rejected or that could not be sent. GROUP_ errors are ignored,
+   * because a busy group accepts the batch on a later attempt.
+   */
   #refused(batch: Batch, error: RingletError): void {
     if (error.code.startsWith("GROUP_")) return;
     this.#proposals.refused(batch, error.code === "TOO_LONG" ? tooLarge(error) : error);

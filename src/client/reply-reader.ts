@@ -1,6 +1,6 @@
 /**
- * Reads the replies of a connection as they come. One with very many elements comes in many parts: its elements are read as they come, each
- * once, and made into what is wanted of them, so that nobody has all of that to do when the last one is there.
+ * Parses replies incrementally. A large aggregate arrives in many chunks. Each element is parsed
+ * and converted once, as it arrives, so the work does not pile up at the last chunk.
  */
 import type { ClientCodec } from "../codec/client-codec.ts";
 import type { RespReplies } from "../codec/resp-reply.ts";
@@ -8,21 +8,21 @@ import type { RespValue } from "../codec/resp-value.ts";
 
 export type Aggregate = "array" | "set" | "map";
 
-/** What replies are made into. */
+/** Converts replies to another representation. */
 export interface ReplyMaker<Made> {
-  /** Of a value that is there as a whole; its bytes must be copied. */
+  /** Converts a complete value. Must copy any bytes that it retains. */
   whole(value: RespValue): Made;
-  /** Of an aggregate, whose elements come one after the other, two for each entry of a map: so many of them. */
+  /** Starts an aggregate of `length` elements. Each map entry counts as two elements. */
   begin(type: Aggregate, length: number): Elements<Made>;
 }
 
 export interface Elements<Made> {
   add(element: Made): void;
-  /** All have been added. */
+  /** Returns the aggregate after all elements have been added. */
   end(): Made;
 }
 
-/** A long reply as its maker has made it. */
+/** A large reply that a ReplyMaker has already converted. */
 export class MadeReply {
   readonly type = "made";
   readonly reply: unknown;
@@ -32,11 +32,14 @@ export class MadeReply {
   }
 }
 
-/** Elements from which on an aggregate that has not come whole is read in parts, and bytes of it that make any one so. */
+/**
+ * An incomplete aggregate is parsed incrementally if it has at least MANY elements, or if more than
+ * LONG_BYTES of it have arrived.
+ */
 const MANY = 1000;
 const LONG_BYTES = 32 * 1024;
 
-/** An aggregate of which not all elements have come. */
+/** An aggregate whose elements are still arriving. */
 interface Open {
   readonly elements: Elements<unknown>;
   left: number;
@@ -46,7 +49,7 @@ const TYPES: Readonly<Record<number, Aggregate>> = { 42: "array", 126: "set", 37
 
 export class ReplyReader {
   readonly #codec: Pick<ClientCodec, "parseReplies">;
-  /** Each is an element of the one before. */
+  /** The stack of incomplete aggregates, outermost first. */
   readonly #open: Open[] = [];
   #maker: ReplyMaker<unknown> = RESP_VALUES;
 
@@ -55,8 +58,9 @@ export class ReplyReader {
   }
 
   /**
-   * As the codec's parseReplies(), but that what has been read of a long reply does not come again. `makerOf`: what is to be made of a reply
-   * that comes behind so many others, pushes not counted; undefined: a RespValue.
+   * Like the codec's parseReplies(), but also consumes the received part of a large reply.
+   * `makerOf` returns the converter for the reply that follows `ahead` other replies, not counting
+   * pushes. If it returns undefined, the result is a RespValue.
    */
   read(
     bytes: Uint8Array,
@@ -79,7 +83,7 @@ export class ReplyReader {
     }
   }
 
-  /** Gives values to the open aggregates, and those behind them to `values`. */
+  /** Adds parsed values to the open aggregates. Any values that follow them go to `values`. */
   #take(read: readonly RespValue[], values: (RespValue | MadeReply)[]): void {
     for (const value of read) {
       if (this.#open.length === 0) values.push(value);
@@ -99,7 +103,10 @@ export class ReplyReader {
   }
 }
 
-/** The long aggregate that begins at an offset, and where its elements do; undefined where there is none, or its line is cut. */
+/**
+ * Parses the header of a large aggregate at `start`. Returns undefined if there is no large
+ * aggregate, or if its header line is incomplete.
+ */
 function begin(
   bytes: Uint8Array,
   start: number,
@@ -113,7 +120,7 @@ function begin(
   return { type, length: type === "map" ? count * 2 : count, end: start + line + 1 };
 }
 
-/** Makes values of what has come in parts, as the codec does of what is whole. */
+/** Builds the same RespValues incrementally that the codec builds from a complete reply. */
 const RESP_VALUES: ReplyMaker<RespValue> = {
   whole: (value) => value,
   begin(type) {
@@ -129,6 +136,6 @@ const RESP_VALUES: ReplyMaker<RespValue> = {
   },
 };
 
-/** The type, ten digits, CR and LF. */
+/** Enough for the type byte, ten digits, CR and LF. */
 const MAX_LINE_BYTES = 16;
 const LF = 10;

@@ -1,25 +1,31 @@
-/** What the commands of clients may be: a node closes the connection on what is more, which many callers may share. */
+/**
+ * Size limits of commands. The client checks them before sending, because a node closes the
+ * connection on an oversized command, and many callers may share that connection.
+ */
 import type { Settings } from "../base/settings/settings.ts";
 import type { RequestLimits } from "../codec/request-writer.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import { plainReply, type Reply } from "./plain-reply.ts";
 
-/** Arguments of a command that a node takes, its name being one. */
+/** The maximum number of arguments, including the command name. */
 const MAX_ARGUMENTS = 1024 * 1024;
-/** Longest argument that proto-max-bulk-len can allow, here and in a Redis server, in bytes. */
+/** The largest value of proto-max-bulk-len in Ringlet and Redis, in bytes. */
 const MAX_BULK_BYTES = 512 * 1024 * 1024;
 
-/** What any node may take. */
+/** The highest limits that any node can have. */
 export const ANY_NODE: RequestLimits = {
   maxArguments: MAX_ARGUMENTS,
   maxArgumentBytes: MAX_BULK_BYTES,
   maxRequestBytes: Number.MAX_SAFE_INTEGER,
 };
 
-/** Bytes of a command that every node takes: no setting can say less. */
+/** A command size that every node accepts, because no setting can be lower. */
 export const SURE_BYTES = 1024 * 1024;
 
-/** What the settings of a node say, at every use. `isBehind`: a Redis server runs the commands. */
+/**
+ * Returns limits that track the node's current settings. `isBehind` is true if a Redis backend runs
+ * the commands.
+ */
 export const limitsOf = (settings: Settings, isBehind: boolean): RequestLimits => ({
   maxArguments: MAX_ARGUMENTS,
   get maxArgumentBytes() {
@@ -30,16 +36,19 @@ export const limitsOf = (settings: Settings, isBehind: boolean): RequestLimits =
   },
 });
 
-/** The parameters that say it, and what they are where a node does not tell. */
+/**
+ * The CONFIG parameters that hold the limits, with the defaults to use if a node does not report
+ * them.
+ */
 const PARAMETERS = {
   "proto-max-bulk-len": 64 * 1024 * 1024,
   "client-query-buffer-limit": 512 * 1024 * 1024,
 } as const;
 
-/** Asks a node elsewhere. */
+/** The command that asks a remote node for its limits. */
 export const ASK_LIMITS: readonly string[] = ["CONFIG", "GET", ...Object.keys(PARAMETERS)];
 
-/** What it has answered. */
+/** Parses the reply to ASK_LIMITS. */
 export function readLimits(answer: RespValue): RequestLimits {
   const told =
     answer.type === "map" ? (plainReply(answer) as ReadonlyMap<string, Reply>) : undefined;

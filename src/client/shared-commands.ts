@@ -1,4 +1,4 @@
-/** Which commands callers can send over a connection that they share, and which need one to themselves. */
+/** Decides whether a command can use the shared connection or needs a dedicated one. */
 import { RingletError } from "../base/errors.ts";
 import {
   BLOCKING_COMMANDS,
@@ -18,14 +18,18 @@ const ABOUT_WRITES: ReadonlySet<string> = new Set(
 );
 
 /**
- * Over which connection a command goes: "shared" by all callers; where it may wait for as long as it likes, so that nobody's must stand behind
- * it, "own", or "parted": the one that was shared until now, because it is about what was written over that.
+ * The connection that a command uses.
+ * - "shared": the connection that all callers share.
+ * - "own": a dedicated connection, so that a blocking command does not delay other callers.
+ * - "parted": the previously shared connection, for a blocking command such as WAIT that refers to
+ *   earlier writes on that connection.
  */
 export type Way = "shared" | "own" | "parted";
 
 /**
- * The way of a command. Throws RingletError BAD_ARGUMENT where it has no name, and CONNECTION_STATE where it is about the connection. What it is
- * made of is looked at when it is written.
+ * Returns the connection that a command needs. Throws RingletError BAD_ARGUMENT if the command has
+ * no name, or CONNECTION_STATE if it changes the state of the connection. The arguments are
+ * validated later, during encoding.
  */
 export function wayOf(command: readonly CommandArgument[]): Way {
   if (!Array.isArray(command)) {
@@ -46,17 +50,17 @@ export function wayOf(command: readonly CommandArgument[]): Way {
   }
   if (ABOUT_WRITES.has(name)) return "parted";
   if (!MAYBE_BLOCKING.has(name)) return BLOCKING.has(name) ? "own" : "shared";
-  // BLOCK stands in front of STREAMS.
+  // The BLOCK option comes before STREAMS.
   const words = command.slice(1, MOST_BEFORE_STREAMS).map(wordOf);
   const streams = words.indexOf("streams");
   const options = words.slice(0, streams === -1 ? words.length : streams);
   return options.includes("block") ? "own" : "shared";
 }
 
-/** Words of XREADGROUP up to STREAMS, at most. */
+/** The maximum number of words in XREADGROUP up to STREAMS. */
 const MOST_BEFORE_STREAMS = 12;
 
-/** A word that may be a name or an option, in lower case, whatever holds it. */
+/** Returns a string or binary argument in lower case, for comparison with keywords. */
 function wordOf(word: CommandArgument | undefined): string {
   if (typeof word === "string") return word.toLowerCase();
   const isBytes = ArrayBuffer.isView(word) || word instanceof ArrayBuffer;

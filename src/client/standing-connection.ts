@@ -1,6 +1,6 @@
 /**
- * A connection for what the node tells by itself, over as many connections as it takes: after one was lost another is tried, with growing waits,
- * and each is asked now and then whether its other end is still there.
+ * A long-lived connection that receives pushes from a node. It reconnects with exponential backoff,
+ * and sends periodic pings to detect a dead peer.
  */
 import type { RingletError } from "../base/errors.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
@@ -11,25 +11,25 @@ import type { CommandArgument, NodeConnection } from "./pipelined-client.ts";
 
 export interface StandingParts {
   readonly runtime: Pick<Runtime, "after" | "randomBytes">;
-  /** Opens a connection. Throws RingletError where there can be none. */
+  /** Opens a connection. Throws RingletError if no connection can be opened. */
   readonly connect: () => NodeConnection;
-  /** A connection was opened: asks the node for what it is to tell. */
+  /** Called for each new connection. Sends the commands that request the pushes. */
   readonly begin: (opened: OpenedConnection) => void;
-  /** The connection has ended: calls retry(), or nothing more comes. */
+  /** Called when the connection is lost. Must call retry() to continue. */
   readonly lost: (error: RingletError) => void;
-  /** No connection can bring it. */
+  /** Called on an error that reconnecting cannot fix. */
   readonly failed: (error: RingletError) => void;
 }
 
-/** One of the connections. What comes over it when another one has taken its place is passed over. */
+/** One underlying connection. Its replies and pushes are ignored once it has been replaced. */
 export interface OpenedConnection {
   listen(topic: string, pushed: (items: readonly RespValue[]) => void): void;
   send(command: readonly CommandArgument[], answered: (value: RespValue) => void): void;
 }
 
-/** Waits before another connection is tried, in ms. */
+/** Bounds of the reconnect backoff, in ms. */
 const RETRY_MS = { reconnectMinMs: 100, reconnectMaxMs: 5000 } as const;
-/** How often it is asked whether the other end is still there, and how long an answer may take, in ms. */
+/** The interval between pings, and the timeout for each ping, in ms. */
 const PING_MS = 10_000;
 
 export class StandingConnection {
@@ -43,12 +43,12 @@ export class StandingConnection {
     this.#parts = parts;
   }
 
-  /** Whether there is no connection, and none will be tried. */
+  /** True if there is no connection and no reconnect is scheduled. */
   get isIdle(): boolean {
     return this.#connection === undefined && this.#timer === undefined;
   }
 
-  /** Whether the node has accepted the request on the current connection. */
+  /** True if the node has accepted the request on the current connection. */
   get isEstablished(): boolean {
     return this.#isEstablished;
   }
@@ -89,13 +89,13 @@ export class StandingConnection {
     if (isOurs()) this.#ping(connection);
   }
 
-  /** The node has answered as it should: the waits begin anew. */
+  /** Marks the connection as established, and resets the backoff. */
   proven(): void {
     this.#isEstablished = true;
     this.#backoff.reset();
   }
 
-  /** Tries another connection after a while. */
+  /** Schedules a reconnect. */
   retry(): void {
     const { runtime } = this.#parts;
     this.#timer = runtime.after(this.#backoff.next(runtime), () => {

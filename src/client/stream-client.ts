@@ -1,4 +1,5 @@
-// A client of a node elsewhere: commands and replies over a stream that is being opened.
+// A client for a remote node. It sends commands over a byte stream, and queues them while the
+// stream is still connecting.
 
 import { RingletError } from "../base/errors.ts";
 import type { ClientCodec } from "../codec/client-codec.ts";
@@ -7,17 +8,20 @@ import type { ByteStream, StreamHandler } from "../transport/stream.ts";
 import { PipelinedClient, type Waiter } from "./pipelined-client.ts";
 import { ANY_NODE, ASK_LIMITS, readLimits, SURE_BYTES } from "./request-limits.ts";
 
-/** Ends of a connection after which another one may do. */
+/** Error codes of connection failures that a reconnect may fix. */
 const PASSING: ReadonlySet<string> = new Set(["CLOSED", "DIAL_FAILED", "DIAL_TIMEOUT"]);
 
-/** Whether a connection has ended, or was not made, for a reason that the next one meets too, such as a wrong password. */
+/**
+ * Returns true if the connection failed for a reason that also affects the next connection, such as
+ * a wrong password.
+ */
 export const isRefusal = ({ code }: RingletError): boolean => !PASSING.has(code);
 
 /** Errors of a node that is starting, stopping, full, busy or without a quorum. */
 const TEMPORARY_CODE = /^(?:LOADING|TRYAGAIN|BUSY|OOM|NO_QUORUM)$/;
 const TEMPORARY_TEXT = /^ERR (?:max number of clients|the node is shutting down)/;
 
-/** Whether an error will recur however long the client waits, as a wrong password does. */
+/** Returns true if an error will recur however long the client waits, as a wrong password does. */
 export const isPermanent = (error: RingletError): boolean =>
   isRefusal(error) && !TEMPORARY_CODE.test(error.code) && !TEMPORARY_TEXT.test(error.message);
 
@@ -25,12 +29,12 @@ export class StreamClient extends PipelinedClient implements StreamHandler {
   readonly #closed: ((error: RingletError) => void) | undefined;
   protected readonly limits = ANY_NODE;
   #stream: ByteStream | undefined;
-  /** The node was asked what it takes. */
+  /** True while a request for the node's limits is in flight. */
   #isAsking = false;
 
   /**
-   * `stream`: opens the connection, or rejects with a RingletError that says why it cannot; `closed` is called when the client has
-   * closed, behind all who waited.
+   * `stream` resolves to the open connection or rejects with a RingletError. `closed` is called
+   * when the client has closed, after all waiters have been notified.
    */
   constructor(
     codec: ClientCodec,
@@ -58,7 +62,10 @@ export class StreamClient extends PipelinedClient implements StreamHandler {
     this.#stream?.write(requests);
   }
 
-  /** Asks the node what it takes. Each time: the settings may change, and what comes meanwhile waits for the same answer. */
+  /**
+   * Asks the node for its request limits. The result is not cached, because settings can change.
+   * Requests that are queued in the meantime wait for the same reply.
+   */
   #askLimits(): void {
     if (this.isClosed) return;
     this.#isAsking = true;
@@ -80,7 +87,8 @@ export class StreamClient extends PipelinedClient implements StreamHandler {
     this.#closed?.(error);
   }
 
-  // ---- StreamHandler --------------------------------------------------------------------------------------------------
+  // ---- StreamHandler
+  // -----------------------------------------------------------------------------
 
   received(bytes: Uint8Array): void {
     this.take(bytes);

@@ -1,4 +1,7 @@
-/** Messages that a program has subscribed to, over as many connections as it takes: what is published while there is none is missed. */
+/**
+ * A Pub/Sub subscription that reconnects automatically. Messages that are published while it is
+ * disconnected are lost.
+ */
 import { callEach } from "../base/call-each.ts";
 import { RingletError } from "../base/errors.ts";
 import type { Runtime } from "../base/runtime.ts";
@@ -12,20 +15,24 @@ import { isPermanent } from "./stream-client.ts";
 
 export interface SubscriptionParts {
   readonly runtime: Pick<Runtime, "after" | "randomBytes">;
-  /** Opens a connection for these messages alone. Throws RingletError where there can be none. */
+  /** Opens a dedicated connection. Throws RingletError if no connection can be opened. */
   readonly connect: () => NodeConnection;
-  /** Called once when nothing more comes. */
+  /** Called once when the subscription ends. */
   readonly closed: (subscription: Subscription) => void;
 }
 
-/** What may wait for the program. */
+/** Limits on unread messages. Exceeding either ends the subscription with SUBSCRIBER_SLOW. */
 const MAX_WAITING = 100_000;
 const MAX_WAITING_BYTES = 32 * 1024 * 1024;
 
 const UTF8 = new TextDecoder();
 
+/** A Pub/Sub subscription. Read its messages with `for await` or with onMessage(). */
 export class Subscription implements AsyncIterableIterator<Message> {
-  /** Resolves when the node has subscribed: it gets every message from then on. Rejects where it cannot. */
+  /**
+   * Resolves when the node has confirmed the subscription. Messages published after that are
+   * delivered. Rejects with RingletError if the subscription fails or is closed first.
+   */
   readonly ready: Promise<void>;
   readonly #parts: SubscriptionParts;
   readonly #wanted: Subscriptions;
@@ -51,18 +58,23 @@ export class Subscription implements AsyncIterableIterator<Message> {
     this.ready = new Promise((resolve, reject) => {
       this.#settle = { resolve, reject };
     });
-    // Who does not wait for it hears of it as a reader.
+    // Avoid an unhandled rejection. Callers that do not await `ready` get the error from the
+    // iterator.
     this.ready.catch(() => {});
     wanted.signal?.addEventListener("abort", this.#abort);
     if (wanted.signal?.aborted) this.close();
     else this.#connection.open();
   }
 
+  /** True if the subscription has ended. */
   get isClosed(): boolean {
     return this.#isClosed;
   }
 
-  /** Calls `listener` with each message, and with those that wait, in the place of a loop; returns what ends that. */
+  /**
+   * Calls `listener` for every message, starting with any unread messages. Use this instead of
+   * iterating. Returns a function that removes the listener.
+   */
   onMessage(listener: (message: Message) => void): () => void {
     this.#listeners.add(listener);
     this.#waitingBytes = 0;
@@ -74,7 +86,7 @@ export class Subscription implements AsyncIterableIterator<Message> {
     return this;
   }
 
-  /** The next message. Rejects with RingletError, once, when there can be no more. */
+  /** Returns the next message. If the subscription has failed, rejects once with RingletError. */
   async next(): Promise<IteratorResult<Message>> {
     const result = await this.#queue.next();
     if (result.done !== true) this.#waitingBytes -= result.value.message.length;
@@ -86,7 +98,7 @@ export class Subscription implements AsyncIterableIterator<Message> {
     return { value: undefined, done: true };
   }
 
-  /** Ends the subscription. */
+  /** Unsubscribes and discards unread messages. */
   close(): void {
     this.#queue.takeAll();
     this.#end();

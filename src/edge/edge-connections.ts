@@ -1,4 +1,7 @@
-/** The connections of an edge node: all to the same member, as long as that can be reached, and looked after together. */
+/**
+ * Manages the connections of an edge node. All of them go to the same member while it is reachable,
+ * and they are health-checked together.
+ */
 import type { RingletError } from "../base/errors.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { FreshConnection, NodeConnection } from "../client/pipelined-client.ts";
@@ -9,24 +12,27 @@ import { ResumedConnection } from "./resumed-connection.ts";
 export interface EdgeConnectionsParts {
   readonly runtime: Pick<Runtime, "now" | "monotonic" | "randomBytes" | "after" | "every">;
   readonly codec: ClientCodec;
-  /** Where members are; one at least. */
+  /** The addresses of members. There is at least one. */
   readonly addresses: readonly string[];
   readonly dial: (address: string) => Promise<ByteStream>;
-  /** Calls `woken` when the program may have slept, or the network may be back; returns what ends that. */
+  /**
+   * Calls `woken` when the application may have been suspended or the network may have returned.
+   * Returns a function that removes the listener.
+   */
   readonly onWake: (woken: () => void) => () => void;
 }
 
-/** Who hears of the connection that is opened first. */
+/** Receives state changes of the main connection, which is the first one opened. */
 export interface MainConnectionHandler {
   online(connection: NodeConnection): void;
   offline(reason: RingletError): void;
 }
 
-/** How often it is looked whether the program has slept, in ms. */
+/** The interval between checks for a suspended application, in ms. */
 export const LOOK_MS = 2000;
-/** A look that is so late may come after a sleep, in ms. */
+/** If a check is late by more than this many ms, the application was probably suspended. */
 const LATE_MS = 2000;
-/** Between two pings, in ms: proxies close what is silent for a minute. */
+/** The interval between pings, in ms. Proxies close connections that are idle for a minute. */
 const PING_MS = 25_000;
 
 export class EdgeConnections {
@@ -36,7 +42,7 @@ export class EdgeConnections {
   readonly #timer: Timer;
   readonly #endWaking: () => void;
   #main: ResumedConnection | undefined;
-  /** The address that is tried next, and tried again as long as it answers. */
+  /** The index of the address to connect to. It advances only when a connection attempt fails. */
   #next = 0;
   #lookedAt: number;
   #pingedAt: number;
@@ -53,7 +59,7 @@ export class EdgeConnections {
     this.#handler = handler;
   }
 
-  /** The member's address. */
+  /** The address of the current member. */
   get address(): string {
     return this.#parts.addresses[this.#next]!;
   }
@@ -78,7 +84,7 @@ export class EdgeConnections {
     this.#endWaking();
   }
 
-  /** Where a member cannot be reached, all connections go to the next one. */
+  /** Connects to the current member. On failure, all connections move on to the next address. */
   async #dial(): Promise<ByteStream> {
     const { addresses, dial } = this.#parts;
     const { address } = this;

@@ -1,6 +1,6 @@
 /**
- * A node at the edge of a cluster, as in a page of a browser: it dials one member and nobody dials it, owns no tokens and never votes.
- * What it reads and writes goes through that member.
+ * An edge node connects to a cluster from a place such as a web page. It reads and writes through
+ * one member. It accepts no connections, owns no tokens and never votes.
  */
 import { callEach } from "../base/call-each.ts";
 import { RingletError } from "../base/errors.ts";
@@ -12,20 +12,23 @@ import { EdgeConnections, type EdgeConnectionsParts } from "./edge-connections.t
 import { FollowedKeys, type FollowOptions } from "./followed-keys.ts";
 import { type EdgeMemberEvent, type EdgeMemberView, MembersView } from "./members-view.ts";
 
-/** "offline": there is no connection, and another one is tried. */
+/** The connection state of an edge node. While "offline", the node keeps trying to reconnect. */
 export type EdgeState = "online" | "offline" | "closed";
 
-/** `reason`: why it is not online. */
+/** Receives the new state of an edge node. `reason` explains why the node is offline. */
 export type EdgeStateListener = (state: EdgeState, reason: RingletError | undefined) => void;
 
 export interface EdgeNodeParts extends EdgeConnectionsParts {
-  /** What members ask of clients, asked for with each connection; "": nothing. */
+  /** Returns the password, or an empty string if there is none. Called for each connection. */
   readonly password: () => string;
 }
 
 /**
- * It goes on over another connection when one is lost. Commands wait meanwhile, for `timeoutMs` or else 30 s. A read that was under way is sent again; so is
- * a write, to the same run of the same member, which does it once; else it is rejected with OUTCOME_UNKNOWN.
+ * A client that reconnects automatically and fails over between members.
+ *
+ * While the node is offline, commands wait for up to `timeoutMs`, or 30 s by default. Reads that
+ * were in flight are retried. A write that was in flight is retried only on the same member
+ * process, which applies it once. Otherwise the write rejects with OUTCOME_UNKNOWN.
  */
 export class EdgeNode extends NodeClient {
   readonly #connections: EdgeConnections;
@@ -48,19 +51,24 @@ export class EdgeNode extends NodeClient {
     this.open();
   }
 
+  /** The current connection state. */
   get state(): EdgeState {
     return this.#state;
   }
 
-  /** Calls `listener` when the state changes, and with each attempt to connect that fails; returns what ends that. */
+  /**
+   * Calls `listener` on every state change and every failed connection attempt. Returns a function
+   * that removes the listener.
+   */
   onState(listener: EdgeStateListener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
   /**
-   * Resolves when the node is online and knows the members. Rejects with the reason of `signal` when that is aborted, with what the member
-   * says when it refuses the node (WRONGPASS, NOAUTH …), and with CLOSED.
+   * Resolves when the node is online and has the member list. Rejects with the reason of `signal`
+   * if it is aborted, with the member's error if the member refuses the connection (such as
+   * WRONGPASS or NOAUTH), or with CLOSED.
    */
   async ready(options?: ReadyOptions): Promise<void> {
     const { signal } = readOptions(options, READY_OPTIONS);
@@ -77,19 +85,26 @@ export class EdgeNode extends NodeClient {
     await unlessAborted(online, signal).finally(() => end());
   }
 
-  /** The members of the cluster as the member sees them that this node is connected to, or was; none where that is alone. */
+  /**
+   * Returns the cluster members, as last reported by the connected member. The list is empty when
+   * connected to a standalone node.
+   */
   members(): readonly EdgeMemberView[] {
     return this.#members.all;
   }
 
-  /** Calls `listener` when something happens to a member: see MemberEvent. Returns what ends that. */
+  /**
+   * Calls `listener` when the state or health of a member changes. Returns a function that removes
+   * the listener.
+   */
   onMember(listener: (event: EdgeMemberEvent) => void): () => void {
     return this.#members.onChange(listener);
   }
 
   /**
-   * Keeps a copy of the strings under some keys, to be read at once, until it is closed. Throws RingletError BAD_ARGUMENT where neither
-   * prefix nor keys are given, and CLOSED.
+   * Maintains a local copy of the selected string keys, which you can read synchronously. The copy
+   * is updated until you close it. Throws RingletError BAD_ARGUMENT if neither `prefix` nor `keys`
+   * is given, or CLOSED.
    *
    * @example
    * const prices = node.follow({ prefix: "price:" });
@@ -102,7 +117,10 @@ export class EdgeNode extends NodeClient {
     return new FollowedKeys(parts, options);
   }
 
-  /** Ends all that waits, with CLOSED; a write that was under way may have been done (OUTCOME_UNKNOWN). */
+  /**
+   * Closes the node. Pending calls reject with CLOSED. Writes in flight reject with
+   * OUTCOME_UNKNOWN, because they may have been applied.
+   */
   override async close(): Promise<void> {
     await super.close();
     this.#connections.close();

@@ -1,25 +1,33 @@
-/** What an edge node is told, and what it cannot be told. */
+/** The options of an edge node, and their validation. */
 import { RingletError } from "../base/errors.ts";
 import { type OptionReader, type OptionTable, readOptions } from "../base/options/options.ts";
 import { choice, passwordOf, texts } from "../base/options/readers.ts";
 
 export interface EdgeNodeOptions {
+  /** Selects an edge node instead of a node that stores data. */
   readonly role: "edge";
-  /** Where members have their --web-listen: ws://host:port, or wss:// over TLS. Of several, the next one is tried when one cannot be reached. */
+  /**
+   * The `--web-listen` address of one or more members: `ws://host:port`, or `wss://host:port` for
+   * TLS. If a member is unreachable, the node tries the next address.
+   */
   readonly connect: string | readonly string[];
-  /** The password of the members (--requirepass), or a ticket; a function is asked with each connection. None by default. */
+  /**
+   * The members' password (`--requirepass`) or a ticket (JWT). A function is called for each new
+   * connection. Default: none.
+   */
   readonly password?: string | (() => string) | undefined;
 }
 
-/** The same, read and checked. */
+/** Validated EdgeNodeOptions. */
 export interface EdgeOptions {
   readonly addresses: readonly string[];
   readonly password: () => string;
 }
 
 /**
- * Reads the options of an edge node, `others` being those of its runtime. Throws RingletError EDGE_CANNOT for what only a member can,
- * BAD_SETTING for other options that there are not, and BAD_URL.
+ * Validates the options of an edge node. `others` holds the runtime's additional options. Throws
+ * RingletError EDGE_CANNOT for options that only members support, BAD_SETTING for other unknown
+ * options, or BAD_URL.
  */
 export function readEdgeOptions(options: unknown, others: OptionTable): EdgeOptions {
   const foreign = Object.keys(options ?? {}).find((name) => OF_MEMBERS.test(name));
@@ -44,7 +52,7 @@ export function readEdgeOptions(options: unknown, others: OptionTable): EdgeOpti
   return { addresses: connect, password: password ?? (() => "") };
 }
 
-/** An address of the web: text, or a URL. */
+/** Accepts a URL object, a string or an array of strings. */
 const urls: OptionReader<readonly string[]> = (value, at) =>
   texts(value instanceof URL ? value.href : value, at);
 
@@ -52,7 +60,7 @@ const READERS = { role: choice(["edge"]), connect: urls, password: passwordOf } 
 
 const NAMING = { alsoCalled: { requirepass: "password", url: "connect" } } as const;
 
-/** What members are told, and edge nodes are not. */
+/** Matches options that members support and edge nodes do not. */
 const OF_MEMBERS =
   /^(listen|\w+Listen|cluster|tokens|backend|data|dataFolder|log|logLevel|shutdown)$/;
 

@@ -1,4 +1,7 @@
-/** A copy of the strings under some keys that a program follows: read here, at once, and kept as they are at the member. */
+/**
+ * A local copy of selected string keys. Reads are synchronous, and a change stream from the member
+ * keeps the copy up to date.
+ */
 import { callEach } from "../base/call-each.ts";
 import { areEqualBytes } from "../base/compare-bytes.ts";
 import { RingletError } from "../base/errors.ts";
@@ -18,19 +21,21 @@ import { badArgument } from "../client/not-sent.ts";
 import type { Reply } from "../client/plain-reply.ts";
 import { isPermanent } from "../client/stream-client.ts";
 
-/** Which keys are followed: all that begin with a prefix or one of several, keys by name, or both. */
+/** Selects the keys to follow, by prefix, by name, or both. */
 export interface FollowOptions {
   readonly prefix?: string | readonly string[];
   readonly keys?: readonly string[];
-  /** 0 to 15; 0 by default. */
+  /** The database number, from 0 to 15. Default: 0. */
   readonly database?: number;
-  /** Ends the following. */
+  /** Stops following when aborted. */
   readonly signal?: AbortSignal;
-  /** Bytes that keys and values may take here; 16 MiB by default. */
+  /** The maximum total size of the copied keys and values, in bytes. Default: 16 MiB. */
   readonly maxBytes?: number;
 }
 
-/** What a key holds from now on; `value` is undefined where it is gone, or holds no string. */
+/**
+ * The new value of a key. `value` is undefined if the key was deleted or does not hold a string.
+ */
 export interface FollowedChange {
   readonly key: string;
   readonly value: Uint8Array | undefined;
@@ -44,15 +49,16 @@ export interface FollowedKeysParts {
 }
 
 const MAX_BYTES = 16 * 1024 * 1024;
-/** Keys that are looked for, and read, with one command. */
+/** The number of keys per SCAN or MGET. */
 const PAGE_KEYS = 1000;
-/** Before keys are read again that could not be read, in ms. */
+/** The delay before a failed read is retried, in ms. */
 const RETRY_MS = 1000;
 
+/** A local, continuously updated copy of string keys, as returned by EdgeNode.follow(). */
 export class FollowedKeys implements Disposable {
   /**
-   * Resolves when all that the keys hold is here. Rejects with RingletError when they cannot be followed: NOPERM, FOLLOWED_TOO_MUCH, CLOSED
-   * when it has ended before, and the codes of other error replies.
+   * Resolves when the initial copy is complete. Rejects with RingletError NOPERM, FOLLOWED_TOO_MUCH
+   * (`maxBytes` exceeded), CLOSED (closed before completion), or the code of another error reply.
    */
   readonly ready: Promise<void>;
   readonly #parts: FollowedKeysParts;
@@ -84,42 +90,48 @@ export class FollowedKeys implements Disposable {
         reject(error);
       });
     });
-    // Who does not wait for it reads `error`.
+    // Avoid an unhandled rejection. Callers that do not await `ready` can read `error`.
     this.ready.catch(() => {});
   }
 
-  /** The string that a key holds; undefined where there is none. */
+  /** Returns the value of a key, or undefined if the copy has no such key. */
   get(key: string): Uint8Array | undefined {
     return this.#values.get(key);
   }
 
-  /** Keys that hold a string. */
+  /** The number of keys in the copy. */
   get size(): number {
     return this.#values.size;
   }
 
-  /** Keys and what they hold, in no order. */
+  /** Returns all keys and values, in no particular order. */
   entries(): IterableIterator<[string, Uint8Array]> {
     return this.#values.entries();
   }
 
-  /** Whether this is what the member holds, but for what is on its way: not before it is ready, nor while the node is offline. */
+  /**
+   * True if the copy matches the member, apart from changes in transit. False before `ready`
+   * resolves and while the node is offline.
+   */
   get isFresh(): boolean {
     return this.#isWhole && this.#changes.isConnected && this.#parts.isOnline();
   }
 
-  /** Why it is followed no more; undefined: it is, or it was closed. */
+  /** The error that stopped the updates. Undefined while following and after close(). */
   get error(): RingletError | undefined {
     return this.#error;
   }
 
-  /** Calls `listener` with each change, those that were missed while the node was offline too; returns what ends that. */
+  /**
+   * Calls `listener` for each change, including changes made while the node was offline. Returns a
+   * function that removes the listener.
+   */
   onChange(listener: (change: FollowedChange) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Follows no more. What is here stays as it is. */
+  /** Stops following. The copy remains readable but is no longer updated. */
   close(): void {
     this.#ending.abort();
   }
@@ -132,7 +144,10 @@ export class FollowedKeys implements Disposable {
     return this.#ending.signal;
   }
 
-  /** Takes one change after the other: those that come while keys are read are newer than what was read, or tell the same again. */
+  /**
+   * Applies changes one at a time. This is safe during a reload: changes that arrive meanwhile are
+   * either newer than the loaded values or repeat them.
+   */
   async #follow(ready: () => void): Promise<void> {
     for await (const change of this.#changes) {
       if (change.kind === "resync" || change.kind === "flushed") {
@@ -185,7 +200,7 @@ export class FollowedKeys implements Disposable {
     return held;
   }
 
-  /** What a key holds whose change came without it. */
+  /** Reads a key whose change event did not include the value. */
   async #readOne(key: string): Promise<Uint8Array | undefined> {
     const [value] = (await this.#patiently(() => this.#execute("MGET", key))) as readonly Reply[];
     return value instanceof Uint8Array ? value : undefined;
@@ -196,7 +211,7 @@ export class FollowedKeys implements Disposable {
     return this.#parts.client.execute(command, { database, signal: this.#signal });
   }
 
-  /** Tries again as long as the member may be able to answer soon. */
+  /** Retries a read until it succeeds or fails with a permanent error. */
   async #patiently<T>(read: () => Promise<T>): Promise<T> {
     for (;;) {
       try {

@@ -1,4 +1,4 @@
-/** The members of the cluster as an edge node knows them: from its member, which tells each change. */
+/** An edge node's view of the cluster members. The connected member pushes each change. */
 import { callEach } from "../base/call-each.ts";
 import { parseHostPort } from "../base/host-port.ts";
 import type { NodeConnection } from "../client/node-client.ts";
@@ -8,43 +8,43 @@ import type { MemberEvent } from "../ring/peers/peers.ts";
 import type { MemberView } from "../ring/report/view.ts";
 import { MEMBERS_TOPIC } from "./protocol.ts";
 
-/** As MemberState; a member that is catching up is up. */
+/** Like MemberState, except that a member that is catching up is reported as "up". */
 export type EdgeMemberState = Exclude<MemberView["state"], "catching-up">;
 
-/** A member as another one sees it: a part of what a member itself knows (MemberView). */
+/** A cluster member as seen from an edge node. This is a subset of MemberView. */
 export interface EdgeMemberView extends Pick<MemberView, "since" | "life"> {
   readonly state: EdgeMemberState;
   readonly member: Pick<MemberView["member"], "index" | "id" | "datacenter" | "rack" | "address">;
   readonly finding: Pick<NonNullable<MemberView["finding"]>, "health" | "since"> | undefined;
 }
 
-/** Something has happened to a member; see MemberEvent. */
+/** A change in the state or health of a member. See MemberEvent. */
 export interface EdgeMemberEvent {
   readonly kind: MemberEvent["kind"];
   readonly member: EdgeMemberView["member"];
 }
 
 export class MembersView {
-  /** By index. */
+  /** Members by index. */
   #members: ReadonlyMap<number, EdgeMemberView> = new Map();
   readonly #listeners = new Set<(event: EdgeMemberEvent) => void>();
 
-  /** In the order of their indexes; none before the first connection, and where the node is alone. */
+  /** All members, ordered by index. Empty before the first connection and on a standalone node. */
   get all(): readonly EdgeMemberView[] {
     return [...this.#members.values()];
   }
 
-  /** Calls `listener` when something happens to a member; returns what ends that. */
+  /** Calls `listener` for each member event. Returns a function that removes the listener. */
   onChange(listener: (event: EdgeMemberEvent) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Follows the members over a connection that is there. `known` is called when all are known. */
+  /** Subscribes to member events on an open connection. Calls `known` once the list has arrived. */
   follow(connection: NodeConnection, known: () => void): void {
     connection.listen(MEMBERS_TOPIC, { pushed: (items) => this.#pushed(items), ended: () => {} });
     const answered = (value: RespValue) => {
-      // A member that cannot tell answers an error.
+      // A node that cannot list the members replies with an error.
       if (value.type === "array") this.#replace(value.items.map(readMember));
       known();
     };
@@ -58,7 +58,7 @@ export class MembersView {
     this.#tell(UTF8.decode(kind.bytes) as MemberEvent["kind"], view);
   }
 
-  /** Tells what has changed while there was no connection. */
+  /** Replaces the member list, and emits events for changes that happened while disconnected. */
   #replace(views: readonly EdgeMemberView[]): void {
     const before = this.#members;
     this.#members = new Map(views.map((view) => [view.member.index, view]));
@@ -76,7 +76,7 @@ export class MembersView {
   }
 }
 
-/** Reads what writeMember() of doors/resp/members-news.ts writes. */
+/** Parses the output of writeMember() in doors/resp/members-news.ts. */
 function readMember(value: RespValue): EdgeMemberView {
   const facts = plainReply(value) as ReadonlyMap<string, Reply>;
   const text = (name: string): string | undefined => {

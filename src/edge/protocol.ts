@@ -1,7 +1,12 @@
-// What an edge node and the member that it is connected to agree on, besides the commands of RESP.
+// Protocol constants shared by edge nodes and the members that they connect to.
 
-/** Numbered writes that may be under way over one connection: so many the member remembers. */
+/**
+ * The maximum number of numbered writes in flight per connection. The member remembers this many.
+ */
 export const MAX_SERIES_WRITES = 128;
 
-/** Of pushes that tell what has happened to a member (as MemberEvent.kind), and how it is, as RINGLET MEMBERS does. */
+/**
+ * The topic of pushes that carry a MemberEvent.kind and the member's state in the format of RINGLET
+ * MEMBERS.
+ */
 export const MEMBERS_TOPIC = "ringlet:members";

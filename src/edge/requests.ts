@@ -1,35 +1,36 @@
-// What becomes of a command when its connection is lost before the reply has come.
+// Classifies the commands of an edge node by whether they can be retried after a disconnect.
 
 import { READ_COMMANDS } from "../base/generated/commands.ts";
 import type { Waiter } from "../client/pipelined-client.ts";
 
 /**
- * - read: it is sent again, since it changes nothing.
- * - write: it is sent again under its number to the run of the member that it was sent to, and to no other.
- * - connection: it asks for something of the connection, which is gone with that.
+ * How a command is handled if the connection is lost before its reply arrives.
+ * - read: sent again, because it changes nothing.
+ * - write: sent again with the same sequence number, but only to the same member process.
+ * - connection: fails, because it refers to the state of the lost connection.
  */
 export type RequestKind = "read" | "write" | "connection";
 
-/** Any other command is taken for a write. */
+/** Commands that are not in this set are treated as writes. */
 const READS: ReadonlySet<string> = new Set(READ_COMMANDS);
 
-/** A command whose caller waits for the reply. */
+/** A command that is waiting for its reply. */
 export class EdgeRequest {
-  /** As it is written: what it is made of may change meanwhile. */
+  /** The encoded command. It is encoded up front because the caller may modify the arguments. */
   readonly bytes: Uint8Array;
   readonly kind: RequestKind;
   readonly answered: Waiter["answered"];
   readonly failed: Waiter["failed"];
   readonly long: Waiter["long"];
   readonly confirmations: Waiter["confirmations"];
-  /** Until when it waits for a connection, in ms of Runtime.monotonic(); may be Infinity. */
+  /** When to stop waiting for a connection, in ms of Runtime.monotonic(). May be Infinity. */
   readonly deadline: number;
-  /** Whether it has ever left: a write may have been run then. */
+  /** True if the command has been sent at least once, so a write may have been applied. */
   wasSent = false;
-  /** Of a write that the member remembers. */
+  /** The sequence number by which the member deduplicates a write. */
   number: number | undefined;
 
-  /** `name`: that of the command, in any case. */
+  /** `name` is the command name, in any letter case. */
   constructor(name: string, bytes: Uint8Array, waiter: Waiter, deadline: number) {
     this.bytes = bytes;
     this.kind = kindOf(name.toLowerCase());
@@ -37,7 +38,7 @@ export class EdgeRequest {
     this.failed = waiter.failed;
     this.long = waiter.long;
     this.confirmations = waiter.confirmations;
-    // What the connection has subscribed to is gone with it.
+    // Subscriptions end with their connection.
     if (waiter.confirmations !== undefined) this.kind = "connection";
     this.deadline = deadline;
   }

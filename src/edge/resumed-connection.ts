@@ -1,6 +1,6 @@
 /**
- * A connection to a member that goes on over another stream when one is lost. What waits for its reply then is sent again where that
- * cannot do it twice (see RequestKind); else its caller hears that nobody knows whether it was done.
+ * A connection to a member that reconnects automatically. Unanswered commands are sent again if
+ * they cannot be applied twice (see RequestKind). Other writes fail with OUTCOME_UNKNOWN.
  */
 import { RingletError } from "../base/errors.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
@@ -26,42 +26,50 @@ import { EdgeRequest } from "./requests.ts";
 export interface ResumedConnectionParts {
   readonly runtime: Pick<Runtime, "monotonic" | "randomBytes" | "after">;
   readonly codec: ClientCodec;
-  /** Opens a stream to a member, or rejects with a RingletError that says why it cannot. */
+  /** Opens a stream to a member, or rejects with a RingletError. */
   readonly dial: () => Promise<ByteStream>;
-  /** Makes a connection that is new what this one is to be. */
+  /** Performs the handshake on each new stream. */
   readonly introduce: (opened: FreshConnection) => void;
-  /** The connection is there; or it is lost, or could not be made, for a reason. */
+  /**
+   * Called with undefined when connected, or with the reason after a disconnect or failed attempt.
+   */
   readonly changed: (reason: RingletError | undefined) => void;
 }
 
-/** Waits between two attempts to connect, in ms: the first one lasts up to the first, and none is longer than the second. */
+/** The reconnect backoff, in ms: the upper bound of the first delay, and of all delays. */
 const RECONNECT_MS = { reconnectMinMs: 250, reconnectMaxMs: 10_000 } as const;
-/** After a connection that has lived so long the waits begin anew, in ms. */
+/** The backoff is reset after a connection has lasted this many ms. */
 const STABLE_AFTER_MS = 5000;
-/** How long a member may take to answer a ping before the connection counts as lost, in ms: longer than a write may wait for a quorum. */
+/**
+ * The connection is considered lost if a ping takes longer than this many ms. The value exceeds the
+ * time that a write may wait for a quorum.
+ */
 export const PING_TIMEOUT_MS = 7000;
-/** How long it may take to open one, in ms. */
+/** The timeout for connecting and completing the handshake, in ms. */
 const OPEN_TIMEOUT_MS = 15_000;
 /** How long a command without `timeoutMs` waits for a connection, in ms. */
 export const OFFLINE_TIMEOUT_MS = 30_000;
-/** Commands that may wait at once, and their bytes, unless one of them has more. */
+/** Limits on pending commands. A single command may exceed the byte limit. */
 const MAX_WAITING = { commands: 10_000, bytes: 16 * 1024 * 1024 } as const;
 
 export class ResumedConnection implements NodeConnection {
   readonly #parts: ResumedConnectionParts;
   readonly #backoff = new Backoff(RECONNECT_MS);
-  /** All without a reply, in their order, and those of them that have not left over the stream that there is. */
+  /** All unanswered requests in order, and the subset not yet sent on the current stream. */
   readonly #waiting = new Set<EdgeRequest>();
   #unsent = new Set<EdgeRequest>();
   #waitingBytes = 0;
-  /** Numbered writes that are under way. */
+  /** Numbered writes in flight. */
   readonly #numbered = new Set<EdgeRequest>();
   #lastNumber = 0;
-  /** The name of the series that they are in; undefined: the member remembers none. */
+  /**
+   * The name of the series that the numbers belong to. Undefined if the member does not deduplicate
+   * writes.
+   */
   #series: string | undefined;
   readonly #listeners = new Map<string, PushListener>();
   #client: StreamClient | undefined;
-  /** Since when requests can be sent, in ms of Runtime.monotonic(); undefined: they cannot. */
+  /** When the connection became usable, in ms of Runtime.monotonic(). Undefined while offline. */
   #onlineSince: number | undefined;
   #redial: Timer | undefined;
   #ping: Timer | undefined;
@@ -129,7 +137,10 @@ export class ResumedConnection implements NodeConnection {
     }
   }
 
-  /** Pushes come from the stream that there is, or from the next one; when that is lost, the listener has ended. */
+  /**
+   * Listens for pushes on the current stream, or on the next stream if offline. The listener ends
+   * when that stream is lost.
+   */
   listen(topic: string, listener: PushListener | undefined): void {
     if (this.#isClosed) {
       listener?.ended(closed());
@@ -144,7 +155,7 @@ export class ResumedConnection implements NodeConnection {
     this.fail(closed());
   }
 
-  /** Closes the connection for good. */
+  /** Closes the connection permanently. */
   fail(error: RingletError): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -154,7 +165,10 @@ export class ResumedConnection implements NodeConnection {
     this.#endListeners(error);
   }
 
-  /** Something has happened that may have broken the connection, or that may let another one succeed: finds out now. */
+  /**
+   * Checks the connection now: pings the member if online, or reconnects without waiting for the
+   * backoff.
+   */
   probe(): void {
     if (this.#isClosed) return;
     if (this.#redial !== undefined) this.#dial();
@@ -187,10 +201,10 @@ export class ResumedConnection implements NodeConnection {
     client.send(["RINGLET", "RESUME", ...names], (value) => this.#resumed(client, value), ignored);
   }
 
-  /** The member has answered RINGLET RESUME. */
+  /** Handles the reply to RINGLET RESUME. */
   #resumed(client: StreamClient, value: RespValue): void {
     this.#endPing();
-    // A member that numbers no writes answers an error.
+    // A member that does not deduplicate writes replies with an error.
     const series = value.type === "bulk" ? UTF8.decode(value.bytes) : undefined;
     if (series !== this.#series) {
       for (const request of [...this.#waiting]) {
@@ -231,7 +245,7 @@ export class ResumedConnection implements NodeConnection {
     client.sendWritten(number === undefined ? bytes : wrapRequest(ahead, bytes), {
       answered: (value) => give(() => request.answered(value)),
       failed: (error) => {
-        // With the connection all that wait are looked after.
+        // If the stream was lost, #lost() handles all pending requests.
         if (client.isClosed) return;
         request.wasSent = false;
         this.#give(request, error);
@@ -243,7 +257,7 @@ export class ResumedConnection implements NodeConnection {
     });
   }
 
-  /** The stream is gone, or could not be opened. */
+  /** Handles a stream that was lost or could not be opened. */
   #lost(error: RingletError): void {
     if (this.#isClosed) return;
     const { runtime, changed } = this.#parts;
@@ -272,7 +286,7 @@ export class ResumedConnection implements NodeConnection {
     for (const { ended } of listeners) ended(error);
   }
 
-  /** Gives a request up. */
+  /** Fails a request. A write that was already sent fails with OUTCOME_UNKNOWN. */
   #give(request: EdgeRequest, error: RingletError): void {
     this.#forget(request);
     const mayBeDone = request.kind === "write" && request.wasSent;
@@ -287,7 +301,7 @@ export class ResumedConnection implements NodeConnection {
   }
 }
 
-/** Whether a request ends with its connection, or has waited for one too long. */
+/** Returns true if a request cannot be retried on a new stream, or has waited too long for one. */
 function cannotWait({ kind, wasSent, number, deadline }: EdgeRequest, now: number): boolean {
   if (kind === "connection" || now > deadline) return true;
   return kind === "write" && wasSent && number === undefined;

@@ -1,4 +1,4 @@
-/** The server behind a node, which keeps the data in the place of its store. */
+/** Proxy mode: connects a node to the Redis or memcached backend that holds its data. */
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
@@ -12,20 +12,20 @@ import { Backend, type BackendParts } from "../store/backend/backend.ts";
 import { ServerHealth } from "../store/backend/server-health.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 
-/** What a runtime gives a node with a server behind it. */
+/** The dependencies that a runtime provides for proxy mode. */
 export type ServerBehindParts = Pick<BackendParts, "options" | "dial" | "codec" | "limits">;
 
-/** The node that it is behind. */
+/** The parts of the node that proxy mode uses. */
 export interface NodeBefore {
   readonly runtime: Runtime;
   readonly log: Logger;
   readonly settings: Settings;
   readonly store: EmbeddedStore;
-  /** Undefined for a node that is alone. */
+  /** Undefined on a standalone node. */
   readonly topology: Topology | undefined;
 }
 
-/** Puts a server behind a node: see `NodeParts`. */
+/** Returns the factory for `NodeParts.backend`. */
 export const serverBehind =
   (parts: ServerBehindParts) =>
   (node: NodeBefore): ServerBehind =>
@@ -33,11 +33,16 @@ export const serverBehind =
 
 export class ServerBehind {
   readonly backend: Backend;
-  /** A Redis server as the place of a member's keys; undefined where there are no other members, and clients speak with the server. */
+  /**
+   * The ring's storage adapter for a Redis backend. Undefined if there are no other members, in
+   * which case commands are passed straight to the backend.
+   */
   readonly redis: RingServer | undefined;
-  /** The same of a memcached server. */
+  /** The ring's storage adapter for a memcached backend. */
   readonly memcached: MemcachedRing | undefined;
-  /** How a Redis server is that has all the data; undefined for the others. */
+  /**
+   * The health monitor of a Redis backend that holds all the data. Undefined for other backends.
+   */
   readonly #health: ServerHealth | undefined;
   readonly #runtime: Runtime;
 
@@ -82,8 +87,9 @@ export class ServerBehind {
   }
 
   /**
-   * Asks the only server of the data what keeps it from serving; undefined: nothing, as far as it has said within `waitLimitMs`. Of a user who
-   * may not do everything nothing is said: that is as somebody wants it.
+   * Checks a backend that holds all the data, and returns the reason why it cannot serve. Returns
+   * undefined if it reports no problem within `waitLimitMs`. NOPERM errors are ignored, because a
+   * restricted user is a deliberate configuration.
    */
   async askTrouble(waitLimitMs: number): Promise<string | undefined> {
     const health = this.#health;
@@ -101,7 +107,7 @@ export class ServerBehind {
 
   tick(): void {
     this.backend.tick();
-    // Who is well is asked only when somebody wants to know.
+    // Poll only an unhealthy backend. A healthy backend is checked on demand.
     if (this.#health?.trouble !== undefined) this.#health.tick();
     this.redis?.tick();
   }

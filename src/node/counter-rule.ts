@@ -1,8 +1,10 @@
-/** Declared counters are for members of a ring that hold the data themselves. */
+/**
+ * Validates the `counters` setting, which applies only to ring members that store data themselves.
+ */
 import { SettingError, type Settings } from "../base/settings/settings.ts";
 import { counterNames } from "../store/counter-keys.ts";
 
-/** Throws SettingError where the setting `counters` names no keys, or would have no effect. */
+/** Throws SettingError if the `counters` setting is malformed or would have no effect. */
 export function requireUseOfCounters(
   settings: Settings,
   node: { readonly isMember: boolean; readonly isBehind: boolean },

@@ -1,8 +1,8 @@
-/** Nodes that require encryption must be able to encrypt. */
+/** Validates that a node which requires encrypted links is able to encrypt them. */
 import { SettingError, type Settings } from "../base/settings/settings.ts";
 import type { LinkCrypto } from "../link/crypto.ts";
 
-/** Throws SettingError where the setting `requireEncryption` is on and no link of this member of a ring could be encrypted. */
+/** Throws SettingError if `requireEncryption` is on but this member cannot encrypt any link. */
 export function requireMeansToEncrypt(
   settings: Settings,
   secret: string | undefined,

@@ -1,15 +1,15 @@
-/** Groups of a node, with all kinds of machines that collections are made of. */
+/** Creates the Raft groups of a node, with the state machines of all collection types. */
 import { SILENT } from "../base/logger.ts";
 import { collectionMachines } from "../collections/machines.ts";
 import { Groups, type GroupsParts } from "../group/groups.ts";
 
-/** Has a node agree with others on collections: see `NodeParts`. */
+/** Enables collections on a node. Pass this function as the second argument of nodeObject(). */
 export const collections = (parts: Omit<GroupsParts, "kinds">): Groups =>
   new Groups({ ...parts, kinds: collectionMachines() });
 
 /**
- * The same for a program that has given its node no log: `warn` tells whoever runs it what a group waits for, since programs wait with it, and
- * what it has lost.
+ * Like collections(), for applications that have not configured a logger. Warnings and errors go to
+ * `warn`, because the application blocks while a group is waiting, and must learn of lost data.
  */
 export const collectionsThatWarn =
   (warn: (message: string) => void): typeof collections =>

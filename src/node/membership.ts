@@ -1,4 +1,7 @@
-/** What makes a node a member of a ring. */
+/**
+ * Makes a node a member of a ring, and creates the services that run over the links between
+ * members.
+ */
 import { isAnywhere } from "../base/host-port.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
@@ -38,53 +41,56 @@ import { holdEvictionRule } from "./eviction-rule.ts";
 import type { Keeper } from "./open-disk-table.ts";
 import { requireTimeToSettle } from "./repair-rule.ts";
 
-/** What a runtime gives a node that is a member of a cluster. */
+/** The dependencies that a runtime provides to a cluster member. */
 export interface ClusterParts {
   readonly options: ClusterOptions;
   readonly transport: Transport;
   readonly crypto: LinkCrypto;
   readonly codec: RingCodec;
-  /** Speaks with Dynomite nodes; left out: there are none that this node reaches. */
+  /** Support for Dynomite peers. Omitted if the node cannot reach any. */
   readonly dynomite?: DynomitePeers | undefined;
-  /** What the program can do besides, and links agree on, too. */
+  /** Application-defined capabilities, which links negotiate along with the built-in ones. */
   readonly capabilities?: readonly Capability<unknown>[] | undefined;
-  /** Who the members are as the last process knew it, or a member has told; undefined: those in `options`. */
+  /**
+   * The topology that was persisted by the last run or received from a member. If undefined, the
+   * topology is built from `options`.
+   */
   readonly persisted?: RingParts["persisted"];
 }
 
-/** The node before it has anything but its settings. */
+/** The parts of a node that exist before its store is created. */
 export interface NodeConfig {
   readonly runtime: Runtime;
   readonly log: Logger;
   readonly settings: Settings;
 }
 
-/** The node that joins. */
+/** The parts of a node that the ring needs. */
 export interface JoiningNode {
   readonly store: EmbeddedStore;
   readonly persistence: Persistence | undefined;
   readonly keeper: Keeper | undefined;
   readonly traps: TrapGuard;
-  /** The server that keeps the keys. */
+  /** The backend that stores the keys in proxy mode. */
   readonly server: KeyServer | undefined;
   readonly keptBy: RingParts["keptBy"];
 }
 
-/** Makes a node a member: see `NodeParts`. */
+/** Returns the factory for `NodeParts.cluster`. */
 export const membership =
   (parts: ClusterParts) =>
   (node: NodeConfig): Membership =>
     new Membership(parts, node);
 
 export class Membership {
-  /** The node's, with a wall clock that the others can rely on. */
+  /** The node's runtime, with a guarded wall clock that other members can rely on. */
   readonly runtime: Runtime;
   readonly #parts: ClusterParts;
   readonly #node: NodeConfig;
   readonly #clock: GuardedClock;
   readonly #placement: Placement;
 
-  /** Throws SettingError and RingletError where the node cannot be a member. */
+  /** Throws SettingError or RingletError if the configuration is invalid for a member. */
   constructor(parts: ClusterParts, node: NodeConfig) {
     const { options, crypto, codec } = parts;
     const { settings, runtime, log } = node;
@@ -110,7 +116,7 @@ export class Membership {
     return this.#placement.topology;
   }
 
-  /** Whether each key that this node holds is held by another member, too. */
+  /** True if every key on this node also has a replica on another member. */
   get isBackedUp(): boolean {
     const { sets, topology } = this.#placement;
     return sets.every(
@@ -118,7 +124,10 @@ export class Membership {
     );
   }
 
-  /** Links get the wall clock as it is, which they compare with those of other nodes. */
+  /**
+   * Creates the ring. Links get the unguarded wall clock, because they compare it with the clocks
+   * of other nodes.
+   */
   join({ store, persistence, keeper, traps, server, keptBy }: JoiningNode): Ring {
     const { options, crypto, codec, transport, capabilities, dynomite } = this.#parts;
     return new Ring({
@@ -148,7 +157,7 @@ export class Membership {
     });
   }
 
-  /** Brings changes of keys that other members hold, and tells them of those here. */
+  /** Creates the relay that exchanges key changes with other members, for change streams. */
   relayChanges(port: Ring, streams: ChangeStreams): ChangeRelay {
     const { runtime } = this;
     const { settings } = this.#node;
@@ -159,7 +168,7 @@ export class Membership {
     return relay;
   }
 
-  /** Brings messages to the clients of other members, and theirs to those here. */
+  /** Creates the links that forward Pub/Sub messages between members. */
   messageLinks(ring: Ring): MessageLinks {
     const { log, settings } = this.#node;
     const maxFrameBytes = () => settings.get("maxFrameBytes");
@@ -170,7 +179,7 @@ export class Membership {
     return new MapLinks({ map, ring, runtime: this.runtime, settings: this.#node.settings });
   }
 
-  /** The links of groups, and the members as groups see them. */
+  /** Returns the links and the member list that Raft groups use. */
   groupLinks(ring: Ring): { readonly links: GroupLinks; readonly places: () => GroupPlaces } {
     return { links: new RingGroupLinks(ring, this.#parts.crypto), places: groupPlaces(ring) };
   }
@@ -180,13 +189,13 @@ function topologyOf({ persisted, options }: ClusterParts): Topology {
   if (persisted?.topology === undefined) return buildTopology(options);
   const { document, self } = persisted.topology;
   const topology = topologyFrom(document, self);
-  // It may be another one than when it was last a member.
+  // The node's address may have changed since the topology was persisted.
   const address = options.advertise ?? options.listen;
   if (!isAnywhere(address.host) && address.port !== 0) moveMember(topology.self, address);
   return topology;
 }
 
-/** A runtime whose wall clock is the guarded one. */
+/** Returns a runtime that reads the wall clock from `clock`. */
 function withClock(runtime: Runtime, clock: GuardedClock): Runtime {
   return {
     now: () => clock.now(),

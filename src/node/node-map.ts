@@ -1,4 +1,4 @@
-/** The cluster-wide map as programs that embed a node have it. */
+/** The API of the cluster-wide map for applications that embed a node. */
 import { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
 import { type AddressOption, address } from "../base/options/readers.ts";
@@ -13,18 +13,23 @@ import type { Topology } from "../ring/placement/topology.ts";
 
 export interface NodeMapParts {
   readonly settings: Settings;
-  /** Undefined for a node that is alone. */
+  /** Undefined on a standalone node. */
   readonly topology: Topology | undefined;
-  /** Shares the map with the other members; undefined for such a node. */
+  /** Creates the links that replicate the map to other members. Undefined on a standalone node. */
   readonly links: ((map: ClusterMap) => MapLinks) | undefined;
-  /** Tells it to programs that speak gossip JSON; undefined where the runtime cannot dial them. */
+  /**
+   * Creates the sender for gossip JSON peers. Undefined if the runtime cannot open TCP connections.
+   */
   readonly peers?: ((map: Pick<GossipPeersParts, "map" | "refusals">) => GossipPeers) | undefined;
 }
 
 /**
- * Short facts by name, whole on every member: a write is made here at once, and goes to the others in the background, again until
- * they have answered. The last writer wins: the higher version, and of two equal ones the greater name of the writer. It is in memory: it is
- * gone when no member that holds it runs any more.
+ * A small, eventually consistent map from names to unsigned 64-bit integers. Every member holds a
+ * full copy.
+ *
+ * A write applies locally at once, and is sent to the other members in the background until they
+ * acknowledge it. The last write wins: the higher version, or for equal versions the greater writer
+ * name. The map is held in memory only, and is lost when all members that hold it stop.
  *
  * ```ts
  * node.map.set("build", 4711);
@@ -35,10 +40,13 @@ export class NodeMap {
   readonly #map: ClusterMap;
   readonly #links: MapLinks | undefined;
   readonly #peers: GossipPeers | undefined;
-  /** Where doors note what they have refused. */
+  /** The record of gossip JSON entries that were rejected. Doors write to it. */
   readonly refusals = new GossipRefusals();
 
-  /** Throws SettingError for a name that cannot be, and for gossipJsonPeers that cannot be dialled. */
+  /**
+   * Throws SettingError if `mapName` is invalid, or if `gossipJsonPeers` is set on a runtime
+   * without TCP.
+   */
   constructor({ settings, topology, links, peers }: NodeMapParts) {
     const place = topology === undefined ? ALONE : nameOf(topology.self);
     this.#map = new ClusterMap({
@@ -52,110 +60,126 @@ export class NodeMap {
     }
   }
 
-  /** What this node is called as a writer, and in gossip JSON (the setting mapName). */
+  /** This node's name as a writer and in gossip JSON. See the `mapName` setting. */
   get name(): string {
     return this.#map.self;
   }
 
-  /** The map itself, for doors. */
+  /** The underlying map, for use by doors. */
   get shared(): ClusterMap {
     return this.#map;
   }
 
-  /** Keys that have a value here. */
+  /** The number of keys that have a value on this node. */
   get size(): number {
     return this.#map.size;
   }
 
-  /** Keys that are remembered as deleted; they count against `mapMaxEntries`. */
+  /** The number of tombstones of deleted keys. They count towards `mapMaxEntries`. */
   get deletedKeys(): number {
     return this.#map.deletedKeys;
   }
 
-  /** The value of a key, as this node knows it. */
+  /** Returns this node's value for a key, or undefined if there is none. */
   get(key: string): bigint | undefined {
     return this.#map.get(key);
   }
 
-  /** The newest write of a key that this node knows, be it its deletion, with its version and its writer. */
+  /**
+   * Returns the latest known write of a key, with its version and writer. The write may be a
+   * deletion.
+   */
   entry(key: string): MapEntry | undefined {
     return this.#map.newest(key);
   }
 
-  /** All newest writes, deletions too. */
+  /** Returns the latest write of every key, including deletions. */
   entries(): Iterable<MapEntry> {
     return this.#map.entries();
   }
 
   /**
-   * Writes a value (0 to 2^64 - 1) with a version above all that this node has heard of, so that it wins over them; the version is
-   * returned. Throws RingletError BAD_MAP_KEY, BAD_MAP_VALUE, MAP_FULL or MAP_VERSIONS_ENDED; nothing was written then.
+   * Sets a key to a value from 0 to 2^64 - 1, and returns the version of the write. The version is
+   * higher than any that this node has seen, so the write supersedes all known writes.
+   *
+   * Throws RingletError BAD_MAP_KEY, BAD_MAP_VALUE, MAP_FULL or MAP_VERSIONS_ENDED without writing
+   * anything.
    */
   set(key: string, value: number | bigint): bigint {
     return this.#map.set(key, value);
   }
 
   /**
-   * Writes a value with a version of the caller's (1 to 2^64 - 1). Answers whether it is the newest here now; where it is not, nothing
-   * was written. Throws as set(), and BAD_MAP_VERSION.
+   * Sets a key with an explicit version from 1 to 2^64 - 1. Returns false and writes nothing if
+   * this node already has a newer write. Throws the same errors as set(), and BAD_MAP_VERSION.
    */
   setWithVersion(key: string, value: number | bigint, version: number | bigint): boolean {
     return this.#map.setWithVersion(key, value, version);
   }
 
-  /** Deletes a key on all members; answers whether it had a value here. Throws as set(). */
+  /**
+   * Deletes a key on all members. Returns true if the key had a value on this node. Throws the same
+   * errors as set().
+   */
   delete(key: string): boolean {
     return this.#map.delete(key);
   }
 
-  /** Calls `listener` with each write that becomes the newest here, of whatever node; returns what ends that. */
+  /**
+   * Calls `listener` whenever a write from any node becomes the latest on this node. Returns a
+   * function that removes the listener.
+   */
   onChange(listener: (entry: MapEntry) => void): () => void {
     return this.#map.onChange(listener);
   }
 
   /**
-   * The other members that have said that they hold the newest write of a key: of one that was made here those that have answered for
-   * it, of any other the one that it came from.
+   * Returns the other members that are known to hold the latest write of a key. For a local write,
+   * these are the members that acknowledged it. For a remote write, this is the member that sent
+   * it.
    */
   holdersOf(key: string): readonly Member[] {
     return this.#links?.holdersOf(key) ?? [];
   }
 
-  /** Writes that other members have not answered for, of those that are reached. */
+  /** Returns the number of unacknowledged writes for each reachable member. */
   pending(): readonly { readonly member: Member; readonly entries: number }[] {
     return this.#links?.pending() ?? [];
   }
 
   /**
-   * Tells the map to a program that speaks gossip JSON, from now on: "host:port", or its parts. It gets every value, again where it has lost
-   * it, and is pinged. Throws RingletError BAD_SETTING for what is no address, CLOSED, or GOSSIP_NO_DIAL in a runtime that cannot dial.
+   * Starts sending the map to a gossip JSON peer, given as "host:port" or `{ host, port }`. The
+   * node sends every value, resends values that the peer has lost, and pings the peer.
+   *
+   * Throws RingletError BAD_SETTING for an invalid address, CLOSED, or GOSSIP_NO_DIAL if the
+   * runtime cannot open TCP connections.
    */
   addPeer(peer: AddressOption): void {
     if (this.#peers === undefined) throw new RingletError("GOSSIP_NO_DIAL", CANNOT_DIAL);
     this.#peers.add(dialled(peer));
   }
 
-  /** Tells such a program nothing more; answers whether it was told anything. */
+  /** Stops sending the map to a gossip JSON peer. Returns false if the address was not a peer. */
   removePeer(peer: AddressOption): boolean {
     return this.#peers?.remove(dialled(peer)) ?? false;
   }
 
-  /** The programs that are told the map, and how each is. */
+  /** Returns the gossip JSON peers and their status. */
   peers(): readonly GossipPeerView[] {
     return this.#peers?.all ?? [];
   }
 
-  /** What this node has refused of gossip JSON, by sender and reason, the latest last. */
+  /** Returns the gossip JSON input that this node rejected, by sender and reason, oldest first. */
   refused(): readonly RefusedEntry[] {
     return this.refusals.all;
   }
 
-  /** The node's housekeeping; programs need not call it. */
+  /** Runs periodic maintenance. The node calls this method; applications do not need to. */
   tick(): void {
     this.#links?.tick();
   }
 
-  /** Tells nobody any more. */
+  /** Stops sending the map to gossip JSON peers. */
   close(): void {
     this.#peers?.close();
   }
@@ -172,17 +196,17 @@ function dialled(peer: AddressOption): HostPort {
   );
 }
 
-/** The name that an operator has given; undefined: none. */
+/** Returns the `mapName` setting, or undefined if it is not set. */
 function givenName(settings: Settings): string | undefined {
   const name = settings.get("mapName");
   if (fitsMap(name, MAX_MAP_WRITER_BYTES)) return name === "" ? undefined : name;
   throw new SettingError("mapName", `give text of up to ${MAX_MAP_WRITER_BYTES} bytes in UTF-8`);
 }
 
-/** Name of a node without a ring, as a writer. */
+/** The default writer name of a standalone node. */
 const ALONE = "alone";
 
-/** Name of a member as a writer: where it stands, which no other member shares. */
+/** Returns the default writer name of a member: its position in the ring, which is unique. */
 function nameOf(member: Member): string {
   const name = placeName(member);
   return fitsMap(name, MAX_MAP_WRITER_BYTES) ? name : `member ${member.index}`;

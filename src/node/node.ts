@@ -1,3 +1,6 @@
+// Assembles a node from its store, its ring membership and its optional features, and runs its
+// periodic maintenance. This code is independent of the runtime.
+
 import type { Logger } from "../base/logger.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
@@ -25,83 +28,96 @@ import { NodeMap, type NodeMapParts } from "./node-map.ts";
 import type { Keeping, PersistedStore } from "./open-disk-table.ts";
 
 /**
- * What a runtime gives a node. What not every node has comes as a function that makes it: a runtime that cannot have it does not load its
- * code.
+ * The dependencies that a runtime provides to a node. Optional features are passed as factories, so
+ * that a runtime without a feature does not load its code.
  */
 export interface NodeParts {
   readonly runtime: Runtime;
-  /** A kernel of its own. */
+  /** A kernel instance for this node's exclusive use. */
   readonly kernel: KernelExports;
   readonly log: Logger;
   /** The settings that differ from their defaults. */
   readonly settings: Partial<SettingValues>;
-  /** Makes it a member of a cluster, as membership() says; without it the node is alone. */
+  /** Makes the node a cluster member; see membership(). If omitted, the node is standalone. */
   readonly cluster?: ((node: NodeConfig) => Membership) | undefined;
-  /** Puts the server behind it that keeps the data, as serverBehind() says; without it the node keeps them. */
+  /** Enables proxy mode; see serverBehind(). If omitted, the node stores the data itself. */
   readonly backend?:
     | ((node: NodeBefore & { readonly traps: TrapGuard }) => ServerBehind)
     | undefined;
-  /** Has it agree with others on collections, as collections() says; without it there are none. */
+  /** Enables collections; see collections(). */
   readonly groups?: ((parts: Omit<GroupsParts, "kinds">) => GroupsOfNode) | undefined;
-  /** Has it take and send snapshots, as entropyChannel() says; without it it does neither. */
+  /** Enables sending and receiving snapshots; see entropyChannel(). */
   readonly entropy?: ((node: RingletNode) => EntropyChannel) | undefined;
-  /** Has it tell the cluster-wide map to programs, as gossipPeers() says; without it it tells it to members only. */
+  /**
+   * Enables sending the cluster-wide map to gossip JSON peers; see gossipPeers(). If omitted, the
+   * map is sent only to members.
+   */
   readonly gossip?: ((node: NodeConfig) => NodeMapParts["peers"]) | undefined;
   /**
-   * Where it keeps what is to outlive its process: what the members have said of themselves, and the writes that wait for them; undefined:
-   * nowhere.
+   * Durable storage for metadata, such as the state of members and the writes queued for them. If
+   * undefined, the metadata is held in memory only.
    */
   readonly persistence?: Persistence | undefined;
-  /** Memory that it has together with other nodes. */
+  /** The node's share of a memory budget that it has in common with other nodes. */
   readonly share?: MemoryShare | undefined;
-  /** Has it keep its table on a disk, which is its own, as keptOn() says; without it the data is gone with the process. */
+  /**
+   * Persists the table on a disk that the node owns; see keptOn(). If omitted, the data is lost
+   * when the process exits.
+   */
   readonly table?: ((node: Keeping) => PersistedStore) | undefined;
 }
 
-/** Period of a node's housekeeping (expiry, compaction, limits), in ms. */
+/** The interval of periodic maintenance (expiry, compaction, limits), in ms. */
 export const TICK_MS = 100;
 
 /**
- * One node: its settings, its store, its place in the ring and its housekeeping, without any door to clients. Two nodes in one
- * process share nothing.
+ * The core of a node: its settings, store, ring membership and periodic maintenance. It has no
+ * client listeners. Two nodes in one process share no state.
  */
 export class RingletNode {
   readonly settings: Settings;
   readonly store: EmbeddedStore;
   readonly runtime: Runtime;
   readonly log: Logger;
-  /** The other nodes and what is shared with them; undefined for a node that is alone. */
+  /** The ring that this node is a member of. Undefined on a standalone node. */
   readonly ring: Ring | undefined;
-  /** The server behind this node with what a ring makes of it; undefined where the node keeps the data. */
+  /** The backend and its ring adapters. Undefined unless the node is in proxy mode. */
   readonly behind: ServerBehind | undefined;
-  /** Short facts that all members hold. */
+  /** The cluster-wide map. */
   readonly map: NodeMap;
-  /** The links that groups have with the other nodes, and who these are. */
+  /** The links and the member list that Raft groups use. */
   readonly agreeing: Agreeing;
-  /** What is agreed on by consensus; undefined for a node without collections. */
+  /** The Raft groups. Undefined if collections are not enabled. */
   readonly groups: GroupsOfNode | undefined;
-  /** Takes and sends snapshots; undefined where the node does neither. */
+  /** The channel that sends and receives snapshots. Undefined if snapshots are not enabled. */
   readonly entropy: EntropyChannel | undefined;
-  /** What changes in the store, for those who follow it. */
+  /** The change streams of the store. */
   readonly changes: ChangeStreams;
-  /** What brings those of keys that other members of the ring hold; undefined where there are none. */
+  /**
+   * Receives changes to keys that other members hold. Undefined on a standalone node and in proxy
+   * mode.
+   */
   readonly changeRelay: ChangeRelay | undefined;
-  /** What brings messages to clients of other members; undefined where there are none, or servers behind the nodes do it. */
+  /**
+   * Forwards Pub/Sub messages to other members. Undefined on a standalone node, and in proxy mode,
+   * where the backends deliver messages.
+   */
   readonly messages: MessageLinks | undefined;
-  /** What keeps the table on a disk; undefined where nothing does. */
+  /** Persists the table to disk. Undefined if the data is in memory only. */
   readonly persisted: PersistedTable | undefined;
-  /** Memory that it has together with other nodes; undefined where it has its own. */
+  /** The node's share of a common memory budget. Undefined if the node does not share memory. */
   readonly share: MemoryShare | undefined;
   /** Stops the node when one of its kernels traps. */
   readonly traps: TrapGuard;
   readonly #timer: Timer;
   readonly #onTick: (() => void)[] = [];
-  /** Until more of what was flushed is freed. */
+  /** The timer for the next step of freeing flushed data. */
   #freeing: Timer | undefined;
 
   /**
-   * Throws SettingError where a setting cannot be what it should, RingletError where the cluster's configuration cannot be, or the
-   * entropy channel (ENTROPY_NO_KEY, ENTROPY_BAD_SETTING, ENTROPY_BEHIND), or what is on its disk (see restoreTable()).
+   * Throws SettingError for an invalid setting. Throws RingletError for an invalid cluster
+   * configuration, an invalid entropy channel (ENTROPY_NO_KEY, ENTROPY_BAD_SETTING,
+   * ENTROPY_BEHIND), or unusable data on disk (see restoreTable()).
    */
   constructor(parts: NodeParts) {
     const { log, persistence } = parts;
@@ -176,24 +192,27 @@ export class RingletNode {
     this.#timer = contained.every(TICK_MS, () => this.#tick());
   }
 
-  /** The server that keeps the data; undefined where the node itself does. */
+  /** The backend that holds the data. Undefined unless the node is in proxy mode. */
   get backend(): Backend | undefined {
     return this.behind?.backend;
   }
 
-  /** Gives the store the time, in ms since the epoch, and returns it. */
+  /** Sets the store's clock to the current time, and returns that time in ms since the epoch. */
   updateClock(): number {
     const now = this.runtime.now();
     this.store.setNow(now);
     return now;
   }
 
-  /** Calls `listener` after each round of housekeeping. */
+  /** Calls `listener` after each round of periodic maintenance. */
   onTick(listener: () => void): void {
     this.#onTick.push(listener);
   }
 
-  /** Listens for the other nodes and dials them, and dials the server that keeps the data, once. Throws ListenError. */
+  /**
+   * Starts listening for other members, and connects to them and to the backend. Call it only once.
+   * Throws ListenError.
+   */
   async start(): Promise<void> {
     await this.persisted?.begin();
     await this.ring?.start();
@@ -202,7 +221,10 @@ export class RingletNode {
     await this.entropy?.start();
   }
 
-  /** Ends the housekeeping and leaves the other nodes; the data is gone with the node unless a disk has it. */
+  /**
+   * Stops periodic maintenance and disconnects from other members. Data that is not persisted is
+   * lost.
+   */
   async close(): Promise<void> {
     this.#timer.cancel();
     this.#freeing?.cancel();
@@ -229,7 +251,10 @@ export class RingletNode {
     for (const listener of this.#onTick) listener();
   }
 
-  /** Frees what was flushed, or is over the limit, a bounded part at a time. */
+  /**
+   * Frees a bounded amount of flushed or over-limit data, and schedules the next step if more
+   * remains.
+   */
   #free(): void {
     this.#freeing = undefined;
     if (this.store.free()) {
@@ -248,7 +273,7 @@ interface Agreeing {
 const ALONE_PLACES: GroupPlaces = { self: NO_LINKS.self, order: [NO_LINKS.self] };
 const ALONE: Agreeing = { links: NO_LINKS, places: () => ALONE_PLACES };
 
-/** Between two steps that free what was flushed, in ms: each takes about one. */
+/** The interval between steps that free flushed data, in ms. Each step takes about 1 ms. */
 const FREE_MS = 10;
-/** Bytes of the secret that the hash of the table works with. */
+/** The length of the secret that keys the table's hash function. */
 const SECRET_BYTES = 16;

@@ -1,4 +1,4 @@
-/** Has a node begin with what its disk holds, and keep its table there from then on. */
+/** Loads a node's table from disk at startup, and persists it from then on. */
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
@@ -15,32 +15,35 @@ import type { MemberFacts } from "../store/disk/table-files.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { restoredTable } from "./restored-table.ts";
 
-/** What a node gives for that. */
+/** The parts of a node that are needed to load and persist its table. */
 export interface Keeping {
-  /** Undefined for a node that is alone. */
+  /** Undefined on a standalone node. */
   readonly member: { readonly topology: Topology; readonly isBackedUp: boolean } | undefined;
-  /** Makes the store anew: what the last one held is gone. */
+  /** Creates an empty store, discarding the contents of the previous store. */
   makeStore(): EmbeddedStore;
   readonly runtime: Runtime;
   readonly log: Logger;
   readonly settings: Settings;
-  /** Memory that the node shares with other nodes. */
+  /** The node's share of a memory budget that it has in common with other nodes. */
   readonly share?: MemoryShare | undefined;
 }
 
-/** What keeps the table, and what a member of a ring remembers with it. */
+/** The persisted table, and the ring state that a member saves with it. */
 export interface Keeper {
   readonly table: PersistedTable;
   readonly memory: RingMemory;
 }
 
-/** The store with what the disk held, and what keeps it there. */
+/** The loaded store and the objects that persist it. */
 export interface PersistedStore {
   readonly store: EmbeddedStore;
   readonly keeper: Keeper;
 }
 
-/** Has a node keep its table on a disk: see `NodeParts`. What it returns throws as restoreTable() and PersistedTable do. */
+/**
+ * Returns the factory for `NodeParts.table`. The factory throws the same errors as restoreTable()
+ * and PersistedTable.
+ */
 export const keptOn =
   (disk: Disk) =>
   (node: Keeping): PersistedStore =>
@@ -85,9 +88,9 @@ function openTable(disk: Disk, parts: Keeping): PersistedStore {
 }
 
 /**
- * Data that fitted below the ceiling can take more while it is loaded: the table file and the changes
- * after it overlap in time, and memory is laid out differently. Only data that cannot have been
- * written with these limits is refused.
+ * Returns the memory limits for loading. Data that fit below the ceiling can need more memory while
+ * it is loaded, because the table file and the later changes overlap in time, and the memory layout
+ * differs. Only data that cannot have been written under the configured limits is rejected.
  */
 function loadLimits({ settings, share }: Keeping): LoadLimits {
   const ceilingBytes = settings.get("ceilingBytes");
@@ -98,7 +101,10 @@ function loadLimits({ settings, share }: Keeping): LoadLimits {
   };
 }
 
-/** What a member goes on with: nothing where some of what it held may be gone, or it has other ranges now. */
+/**
+ * Returns the saved ring state that a member may resume from. The state is discarded if data may
+ * have been lost or the member's ranges have changed.
+ */
 function memberFacts({ facts, isWhole }: Restored, ranges: string | undefined): MemberFacts {
   return isWhole && facts !== undefined && facts.ranges === ranges ? facts : NOTHING;
 }
@@ -124,12 +130,12 @@ function memoryIn(
   };
 }
 
-/** Names that tell an operator whose directory it is. */
+/** Returns the names that identify the owner of a data directory to an operator. */
 function ownerOf(topology: Topology | undefined): Owner {
   if (topology === undefined) return { cluster: "", node: "a node that is alone" };
   const { cluster, self, hash } = topology;
   const { datacenter, rack } = self;
-  // Its tokens change when others join and leave, its name does not.
+  // Use the token in the member's name, which does not change when other members join or leave.
   const first = placeName(self).slice(datacenter.length + rack.length + 2);
   return {
     cluster,

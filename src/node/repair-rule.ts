@@ -1,10 +1,16 @@
-/** How long tombstones stay at least, in a ring whose clocks may differ. */
+/** Validates that tombstones are retained long enough for the permitted clock skew. */
 import { SettingError, type Settings } from "../base/settings/settings.ts";
 
-/** Times that `repairSettleMs` must be `maxStampAheadMs`: a deletion counts as late from half of it on, by clocks that differ. */
+/**
+ * The minimum ratio of `repairSettleMs` to `maxStampAheadMs`. A deletion counts as late after half
+ * of `repairSettleMs`, as measured by clocks that may be skewed.
+ */
 const LEAST_RATIO = 4;
 
-/** Throws SettingError where tombstones could go while clocks that are allowed to differ still disagree about their age. */
+/**
+ * Throws SettingError if tombstones could be purged while skewed clocks still disagree about their
+ * age.
+ */
 export function requireTimeToSettle(settings: Settings): void {
   const least = LEAST_RATIO * settings.get("maxStampAheadMs");
   if (settings.get("repairSettleMs") >= least) return;

@@ -1,4 +1,4 @@
-/** The table that a node begins with, as its disk has it, or as it can be had where that is damaged. */
+/** Restores a node's table from disk, and decides how to recover if the files are damaged. */
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { DataDamage } from "../store/disk/damage.ts";
@@ -14,12 +14,12 @@ export interface TableParts {
   readonly owner: Owner;
   readonly runtime: Runtime;
   readonly log: Logger;
-  /** Makes the store anew: what the last one held is gone. */
+  /** Creates an empty store, discarding the contents of the previous store. */
   makeStore(): EmbeddedStore;
   readonly limits: LoadLimits;
-  /** Whether others hold all that this node holds: then it can copy that. */
+  /** True if other members hold replicas of all of this node's data, so the node can copy it. */
   readonly isBackedUp: boolean;
-  /** Whether the node shall go on with what can be read. */
+  /** True if the node should start with whatever data is still readable. */
   readonly acceptsLoss: boolean;
 }
 
@@ -28,7 +28,7 @@ export interface RestoredTable {
   readonly restored: Restored;
 }
 
-/** Throws as restoreTable() does. */
+/** Loads the table. Throws the same errors as restoreTable() if it cannot recover. */
 export function restoredTable(parts: TableParts): RestoredTable {
   const { disk, owner, log, isBackedUp, acceptsLoss } = parts;
   const store = emptyStore(parts);

@@ -1,4 +1,7 @@
-/** Snapshots of a node's data, or of the program that embeds it, which it takes and sends over the entropy channel. */
+/**
+ * Connects a node to the entropy channel, which sends and receives snapshots of the node's data or
+ * of application data.
+ */
 import { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
 import { limitsOf } from "../client/request-limits.ts";
@@ -35,36 +38,45 @@ import { DATABASES } from "../store/kernel/kernel.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { RingletNode } from "./node.ts";
 
-/** What a runtime gives a node whose snapshots are taken and sent. */
+/** The dependencies that a runtime provides for snapshots. */
 export interface EntropyParts {
   readonly transport: Transport;
   readonly codec: EntropyFace & RespRequestFace;
-  /** Undefined: streams are plain. */
+  /** Undefined if streams are not encrypted. */
   readonly cipher: EntropyCipher | undefined;
-  /** Where streams come in; undefined: nowhere. */
+  /** The address for incoming snapshots. Undefined if the node does not receive any. */
   readonly listen: HostPort | undefined;
-  /** Where long streams wait until they are whole. */
+  /** Opens temporary storage for a large stream until it is complete. */
   readonly openScratch: StagingParts["openScratch"];
-  /** Opens a connection of a client to the node, in database 0. */
+  /** Opens a client connection to the node, in database 0. */
   readonly connect: () => CommandConnection;
-  /** Of the program: in the place of the node's data. */
+  /** An application-defined source and sink, which replace the node's data. */
   readonly source: SnapshotSource | undefined;
   readonly sink: SnapshotSink | undefined;
-  /** Strict databases, which have tables of their own; undefined: there are none, or not yet. */
+  /**
+   * Returns the strict databases, which have their own table. Returns undefined if there are none
+   * or they are not open yet.
+   */
   readonly strict?: (() => OtherTables | undefined) | undefined;
 }
 
-/** Databases that are not in the table of the node. */
+/** Databases that are stored outside the node's main table. */
 export interface OtherTables extends RecordsLog {
-  /** Resolves when the tables are as new as anything that was answered before, or cannot be. */
+  /**
+   * Resolves when the tables include every write acknowledged before the call, or when they cannot
+   * catch up.
+   */
   catchUp(): Promise<void>;
-  /** Their table. Undefined while the member has no state yet. */
+  /** The table of these databases. Undefined while the member has no state yet. */
   readonly store: EmbeddedStore | undefined;
 }
 
 const ALL_DATABASES = Array.from({ length: DATABASES }, (_, database) => database);
 
-/** Opens the channel of a node: see `NodeParts`. Throws RingletError ENTROPY_BEHIND where a memcached server keeps the data. */
+/**
+ * Returns the factory for `NodeParts.entropy`. The factory throws RingletError ENTROPY_BEHIND if
+ * the backend is memcached.
+ */
 export const entropyChannel =
   (parts: EntropyParts) =>
   (node: RingletNode): EntropyChannel => {
@@ -168,7 +180,7 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
   return new FitCheck({ runtime, settings, codec, storeOf, holds }, snapshots);
 }
 
-/** Asks the server behind a node itself: a ring has rows of its own commands only. */
+/** Sends a command directly to the backend, because the ring only routes commands that it knows. */
 async function askServer(backend: Backend, command: readonly string[]): Promise<RespValue> {
   const connection = backend.share();
   if (connection === undefined) throw backend.error;

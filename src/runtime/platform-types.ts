@@ -1,7 +1,8 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /**
- * Names of types that browsers and runtimes bring, for programs that compile without them: a compiler then takes our declarations as they
- * are. Where the real types are there, these add nothing to them. Each entry point of the package refers to this file.
+ * Empty declarations of platform types, so that the package's declarations compile in projects
+ * without DOM or Node.js types. If the real types are present, these declarations merge with them
+ * and add nothing. Every entry point references this file.
  */
 export {};
 

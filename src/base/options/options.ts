@@ -1,33 +1,36 @@
 /**
- * Options as programs give them: an object whose names and values a table knows. Whatever the table does not know is refused, at every
- * depth, so that a misspelled option never counts for nothing.
+ * Validates options objects against a table of readers. Unknown names are rejected at every depth,
+ * so a misspelled option is never silently ignored.
  */
 import { nearest } from "../nearest.ts";
 import { SettingError } from "../settings/setting-error.ts";
 import { typeName } from "../type-name.ts";
 
-/** Reads the value of one option. `at`: its name, with those above it, as in cluster.listen. Throws SettingError. */
+/**
+ * Validates the value of one option. `at` is the option's path, such as `cluster.listen`. Throws
+ * SettingError.
+ */
 export type OptionReader<T> = (value: unknown, at: string) => T;
 
 export type OptionTable = Readonly<Record<string, OptionReader<unknown>>>;
 
-/** What reading options by a table comes to. */
+/** The result of readOptions() for a table. */
 export type ReadOptions<Table extends OptionTable> = {
   readonly [Name in keyof Table]?: ReturnType<Table[Name]>;
 };
 
 export interface Naming {
-  /** The name of the option that has these as its value; none: they are all that is given. */
+  /** The path of the enclosing option. Omitted at the top level. */
   readonly at?: string;
-  /** What other programs call an option, and its name here. */
+  /** Maps names that other software uses to the names used here, for suggestions. */
   readonly alsoCalled?: Readonly<Record<string, string>>;
-  /** What to do where no name is near. */
+  /** Advice to show if no known name is similar. */
   readonly hint?: string;
 }
 
 /**
- * Reads options. One that is undefined counts as not given. Throws SettingError (BAD_SETTING) for an unknown name, with the nearest right
- * one, and for what a reader refuses.
+ * Validates an options object. Undefined values are treated as omitted. Throws SettingError
+ * (BAD_SETTING) for an invalid value or an unknown name, and suggests the closest known name.
  */
 export function readOptions<Table extends OptionTable>(
   table: Table,
@@ -39,7 +42,7 @@ export function readOptions<Table extends OptionTable>(
     throw wrongOption(at === "" ? "options" : at, `an object, as in { ${names} }`, given);
   }
   const found: Record<string, unknown> = {};
-  // What an object inherits counts, too: programs share options that way.
+  // Include inherited properties, because applications share options through prototypes.
   for (const name in given) {
     const path = at === "" ? name : `${at}.${name}`;
     const read = Object.hasOwn(table, name) ? table[name] : undefined;
@@ -57,16 +60,22 @@ export function readOptions<Table extends OptionTable>(
   return found as ReadOptions<Table>;
 }
 
-/** Whether a value can hold options: a list, a Map or a Promise would seem to hold none. */
+/**
+ * Returns true for an ordinary object. An array, Map or Promise would look like an empty set of
+ * options.
+ */
 const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
   Object.prototype.toString.call(value) === "[object Object]";
 
-/** Of an option that cannot be what was given; the value itself is not told, since it may be secret. */
+/**
+ * Returns the error for an option of the wrong type. The message omits the value, which may be
+ * secret.
+ */
 export function wrongOption(at: string, wanted: string, value: unknown): SettingError {
   return new SettingError(at, `give ${wanted}, not ${typeName(value)}`);
 }
 
-/** Whether two words differ in nothing but case, hyphens and underscores. */
+/** Returns true if two words differ only in case, hyphens and underscores. */
 function isSameWord(one: string, other: string): boolean {
   const [letters, meant] = [one, other].map((word) => word.toLowerCase().replace(/[-_]/g, ""));
   return letters === meant;

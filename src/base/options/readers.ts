@@ -1,4 +1,4 @@
-/** What options can be, besides settings. */
+/** Validators for common option types, for use with readOptions(). */
 import { type HostPort, LOCAL_HOST, parseAddress } from "../host-port.ts";
 import { nearestOf } from "../nearest.ts";
 import { SettingError } from "../settings/setting-error.ts";
@@ -10,7 +10,7 @@ import {
   wrongOption,
 } from "./options.ts";
 
-/** An address as a program gives it: "host:port", or its parts. Without a host it is 127.0.0.1. */
+/** An address, as "host:port" or `{ host, port }`. The host defaults to 127.0.0.1. */
 export type AddressOption = string | { readonly host?: string | undefined; readonly port: number };
 
 export const text: OptionReader<string> = (value, at) => {
@@ -18,7 +18,7 @@ export const text: OptionReader<string> = (value, at) => {
   throw wrongOption(at, "text", value);
 };
 
-/** One text or several. */
+/** Accepts a string or an array of strings. */
 export const texts: OptionReader<readonly string[]> = (value, at) => {
   if (typeof value === "string") return [value];
   if (!Array.isArray(value)) throw wrongOption(at, "text, or a list of texts", value);
@@ -41,7 +41,7 @@ export function wholeNumber(min: number, max: number): OptionReader<number> {
 
 export function choice<Choice extends string>(choices: readonly Choice[]): OptionReader<Choice> {
   return (value, at) => {
-    // A number is clear where a choice looks like one.
+    // Accept a number for a numeric choice such as "2".
     const meant = typeof value === "number" ? String(value) : value;
     const found = choices.find((known) => known === meant);
     if (found !== undefined) return found;
@@ -51,7 +51,7 @@ export function choice<Choice extends string>(choices: readonly Choice[]): Optio
   };
 }
 
-/** A function, or an object with these methods. */
+/** Accepts a function or, if `methods` are given, an object with those methods. */
 export function callable<T>(...methods: readonly string[]): OptionReader<T> {
   return (value, at) => {
     const wanted =
@@ -67,14 +67,14 @@ export function callable<T>(...methods: readonly string[]): OptionReader<T> {
   };
 }
 
-/** A password, or a function that is asked for it each time. */
+/** Accepts a password, or a function that returns the current password. */
 export const passwordOf: OptionReader<() => string> = (value, at) => {
   if (typeof value === "string") return () => value;
   if (typeof value === "function") return value as () => string;
   throw wrongOption(at, "text, or a function that returns it", value);
 };
 
-/** Options within an option. */
+/** Accepts a nested options object. */
 export function group<Table extends OptionTable>(table: Table): OptionReader<ReadOptions<Table>> {
   return (value, at) => readOptions(table, value, { at });
 }
@@ -82,7 +82,7 @@ export function group<Table extends OptionTable>(table: Table): OptionReader<Rea
 const PORT = wholeNumber(0, 65_535);
 const ADDRESS_PARTS = { host: text, port: PORT };
 
-/** An address to listen on or to reach. */
+/** Accepts an address to listen on or connect to. */
 export const address: OptionReader<HostPort> = (value, at) => {
   const wanted = `"host:port", as in "${LOCAL_HOST}:8102", or { host, port }`;
   if (typeof value === "string") {
@@ -97,6 +97,6 @@ export const address: OptionReader<HostPort> = (value, at) => {
   return { host: host.replace(/^\[(.*)\]$/, "$1") || LOCAL_HOST, port };
 };
 
-/** An address, or "off". */
+/** Accepts an address or "off". */
 export const addressOrOff: OptionReader<HostPort | undefined> = (value, at) =>
   value === "off" ? undefined : address(value, at);

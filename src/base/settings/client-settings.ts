@@ -1,4 +1,4 @@
-/** Settings of clients, whatever they speak: who may connect, what may wait for them, TLS. */
+/** Settings for client connections of all protocols: authentication, limits and TLS. */
 import { MIB, MOST, type Setting } from "./setting.ts";
 
 export const CLIENT_SETTINGS = {
@@ -171,7 +171,7 @@ export const CLIENT_SETTINGS = {
     min: 0,
     max: 2_147_483_647,
     flag: "timeout",
-    // Dynomite's key of that name is the time for other members.
+    // Dynomite's `timeout` key already means the timeout for requests to other members.
     confKey: "idle_timeout",
     redisNames: ["timeout"],
     atRunTime: true,
@@ -182,7 +182,7 @@ export const CLIENT_SETTINGS = {
     unit: "s",
     default: 300,
     min: 0,
-    // Linux takes no more.
+    // The maximum that Linux accepts.
     max: 32_767,
     flag: "tcp-keepalive",
     redisNames: ["tcp-keepalive"],

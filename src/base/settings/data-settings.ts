@@ -1,4 +1,4 @@
-/** Settings of the data that a node holds: memory, eviction, encodings. */
+/** Settings for a node's data: persistence, memory, eviction and encodings. */
 import { MIB, MOST, type Setting } from "./setting.ts";
 
 export const DATA_SETTINGS = {

@@ -1,9 +1,9 @@
-/** Settings of the entropy channel, which carries snapshots. */
+/** Settings for the entropy channel, which transfers snapshots. */
 import { KIB, MIB, type Setting } from "./setting.ts";
 
-/** Most plain bytes of a stream: its header has 32 bits for them. */
+/** The maximum plaintext size of a stream. The header stores the size in 32 bits. */
 const MOST_STREAM_BYTES = 0xfffffffe;
-/** Most plain bytes of a chunk. */
+/** The maximum plaintext size of a chunk. */
 const MOST_BUFFER_BYTES = 5 * MIB;
 
 export const ENTROPY_SETTINGS = {

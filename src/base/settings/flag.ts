@@ -1,42 +1,51 @@
-/** A flag of the command line, and its other names: that of its variable, and that of the option in a program. */
+/**
+ * Describes command-line flags, and derives the names of their environment variables and
+ * createNode() options.
+ */
 
-/** One flag: `--name <value>`, or the variable RINGLET_NAME. */
+/** A flag, given as `--name <value>` or as the environment variable RINGLET_NAME. */
 export interface Flag {
   readonly name: string;
-  /** What stands for the value in the help text. */
+  /** The placeholder for the value in the help text. */
   readonly value: string;
   readonly description: string;
-  /** What holds without the flag, for the help text. */
+  /** The default, as shown in the help text. */
   readonly default: string;
-  /** It may be given several times, and each value counts. */
+  /** True if the flag can be repeated to give several values. */
   readonly repeats?: boolean;
-  /** It has no variable: one value for all processes would make no sense. */
+  /**
+   * True if the flag has no environment variable, because one value for all processes makes no
+   * sense.
+   */
   readonly flagOnly?: boolean;
-  /** The letter that stands for it behind a single dash. */
+  /** The letter of the short form, such as `c` for `-c`. */
   readonly short?: string;
-  /** It is there or not, and has no value; `value` is empty. */
+  /** True if the flag takes no value. `value` is then empty. */
   readonly isSwitch?: boolean;
-  /** What other programs call it. */
+  /** Names that other software uses for this flag. */
   readonly alsoCalled?: readonly string[];
 }
 
-/** How a flag is written: `-c, --conf-file <path>`. */
+/** Returns the usage string of a flag, such as `-c, --conf-file <path>`. */
 export function usageOf({ name, value, short, isSwitch }: Flag): string {
   const long = isSwitch === true ? `--${name}` : `--${name} <${value}>`;
   return short === undefined ? long : `-${short}, ${long}`;
 }
 
-/** The environment variable that does what a flag does. */
+/** Returns the name of a flag's environment variable. */
 export function variableOf(flag: string): string {
   return `RINGLET_${flag.toUpperCase().replaceAll("-", "_")}`;
 }
 
-/** What an option of createNode() is called that does what a flag does: `maxmemoryPolicy` for `--maxmemory-policy`. */
+/**
+ * Returns the name of a flag's createNode() option, such as `maxmemoryPolicy` for
+ * `--maxmemory-policy`.
+ */
 export function optionOf<Name extends string>(flag: Name): OptionNameOf<Name> {
   return flag.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase()) as OptionNameOf<Name>;
 }
 
-/** The same of a type. */
+/** The type-level equivalent of optionOf(). */
 export type OptionNameOf<Flag extends string> = Flag extends `${infer Head}-${infer Tail}`
   ? `${Head}${Capitalize<OptionNameOf<Tail>>}`
   : Flag;

@@ -1,4 +1,4 @@
-/** Settings of groups: members that agree on a log by consensus. */
+/** Settings for Raft groups. */
 import { KIB, MIB, type Setting } from "./setting.ts";
 
 export const GROUP_SETTINGS = {

@@ -1,4 +1,4 @@
-/** Settings of the links between members: loads, signs of life, encryption. */
+/** Settings for the links between members: limits, heartbeats and encryption. */
 import { MIB, MOST, type Setting } from "./setting.ts";
 
 export const LINK_SETTINGS = {

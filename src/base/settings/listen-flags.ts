@@ -1,8 +1,7 @@
-/** The flags of a node besides its settings: where it listens, and what it logs. */
+/** Flags of a node that are not in the settings table: listen addresses and the log level. */
 import { LOG_LEVELS } from "../logger.ts";
 import type { Flag } from "./flag.ts";
 
-/** What a node says to its operator. */
 export const LOG_LEVEL = {
   name: "log-level",
   value: LOG_LEVELS.join("|"),
@@ -10,7 +9,7 @@ export const LOG_LEVEL = {
   default: "info",
 } as const satisfies Flag;
 
-/** Where a node listens; a door whose default is "off" is not there without its flag. */
+/** The listen addresses. A listener whose default is "off" starts only if its flag is given. */
 export const LISTEN_FLAGS = [
   {
     name: "listen",

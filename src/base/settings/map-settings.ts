@@ -1,4 +1,4 @@
-/** Settings of the cluster-wide map, and of the door for programs that speak gossip JSON. */
+/** Settings for the cluster-wide map and the gossip JSON protocol. */
 import { KIB, MIB, MOST, type Setting } from "./setting.ts";
 
 export const MAP_SETTINGS = {

@@ -1,4 +1,4 @@
-/** Settings of what the members tell each other about themselves, and of finding those that have died. */
+/** Settings for membership gossip and failure detection. */
 import type { Setting } from "./setting.ts";
 
 export const MEMBER_SETTINGS = {

@@ -1,3 +1,5 @@
+// Derives from the settings whether authentication is enabled.
+
 import type { Settings } from "./settings.ts";
 
 /** Returns true if clients must authenticate, with the password or a ticket. */

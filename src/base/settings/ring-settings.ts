@@ -1,7 +1,13 @@
-/** Settings of a member of a ring: levels, requests to other members, catching up. */
+/**
+ * Settings for ring members: consistency levels, requests to other members, hinted handoff and
+ * repair.
+ */
 import { KIB, MIB, MOST, type Setting } from "./setting.ts";
 
-/** The names of all consistency levels, in lower case as Dynomite writes them. src/ring/quorum/levels.ts says what they need. */
+/**
+ * The consistency levels, in lower case as in Dynomite. They are defined in
+ * src/ring/quorum/levels.ts.
+ */
 export const CONSISTENCY_LEVELS = [
   "dc_one",
   "dc_quorum",

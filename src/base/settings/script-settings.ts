@@ -1,4 +1,4 @@
-/** Settings of scripts in Lua. */
+/** Settings for Lua scripts. */
 import { MIB, type Setting } from "./setting.ts";
 
 export const SCRIPT_SETTINGS = {

@@ -1,10 +1,15 @@
+// The error for invalid settings and options.
+
 import { RingletError } from "../errors.ts";
 
-/** A setting or another option that cannot be what it was to be; nothing was changed, and nothing was started. Code BAD_SETTING. */
+/**
+ * Thrown for an unknown or invalid setting or option. Its code is BAD_SETTING. Nothing was changed
+ * or started.
+ */
 export class SettingError extends RingletError {
-  /** Its name, with those above it where it is deeper: cluster.hash. */
+  /** The name of the setting. Nested options have a dotted path, such as `cluster.hash`. */
   readonly setting: string;
-  /** What is wrong with the value, without the setting's name. */
+  /** The description of the problem, without the setting's name. */
   readonly reason: string;
 
   constructor(setting: string, reason: string) {

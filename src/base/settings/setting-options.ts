@@ -1,6 +1,6 @@
 /**
- * Settings as a program gives them. Each has the name of its flag in camel case (`maxmemoryPolicy`), and, as SettingValues has them, the one that
- * it has in the table (`maxMemoryPolicy`).
+ * Settings as createNode() options. Each setting accepts two names: its flag in camel case
+ * (`maxmemoryPolicy`) and its key in SettingValues (`maxMemoryPolicy`).
  */
 import type { OptionReader, OptionTable } from "../options/options.ts";
 import { choice, text, truth, wholeNumber } from "../options/readers.ts";
@@ -15,12 +15,12 @@ type FlagOf<Name extends SettingName> = (typeof SETTINGS)[Name] extends {
   ? OptionNameOf<Flag>
   : never;
 
-/** All settings, by either name. */
+/** All settings, each under its flag name in camel case and under its key in SettingValues. */
 export type SettingOptions = {
   readonly [Name in SettingName as FlagOf<Name> | Name]?: SettingValues[Name] | undefined;
 };
 
-/** Each name that an option may have, the proper one of every setting first, and the setting that it means. */
+/** Maps every accepted option name to its setting. The preferred names come first. */
 export const SETTING_OF: ReadonlyMap<string, SettingName> = new Map(
   [properName, (name: SettingName) => name].flatMap((nameOf) =>
     settingNames.map((setting) => [nameOf(setting), setting] as const),
@@ -32,12 +32,12 @@ function properName(name: SettingName): string {
   return flag === undefined ? name : optionOf(flag);
 }
 
-/** How settings are read, by all their names. */
+/** The validator for each accepted option name. */
 export const SETTING_READERS: OptionTable = Object.fromEntries(
   [...SETTING_OF].map(([option, setting]) => [option, readerOf(SETTINGS[setting])]),
 );
 
-/** What Redis calls a setting, and its name here. */
+/** Maps Redis parameter names to option names, for suggestions. */
 export const REDIS_NAMES: Readonly<Record<string, string>> = Object.fromEntries(
   settingNames.flatMap((name) => {
     const { redisNames = [] }: Setting = SETTINGS[name];
@@ -45,7 +45,10 @@ export const REDIS_NAMES: Readonly<Record<string, string>> = Object.fromEntries(
   }),
 );
 
-/** The settings among options that have been read. Throws SettingError for one that is given by two names. */
+/**
+ * Extracts the settings from validated options. Throws SettingError if a setting is given under
+ * both of its names.
+ */
 export function settingsAmong(options: Readonly<Record<string, unknown>>): Partial<SettingValues> {
   const settings: { [Name in SettingName]?: unknown } = {};
   const givenAs = new Map<SettingName, string>();

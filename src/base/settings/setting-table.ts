@@ -1,4 +1,7 @@
-/** Every setting of a node. The flags of the command line, the environment, CONFIG GET and SET, and the docs all come from here. */
+/**
+ * The table of all settings. Command-line flags, environment variables, CONFIG GET, CONFIG SET and
+ * the reference documentation are derived from it.
+ */
 import { CLIENT_SETTINGS } from "./client-settings.ts";
 import { DATA_SETTINGS } from "./data-settings.ts";
 import { ENTROPY_SETTINGS } from "./entropy-settings.ts";
@@ -32,8 +35,8 @@ type ValueOf<S> = S extends { type: "choice"; choices: readonly (infer C)[] }
       ? boolean
       : number;
 
-/** The type of each setting's value. */
+/** The value of every setting, by name. */
 export type SettingValues = { readonly [N in SettingName]: ValueOf<(typeof SETTINGS)[N]> };
 
-/** Names of all settings, in the order of the table. */
+/** The names of all settings, in table order. */
 export const settingNames = Object.keys(SETTINGS) as readonly SettingName[];

@@ -1,25 +1,37 @@
-/** What a setting is: its type, default, bounds and names, and how its value is written as text. */
+/**
+ * Describes a setting (type, default, range and names), and converts its values to and from
+ * strings.
+ */
 import { nearestOf } from "../nearest.ts";
 
 export const KIB = 1024;
 export const MIB = 1024 * KIB;
-/** Largest number that is exact. */
+/** The largest safe integer, used as the maximum of unbounded settings. */
 export const MOST = Number.MAX_SAFE_INTEGER;
 
 interface SettingFacts {
-  /** What it does, for the help text and the docs. */
+  /** The description in the help text and the documentation. */
   readonly description: string;
-  /** Name of the flag (`--maxmemory`) and, in upper case behind RINGLET_, of the environment variable; none: not set there. */
+  /**
+   * The name of the flag, such as `maxmemory`. The environment variable is RINGLET_ followed by
+   * this name in upper case. If omitted, the setting has neither.
+   */
   readonly flag?: string;
-  /** Its key in the configuration file, where that is not the flag's name with _ for -. */
+  /** The key in the configuration file. Defaults to the flag name with underscores for hyphens. */
   readonly confKey?: string;
-  /** Names in CONFIG GET and CONFIG SET, the first being the proper one; none: the flag's name. */
+  /**
+   * The names in CONFIG GET and CONFIG SET, with the canonical name first. Defaults to the flag
+   * name.
+   */
   readonly redisNames?: readonly string[];
-  /** Whether it can change while the node runs. */
+  /** True if the setting can be changed while the node runs. */
   readonly atRunTime: boolean;
 }
 
-/** A number of bytes; its text may end in a unit: k, m, g (powers of 1000), kb, mb, gb (powers of 1024). */
+/**
+ * A size in bytes. The string form may have a unit: k, m, g (powers of 1000) or kb, mb, gb (powers
+ * of 1024).
+ */
 export interface BytesSetting extends SettingFacts {
   readonly type: "bytes";
   readonly default: number;
@@ -27,7 +39,7 @@ export interface BytesSetting extends SettingFacts {
   readonly max: number;
 }
 
-/** A whole number of `unit`. */
+/** An integer, measured in `unit`. */
 export interface IntegerSetting extends SettingFacts {
   readonly type: "integer";
   readonly unit: "ms" | "s" | "";
@@ -39,11 +51,11 @@ export interface IntegerSetting extends SettingFacts {
 export interface TextSetting extends SettingFacts {
   readonly type: "text";
   readonly default: string;
-  /** Never shown in logs. */
+  /** True if the value must never be logged. */
   readonly secret: boolean;
 }
 
-/** "yes" or "no". */
+/** A boolean, written as "yes" or "no". */
 export interface BooleanSetting extends SettingFacts {
   readonly type: "boolean";
   readonly default: boolean;
@@ -57,12 +69,12 @@ export interface ChoiceSetting extends SettingFacts {
 
 export type Setting = BytesSetting | IntegerSetting | TextSetting | BooleanSetting | ChoiceSetting;
 
-/** The key of a setting in the configuration file; undefined: it has none. */
+/** Returns the key of a setting in the configuration file, or undefined if it has none. */
 export function confKeyOf({ confKey, flag }: Setting): string | undefined {
   return confKey ?? flag?.replaceAll("-", "_");
 }
 
-/** What a setting takes, for the error message of a value that it does not: "give …". */
+/** Describes the values that a setting accepts, for use in an error message. */
 export function wantedBy(setting: Setting, value: string): string {
   switch (setting.type) {
     case "bytes":
@@ -78,13 +90,13 @@ export function wantedBy(setting: Setting, value: string): string {
   }
 }
 
-/** A setting as text: what CONFIG GET says, and parseSetting() reads. */
+/** Formats a value as CONFIG GET returns it and parseSetting() reads it. */
 export function formatSetting(value: string | number | boolean): string {
   if (typeof value === "boolean") return value ? "yes" : "no";
   return String(value);
 }
 
-/** Bytes that a text like "100mb" or "100 MB" names; undefined when it is no such text. */
+/** Parses a size such as "100mb" or "100 MB". Returns undefined if the input is invalid. */
 export function parseBytes(text: string): number | undefined {
   const match = /^(\d{1,16}) ?([a-z]*)$/i.exec(text.trim());
   if (match === null) return undefined;

@@ -1,4 +1,4 @@
-/** The values of the settings of one node, and how they are read from text. */
+/** Holds, validates and parses the setting values of a node. */
 import { parseBytes, type Setting } from "./setting.ts";
 import { SettingError } from "./setting-error.ts";
 import { SETTINGS, type SettingName, type SettingValues, settingNames } from "./setting-table.ts";
@@ -7,12 +7,12 @@ export { SettingError } from "./setting-error.ts";
 
 type MutableValues = { -readonly [N in SettingName]: SettingValues[N] };
 
-/** The settings of one node. Listeners hear of every change, after it. */
+/** The settings of one node. Listeners are notified after each change. */
 export class Settings {
   readonly #values: MutableValues;
   readonly #listeners = new Map<SettingName, ((value: never) => void)[]>();
 
-  /** `initial`: what differs from the defaults. Throws SettingError. */
+  /** `initial` overrides the defaults. Throws SettingError. */
   constructor(initial: Partial<SettingValues> = {}) {
     const values: Record<string, unknown> = {};
     for (const name of settingNames) {
@@ -27,14 +27,17 @@ export class Settings {
     return this.#values[name];
   }
 
-  /** Changes one setting. Throws SettingError when the value is out of bounds, or would change what is fixed at the start. */
+  /**
+   * Changes one setting. Throws SettingError if the value is out of range or the setting cannot be
+   * changed at run time.
+   */
   set<N extends SettingName>(name: N, value: SettingValues[N]): void {
     this.setAll({ [name]: value } as Partial<SettingValues>);
   }
 
   /**
-   * Changes several settings, all or none: a value that is out of bounds, or a listener that throws, leaves everything as it was
-   * (listeners that had heard of the change hear of its undoing).
+   * Changes several settings atomically. If a value is invalid or a listener throws, all settings
+   * keep their old values. Listeners that were already notified are also notified of the rollback.
    */
   setAll(changes: Partial<SettingValues>): void {
     const names = Object.keys(changes) as SettingName[];
@@ -70,7 +73,7 @@ export class Settings {
   }
 }
 
-/** Reads a setting from text, as a flag or CONFIG SET gives it. Throws SettingError. */
+/** Parses a value from a flag or CONFIG SET. Throws SettingError. */
 export function parseSetting<N extends SettingName>(name: N, text: string): SettingValues[N] {
   const value = parseText(name, text);
   checkSetting(name, value);

@@ -1,5 +1,8 @@
 /// <reference path="../platform-types.ts" preserve="true" />
-/** `ringlet/codec` on Bun: the module from disk, and its node:crypto, which overtakes the kernel's AES at 64 bytes. */
+/**
+ * The `ringlet/codec` entry point for Bun. It uses node:crypto for AES from 64 bytes, where that
+ * becomes faster than the kernel.
+ */
 
 import { type Codec, createCodec } from "../../codec/codec.ts";
 import type { ModuleSource } from "../../codec/instance.ts";
@@ -9,9 +12,9 @@ import { readModule } from "../node/wasm-file.ts";
 export * from "../../codec/exports.ts";
 
 /**
- * Makes a codec, synchronously. Each call makes an instance of its own.
+ * Creates a new, independent codec instance synchronously.
  *
- * @param moduleOrBytes `codec.wasm`, compiled or as bytes; the package's own by default.
+ * @param moduleOrBytes `codec.wasm`, compiled or as bytes. Defaults to the bundled module.
  */
 export function loadCodec(moduleOrBytes?: ModuleSource): Codec {
   return createCodec(moduleOrBytes ?? readModule("codec"), { aes: { ...nodeAes, fromBytes: 64 } });

@@ -1,3 +1,6 @@
 /// <reference path="../platform-types.ts" preserve="true" />
-/** `ringlet/bun`: nodes on Bun. Its node: modules, its own `ws` and native packages do all that a node needs. */
+/**
+ * The `ringlet/bun` entry point. Bun runs the Node.js implementation, with its own `node:` modules,
+ * `ws` and native package support.
+ */
 export * from "../node/exports.ts";

@@ -1,5 +1,8 @@
 /// <reference path="../platform-types.ts" preserve="true" />
-/** `ringlet/codec` on Deno: the module from disk. Its node:crypto is no faster than the kernel's AES, so it is not lent. */
+/**
+ * The `ringlet/codec` entry point for Deno. It always uses the kernel's AES, because Deno's
+ * node:crypto is no faster.
+ */
 
 import { type Codec, createCodec } from "../../codec/codec.ts";
 import type { ModuleSource } from "../../codec/instance.ts";
@@ -8,9 +11,9 @@ import { readModule } from "../node/wasm-file.ts";
 export * from "../../codec/exports.ts";
 
 /**
- * Makes a codec, synchronously. Each call makes an instance of its own.
+ * Creates a new, independent codec instance synchronously.
  *
- * @param moduleOrBytes `codec.wasm`, compiled or as bytes; the package's own by default.
+ * @param moduleOrBytes `codec.wasm`, compiled or as bytes. Defaults to the bundled module.
  */
 export function loadCodec(moduleOrBytes?: ModuleSource): Codec {
   return createCodec(moduleOrBytes ?? readModule("codec"));

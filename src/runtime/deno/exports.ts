@@ -1,3 +1,6 @@
 /// <reference path="../platform-types.ts" preserve="true" />
-/** `ringlet/deno`: nodes on Deno. Its node: modules and native packages do all that a node needs, as fast as those of Node.js. */
+/**
+ * The `ringlet/deno` entry point. Deno runs the Node.js implementation at comparable speed, with
+ * its own `node:` modules and native package support.
+ */
 export * from "../node/exports.ts";

@@ -1,12 +1,13 @@
-/** AES-128-CBC by node:crypto. */
+/** AES-128-CBC implemented with node:crypto. */
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import type { AesProvider } from "../../codec/aes.ts";
 
 const ALGORITHM = "aes-128-cbc";
 
 /**
- * Where node:crypto overtakes the kernel, measured for encryption and decryption: between 512 and 768 bytes on Node.js 20, 22 and 26.
- * On 24 making a cipher object takes 20 µs, ten times as long, and it is between 4 and 8 KiB.
+ * The input size from which node:crypto is faster than the kernel. The measured break-even point
+ * for encryption and decryption is 512 to 768 bytes on Node.js 20, 22 and 26. On Node.js 24 it is 4
+ * to 8 KiB, because creating a cipher object takes 20 µs, ten times as long.
  */
 const FROM_BYTES = 768;
 const FROM_BYTES_NODE_24 = 4096;

@@ -1,4 +1,7 @@
-/** Every command of a node on Node.js, with what only some of them need: few nodes of tests load it. */
+/**
+ * The full command set on Node.js, with scripting and the RDB value format. Simple in-memory nodes
+ * load it on demand.
+ */
 import { allCommands } from "../../server/all-commands.ts";
 import type { CommandSet } from "../../server/command-set.ts";
 import { nodeScripts } from "./lua.ts";

@@ -1,4 +1,4 @@
-/** Linux has a name for each time that it was started; undefined: the system has none. */
+/** Reads the Linux boot ID, which changes on every reboot. It is undefined on other systems. */
 import { readFileSync } from "node:fs";
 
 export function bootId(): string | undefined {

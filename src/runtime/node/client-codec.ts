@@ -1,4 +1,4 @@
-/** The part of the codec that every node has on Node.js. */
+/** Loads the subset of the codec that every node on Node.js needs: RESP and CRC-32. */
 import type { ClientCodec } from "../../codec/client-codec.ts";
 import { type Crc32Exports, type Crc32Face, crc32Face } from "../../codec/crc32.ts";
 import { CodecInstance, instantiate } from "../../codec/instance.ts";

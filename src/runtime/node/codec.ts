@@ -1,5 +1,5 @@
 /// <reference path="../platform-types.ts" preserve="true" />
-/** `ringlet/codec` on Node.js: the module from disk, node:crypto for long AES input. */
+/** The `ringlet/codec` entry point for Node.js. It uses node:crypto for AES on large inputs. */
 
 import { type Codec, createCodec } from "../../codec/codec.ts";
 import type { ModuleSource } from "../../codec/instance.ts";
@@ -9,9 +9,9 @@ import { readModule } from "./wasm-file.ts";
 export * from "../../codec/exports.ts";
 
 /**
- * Makes a codec, synchronously. Each call makes an instance of its own.
+ * Creates a new, independent codec instance synchronously.
  *
- * @param moduleOrBytes `codec.wasm`, compiled or as bytes; the package's own by default.
+ * @param moduleOrBytes `codec.wasm`, compiled or as bytes. Defaults to the bundled module.
  */
 export function loadCodec(moduleOrBytes?: ModuleSource): Codec {
   return createCodec(moduleOrBytes ?? readModule("codec"), { aes: nodeAes });

@@ -1,4 +1,6 @@
-/** What is said of a cluster is partly elsewhere: the secret and the key in files, and more members at a seed source. */
+/**
+ * Completes cluster options from external sources: the secret and key files, and the seed provider.
+ */
 import type { Logger } from "../../base/logger.ts";
 import { askSeeds } from "../../conf/ask-seeds.ts";
 import type { SeedSource } from "../../conf/seed-source.ts";
@@ -9,14 +11,14 @@ import { nodeRuntime } from "./node-runtime.ts";
 import { loadPemKey } from "./pem-key.ts";
 import { nodeSeedLookup } from "./seed-lookup.ts";
 
-/** The cluster that a node is to be a member of. */
+/** Cluster options whose external sources have not been read yet. */
 export interface IncompleteCluster {
   readonly options: ClusterOptions;
-  /** Where the secret is to be read from. */
+  /** The file that holds the cluster secret. */
   readonly secretFile: string | undefined;
-  /** Encryption as Dynomite has it, and where its key is to be read from; undefined: there is none. */
+  /** Dynomite-compatible encryption and its key file. Undefined if it is not used. */
   readonly security: SecurityFile | undefined;
-  /** Who is to be asked for more members; undefined: nobody. */
+  /** The seed provider to ask for more members, if any. */
   readonly seedSource: SeedSource | undefined;
 }
 
@@ -24,7 +26,10 @@ export interface SecurityFile extends Omit<PeerSecurity, "key"> {
   readonly keyFile: string;
 }
 
-/** Reads the files, and asks the seed source. Throws RingletError SECRET_UNREADABLE, PEM_…, and as askSeeds() does. */
+/**
+ * Reads the files and queries the seed provider. Throws RingletError SECRET_UNREADABLE, PEM_*, or
+ * any error of askSeeds().
+ */
 export async function completeCluster(
   cluster: IncompleteCluster,
   log: Logger,
@@ -40,7 +45,10 @@ export async function completeCluster(
   return { ...options, seeds: [...new Set([...(options.seeds ?? []), ...asked])] };
 }
 
-/** The options with what is in files. Throws RingletError SECRET_UNREADABLE and PEM_…. */
+/**
+ * Returns the options with the secret and key read from their files. Throws RingletError
+ * SECRET_UNREADABLE or PEM_*.
+ */
 export function readClusterFiles(cluster: IncompleteCluster): ClusterOptions {
   const { options, secretFile, security } = cluster;
   return {
@@ -55,6 +63,6 @@ function withKey({ keyFile, ...security }: SecurityFile): PeerSecurity {
 }
 
 function readSecret(path: string): string {
-  // An editor ends a file with a line break, which is no part of the secret.
+  // Editors add a trailing newline, which is not part of the secret.
   return readNamedFile(path, "SECRET_UNREADABLE", "the secret of the cluster").trim();
 }

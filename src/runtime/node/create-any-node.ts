@@ -1,12 +1,46 @@
-/** `createNode` where a node can be all there is: a member of a cluster, one that is alone, or one at the edge. */
+/**
+ * The public createNode() of Node.js, Deno and Bun. It creates a standalone node, a cluster member
+ * or an edge node.
+ */
 import type { EdgeNode } from "../../edge/edge-node.ts";
 import type { CreateEdgeNodeOptions } from "../web/create-node.ts";
 import { createNode as createServingNode, type Node } from "./create-node.ts";
 import type { CreateNodeOptions } from "./node-options.ts";
 
-/** Makes a node at the edge of a cluster: see CreateEdgeNode. */
+/**
+ * Creates an edge node, which connects to a cluster member over a WebSocket and reconnects
+ * automatically. Await `ready()` to wait for the connection.
+ *
+ * Rejects with RingletError EDGE_CANNOT for options that only members support, BAD_SETTING for
+ * other invalid options, or BAD_URL.
+ *
+ * @example
+ * const node = await createNode({ role: "edge", connect: "wss://node.example:8104" });
+ */
 export function createNode(options: CreateEdgeNodeOptions): Promise<EdgeNode>;
-/** Starts a node that serves clients: see createNode() of create-node.ts. */
+/**
+ * Starts a Redis-compatible node in this process, and resolves when it is listening. By default the
+ * node is standalone, holds its data in memory, and listens on 127.0.0.1:8102.
+ *
+ * If startup fails, nothing is left running, and the promise rejects with a RingletError:
+ * - BAD_SETTING (a SettingError): an option is unknown or invalid.
+ * - LISTEN_* (a ListenError): the node cannot listen on an address.
+ * - DATA_*, DISK_*, LMDB_MISSING: the data directory cannot be used.
+ * - TLS_*: a certificate or key cannot be used.
+ * - TICKET_KEYS_*, TICKETS_BEHIND: the ticket keys cannot be used.
+ * - ENTROPY_*: the snapshot options are invalid.
+ * - BACKEND_LISTEN: `memcachedListen` was combined with a memcached backend.
+ * - Other codes: the cluster configuration is invalid, or the node cannot join the cluster.
+ *
+ * @example
+ * const node = await createNode({ listen: "127.0.0.1:0" });
+ * try {
+ *   await node.set("greeting", "hello");
+ *   console.log(node.url); // Pass this URL to any Redis client.
+ * } finally {
+ *   await node.close();
+ * }
+ */
 export function createNode(options?: CreateNodeOptions): Promise<Node>;
 export function createNode(
   options: CreateEdgeNodeOptions | CreateNodeOptions = {},
@@ -15,7 +49,7 @@ export function createNode(
   return import("./create-edge-node.ts").then(({ createEdgeNode }) => createEdgeNode(options));
 }
 
-/** Programs in plain JavaScript may give anything. */
+/** Returns true for the options of an edge node. JavaScript callers may pass any value. */
 function isForEdge(
   options: CreateEdgeNodeOptions | CreateNodeOptions,
 ): options is CreateEdgeNodeOptions {

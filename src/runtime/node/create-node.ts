@@ -1,4 +1,7 @@
-/** `createNode` on Node.js: a node with a RESP door over TCP and, if wanted, an HTTP door for operators. */
+/**
+ * Starts a standalone node or cluster member on Node.js. It loads the features that the options
+ * need, and opens the listeners.
+ */
 import { RingletError } from "../../base/errors.ts";
 import { formatHostPort, reachableHost } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -43,93 +46,109 @@ import type { TlsOptions } from "./tls.ts";
 import { ignoreTrapRejections } from "./trap-rejections.ts";
 import { loadTypes } from "./types-kernel.ts";
 
-/** A node that runs. Its commands go the way of a client's; errors and options are described at NodeClient. */
+/**
+ * A running node, as returned by createNode(). Use its methods to run commands in-process, or
+ * connect any Redis client to `url`. Both take the same path through the node.
+ */
 export interface Node
   extends Pick<FollowingClient, "get" | "set" | "del" | "execute" | "changes" | "subscribe"> {
-  /** Where Redis clients connect, or, before a memcached server, memcached clients. */
+  /** The address for Redis clients, or for memcached clients if the backend is memcached. */
   readonly address: ListenAddress;
-  /** The same for a client on this machine, such as "redis://127.0.0.1:8102": with "rediss:" for TLS, and without the password. */
+  /**
+   * The URL for clients on this machine, such as "redis://127.0.0.1:8102". The scheme is "rediss:"
+   * with TLS. The URL does not include the password.
+   */
   readonly url: string;
-  /** Where memcached clients connect; undefined where they do not. */
+  /** The address for memcached clients. Undefined if that listener is disabled. */
   readonly memcachedAddress: ListenAddress | undefined;
-  /** Where programs that speak gossip JSON connect; undefined where they do not. */
+  /** The address for gossip JSON peers. Undefined if that listener is disabled. */
   readonly gossipJsonAddress: ListenAddress | undefined;
-  /** Where clients send commands over HTTP and WebSockets; undefined where they do not. */
+  /** The address for HTTP and WebSocket clients. Undefined if that listener is disabled. */
   readonly webAddress: ListenAddress | undefined;
-  /** Where the HTTP door is; undefined without one. */
+  /** The address of the HTTP endpoints for operators. Undefined if that listener is disabled. */
   readonly statsAddress: ListenAddress | undefined;
-  /** Where its peers connect; undefined for a node that is alone. */
+  /** The address for other cluster members. Undefined on a standalone node. */
   readonly peerAddress: ListenAddress | undefined;
-  /** Where snapshots come in; undefined where they do not. */
+  /** The address for incoming snapshots. Undefined if that listener is disabled. */
   readonly entropyAddress: ListenAddress | undefined;
+  /**
+   * The node's internals. This property is not part of the stable API, and may change in any
+   * release.
+   */
   readonly served: ServedNode;
-  /** Short facts by name, whole on every member of the cluster; the last writer wins. */
+  /** The cluster-wide map: a small last-write-wins map that is replicated to every member. */
   readonly map: NodeMap;
-  /** Machines that all members agree on, by consensus: what collections are made of. It begins when it is first asked for. */
+  /** The default Raft group, on which you open collections. The group starts on first use. */
   readonly group: MachineHost;
-  /** The same of a group of its own, which begins when it is first asked for. Throws GroupError, RingletError GROUP_BAD_NAME, BAD_SETTING. */
+  /**
+   * Returns a named Raft group on which you can open collections. The group starts on first use.
+   * Throws GroupError, or RingletError GROUP_BAD_NAME or BAD_SETTING.
+   */
   groupOf(choice: GroupChoice): MachineHost;
   /**
-   * Resolves when the node takes requests: at once when it is alone; a member, when it has reached a majority of its datacenter and
-   * copied its ranges. Rejects with the reason of `signal` when that is aborted.
+   * Resolves when the node is ready to serve requests. A standalone node is ready immediately. A
+   * member is ready when it has reached a majority of its datacenter and copied its ranges. Rejects
+   * with the reason of `signal` if it is aborted.
    */
   ready(options?: ReadyOptions): Promise<void>;
-  /** The members of the cluster as this node sees them; none on a node that is alone. */
+  /** Returns the cluster members as this node sees them. The list is empty on a standalone node. */
   members(): readonly MemberView[];
   /**
-   * Calls `listener` when a member comes up or goes down, has to copy its ranges before it answers reads ("fenced"), or has copied
-   * them ("caught-up"); this node is one of them. Of others also when one answers nobody ("suspect", then "dead"), does again ("alive"),
-   * or has said that it goes ("left"). Returns what ends that.
+   * Calls `listener` when the state of a member changes. Returns a function that removes the
+   * listener.
+   *
+   * For every member, including this node, events report that it is up or down, must copy its
+   * ranges before serving reads ("fenced"), or has copied them ("caught-up"). For other members,
+   * events also report that it is unresponsive ("suspect", then "dead"), responsive again
+   * ("alive"), or has announced its departure ("left").
    */
   onMember(listener: (event: MemberEvent) => void): () => void;
   /**
-   * The value of a capability that this node and a member have agreed on last; its floor before they have, and where the member does not
-   * know it. Undefined for a name that this node does not have. Throws RingletError BAD_ARGUMENT for what is no member.
+   * Returns the value of a capability that was last negotiated with a member. Returns the
+   * capability's floor if there has been no negotiation yet or the member does not know the
+   * capability, and undefined if this node does not know it. Throws RingletError BAD_ARGUMENT for
+   * an unknown member.
    */
   capability(member: MemberReference, name: string): unknown;
-  /** Calls `listener` when this node and a member agree on another value than before; returns what ends that. */
+  /**
+   * Calls `listener` when the negotiated value of a capability changes. Returns a function that
+   * removes the listener.
+   */
   onCapability(listener: (event: CapabilityEvent) => void): () => void;
   /**
-   * Reads the files of its certificates again, for connections from then on. Throws RingletError TLS_… for files that cannot be used;
-   * nothing was changed then. Without TLS it does nothing.
+   * Reloads the TLS certificates and keys. Only new connections use them. If a file is unusable,
+   * throws RingletError TLS_* and keeps the old certificates. Does nothing without TLS.
    */
   reloadCertificates(): void;
   /**
-   * Reads the files of --ticket-keys and --group-ticket-keys again: who has come in with a ticket of a key that is gone is closed, and a
-   * member with such a ticket hears nothing more of its groups. Rejects with RingletError TICKET_KEYS_… for a file that cannot be used; its
-   * keys stay then. Without such a file it does nothing.
+   * Reloads the files of `--ticket-keys` and `--group-ticket-keys`, if they are set. Clients whose
+   * ticket was signed with a removed key are disconnected, and members with such a ticket receive
+   * no more data from their groups. If a file is unusable, rejects with RingletError TICKET_KEYS_*
+   * and keeps its old keys.
    */
   reloadTicketKeys(): Promise<void>;
   /**
-   * Takes no more clients, answers what has been received, and lets connections go; resolves to how many were left after
-   * drainTimeoutMs.
+   * Stops accepting clients, replies to the commands already received, and closes the connections.
+   * Resolves to the number of connections that were still open after `drainTimeoutMs`.
    */
   drain(): Promise<number>;
   /**
-   * Resolves when the node has closed: to undefined after close(), or to a RingletError KERNEL_TRAP if
-   * the node closed by itself because its kernel trapped. Never rejects.
+   * Resolves when the node has closed: to undefined after close(), or to a RingletError KERNEL_TRAP
+   * if the node closed by itself because its kernel trapped. Never rejects.
    */
   readonly closed: Promise<RingletError | undefined>;
-  /** Closes everything. The data is gone with the node, unless it has a directory for it (`dataFolder`). */
+  /**
+   * Stops the node and closes all connections. The data is lost unless the node has a data
+   * directory (`dataFolder`).
+   */
   close(): Promise<void>;
+  /** Calls close(), for use with `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
- * Starts a node in this process. Throws SettingError (BAD_SETTING) for a setting that cannot be, RingletError for a cluster that
- * cannot be (see buildTopology()), a backend that cannot (BACKEND_LISTEN), an entropy channel that cannot
- * (ENTROPY_…, see EntropyError) or certificates that cannot (TLS_…, see
- * TlsIdentity), keys of tickets that cannot (TICKET_KEYS_…, TICKETS_BEHIND), a directory that cannot (DATA_…, DISK_…), ListenError (LISTEN_…) for an address that cannot be listened on; nothing is left running then.
- *
- * ```ts
- * const node = await createNode({ listen: { host: "127.0.0.1", port: 0 } });
- * try {
- *   await node.set("greeting", "hello");
- *   console.log(new TextDecoder().decode(await node.get("greeting")));
- * } finally {
- *   await node.close();
- * }
- * ```
+ * Starts a standalone node or cluster member. The public createNode() in create-any-node.ts
+ * documents the errors. If startup fails, nothing is left running.
  */
 export async function createNode(options: CreateNodeOptions = {}): Promise<Node> {
   const given = readNodeOptions(options);
@@ -205,7 +224,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
         : (await import("./entropy.ts")).entropyOf(wanted, {
             codec: await loadCodec(),
             listen: entropyListen,
-            // Snapshots come when the node is served.
+            // Snapshots only arrive after `served` has been created.
             connect: () =>
               new ClientConnections({ ...served.clientParts(codec), name: "snapshot" }).open({}),
             source: given.snapshotSource,
@@ -356,7 +375,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
         node.entropy?.listener === undefined ? undefined : addressOf(node.entropy.listener),
       served,
       reloadCertificates: () => {
-        // All are read before any is used.
+        // Load all certificates before switching to any of them.
         const uses = [clientTls, member?.tls].map((tls) => tls?.identity.reload());
         for (const use of uses) use?.();
       },
@@ -375,7 +394,10 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
   }
 }
 
-/** Whether the node serves Redis clients only, from its memory, as those of tests do: it can begin with few commands. */
+/**
+ * Returns true for an in-memory standalone node that serves only Redis clients, as is typical in
+ * tests. Such a node starts with a reduced command set and loads the rest on demand.
+ */
 function isSimple(options: NodeOptions, settings: Settings): boolean {
   const { cluster, backend, memcachedListen, webListen, statsListen } = options;
   const others = [cluster, backend, memcachedListen, webListen, statsListen];
@@ -386,7 +408,10 @@ function isSimple(options: NodeOptions, settings: Settings): boolean {
   );
 }
 
-/** TLS at the doors of clients: see doorTls(). Without it, its code and that of Node.js are not loaded. */
+/**
+ * Returns the TLS options for client listeners; see doorTls(). The TLS modules are loaded only if
+ * TLS is configured.
+ */
 async function tlsOf(settings: Settings, log: Logger): Promise<TlsOptions | undefined> {
   const files = [
     settings.get("tlsCertFile"),
@@ -398,7 +423,10 @@ async function tlsOf(settings: Settings, log: Logger): Promise<TlsOptions | unde
   return doorTls(settings, log);
 }
 
-/** The keys of tickets; undefined where the node takes none. Rejects as loadTicketKeys() does, and with TICKETS_BEHIND. */
+/**
+ * Loads the ticket keys, or returns undefined if tickets are disabled. Rejects with TICKETS_BEHIND
+ * or any error of loadTicketKeys().
+ */
 async function ticketKeysOf(
   settings: Settings,
   clusterName: string,

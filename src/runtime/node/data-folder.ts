@@ -1,4 +1,4 @@
-/** The directory of `--data`: one node's, and no other process's while that runs. */
+/** Opens and locks the data directory (`--data`). Only one node can use a directory at a time. */
 import {
   accessSync,
   chmodSync,
@@ -30,37 +30,40 @@ import { whyNot } from "./named-file.ts";
 import { openRecords } from "./records-file.ts";
 
 export interface DataFolder {
-  /** For the table, as `table` keeps it. */
+  /** The disk on which `table` persists the keys. */
   readonly disk: Disk;
   readonly table: NonNullable<NodeParts["table"]>;
-  /** For all else. */
+  /** The storage for everything except the table. */
   readonly persistence: Persistence;
-  /** Rejects with RingletError STRICT_LEFT_OUT where it has strict databases, for a node without. */
+  /**
+   * Rejects with RingletError STRICT_LEFT_OUT if the directory holds strict databases. Called when
+   * the node is started without any.
+   */
   refuseStrict(): Promise<void>;
-  /** Keeps the functions of scripts here, and gives those that are. */
+  /** Loads the stored function libraries, and persists later changes to them. */
   keepFunctions(libraries: Libraries): Promise<void>;
-  /** The node has begun: its table has files here from now on. */
+  /** Called after the node has started. Marks the directory as containing table files. */
   begun(): Promise<void>;
-  /** Lets others have it. */
+  /** Closes the files and releases the lock. */
   close(): Promise<void>;
 }
 
 export interface DataFolderOptions {
   readonly log: Logger;
-  /** Whether the cluster has other members, which know what is no key. */
+  /** True if the cluster has other members, from which the metadata can be recovered. */
   readonly hasOthers: boolean;
-  /** Whether the node shall go on with what can be read where something is damaged. */
+  /** True if the node should start with whatever data is still readable. */
   readonly acceptsLoss: boolean;
 }
 
-/** What a node has in its directory. */
+/** Matches the files that a node creates. */
 const OURS = /^(table-|changes-|strict-|manifest|reserve$|owner\.sock$|ringlet\.mdb)/;
-/** What anybody may have in an empty one. */
+/** Matches entries that an otherwise empty directory may contain. */
 const ANYBODYS = /^(\.|lost\+found$)/;
 
 /**
- * Opens `folder`, and makes it where it is missing. Throws RingletError DATA_IN_USE, DATA_FOREIGN, DATA_NEWER, DISK_FAILED, LMDB_MISSING, and
- * DataDamage.
+ * Opens `folder`, and creates it if necessary. Throws DataDamage, or RingletError DATA_IN_USE,
+ * DATA_FOREIGN, DATA_NEWER, DISK_FAILED or LMDB_MISSING.
  */
 export async function openDataFolder(
   folder: string,
@@ -92,8 +95,8 @@ export async function openDataFolder(
 }
 
 /**
- * Whether a node could have this directory, as far as that can be seen without making or changing anything. Throws as openDataFolder() does where
- * it could not.
+ * Checks that a node could use this directory, without creating or changing anything. Throws
+ * DISK_FAILED as openDataFolder() does.
  */
 export function checkDataFolder(folder: string): void {
   let there = folder;
@@ -106,7 +109,7 @@ export function checkDataFolder(folder: string): void {
   }
 }
 
-/** What the system refuses, in plain words; any other error as it is. */
+/** Wraps a system call error in a readable DISK_FAILED error. Returns other errors unchanged. */
 function unusable(folder: string, cause: unknown): unknown {
   if (!(cause instanceof Error && "syscall" in cause)) return cause;
   return new RingletError(
@@ -133,7 +136,7 @@ async function openLocked(
     transaction: known,
     isBackedUp: hasOthers,
     closed: async () => {
-      // The manifest says less where the disk does not take that.
+      // A failure is harmless: the manifest then keeps an older transaction ID.
       if (hasBegun) await noteTransaction(folder).catch(() => {});
       await lock.release();
     },
@@ -141,7 +144,7 @@ async function openLocked(
   const disk = new DiskFolder(folder, syncedTransaction(path));
   await disk.sync(LMDB_FILE);
   const wasMarked = await persistence.get(MARK.key);
-  // A manifest would say more.
+  // Without a manifest, only the marker record shows that table files are missing.
   if (!isFirst && found.state === "none" && persistedFiles(disk.names()).length === 0) {
     const mayGoOn = wasMarked === undefined || hasOthers || acceptsLoss;
     if (!mayGoOn) await persistence.close();
@@ -165,7 +168,7 @@ async function openLocked(
   };
 }
 
-/** Takes access away from other users, who had it in directories of older releases and in copies. */
+/** Removes access for other users, which directories from older releases and copies may grant. */
 function restrictModes(folder: string, log: Logger): void {
   if (process.platform === "win32") return;
   const names = readdirSync(folder).filter((name) => !LOCK_NAME.test(name));
@@ -181,7 +184,7 @@ function restrictModes(folder: string, log: Logger): void {
       });
     }
   }
-  // A directory that holds anything else, or that is shared like /tmp, is not the node's to change.
+  // Leave the directory's mode alone if it holds other files or is shared like /tmp.
   const { mode } = statSync(folder);
   const isOurs = names.every((name) => OURS.test(name)) && (mode & STICKY) === 0;
   try {
@@ -191,11 +194,14 @@ function restrictModes(folder: string, log: Logger): void {
   }
 }
 
-/** Bits of a file mode. */
+/** File mode bits. */
 const OTHER_USERS = 0o077;
 const STICKY = 0o1000;
 
-/** A node has had its data here, and all other files are gone. */
+/**
+ * Reports that the table files of a previously used directory are missing. Throws unless `mayGoOn`
+ * is true.
+ */
 function tellOfMissingTable(folder: string, log: Logger, mayGoOn: boolean): void {
   if (!mayGoOn) {
     throw new DataDamage(
@@ -209,16 +215,21 @@ function tellOfMissingTable(folder: string, log: Logger, mayGoOn: boolean): void
   );
 }
 
-/** Has the manifest know how far the file of records is, when nothing is written to it any more. */
+/**
+ * Records the last LMDB transaction in the manifest. Call it after the LMDB file has been closed.
+ */
 function noteTransaction(folder: string): Promise<void> {
   const transaction = syncedTransaction(join(folder, LMDB_FILE));
   return new Manifest(new DiskFolder(folder, transaction)).save({});
 }
 
-/** Says that there are files with keys as well. */
+/** The LMDB record which indicates that the directory also has table files. */
 const MARK = { key: Uint8Array.of(AREA.identity), value: Uint8Array.of(2) };
 
-/** Makes a directory and those above it. (With `recursive`, mkdirSync() never returns where a file system has no room for any, as /proc.) */
+/**
+ * Creates a directory and its parents. mkdirSync() with `recursive` is avoided, because it never
+ * returns on file systems such as /proc that cannot create directories.
+ */
 function makeFolder(folder: string, mode: number): void {
   if (existsSync(folder)) return;
   const above = dirname(folder);

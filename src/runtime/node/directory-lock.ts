@@ -34,11 +34,11 @@ type Release = () => unknown;
 
 export const LOCK_NAME = /^\.lock-[0-9a-f]{7}$/;
 const newLockName = () => `.lock-${randomBytes(4).toString("hex").slice(1)}`;
-/** Candidates that find each other withdraw, and try again after a random pause of up to so many ms. */
+/** Competing candidates withdraw and retry after a random delay of up to this many ms. */
 const MAX_PAUSE_MS = 100;
 const MAX_ATTEMPTS = 100;
 
-/** Takes a directory for this caller. Throws RingletError DATA_IN_USE, and errors of the file system. */
+/** Locks a directory. Throws RingletError DATA_IN_USE or a file system error. */
 export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   const real = realpathSync(directory);
   const releases: Release[] = [];
@@ -72,7 +72,10 @@ async function lockWithSocket(directory: string, real: string): Promise<Release>
   }
 }
 
-/** `base`: a path to the directory that is short enough for sockets. Undefined: there was another candidate. */
+/**
+ * Makes one attempt to take the lock. Returns undefined if there was another candidate. `base` is a
+ * path to the directory that is short enough for a socket.
+ */
 async function tryToLock(
   directory: string,
   real: string,
@@ -103,7 +106,7 @@ async function tryToLock(
   }
 }
 
-/** A candidate answers with an empty text. A silent listener may be the owner. */
+/** A candidate replies with an empty string. A listener that does not reply may be the owner. */
 const isOwnersAnswer = (found: Probe): boolean =>
   found.state === "answered" ? found.text !== "" : found.state === "silent";
 
@@ -129,24 +132,27 @@ function shortLinkTo(real: string): string {
   );
 }
 
-/** Asks open() on macOS for an exclusive flock. */
+/** The open() flag that takes an exclusive flock on macOS. */
 const O_EXLOCK = 0x20;
 
-/** macOS refuses connections to a stopped listener whose queue is full, as if that listener were gone. */
+/**
+ * Takes an additional flock on macOS. There, a stopped listener with a full backlog refuses
+ * connections, so it looks as if it had exited.
+ */
 function lockWithFlock(directory: string): Release {
   try {
     const file = openSync(directory, constants.O_RDONLY | constants.O_NONBLOCK | O_EXLOCK);
     return () => closeSync(file);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "EAGAIN") throw inUse(directory);
-    // The file system has no flock.
+    // The file system does not support flock.
     return () => {};
   }
 }
 
-// ---- Releases that know only one socket with a fixed name ---------------------------------------
+// ---- Compatibility with releases that lock a socket with a fixed name --------------------------
 
-/** Detects a running node of such a release, and lets such a node detect this one. */
+/** Detects a running node of an older release, and lets such a node detect this one. */
 async function lockForOlderReleases(directory: string, real: string): Promise<Release> {
   const path = fixedSocketPath(real);
   const isInside = path === join(real, FIXED_NAME);

@@ -1,4 +1,4 @@
-/** A folder of Node.js's file system as the disk of a node. */
+/** Implements the Disk interface with a directory in the file system. */
 import {
   close,
   closeSync,
@@ -24,7 +24,7 @@ export class DiskFolder implements Disk {
   readonly power = bootId();
   readonly recordsTransaction: number | undefined;
 
-  /** `folder` must be there. */
+  /** `folder` must already exist. */
   constructor(folder: string, recordsTransaction?: number) {
     this.place = folder;
     this.recordsTransaction = recordsTransaction;
@@ -76,12 +76,13 @@ export class DiskFolder implements Disk {
 
   remove(name: string, isRoomNeeded = false): void {
     const path = join(this.place, name);
-    // On Windows, a file that is open keeps its name until it is closed.
+    // On Windows, an open file keeps its name until it is closed.
     if (isRoomNeeded || process.platform === "win32") {
       trying(path, () => rmSync(path));
       return;
     }
-    // The room of a large file is given back where nobody waits: that takes tens of milliseconds, when the last one closes it.
+    // Freeing the blocks of a large file takes tens of milliseconds and happens on the last close.
+    // Hold the file open and close it asynchronously, so that the event loop is not blocked.
     const file = trying(path, () => openSync(path, "r"));
     try {
       trying(path, () => rmSync(path));
@@ -101,7 +102,7 @@ export class DiskFolder implements Disk {
   }
 
   async syncNames(): Promise<void> {
-    // Windows has no such thing.
+    // Windows cannot sync a directory.
     if (process.platform === "win32") return;
     const folder = trying(this.place, () => openSync(this.place, "r"));
     try {
@@ -121,11 +122,11 @@ class FolderFile implements DiskFile {
   readonly #path: string;
   readonly #file: number;
   #bytes: number;
-  /** Syncs under way: the file closes behind them. */
+  /** The number of syncs in progress. The file is closed only after they finish. */
   #syncing = 0;
   #isClosed = false;
 
-  /** `bytes`: its length. */
+  /** `bytes` is the current length of the file. */
   constructor(path: string, file: number, bytes: number) {
     this.#path = path;
     this.#file = file;
@@ -136,12 +137,13 @@ class FolderFile implements DiskFile {
     let written = 0;
     try {
       while (written < bytes.length) {
-        // Said where: behind a write that was cut short the system would go on where that ended.
+        // Pass an explicit offset. After a failed partial write, the file position would be past
+        // the valid data.
         const at = this.#bytes + written;
         written += writeSync(this.#file, bytes, written, bytes.length - written, at);
       }
     } catch (cause) {
-      // What has come of it would stand in front of what is written next.
+      // Remove the partial write, so that it does not precede the next append.
       trying(this.#path, () => ftruncateSync(this.#file, this.#bytes));
       throw reasonOf(this.#path, cause);
     }
@@ -165,7 +167,7 @@ class FolderFile implements DiskFile {
   }
 }
 
-/** What a node keeps is for its own user alone. */
+/** Only the node's user may access its files. */
 const OWNER_ONLY = 0o600;
 
 function synced(call: typeof fsync, file: number, path: string): Promise<void> {

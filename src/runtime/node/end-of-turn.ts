@@ -1,17 +1,23 @@
-/** When what a turn of the event loop has brought is sent: at its end, or at once where little comes. */
+/**
+ * Decides when to flush output: at the end of the event loop turn under load, or immediately when
+ * traffic is light.
+ */
 import { afterTurn } from "./after-turn.ts";
 
-/** Chunks of bytes that come in one turn at most while each is dealt with at once. */
+/** The maximum number of input chunks per turn for which output is flushed immediately. */
 const FEW_CHUNKS = 2;
-/** How many chunks are dealt with at once before a turn is looked at again, and how many turns are gathered before. */
+/**
+ * How often to sample the load: after this many chunks in immediate mode, and after this many turns
+ * in batching mode.
+ */
 const LOOK_AFTER_CHUNKS = 16;
 const LOOK_AFTER_TURNS = 64;
 
 /**
- * Runtime.endOfTurn() for one node. Where many chunks come in one turn of the loop, its end is awaited: what they cause leaves in
- * one write for each peer. Where one or two come, waiting only makes a request slower (measured: by a tenth on its way over
- * another node, with two clients), so what each causes leaves when it has been handled. Now and then a turn is counted, to tell
- * which of them it is.
+ * Returns an implementation of Runtime.endOfTurn() for one node. If many chunks arrive in a turn,
+ * tasks wait for the end of the turn, so that each peer gets a single write. If only one or two
+ * arrive, waiting just adds latency (about 10% for a forwarded request with two clients), so tasks
+ * run as soon as their chunk has been handled. A turn is sampled periodically to choose the mode.
  */
 export function endOfTurn(): (task: () => void) => void {
   let isGathering = false;
@@ -44,7 +50,8 @@ export function endOfTurn(): (task: () => void) => void {
       untilLook = LOOK_AFTER_CHUNKS;
       afterTurn(lookEnded);
     }
-    // Node.js makes an async resource for each queueMicrotask(), which takes as long as to read a message.
+    // Avoid queueMicrotask(). Node.js creates an async resource for each call, which costs as much
+    // as reading a message.
     settled.then(task);
   };
 }

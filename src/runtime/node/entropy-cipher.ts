@@ -1,4 +1,4 @@
-/** Key and iv of the entropy channel from their files, on Node.js. */
+/** Loads the key and IV of the entropy channel from files. */
 import { readFileSync } from "node:fs";
 import type { EntropyCipher } from "../../codec/entropy-format.ts";
 import { EntropyError } from "../../entropy/entropy-error.ts";
@@ -6,8 +6,9 @@ import { readMaterial } from "../../entropy/key-material.ts";
 import { whyNot } from "./named-file.ts";
 
 /**
- * Reads both files; undefined where neither is named. Throws EntropyError ENTROPY_NO_KEY where only one is, ENTROPY_KEY_UNREADABLE,
- * ENTROPY_KEY_TOO_SHORT or ENTROPY_BAD_PEM.
+ * Reads both files, or returns undefined if neither is configured. Throws EntropyError
+ * ENTROPY_NO_KEY if only one is configured, ENTROPY_KEY_UNREADABLE, ENTROPY_KEY_TOO_SHORT or
+ * ENTROPY_BAD_PEM.
  */
 export function loadEntropyCipher(keyFile: string, ivFile: string): EntropyCipher | undefined {
   if (keyFile === "" && ivFile === "") return undefined;

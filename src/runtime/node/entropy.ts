@@ -1,4 +1,4 @@
-/** The entropy channel of a node on Node.js. It is loaded with the first node that has one. */
+/** Sets up the entropy channel on Node.js. This module is loaded only if a node uses snapshots. */
 import type { Settings } from "../../base/settings/settings.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { readSendAddress } from "../../entropy/addresses.ts";
@@ -11,7 +11,10 @@ type Given = Omit<EntropyParts, "transport" | "cipher" | "openScratch" | "codec"
   readonly codec: Codec;
 };
 
-/** Throws RingletError ENTROPY_… for addresses and keys that cannot be. */
+/**
+ * Returns the factory for `NodeParts.entropy`. Throws RingletError ENTROPY_* for an invalid address
+ * or key.
+ */
 export function entropyOf(settings: Settings, given: Given): ReturnType<typeof entropyChannel> {
   return entropyChannel({
     ...given,

@@ -1,5 +1,5 @@
 /// <reference path="../platform-types.ts" preserve="true" />
-/** `ringlet/node`: nodes on Node.js. */
+/** The `ringlet/node` entry point: the public API on Node.js. */
 export { RingletError } from "../../base/errors.ts";
 export type { Logger } from "../../base/logger.ts";
 export type { SettingValues } from "../../base/settings/setting-table.ts";

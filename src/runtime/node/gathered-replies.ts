@@ -1,18 +1,22 @@
 /**
- * Replies to pipelines that leave together, at the end of the turn. A client that is quicker than the node falls asleep after each reply, and waking
- * it takes the node a tenth to a fifth of its time. Single commands, and the first pipeline of a turn, are answered at once.
+ * Batches the replies to pipelines until the end of the event loop turn. A client that is faster
+ * than the node goes to sleep after each reply, and waking it costs the node 10 to 20% of its time.
+ * Single commands and the first pipeline of a turn are answered immediately.
  */
 import { afterTurn } from "./after-turn.ts";
 
-/** Whose replies they are. */
+/** The connection that a reply belongs to. */
 export interface ReplySender {
-  /** Sends bytes, which are the caller's again when this returns. */
+  /** Sends bytes. The caller may reuse the buffer afterwards. */
   send(bytes: Uint8Array): void;
 }
 
-/** Bytes of a chunk from which on it counts as a pipeline. */
+/** An input chunk of at least this size is treated as a pipeline. */
 const PIPELINE_BYTES = 256;
-/** How many replies wait at most, and bytes of each: a longer one costs more to copy than to send alone. */
+/**
+ * The maximum number of buffered replies, and the maximum size of each. Copying a larger reply
+ * costs more than sending it separately.
+ */
 const MAX_REPLIES = 32;
 const MAX_REPLY_BYTES = 4096;
 
@@ -20,12 +24,12 @@ export class GatheredReplies {
   readonly #bytes = new Uint8Array(MAX_REPLIES * MAX_REPLY_BYTES);
   #filled = 0;
   #waiting: { readonly sender: ReplySender; readonly bytes: Uint8Array }[] = [];
-  /** Who has sent the last pipeline, and whose is being run now if its replies wait. */
+  /** The sender of the last pipeline, and the sender whose replies are currently being buffered. */
   #last: ReplySender | undefined;
   #gathered: ReplySender | undefined;
   #awaitsEnd = false;
 
-  /** A chunk of a client is about to be run. */
+  /** Called before a chunk of input from a client is processed. */
   begin(sender: ReplySender, length: number): void {
     this.#gathered = undefined;
     if (length < PIPELINE_BYTES) return;
@@ -37,7 +41,10 @@ export class GatheredReplies {
     this.#last = sender;
   }
 
-  /** Keeps a copy of a reply. False: the caller has to send it, and all of its own that waited is sent. */
+  /**
+   * Buffers a copy of a reply. Returns false if the caller must send the reply itself. In that case
+   * the caller's earlier replies have been flushed.
+   */
   keep(sender: ReplySender, bytes: Uint8Array): boolean {
     if (sender !== this.#gathered || bytes.length > MAX_REPLY_BYTES) {
       this.sendAllOf(sender);
@@ -51,7 +58,7 @@ export class GatheredReplies {
     return true;
   }
 
-  /** Nothing of a sender waits when this returns. */
+  /** Flushes the buffer if it holds any reply for `sender`. */
   sendAllOf(sender: ReplySender): void {
     for (const one of this.#waiting) {
       if (one.sender !== sender) continue;

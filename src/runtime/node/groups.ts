@@ -1,4 +1,4 @@
-/** Groups of nodes on Node.js. */
+/** Sets up Raft groups on Node.js, with member tickets and a fallback for warnings. */
 import { type Logger, SILENT } from "../../base/logger.ts";
 import type { MemberTickets } from "../../group/ticketed-links.ts";
 import { collections, collectionsThatWarn } from "../../node/groups.ts";
@@ -8,6 +8,8 @@ export function groupsWith(tickets: MemberTickets | undefined, log: Logger): typ
   return (parts) => make({ ...parts, tickets });
 }
 
-/** On stderr, unless the program listens for the event "warning", or was started with --no-warnings. */
+/**
+ * Prints to stderr, unless the application listens for "warning" events or runs with --no-warnings.
+ */
 const warnOfProcess = (message: string): void =>
   process.emitWarning(message, { type: "RingletWarning" });

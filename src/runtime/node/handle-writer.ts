@@ -1,53 +1,62 @@
 /**
- * Writes to the handle of a socket. What node:net does for each write (a request, a callback, a turn of its own) only one needs that the system
- * does not take at once: without it a short reply takes a tenth less processor time, all that the system does for it included.
+ * Writes directly to a socket's native handle. For every write, node:net creates a request, a
+ * callback and an extra tick, which only writes that do not complete immediately need. Skipping
+ * them saves about 10% of the CPU time of a short reply, including system time.
  */
 import type { Socket } from "node:net";
 import { getSystemErrorName } from "node:util";
 import { Views } from "../../base/views.ts";
 
-/** The handle of a socket, as Node.js 20 and later have it. */
+/** The internal handle of a socket in Node.js 20 and later. */
 export interface SocketHandle {
-  /** Returns an error of the system, or 0. What the system does not take waits, and `request` hears when it has. */
+  /**
+   * Returns 0 or a system error number. Bytes that the OS does not accept are queued, and `request`
+   * is notified when they have been written.
+   */
   writeBuffer(request: object, bytes: Uint8Array): number;
-  /** Bytes that wait. */
+  /** The number of queued bytes. */
   readonly writeQueueSize: number;
 }
 
 interface WriteRequest {
   oncomplete?: (status: number) => void;
-  /** Keeps the bytes in memory that wait. */
+  /** Prevents the queued bytes from being garbage collected. */
   buffer?: Uint8Array;
-  /** FREE unless a write has the request. */
+  /** Returns FREE unless a write is using the request. */
   getAsyncId(): number;
 }
 
 /**
- * A write that takes its request keeps it until a later turn, also where the system has taken all bytes before writeBuffer() returns. Given to
- * another write until then, it would end the process. So whether bytes wait does not tell whether a request is free.
+ * The async ID of an unused request. A write that uses its request holds it until a later turn,
+ * even if the OS accepted all bytes before writeBuffer() returned. Reusing the request earlier
+ * would abort the process, so an empty write queue does not prove that the request is free.
  */
 const FREE = -1;
 
-/** Sizes of the copies, in bits: a client that takes nothing keeps at most four times of what waits for it. */
+/**
+ * The range of copy buffer sizes, as powers of two. Sizes grow by a factor of four, so a stalled
+ * client pins at most four times its queued bytes.
+ */
 const LEAST_BITS = 10;
 const MOST_BITS = 18;
 
-/** What the connections of a listener write with, one after the other. */
+/** The write request and copy buffers that all connections of a listener reuse. */
 export class WriteParts {
   /**
-   * The class of requests, which Node.js does not export: the first write of all goes through the socket, and shows it. Null: this release of
-   * Node.js writes in another way, so that every write goes through the socket.
+   * The request class, which Node.js does not export. It is captured from the first write, which
+   * goes through the socket. Null if this runtime writes differently, in which case all writes go
+   * through the socket.
    */
   #Request: (new () => WriteRequest) | null | undefined;
   #request: WriteRequest | undefined;
   readonly #copies: (Copy | undefined)[] = [];
 
-  /** Whether nothing was written yet. */
+  /** True until the first write. */
   get areUnknown(): boolean {
     return this.#Request === undefined;
   }
 
-  /** `request`: what a socket has given to its handle. */
+  /** Captures the request class from a request that a socket passed to its handle. */
   learn(request: unknown): void {
     this.#Request = null;
     if (typeof request !== "object" || request === null) return;
@@ -55,22 +64,25 @@ export class WriteParts {
     try {
       if (new Request().getAsyncId() === FREE) this.#Request = Request;
     } catch {
-      // It is another class, such as that of Deno, which has the method and cannot run it.
+      // The class is incompatible. For example, Deno has the method but cannot run it.
     }
   }
 
-  /** A request that no write has; undefined where there are none. */
+  /** An unused request. Undefined if direct writes are not supported. */
   get request(): WriteRequest | undefined {
     if (this.#request === undefined && this.#Request) this.#request = new this.#Request();
     return this.#request;
   }
 
-  /** A write has the request. */
+  /** Gives up the current request, because a write is using it. */
   leaveRequest(): void {
     this.#request = undefined;
   }
 
-  /** A copy of bytes, there until the next one; undefined for too many. */
+  /**
+   * Copies bytes into a reusable buffer that is valid until the next copy. Returns undefined if
+   * they are too long.
+   */
   copy(bytes: Uint8Array): Uint8Array | undefined {
     const { length } = bytes;
     if (length > 1 << MOST_BITS) return undefined;
@@ -81,7 +93,7 @@ export class WriteParts {
     return copy.views.first(length);
   }
 
-  /** The last copy of so many bytes is kept by who has it. */
+  /** Gives up the buffer of the last copy of this length, because a write is using it. */
   leaveCopy(length: number): void {
     this.#copies[placeOf(length)] = undefined;
   }
@@ -97,7 +109,7 @@ class Copy {
   }
 }
 
-/** Which of the copies is the smallest that `length` bytes fit into. */
+/** Returns the index of the smallest buffer that holds `length` bytes. */
 function placeOf(length: number): number {
   const bits = 32 - Math.clz32(length - 1);
   return bits <= LEAST_BITS ? 0 : (bits - LEAST_BITS + 1) >> 1;
@@ -108,12 +120,15 @@ export class HandleWriter {
   readonly #handle: SocketHandle;
   readonly #parts: WriteParts;
   readonly #drained: () => void;
-  /** Bytes that the system has not taken, of those that did not go through the socket. */
+  /** The number of directly written bytes that the OS has not accepted yet. */
   waitingBytes = 0;
-  /** Bytes have gone through the socket, and may wait there: only then it is asked, which takes longer than all else here. */
+  /**
+   * True if the socket itself may have queued bytes. Its queue is checked only then, because the
+   * check is slower than everything else here.
+   */
   #usesSocket = false;
 
-  /** `drained` hears when the system has taken what waited. */
+  /** `drained` is called when the OS has accepted all queued bytes. */
   constructor(socket: Socket, handle: SocketHandle, parts: WriteParts, drained: () => void) {
     this.#socket = socket;
     this.#handle = handle;
@@ -121,24 +136,27 @@ export class HandleWriter {
     this.#drained = drained;
   }
 
-  /** Bytes that wait, on whatever way. */
+  /** The number of bytes queued in the handle and the socket. */
   get bufferedBytes(): number {
     return this.#usesSocket ? this.waitingBytes + this.#socket.writableLength : this.waitingBytes;
   }
 
-  /** Whether nothing waits. */
+  /** True if no bytes are queued. */
   get isFree(): boolean {
     if (this.bufferedBytes !== 0) return false;
     this.#usesSocket = false;
     return true;
   }
 
-  /** Bytes go through the socket. */
+  /** Records that bytes are being written through the socket. */
   useSocket(): void {
     this.#usesSocket = true;
   }
 
-  /** Sends bytes of a socket that has not ended, and of which nothing waits. False: it cannot, and has done nothing. */
+  /**
+   * Writes bytes directly. The socket must be open and have no queued bytes. Returns false, without
+   * writing, if a direct write is not possible.
+   */
   write(bytes: Uint8Array): boolean {
     const parts = this.#parts;
     if (parts.areUnknown) {
@@ -154,7 +172,10 @@ export class HandleWriter {
     return true;
   }
 
-  /** A write has the request, and the bytes unless the system has taken them meanwhile. */
+  /**
+   * Handles a write that is using its request. The write also keeps the buffer, unless the OS has
+   * already accepted all bytes.
+   */
   #wait(request: WriteRequest, copy: Uint8Array): void {
     this.#parts.leaveRequest();
     const waiting = this.#handle.writeQueueSize;
@@ -175,7 +196,7 @@ export class HandleWriter {
     this.#socket.destroy(Object.assign(new Error(`write ${code}`), { code, syscall: "write" }));
   }
 
-  /** Writes through the socket, and looks what it gives to the handle. */
+  /** Writes through the socket, and intercepts the request that it passes to the handle. */
   #learn(bytes: Uint8Array): void {
     const handle = this.#handle as { writeBuffer?: (...given: unknown[]) => unknown };
     const write = handle.writeBuffer!;
@@ -186,7 +207,7 @@ export class HandleWriter {
     };
     this.useSocket();
     this.#socket.write(Buffer.from(bytes));
-    // The method of all handles is there again.
+    // Restore the method of the prototype.
     delete handle.writeBuffer;
     this.#parts.learn(request);
   }

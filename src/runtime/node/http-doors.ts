@@ -1,4 +1,7 @@
-/** What a node on Node.js serves over HTTP: pages and programs of clients, and pages of operators. It is loaded with the first of them. */
+/**
+ * Starts the HTTP listeners for clients and for operators. This module is loaded only if one of
+ * them is enabled.
+ */
 import type { Settings } from "../../base/settings/settings.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { listenStats } from "../../doors/http/listen.ts";
@@ -18,7 +21,7 @@ export interface WebParts {
   readonly keepAlive: KeepAlive;
 }
 
-/** Lets clients in over HTTP and WebSockets. Rejects as listenWeb() does, and with ListenError. */
+/** Listens for HTTP and WebSocket clients. Rejects with ListenError or any error of listenWeb(). */
 export function listenForWeb(
   served: ServedNode,
   address: ListenAddress,
@@ -30,7 +33,10 @@ export function listenForWeb(
   return listenWeb(served, listen, codec);
 }
 
-/** Serves health, metrics and facts; `tls`: that of the other doors. Rejects with SettingError and ListenError. */
+/**
+ * Serves the health, metrics and status endpoints. `tls` is the TLS configuration of the client
+ * listeners. Rejects with SettingError or ListenError.
+ */
 export function listenForOperators(
   served: ServedNode,
   address: ListenAddress,

@@ -1,4 +1,7 @@
-/** What comes to an HTTP server of Node.js that is no request, or no whole one: it is answered in the form of the door. */
+/**
+ * Responds to malformed and incomplete HTTP requests, in the error format of the door that received
+ * them.
+ */
 
 import {
   type IncomingMessage,
@@ -11,19 +14,22 @@ import type { Duplex } from "node:stream";
 import { capitalised } from "../../base/capitalised.ts";
 import type { HttpRefusal } from "../../doors/http/stats.ts";
 
-/** Writes a refusal in the form of a door. `origin`: what the request has brought as its Origin. */
+/** Builds an error response in a door's format. `origin` is the request's Origin header. */
 export type Refuse = (refusal: HttpRefusal, origin: string | null) => Response;
 
-/** A refusal as a line of text. */
+/** Builds a plain text error response. */
 export const refuseAsText: Refuse = ({ status, reason }) =>
   new Response(`${capitalised(reason)}\n`, {
     status,
     headers: { "content-type": "text/plain; charset=utf-8", "cache-control": "no-store" },
   });
 
-/** Answers what the parser of a server refuses. */
+/** Sends an error response whenever the server's HTTP parser rejects a request. */
 export function answerFaults(server: Server, refuse: Refuse, maxHeadBytes: number): void {
-  /** Under way on each connection: an answer that has begun cannot be followed by another one. */
+  /**
+   * The response in progress on each connection. Once it has started, no error response can be
+   * sent.
+   */
   const answers = new WeakMap<Duplex, ServerResponse>();
   server.on("request", ({ socket }: IncomingMessage, outgoing: ServerResponse) => {
     answers.set(socket, outgoing);
@@ -31,7 +37,7 @@ export function answerFaults(server: Server, refuse: Refuse, maxHeadBytes: numbe
   });
   server.on("clientError", (error: NodeJS.ErrnoException, socket: Duplex) => {
     const isLate = error.code === "ERR_HTTP_REQUEST_TIMEOUT";
-    // Browsers and proxies open connections that they may need, and close them again without a word.
+    // Browsers and proxies open connections speculatively and may never send a request.
     const isUnused = isLate && (socket as Duplex & { bytesRead?: number }).bytesRead === 0;
     if (!socket.writable || isUnused || answers.get(socket)?.headersSent === true) {
       socket.destroy();

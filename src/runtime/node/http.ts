@@ -1,4 +1,4 @@
-/** HTTP and HTTPS on Node.js: serves a `fetch`-style handler over node:http. */
+/** Serves a `fetch`-style handler over HTTP or HTTPS with node:http. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import type { Socket } from "node:net";
@@ -14,42 +14,43 @@ import type { TlsOptions } from "./tls.ts";
 import { distrustOf } from "./tls-trust.ts";
 import type { SocketAdmission } from "./web-sockets.ts";
 
-/** A request's head must have come within this time, in ms. */
+/** The timeout for receiving the request headers, in ms. */
 export const HEAD_TIMEOUT_MS = 5000;
-/** Longest head of a request. */
+/** The maximum size of the request line and headers. */
 export const MAX_HEAD_BYTES = 8192;
-/** Connections at a time; more are closed at once. */
+/** The default connection limit. Further connections are closed immediately. */
 export const MAX_CONNECTIONS = 256;
-/** A body must have come within this time, in ms. */
+/** The timeout for receiving a request with a body, in ms. */
 export const BODY_TIMEOUT_MS = 30_000;
 
-/** Of the connections that may be open: from there on those that only wait for a next request are closed, to make room. */
+/** The fraction of the connection limit above which idle keep-alive connections are closed. */
 const FULL_SHARE = 0.75;
 
 const LIMITS = {
   maxHeaderSize: MAX_HEAD_BYTES,
-  // It begins with the first byte of a head, so a connection may wait for its next request for longer.
+  // This timeout starts at the first byte of a request, so a keep-alive connection may idle for
+  // longer.
   headersTimeout: HEAD_TIMEOUT_MS,
   connectionsCheckingInterval: HEAD_TIMEOUT_MS / 5,
 } as const;
 
 export interface HttpOptions {
-  /** How long a connection may wait for its next request, in ms. */
+  /** The keep-alive timeout, in ms. */
   readonly nextRequestMs: number;
-  /** Serves HTTPS. */
+  /** If set, the server uses HTTPS. */
   readonly tls?: TlsOptions | undefined;
-  /** Longest body of a request; 0, as without it: requests have none. */
+  /** The maximum size of a request body. The default of 0 rejects all bodies. */
   readonly maxBodyBytes?: number;
-  /** Connections at a time; MAX_CONNECTIONS by default. */
+  /** The connection limit. Defaults to MAX_CONNECTIONS. */
   readonly maxConnections?: number;
   readonly keepAlive?: KeepAlive;
-  /** Takes WebSockets in. */
+  /** If set, the server accepts WebSockets. */
   readonly sockets?: SocketAdmission;
-  /** Writes what is refused here; as text by default. */
+  /** Formats the errors that this module produces. Defaults to plain text. */
   readonly refuse?: Refuse;
 }
 
-/** Listens on `host:port` (port 0: any that is free). Throws ListenError with what to do. */
+/** Listens on `address`. Port 0 selects any free port. Throws ListenError. */
 export async function listenHttp(
   address: PeerAddress,
   handler: HttpHandler,
@@ -63,7 +64,7 @@ export async function listenHttp(
     answer(handler, incoming, outgoing, parts).catch(() => outgoing.destroy());
   };
   server.on("request", listener);
-  // Who asks before it sends a long body hears at once when it is not taken.
+  // Handle "Expect: 100-continue" here, so that an oversized body is rejected before it is sent.
   server.on("checkContinue", listener);
   answerFaults(server, refuse, MAX_HEAD_BYTES);
   server.maxConnections = maxConnections;
@@ -75,7 +76,8 @@ export async function listenHttp(
     const why = (incoming: IncomingMessage) => distrust(incoming, tls)?.reason;
     takeWebSockets(server, { ...sockets, distrust: why });
   }
-  // Node.js loads these classes when they are first used, and all clients of the node would wait for that.
+  // Node.js loads these classes on first use. Load them now, so that the first request does not
+  // stall all clients.
   new Request("http://localhost/", {
     headers: new Headers(),
     signal: new AbortController().signal,
@@ -88,14 +90,15 @@ export async function listenHttp(
       release();
       const closed = opened.close();
       server.closeIdleConnections();
-      // Once it closes, the server times no request out: one that is not whole by then never will be.
+      // A closing server no longer times out requests, so an incomplete request would stay open
+      // forever.
       setTimeout(() => server.closeAllConnections(), CLOSE_GRACE_MS).unref();
       return closed;
     },
   };
 }
 
-/** A server, and what lets go of the certificates. */
+/** Creates the server, and a function that unsubscribes it from certificate reloads. */
 function makeServer({ tls, maxBodyBytes = 0, nextRequestMs }: HttpOptions) {
   const limits = {
     ...LIMITS,
@@ -108,7 +111,7 @@ function makeServer({ tls, maxBodyBytes = 0, nextRequestMs }: HttpOptions) {
     ...limits,
     ...identity.options,
     handshakeTimeout: handshakeTimeoutMs,
-    // Who is not trusted is refused by answer(), with the reason.
+    // answer() rejects untrusted clients, so that it can give the reason.
     requestCert: authentication !== "no",
     rejectUnauthorized: false,
   };
@@ -116,7 +119,7 @@ function makeServer({ tls, maxBodyBytes = 0, nextRequestMs }: HttpOptions) {
   return { server, release: identity.onReload((loaded) => server.setSecureContext(loaded)) };
 }
 
-/** Closes connections that only wait for a next request, when more than `most` are open and one comes. */
+/** Closes idle keep-alive connections whenever a new connection brings the total above `most`. */
 function makeRoom(server: Server, most: number): void {
   let open = 0;
   server.on("connection", (socket: Socket) => {
@@ -138,7 +141,8 @@ async function answer(
   const body = refusal === undefined ? await bodyOf(incoming, maxBodyBytes) : undefined;
   if (refusal !== undefined || body === undefined) {
     const response = refuse(refusal ?? tooLong(maxBodyBytes), incoming.headers.origin ?? null);
-    // Whoever sends a body regardless can go on, and reads the answer behind it: what comes is passed over.
+    // A client that is already sending a body can keep its connection: the body is discarded, and
+    // the client then reads the response.
     if (waits) response.headers.set("connection", "close");
     await send(response, incoming, outgoing);
     return;
@@ -187,7 +191,7 @@ async function send(
   outgoing.end(method === "HEAD" ? undefined : content);
 }
 
-/** Sends a body that has no end yet, as fast as the client takes it. */
+/** Streams an open-ended response body, with backpressure. */
 async function sendStream(response: Response, outgoing: ServerResponse): Promise<void> {
   outgoing.writeHead(response.status, Object.fromEntries(response.headers));
   outgoing.flushHeaders();
@@ -198,7 +202,7 @@ async function sendStream(response: Response, outgoing: ServerResponse): Promise
     goOn();
     void reader.cancel().catch(() => {});
   });
-  // The client was cut off because it does not read: it may not even read that.
+  // The client was cut off for not reading, so a graceful end might never complete.
   reader.closed.catch(() => outgoing.destroy());
   for (;;) {
     const { value, done } = await reader.read().catch(() => ({ value: undefined, done: true }));
@@ -211,7 +215,7 @@ async function sendStream(response: Response, outgoing: ServerResponse): Promise
   outgoing.end();
 }
 
-/** Path and query; a proxy is asked for a whole URL. */
+/** Returns the path and query. Requests meant for a proxy contain an absolute URL. */
 function targetOf({ url = "/" }: IncomingMessage): string {
   return url.replace(/^https?:\/\/[^/?]*/i, "");
 }
@@ -222,7 +226,9 @@ interface AnswerParts {
   readonly refuse: Refuse;
 }
 
-/** The body of a request; undefined: it is longer than it may be, and what comes of it is passed over. */
+/**
+ * Reads the request body. Resolves to undefined if it exceeds `maxBytes`, and discards the rest.
+ */
 function bodyOf(
   incoming: IncomingMessage,
   maxBytes: number,
@@ -240,7 +246,7 @@ function bodyOf(
   });
 }
 
-/** Whether an address is this machine's own, also where IPv6 carries IPv4. */
+/** Returns true for a loopback address, including the IPv4-mapped IPv6 form. */
 function isLocal(address = ""): boolean {
   return isLoopback(address.replace(/^::ffff:/i, ""));
 }
@@ -260,7 +266,7 @@ function refusalOf(incoming: IncomingMessage, maxBodyBytes: number): HttpRefusal
     return { status: 413, reason: "requests with a body are not accepted here" };
   }
   if (Number(headers["content-length"] ?? 0) > maxBodyBytes) return tooLong(maxBodyBytes);
-  // fetch() knows no such requests, so neither does the handler.
+  // The Fetch API forbids these methods, so the handler cannot receive them.
   if (["CONNECT", "TRACE", "TRACK"].includes(method)) {
     return { status: 405, reason: `${method} is not accepted here` };
   }

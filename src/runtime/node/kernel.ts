@@ -1,4 +1,4 @@
-/** The kernels on Node.js. */
+/** Loads the WebAssembly kernels on Node.js. */
 import type { KernelExports } from "../../store/kernel/kernel.ts";
 import { exportsOf, readModule } from "./wasm-file.ts";
 

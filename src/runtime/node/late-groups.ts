@@ -1,4 +1,7 @@
-/** The groups of a node that is alone and keeps nothing: their code comes when a program or a client first needs it. */
+/**
+ * Lazy Raft groups for an in-memory standalone node. Their code is loaded when the application or a
+ * client first uses a group.
+ */
 import { type GroupChoice, GroupDefinition } from "../../group/definition.ts";
 import { GroupError } from "../../group/error.ts";
 import type { Group } from "../../group/group.ts";
@@ -32,7 +35,10 @@ export class LateGroups implements GroupsOfNode {
     return this.#groups?.all ?? NONE;
   }
 
-  /** The group begins as soon as it can. A choice that cannot be is refused at once; what else hinders it, when a machine is opened. */
+  /**
+   * Starts the group as soon as the code has loaded. An invalid choice throws immediately. Other
+   * errors surface when a machine is opened.
+   */
   machinesOf(choice?: GroupChoice): MachineHost {
     if (this.#groups !== undefined) return this.#groups.machinesOf(choice);
     new GroupDefinition(choice);
@@ -58,10 +64,11 @@ export class LateGroups implements GroupsOfNode {
     await this.#groups?.close();
   }
 
-  // Nothing was kept.
+  // There is no persisted state to load.
   async start(): Promise<void> {}
 
-  // Who calls these has waited for `coming`, or is a member of a ring, which has other groups.
+  // Callers of these methods have either awaited `coming`, or belong to a ring member, which does
+  // not use this class.
   definitionOf = (...given: Parameters<Groups["definitionOf"]>) =>
     this.#begun.definitionOf(...given);
   observersOf = (...given: Parameters<Groups["observersOf"]>) => this.#begun.observersOf(...given);

@@ -1,4 +1,4 @@
-/** The cryptography of links on Node.js: node:crypto. */
+/** HMAC and AES-GCM for the links between members, implemented with node:crypto. */
 import { createCipheriv, createDecipheriv, createHmac, createSecretKey } from "node:crypto";
 import { type AeadCipher, type LinkCrypto, TAG_BYTES } from "../../link/crypto.ts";
 

@@ -1,11 +1,17 @@
-/** Why an address could not be listened on, and what to do. */
+/** Translates errors from listen() into errors that explain the cause and the fix. */
 import cluster from "node:cluster";
 import { RingletError } from "../../base/errors.ts";
 
-/** An address could not be listened on. `code`: LISTEN_IN_USE, LISTEN_DENIED, LISTEN_NO_ADDRESS or LISTEN_FAILED. */
+/**
+ * Thrown if a node cannot listen on an address. `code` is LISTEN_IN_USE, LISTEN_DENIED,
+ * LISTEN_NO_ADDRESS or LISTEN_FAILED.
+ */
 export class ListenError extends RingletError {}
 
-/** What the system says; a type of our own, so that programs need no types of Node.js for ours. */
+/**
+ * An operating system error. It is declared here so that applications do not need the Node.js type
+ * definitions.
+ */
 export type SystemError = Error & { readonly code?: string | undefined };
 
 export function listenError(host: string, port: number, error: SystemError): ListenError {

@@ -1,4 +1,7 @@
-/** Whether LMDB can rely on a file. Which of its states LMDB takes depends on whether the machine has had its power since. */
+/**
+ * Checks that an LMDB file is safe to open. Which state LMDB opens depends on whether the machine
+ * has rebooted since the last write.
+ */
 import { DataDamage } from "../../store/disk/damage.ts";
 import type { Entry } from "../../store/persistence.ts";
 import { bootId } from "./boot-id.ts";
@@ -14,11 +17,11 @@ import {
 import { walk, walkWhatIsThere } from "./lmdb-walk.ts";
 
 /**
- * The transaction whose state surely outlives a loss of power. Throws DataDamage where the file is damaged, or has not had `least`
- * transactions; it stays as it is.
+ * Validates the file, and returns the ID of the last synced transaction. Throws DataDamage if the
+ * file is damaged or has fewer than `least` transactions. Does not modify the file.
  */
 export function checkLmdb(path: string, least: number): number {
-  // Elsewhere pages look otherwise.
+  // The page layout differs on 32-bit platforms.
   if (!/64/.test(process.arch)) return 0;
   const pages = new LmdbPages(path);
   try {
@@ -32,7 +35,7 @@ export function checkLmdb(path: string, least: number): number {
   } catch (error) {
     if (!(error instanceof BrokenPage)) throw error;
     const { message } = error;
-    // What was no file of LMDB, or none any more, always had this code.
+    // For compatibility, a truncated or non-LMDB file has the code DISK_FAILED.
     const isNone = message.endsWith(CUT_OFF) || message.endsWith(NO_HEADER);
     throw new DataDamage(isNone ? "DISK_FAILED" : "DATA_CORRUPT", `${path} ${message}`);
   } finally {
@@ -40,7 +43,10 @@ export function checkLmdb(path: string, least: number): number {
   }
 }
 
-/** The last transaction that surely outlives a loss of power. Throws as checkLmdb(). */
+/**
+ * Returns the ID of the last synced transaction, which survives a power loss. Throws BrokenPage if
+ * the headers are invalid.
+ */
 export function syncedTransaction(path: string): number {
   const pages = new LmdbPages(path);
   try {
@@ -50,7 +56,7 @@ export function syncedTransaction(path: string): number {
   }
 }
 
-/** The entries that can be read of a damaged file, and what is wrong with the others. */
+/** Salvages the readable entries of a damaged file, and describes the parts that are lost. */
 export function readableEntries(path: string): {
   readonly entries: readonly Entry[];
   readonly losses: readonly string[];
@@ -79,14 +85,17 @@ export function readableEntries(path: string): {
   return { entries, losses };
 }
 
-/** The state that LMDB begins with. Throws BrokenPage where the headers cannot have been written one after the other. */
+/**
+ * Returns the header that LMDB will open. Throws BrokenPage if the headers cannot have been written
+ * in sequence.
+ */
 function usedOf([first, second, synced]: Headers): Header {
   const boot = currentBoot();
   const newest = first.transaction > second.transaction ? first : second;
   const other = newest === first ? second : first;
   if (boot === undefined) return synced.transaction === 0 ? newest : synced;
   if (newest.boot === boot) {
-    // No power was lost since: all has been written that was.
+    // The machine has not rebooted since the last write, so no write was lost.
     const isInTurn =
       newest.transaction - other.transaction === 1 && synced.transaction <= newest.transaction;
     if (!isInTurn) throw new BrokenPage(newest.at, "its headers do not follow each other");
@@ -98,14 +107,14 @@ function usedOf([first, second, synced]: Headers): Header {
   return safer(safer(first, second), synced);
 }
 
-/** Of two states after a loss of power, the one that is whole: as LMDB chooses. */
+/** Chooses the header that is intact after a power loss, by the same rule as LMDB. */
 function safer(one: Header, other: Header): Header {
   const [older, newer] = one.transaction < other.transaction ? [one, other] : [other, one];
   if (other.transaction === 0) return one;
   return isUnsynced(newer) ? older : newer;
 }
 
-/** As LMDB has it: a number, from the first digits of its name. */
+/** Returns the boot ID as LMDB stores it: the number formed by its leading hex digits. */
 function currentBoot(): bigint | undefined {
   const digits = /^[0-9a-f]+/.exec(bootId() ?? "");
   return digits === null ? undefined : BigInt(`0x${digits[0]}`);

@@ -1,19 +1,34 @@
 /**
- * A file of LMDB as it lies on the disk, read without LMDB, which maps the file into memory and ends the process, or overwrites what is in
- * use, where a page of it is damaged. The format is that of the package `lmdb` on machines of 64 bits: native byte order, pages of
- * `pageBytes`, each with 24 bytes in front:
+ * Reads an LMDB file without using LMDB. LMDB maps the file into memory, and a damaged page can
+ * make it abort the process or overwrite live data.
  *
- *   0 u64 number   8 u64 transaction that wrote it   18 u16 kind   20 u16 end of the places, u16 beginning of the nodes (from 24 on),
- *                                                                      or, of values that are longer than a page, u32 pages
+ * The format is that of the `lmdb` package on 64-bit machines, in native byte order. Each page is
+ * `pageBytes` long and starts with 24 bytes:
  *
- * Pages 0 and 1 have a header each, of which the last transactions wrote one after the other, and a third lies in the middle of page 0, of
- * the last transaction that was synced. From 24 on in them:
+ *    0  u64  page number
+ *    8  u64  transaction that wrote the page
+ *   18  u16  page kind
+ *   20  u16  end of the node offsets, counted from byte 24
+ *   22  u16  start of the nodes, counted from byte 24
  *
- *   0 u32 magic   4 u32 version   24, 72 its two trees, of free pages and of entries   120 u64 last page   128 u64 transaction   136 u64 boot
- *   tree: 0 u32 page bytes   4 u16 flags   6 u16 depth   8 u64 branches   16 u64 leaves   24 u64 pages of long values   32 u64 entries   40 u64 root
+ * An overflow page, which holds a value longer than a page, has a u32 page count at byte 20.
  *
- * A node has the length of its value in 32 bits (in a branch: the page below, in 48), flags, the length of its key, its key and its value; in
- * the place of a long value stand its page, transaction and pages.
+ * Pages 0 and 1 each hold a header (meta page), and transactions write them alternately. A third
+ * header, in the middle of page 0, belongs to the last synced transaction. Counted from byte 24:
+ *
+ *   header                        tree
+ *     0  u32   magic                0  u32  page size
+ *     4  u32   version              4  u16  flags
+ *    24  tree  free pages           6  u16  depth
+ *    72  tree  entries              8  u64  branch pages
+ *   120  u64   last page           16  u64  leaf pages
+ *   128  u64   transaction         24  u64  overflow pages
+ *   136  u64   boot ID             32  u64  entries
+ *                                  40  u64  root page
+ *
+ * A node consists of a 32-bit value length, flags, the key length, the key and the value. In a
+ * branch page, a 48-bit child page number replaces the length and flags. An overflow value is
+ * replaced by its first page, its transaction and its page count.
  */
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { endianness } from "node:os";
@@ -23,7 +38,7 @@ const MAGIC = 0xbeefc0de;
 const VERSION = 2;
 export const PAGE_KIND = { branch: 1, leaf: 2, long: 4 } as const;
 const NO_PAGE = -1;
-/** A flag of the headers' first tree: the transaction had not been synced. */
+/** A flag of the free-page tree, set if the header's transaction had not been synced. */
 const UNSYNCED = 0x1000;
 
 export interface Tree {
@@ -33,25 +48,25 @@ export interface Tree {
   readonly leaves: number;
   readonly longPages: number;
   readonly entries: number;
-  /** Undefined: it is empty. */
+  /** Undefined if the tree is empty. */
   readonly root: number | undefined;
 }
 
 export interface Header {
-  /** Where it lies, in bytes. */
+  /** The byte offset of the header in the file. */
   readonly at: number;
   readonly pageBytes: number;
   readonly free: Tree;
   readonly main: Tree;
   readonly lastPage: number;
   readonly transaction: number;
-  /** Which start of the machine it was. */
+  /** The boot ID of the machine when the header was written. */
   readonly boot: bigint;
 }
 
 export type Headers = readonly [first: Header, second: Header, synced: Header];
 
-/** What is wrong with a file, and where. */
+/** Describes damage in an LMDB file and its byte offset. */
 export class BrokenPage extends Error {
   constructor(at: number, what: string) {
     super(`is damaged at byte ${at}: ${what}`);
@@ -76,7 +91,10 @@ export class LmdbPages {
     closeSync(this.#file);
   }
 
-  /** The headers of the latest two transactions, and that of the last one that was synced. Throws BrokenPage. */
+  /**
+   * Returns the headers of the last two transactions and of the last synced transaction. Throws
+   * BrokenPage.
+   */
   headers(): Headers {
     const first = this.#header(0, true);
     const { pageBytes } = first;
@@ -131,13 +149,13 @@ export class LmdbPages {
     };
   }
 
-  /** `bytes` bytes from a place in the file on; undefined: it ends before. */
+  /** Reads `bytes` bytes at an offset. Returns undefined if the file is too short. */
   read(at: number, bytes: number): DataView | undefined {
     const data = new DataView(new ArrayBuffer(bytes));
     return readSync(this.#file, data, 0, bytes, at) === bytes ? data : undefined;
   }
 
-  /** A whole page. Throws BrokenPage where the file has none, or another one. */
+  /** Reads a page. Throws BrokenPage if the page is missing or has the wrong page number. */
   page(number: number, bytes = this.#pageBytes): DataView {
     const at = number * this.#pageBytes;
     const data = this.read(at, bytes);
@@ -148,11 +166,13 @@ export class LmdbPages {
 
   u16 = (data: DataView, at: number): number => data.getUint16(at, this.#isLittle);
   u32 = (data: DataView, at: number): number => data.getUint32(at, this.#isLittle);
-  /** A signed integer of 64 bits. */
+  /** Reads a signed 64-bit integer. */
   number = (data: DataView, at: number): number => Number(data.getBigInt64(at, this.#isLittle));
 }
 
-/** Whether the transaction of a header may not have been synced when that was written. */
+/**
+ * Returns true if the header's transaction may not have been synced when the header was written.
+ */
 export const isUnsynced = ({ free }: Header): boolean => (free.flags & UNSYNCED) !== 0;
 
 const flagsOf = ({ free, main }: Header): string => `${free.flags & ~UNSYNCED} ${main.flags}`;

@@ -1,7 +1,10 @@
 /**
- * What outlives a process, in a file of LMDB. The package `lmdb` is optional: it is loaded when a node is to keep something. Writes of a
- * turn are one transaction of its own thread. A transaction is there for readers and later runs of the process before it is synced; pages
- * that it frees are used again only after that, so a loss of power leaves the last state that was synced.
+ * Implements Persistence with an LMDB file. The `lmdb` package is optional, and is loaded only when
+ * a node persists data.
+ *
+ * The writes of one event loop turn form one transaction on LMDB's writer thread. A committed
+ * transaction is visible to readers and survives a process restart before it is synced. Pages that
+ * it frees are reused only after the sync, so a power loss leaves the last synced state intact.
  */
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, rmSync, statSync } from "node:fs";
@@ -17,7 +20,10 @@ import { checkLmdb } from "./lmdb-check.ts";
 const OWNER_ONLY = { permissionsMode: 0o600 };
 
 type Lmdb = Pick<typeof import("lmdb"), "open">;
-/** Its types leave `sync` out: behind it, all that was committed before it outlives a loss of power. */
+/**
+ * Adds `sync`, which the package's types omit. When it completes, all earlier commits survive a
+ * power loss.
+ */
 type Database = RootDatabase<Uint8Array, Uint8Array> & {
   sync(done: (error?: Error) => void): void;
 };
@@ -25,8 +31,8 @@ type Database = RootDatabase<Uint8Array, Uint8Array> & {
 export const LMDB_FILE = "ringlet.mdb";
 
 /**
- * Opens the one in `directory`, or makes it. Throws RingletError LMDB_MISSING, DATA_IN_USE, DISK_FAILED (with the reason; the file is as it
- * was), and DataDamage.
+ * Locks `directory`, and opens or creates the LMDB file in it. Throws DataDamage, or RingletError
+ * LMDB_MISSING, DATA_IN_USE or DISK_FAILED. The file is unchanged after an error.
  */
 export async function openLmdb(directory: string): Promise<Persistence> {
   try {
@@ -43,7 +49,10 @@ export async function openLmdb(directory: string): Promise<Persistence> {
   }
 }
 
-/** The same in a directory that this process has already; `closed` is called behind its end. `least`: transactions that it must have had. */
+/**
+ * Like openLmdb(), for a directory that is already locked. `closed` is called after the file is
+ * closed. The file must have at least `least` transactions.
+ */
 export async function openLmdbFile(
   directory: string,
   closed: () => Promise<void>,
@@ -51,17 +60,17 @@ export async function openLmdbFile(
 ): Promise<Persistence> {
   const lmdb = await loadLmdb();
   const path = join(directory, LMDB_FILE);
-  // LMDB relies on each page, to the point of ending the process.
+  // LMDB trusts every page, and may abort the process if one is damaged.
   if (existsSync(path) && statSync(path).size > 0) checkLmdb(path, least);
   try {
-    // Nobody else has it open, and what this says of those who had is as old.
+    // No other process has the file open, so the lock file is stale.
     rmSync(`${path}-lock`, { force: true });
     const database = lmdb.open({
       path,
       ...OWNER_ONLY,
       keyEncoding: "binary",
       encoding: "binary",
-      // Its own batch of a turn makes a promise that nobody can catch when a transaction fails.
+      // The package's own batching creates a promise whose rejection cannot be caught.
       eventTurnBatching: false,
     }) as Database;
     return new LmdbPersistence(database, directory, closed);
@@ -121,7 +130,8 @@ class LmdbPersistence implements Persistence {
       await this.#commit(changes);
     } catch (error) {
       const reason = await this.#reasonOf(error, sizeOf(changes));
-      // What was deleted last gives its room back only behind one more transaction, and a short one fits where a long one does not.
+      // Space from the latest deletions becomes reusable only after another transaction. Commit a
+      // tiny one, which can fit where a large one does not.
       const step = { kind: "put", key: STEP, value: randomBytes(1) } as const;
       await this.#commit([step]).catch((also) => this.#reasonOf(also, 1));
       throw reason;
@@ -134,7 +144,7 @@ class LmdbPersistence implements Persistence {
     const make = () => {
       for (const change of changes) this.#make(change);
     };
-    // What a range holds is known only when all that was written before is there.
+    // Clearing a range needs a transaction callback, which sees all earlier writes.
     return changes.some(({ kind }) => kind === "clear")
       ? database.transaction(make)
       : database.batch(make);
@@ -151,7 +161,7 @@ class LmdbPersistence implements Persistence {
   }
 
   sync(): Promise<void> {
-    // `flushed` of the package never comes behind a transaction that has failed.
+    // The package's `flushed` promise never settles after a failed transaction.
     return new Promise((resolve, reject) => {
       this.#database.sync((error) => {
         if (error) reject(failed("the disk has not confirmed that it has all writes", error));
@@ -160,11 +170,11 @@ class LmdbPersistence implements Persistence {
     });
   }
 
-  /** The error of a write of so many bytes, as a Persistence tells it. */
+  /** Converts the error from a write of `bytes` bytes to DISK_FULL or DISK_FAILED. */
   async #reasonOf(error: unknown, bytes: number): Promise<RingletError> {
     const { commitError } = error as { commitError?: Promise<never> };
     const cause = commitError === undefined ? error : await commitError.catch((reason) => reason);
-    // LMDB calls a write that was cut short for lack of room an error of input and output.
+    // LMDB reports a short write on a full disk as an I/O error, so check the free space.
     const { bavail, bsize } = await statfs(this.#directory);
     return bavail * bsize < 2 * bytes + MARGIN_BYTES
       ? new RingletError("DISK_FULL", "there is no room on the disk; nothing was written", {
@@ -184,13 +194,15 @@ class LmdbPersistence implements Persistence {
   }
 }
 
-/** A key behind all areas: see write(). */
+/** A key that sorts after all key areas. See write(). */
 const STEP = Uint8Array.of(0xff);
 const PAGE_BYTES = 4096;
-/** What a transaction may need besides its values, and what file systems keep back. */
+/** An allowance for transaction overhead and for space that file systems reserve. */
 const MARGIN_BYTES = 1024 * 1024;
 
-/** A Buffer, whose slice() copies nothing, as the Uint8Array that was promised. */
+/**
+ * Converts a Buffer to a plain Uint8Array. Callers expect slice() to copy, and Buffer's does not.
+ */
 const plain = ({ buffer, byteOffset, length }: Uint8Array): Uint8Array =>
   new Uint8Array(buffer, byteOffset, length);
 

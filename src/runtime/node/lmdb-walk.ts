@@ -1,4 +1,6 @@
-/** Walks through a file of LMDB as LMDB would, and holds each page to what the others say of it. */
+/**
+ * Traverses the B-trees of an LMDB file, and checks that all pages are consistent with each other.
+ */
 import { compareBytes } from "../../base/compare-bytes.ts";
 import {
   BrokenPage,
@@ -10,20 +12,20 @@ import {
   type Tree,
 } from "./lmdb-pages.ts";
 
-/** Bytes in front of the key of a node. */
+/** The size of the node header that precedes the key. */
 const NODE_BYTES = 8;
-/** What stands in the place of a long value: its page, transaction and pages. */
+/** The size of a reference to an overflow value: first page, transaction and page count. */
 const LONG_BYTES = 24;
 const IS_LONG = 1;
 
 interface Node {
-  /** Where it lies in its page. */
+  /** The offset of the node in its page. */
   readonly at: number;
   readonly end: number;
   readonly key: Uint8Array;
 }
 
-/** Between which keys those of a page must lie: from the first on, below the other. */
+/** The range that the keys of a page must lie in. `from` is inclusive and `to` is exclusive. */
 interface Bounds {
   readonly from: Uint8Array | undefined;
   readonly to: Uint8Array | undefined;
@@ -31,12 +33,12 @@ interface Bounds {
 
 type Found = (key: Uint8Array, value: () => Uint8Array) => void;
 
-/** Throws BrokenPage where LMDB could not rely on the file as `header` has it. */
+/** Throws BrokenPage if the state that `header` describes is not safe for LMDB to open. */
 export function walk(pages: LmdbPages, header: Header): void {
   new Walk(pages, header, undefined).run();
 }
 
-/** Calls `found` with each entry that can be read; `broken`: with what cannot. */
+/** Calls `found` for each readable entry, and `broken` for each damaged part. */
 export function walkWhatIsThere(
   pages: LmdbPages,
   header: Header,
@@ -49,12 +51,15 @@ export function walkWhatIsThere(
 class Walk {
   readonly #pages: LmdbPages;
   readonly #header: Header;
-  /** Which pages are in use, or free. */
+  /** Marks each page that has been seen in a tree or a free list. */
   readonly #met: Uint8Array;
-  /** How keys of the present tree are compared. */
+  /** The key comparator of the current tree. */
   #compare = compareBytes;
   #counts = { branches: 0, leaves: 0, longPages: 0, entries: 0 };
-  /** Hears of what is passed over; undefined: nothing is. */
+  /**
+   * Receives errors for damaged parts, which are then skipped. If undefined, the first error is
+   * thrown.
+   */
   readonly #broken: ((error: BrokenPage) => void) | undefined;
 
   constructor(pages: LmdbPages, header: Header, broken: ((error: BrokenPage) => void) | undefined) {
@@ -70,7 +75,7 @@ class Walk {
   run(): void {
     const { free, main, transaction, at, lastPage } = this.#header;
     const lists: Uint8Array[] = [];
-    // The numbers of transactions.
+    // The keys of the free-page tree are transaction IDs.
     this.#compare = (one, other) => this.#numberIn(one) - this.#numberIn(other);
     const newestFree = this.#walkTree(free, (_, value) => lists.push(value()));
     this.#compare = compareBytes;
@@ -78,7 +83,7 @@ class Walk {
       newestFree,
       this.#walkTree(main, () => {}),
     );
-    // Each transaction writes the root of a tree anew.
+    // Every transaction rewrites the root of at least one tree.
     if (newest !== transaction && transaction > 1) {
       throw new BrokenPage(at, "its header is of another transaction than its pages");
     }
@@ -101,7 +106,7 @@ class Walk {
     }
   }
 
-  /** The transaction that has written the root. */
+  /** Checks a tree, and returns the ID of the transaction that wrote its root. */
   #walkTree(tree: Tree, found: Found): number {
     this.#counts = { branches: 0, leaves: 0, longPages: 0, entries: 0 };
     const { root, depth, branches, leaves, longPages, entries } = tree;
@@ -133,7 +138,7 @@ class Walk {
     const nodes = this.#nodes(page, isLeaf, wrong);
     if (nodes.length === 0) throw wrong("it is empty");
     for (const [place, { key }] of nodes.entries()) {
-      // The first key of a branch says nothing.
+      // The first key of a branch page is unused.
       if (!isLeaf && place === 0) continue;
       const before = place === 0 || (!isLeaf && place === 1) ? undefined : nodes[place - 1]!.key;
       const isInOrder =
@@ -158,7 +163,7 @@ class Walk {
     return writtenBy;
   }
 
-  /** The nodes of a page, which lie side by side up to its end. */
+  /** Returns the nodes of a page, and checks that they are contiguous up to the end of the page. */
   #nodes(page: DataView, isLeaf: boolean, wrong: (what: string) => Error): Node[] {
     const pages = this.#pages;
     const placesEnd = HEAD_BYTES + pages.u16(page, 20);
@@ -218,7 +223,10 @@ class Walk {
     found(key, () => new Uint8Array(pages.read(number * pageBytes + HEAD_BYTES, bytes)!.buffer));
   }
 
-  /** Free pages: how many words, then pages, or how many there are in a row, below zero, and the first of them. Zeros say nothing. */
+  /**
+   * Marks the pages of a free list. The list is a word count followed by entries. An entry is a
+   * page number, or a negative run length followed by the first page of the run. Zeros are ignored.
+   */
   #meetFree(list: Uint8Array): void {
     const words = Math.floor(list.length / 8);
     const wordAt = (place: number): number =>
@@ -248,5 +256,5 @@ class Walk {
   }
 }
 
-/** Pages of a file of a terabyte. */
+/** The number of pages in a 1 TiB file. */
 const MOST_PAGES = 2 ** 28;

@@ -1,4 +1,7 @@
-/** Unix sockets as locks: the operating system accepts connections exactly as long as the listener lives. */
+/**
+ * Uses Unix sockets as locks. The operating system accepts connections exactly as long as the
+ * listening process is alive.
+ */
 import { connect, createServer, type Server } from "node:net";
 
 /** The longest path of a Unix socket that works on all systems. */
@@ -13,7 +16,10 @@ export type Probe =
   | { readonly state: "absent" | "silent" }
   | { readonly state: "answered"; readonly text: string };
 
-/** Listens at `path`, and sends `answer()` to whoever connects. Undefined: the path exists already. */
+/**
+ * Listens at `path` and sends `answer()` on each connection. Resolves to undefined if the path
+ * already exists.
+ */
 export function listenAt(path: string, answer: () => string): Promise<Server | undefined> {
   return new Promise((resolve, reject) => {
     const server = createServer((socket) => {

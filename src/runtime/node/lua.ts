@@ -1,4 +1,4 @@
-/** Lua on Node.js, for scripts: its modules are read when the first one comes. */
+/** Lua scripting on Node.js. The WebAssembly modules are loaded when the first script runs. */
 
 import type { LuaModules } from "../../scripts/lua-instance.ts";
 import { type MakeScripts, makeScripts } from "../../server/script-commands.ts";

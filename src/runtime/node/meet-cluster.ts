@@ -1,4 +1,7 @@
-/** Finds out who the members of a cluster are where that is not what its lists say. */
+/**
+ * Determines the topology at startup if it does not come from the seed list. The topology is read
+ * from the data directory, or obtained by joining a running cluster.
+ */
 import { RingletError } from "../../base/errors.ts";
 import { formatHostPort, type HostPort, isAnywhere, parseHostPort } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -41,7 +44,7 @@ function join(
   members: readonly string[],
   cluster: string,
 ) {
-  // Here, and not by the cluster, which says less of it.
+  // Validate the names locally, because the cluster's error message would be less specific.
   for (const what of ["datacenter", "rack"] as const) {
     const name = options[what];
     if (name !== undefined) checkName(what, name);

@@ -1,4 +1,7 @@
-/** The tickets that members show each other to enter groups, on Node.js: files that are read again. */
+/**
+ * Loads the tickets (JWTs) that members present to each other to join groups. The files can be
+ * reloaded.
+ */
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -8,13 +11,15 @@ import { readNamedFile } from "./named-file.ts";
 import { loadTicketKeys, type TicketKeysFile } from "./ticket-keys.ts";
 
 export interface MemberTicketFiles extends MemberTickets {
-  /** Reads the keys again; rejects as loadMemberTickets() does, and nothing was changed then. */
+  /** Reloads the keys. On failure, rejects like loadMemberTickets() and keeps the old keys. */
   reload(): Promise<void>;
 }
 
 /**
- * Undefined: the node is in no group with tickets. `audiences`: names that a ticket may be for. Rejects with SettingError where one of the two
- * files is missing in the settings, and RingletError GROUP_TICKET_UNREADABLE, TICKET_KEYS_UNREADABLE or TICKET_KEYS_BAD.
+ * Loads the node's ticket and the verification keys, or returns undefined if neither is configured.
+ * `audiences` lists the accepted audience names. Rejects with SettingError if only one file is
+ * configured, or with RingletError GROUP_TICKET_UNREADABLE, TICKET_KEYS_UNREADABLE or
+ * TICKET_KEYS_BAD.
  */
 export async function loadMemberTickets(
   settings: Settings,

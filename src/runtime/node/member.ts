@@ -1,4 +1,7 @@
-/** What makes a node on Node.js a member of a cluster. It is loaded with the first member: a node that is alone starts sooner without. */
+/**
+ * Sets up cluster membership on Node.js. This module is loaded only for members, so that standalone
+ * nodes start faster.
+ */
 import type { Logger } from "../../base/logger.ts";
 import { SettingError, type Settings } from "../../base/settings/settings.ts";
 import type { Codec } from "../../codec/codec.ts";
@@ -18,20 +21,23 @@ import { peerTls } from "./tls-settings.ts";
 
 export interface MemberParts {
   readonly clusterName: string | undefined;
-  /** Certificates of its links; undefined: they have none. */
+  /** The TLS configuration of links between members. Undefined without TLS. */
   readonly tls: TlsOptions | undefined;
   readonly membership: NonNullable<NodeParts["cluster"]>;
   readonly doors: MemberDoors;
   /**
-   * Finds out who the members are, before the node is made: what was kept of the last process, or what the cluster says that it joins. Rejects with
-   * RingletError CANNOT_JOIN and OTHER_CLUSTER.
+   * Determines the topology before the node is created, from persisted state or by joining a
+   * cluster. Rejects with RingletError CANNOT_JOIN or OTHER_CLUSTER.
    */
   meet(persistence: Persistence | undefined): Promise<void>;
-  /** Whether there are other members. Throws as buildTopology() does. */
+  /** Returns true if the cluster has other members. Throws the same errors as buildTopology(). */
   hasOthers(): boolean;
 }
 
-/** Rejects as completeCluster() and peerTls() do, and with SettingError for what does not go together. */
+/**
+ * Prepares a node's membership. Rejects with SettingError for conflicting settings, or with any
+ * error of completeCluster() and peerTls().
+ */
 export async function memberOf(
   cluster: IncompleteCluster,
   settings: Settings,
@@ -63,7 +69,7 @@ export async function memberOf(
   };
 }
 
-/** What links go over. */
+/** Returns the transport for links between members: TCP, TLS or WebSockets. */
 async function transportOf(settings: Settings, tls: TlsOptions | undefined): Promise<Transport> {
   const isWebSocket = settings.get("peerTransport") === "websocket";
   if (tls === undefined) {

@@ -1,4 +1,4 @@
-/** What a program tells a node that serves clients, and how that is read. */
+/** The options of createNode() for standalone nodes and cluster members, and their validation. */
 import type { HostPort } from "../../base/host-port.ts";
 import { atLevel, LOG_LEVELS, type Logger, type LogLevel, SILENT } from "../../base/logger.ts";
 import { type OptionTable, readOptions } from "../../base/options/options.ts";
@@ -38,46 +38,66 @@ import {
 } from "../../store/backend-options.ts";
 import type { IncompleteCluster } from "./complete-cluster.ts";
 
-/** Where something listens. */
+/** The host and port of a listener. */
 export type ListenAddress = HostPort;
 
-/** Where a node listens for Redis clients by default. */
+/** The default address for Redis clients. */
 export const DEFAULT_LISTEN: ListenAddress = { host: "127.0.0.1", port: 8102 };
-/** Where a member listens for its peers by default. */
+/** The default address for other cluster members. */
 const DEFAULT_PEER_LISTEN: ListenAddress = { host: "127.0.0.1", port: 8101 };
 
 /**
- * All that the flags of `ringlet serve` say, each by its flag's name in camel case (`maxmemoryPolicy` for --maxmemory-policy), and what only a
- * program can say. Settings have the names of SettingValues, too. An address is "host:port" or its parts; port 0 takes any that is free.
+ * The options of createNode().
+ *
+ * Settings, listen addresses and cluster options are named after the flags of `ringlet serve`, in
+ * camel case: `maxmemoryPolicy` for `--maxmemory-policy`. Settings also accept their names in
+ * SettingValues. An address is "host:port" or `{ host, port }`, and port 0 selects any free port.
  */
 export interface CreateNodeOptions extends SettingOptions, ClusterFlagOptions {
-  /** Where Redis clients connect, or, before a memcached server, memcached clients; 127.0.0.1:8102 by default. */
+  /**
+   * The address for Redis clients, or for memcached clients if the backend is memcached. Default:
+   * 127.0.0.1:8102.
+   */
   readonly listen?: AddressOption | undefined;
-  /** Where memcached clients connect; nowhere by default. */
+  /** The address for memcached clients. Disabled by default. */
   readonly memcachedListen?: AddressOption | undefined;
-  /** Where programs that speak gossip JSON connect (see members/gossip-json.ts); nowhere by default. */
+  /**
+   * The address for gossip JSON peers, which write to the cluster-wide map. Disabled by default.
+   */
   readonly gossipJsonListen?: AddressOption | undefined;
-  /** Where clients send commands over HTTP and WebSockets (see WebDoor); nowhere by default. */
+  /** The address for HTTP and WebSocket clients, including edge nodes. Disabled by default. */
   readonly webListen?: AddressOption | undefined;
-  /** Where /healthz, /metrics and /info are served; nowhere by default. */
+  /** The address of the HTTP endpoints /healthz, /metrics and /info. Disabled by default. */
   readonly statsListen?: AddressOption | undefined;
-  /** Where snapshots come in (the entropy channel); nowhere by default. */
+  /** The address for incoming snapshots (the entropy channel). Disabled by default. */
   readonly entropyListen?: AddressOption | undefined;
-  /** Gives the snapshots that are sent, in the place of the node's data. */
+  /** Produces outgoing snapshots. By default, snapshots contain the node's data. */
   readonly snapshotSource?: SnapshotSource | undefined;
-  /** Takes the snapshots that come in; without it they go into the node's data. */
+  /** Receives incoming snapshots. By default, they are applied to the node's data. */
   readonly snapshotSink?: SnapshotSink | undefined;
-  /** What makes it a member of a cluster; without it, and without `tokens`, the node is alone. */
+  /**
+   * Makes the node a cluster member. Without this option or the top-level cluster options such as
+   * `tokens`, the node is standalone.
+   */
   readonly cluster?: ClusterSettings | undefined;
-  /** What the program agrees on with those of the other members, on each link by itself; see Node.capability(). */
+  /**
+   * Application-defined capabilities, which are negotiated separately with each other member. See
+   * Node.capability().
+   */
   readonly capabilities?: readonly GivenCapability[] | undefined;
-  /** The Redis, Valkey or memcached server that keeps the data; without it the node does. */
+  /**
+   * Enables proxy mode, in which this Redis, Valkey or memcached server holds the data. By default,
+   * the node holds the data itself.
+   */
   readonly backend?: GivenBackend | undefined;
-  /** Says what an operator should know, as `console` does; nothing by default. */
+  /** Receives the node's log messages. You can pass `console`. By default, nothing is logged. */
   readonly log?: Logger | undefined;
-  /** From which level on it is said; without `log`, to the console. */
+  /** The minimum level to log. If `log` is omitted, messages go to the console. */
   readonly logLevel?: LogLevel | undefined;
-  /** Begins to close the node when a client sends SHUTDOWN; without it, clients may not. */
+  /**
+   * Called when a client sends SHUTDOWN, and should start closing the node. If omitted, SHUTDOWN is
+   * rejected.
+   */
   readonly shutdown?: (() => void) | undefined;
 }
 
@@ -87,10 +107,10 @@ type Listens = {
     | undefined;
 };
 
-/** The same, read and checked. */
+/** Validated CreateNodeOptions. */
 export interface NodeOptions extends Omit<Listens, "listen"> {
   readonly listen: ListenAddress;
-  /** Undefined: the node is alone. */
+  /** Undefined for a standalone node. */
   readonly cluster: IncompleteCluster | undefined;
   readonly backend: BackendOptions | undefined;
   readonly capabilities: readonly Capability<unknown>[] | undefined;
@@ -101,7 +121,9 @@ export interface NodeOptions extends Omit<Listens, "listen"> {
   readonly settings: Partial<SettingValues>;
 }
 
-/** Reads the options of a node. Throws SettingError for those that are unknown, and for values that cannot be. */
+/**
+ * Validates the options of a node. Throws SettingError for an unknown option or an invalid value.
+ */
 export function readNodeOptions(given: unknown): NodeOptions {
   const options = readOptions(READERS, given, NAMING) as Listens & FoundOptions;
   const { listen = DEFAULT_LISTEN, log, logLevel, backend, capabilities, shutdown } = options;
@@ -125,7 +147,7 @@ export function readNodeOptions(given: unknown): NodeOptions {
   };
 }
 
-/** In the place of tokens that the cluster gives. */
+/** A placeholder until a joining node receives its tokens from the cluster. */
 const TOKENS_TO_COME = "0";
 
 type ClusterFound = Partial<ClusterOptions> &
@@ -173,7 +195,10 @@ const NAMING = {
   hint: "options are named as the flags of `ringlet serve --help all`, in camel case",
 };
 
-/** The cluster that options describe, in `cluster` or each by the name of its flag; undefined: there is none. */
+/**
+ * Merges the `cluster` option with the top-level cluster options. Returns undefined for a
+ * standalone node.
+ */
 function clusterAmong(options: FoundOptions): IncompleteCluster | undefined {
   const cluster: Record<string, unknown> = { ...options.cluster };
   let first = options.cluster === undefined ? undefined : "cluster";

@@ -1,4 +1,4 @@
-/** The Runtime of Node.js. */
+/** Implements Runtime (clocks, timers and randomness) for Node.js. */
 import { randomFillSync } from "node:crypto";
 import { afterAnyTime } from "../../base/long-timer.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";

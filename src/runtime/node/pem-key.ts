@@ -1,4 +1,4 @@
-/** The RSA key of `pem_key_file` on Node.js. */
+/** Loads the RSA key of Dynomite's `pem_key_file` setting. */
 import {
   constants,
   createHash,
@@ -14,7 +14,10 @@ import { readNamedFile } from "./named-file.ts";
 
 const OAEP = { padding: constants.RSA_PKCS1_OAEP_PADDING, oaepHash: "sha1" } as const;
 
-/** Reads a private RSA key in PEM form, of 1024 bits or more. Throws RingletError PEM_KEY_UNREADABLE or PEM_BAD_KEY. */
+/**
+ * Loads an RSA private key of at least 1024 bits from a PEM file. Throws RingletError
+ * PEM_KEY_UNREADABLE or PEM_BAD_KEY.
+ */
 export function loadPemKey(path: string): PeerKey {
   const key = parseKey(path, readNamedFile(path, "PEM_KEY_UNREADABLE", "pem_key_file: the file"));
   const bits = key.asymmetricKeyDetails?.modulusLength ?? 0;
@@ -37,7 +40,10 @@ export function loadPemKey(path: string): PeerKey {
   };
 }
 
-/** Of the key itself, not of its text: two files may hold one key in two forms. */
+/**
+ * Derives the cluster secret from the key's DER form, because two PEM files can encode the same key
+ * differently.
+ */
 function secretOf(key: KeyObject): string {
   const der = key.export({ type: "pkcs1", format: "der" });
   return createHash("sha256")

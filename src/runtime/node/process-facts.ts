@@ -1,4 +1,4 @@
-/** What INFO tells of the process. */
+/** Information about the process and its host, for the INFO command. */
 import { hostname, release, type } from "node:os";
 import { RINGLET_VERSION } from "../../base/version.ts";
 

@@ -1,4 +1,4 @@
-/** What a node on Node.js with a server behind it needs. It is loaded with the first such node. */
+/** Sets up proxy mode on Node.js. This module is loaded only if a node has a backend. */
 import type { Codec } from "../../codec/codec.ts";
 import { serveFromBehind } from "../../doors/resp/proxy-mode.ts";
 import type { ServedNodeParts } from "../../doors/served-node.ts";

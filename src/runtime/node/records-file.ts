@@ -1,6 +1,6 @@
 /**
- * The file of a data folder that keeps all but the table (ringlet.mdb), and what becomes of it where it is damaged: other members know what
- * it says, or can do without it; or it is the node's alone.
+ * Opens ringlet.mdb, which holds everything in a data directory except the table. If the file is
+ * damaged, the node recovers from other members, salvages what is readable, or refuses to start.
  */
 import { existsSync, renameSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -13,17 +13,22 @@ import { LMDB_FILE, openLmdbFile } from "./lmdb-persistence.ts";
 export interface RecordsOptions {
   readonly folder: string;
   readonly log: Logger;
-  /** Transactions that the file must have had; undefined: it need not be there. */
+  /**
+   * The minimum number of transactions in the file. If undefined, the file does not have to exist.
+   */
   readonly transaction: number | undefined;
-  /** Whether other members know what it says. */
+  /** True if the contents can be recovered from other members. */
   readonly isBackedUp: boolean;
-  /** Whether the node shall go on with what can be read. */
+  /** True if the node should start with whatever data is still readable. */
   readonly acceptsLoss: boolean;
-  /** Called behind its end. */
+  /** Called after the file has been closed. */
   closed(): Promise<void>;
 }
 
-/** Throws as openLmdbFile(), and DataDamage where a file that should be there is not, or is an older one. */
+/**
+ * Opens the file. Throws the same errors as openLmdbFile(), and DataDamage if the file is missing
+ * or older than expected.
+ */
 export async function openRecords(options: RecordsOptions): Promise<Persistence> {
   const { folder, log, isBackedUp, acceptsLoss, closed } = options;
   const path = join(folder, LMDB_FILE);
@@ -61,7 +66,7 @@ function requireFile(path: string): void {
   if (statSync(path).size === 0) throw new DataDamage("DATA_CORRUPT", `${path} is empty`);
 }
 
-/** A name for a damaged file, which nothing has. */
+/** Returns an unused name to rename a damaged file to. */
 function asideOf(path: string): string {
   const name = `${path}.damaged`;
   let free = name;

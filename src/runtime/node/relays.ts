@@ -1,4 +1,4 @@
-/** The relays of `relay.wasm` on Node.js. */
+/** Loads `relay.wasm`, which proxy mode uses, on Node.js. */
 import { createRelays, type Relays } from "../../codec/relays.ts";
 import { exportsOf, readModule } from "./wasm-file.ts";
 

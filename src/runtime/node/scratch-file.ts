@@ -1,17 +1,20 @@
-/** Bytes that wait on the disk: a file that is gone when it is closed, and with the process. */
+/** Temporary files that disappear when they are closed or the process exits. */
 import { randomUUID } from "node:crypto";
 import { open, unlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Scratch } from "../../entropy/staged-bytes.ts";
 
-/** Opens files in a folder; "": in that of the system for such files. */
+/**
+ * Returns a function that opens temporary files in `folder`. An empty string selects the system's
+ * temporary directory.
+ */
 export const scratchFiles = (folder: string) => async (): Promise<Scratch> => {
   const path = join(folder === "" ? tmpdir() : folder, `ringlet-${randomUUID()}`);
   const file = await open(path, "wx+", 0o600);
   let end = 0;
   try {
-    // Without a name it goes when nobody has it open, however the process ends.
+    // An unlinked file is removed on its last close, even if the process crashes.
     await unlink(path);
   } catch (error) {
     await file.close();

@@ -1,13 +1,16 @@
-/** Asking for the members of a cluster over HTTP and DNS, on Node.js. */
+/** Queries seed providers for the cluster members, over HTTP or DNS. */
 import { lookup, Resolver } from "node:dns/promises";
 import { get } from "node:http";
 import { isIP } from "node:net";
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
 import type { SeedLookup } from "../../conf/ask-seeds.ts";
 
-/** How long one question may take. */
+/** The timeout of one query. */
 const TIMEOUT_MS = 5000;
-/** Longest answer over HTTP, in characters: 1023 members, some with many tokens. */
+/**
+ * The maximum length of an HTTP response, in characters. It allows for 1023 members, some with many
+ * tokens.
+ */
 const MAX_BODY_LENGTH = 16 * 1024 * 1024;
 
 export const nodeSeedLookup: SeedLookup = {
@@ -15,12 +18,15 @@ export const nodeSeedLookup: SeedLookup = {
   dns: async ({ name, server }) => {
     const resolver = new Resolver({ timeout: TIMEOUT_MS, tries: 1 });
     if (server !== undefined) resolver.setServers([await addressOf(server)]);
-    // A record over 255 bytes comes in parts.
+    // A TXT record longer than 255 bytes is split into several strings.
     return (await resolver.resolveTxt(name)).map((parts) => parts.join(""));
   },
 };
 
-/** A DNS server is set by its address, so a name is looked up the way of the system. */
+/**
+ * Resolves a DNS server's host name with the system resolver, because setServers() needs an IP
+ * address.
+ */
 async function addressOf(server: HostPort): Promise<string> {
   if (isIP(server.host) !== 0) return formatHostPort(server);
   return formatHostPort({ host: (await lookup(server.host)).address, port: server.port });

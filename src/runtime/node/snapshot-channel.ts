@@ -1,4 +1,4 @@
-/** Snapshots of a program without a node: a sender and a receiver of the entropy channel, on Node.js. */
+/** Sends and receives application snapshots over the entropy channel, without running a node. */
 import type { HostPort } from "../../base/host-port.ts";
 import { type Logger, SILENT } from "../../base/logger.ts";
 import { type OptionReader, readOptions, wrongOption } from "../../base/options/options.ts";
@@ -27,52 +27,67 @@ import { nodeRuntime } from "./node-runtime.ts";
 import { scratchFiles } from "./scratch-file.ts";
 import { tcpTransport } from "./tcp-transport.ts";
 
-/** What both ends say: the key and the iv, as files or as 16 bytes each, or that there are none. */
+/**
+ * Options for both senders and receivers. Provide the encryption key and IV as files or as 16 bytes
+ * each, or set `allowPlain`.
+ */
 export interface ChannelOptions {
   readonly keyFile?: string | undefined;
   readonly ivFile?: string | undefined;
   readonly key?: Uint8Array | undefined;
   readonly iv?: Uint8Array | undefined;
-  /** Without a key: everything may be read on its way. With one: streams that are not encrypted are taken, too. */
+  /**
+   * Without a key, permits unencrypted transfers. With a key, a receiver also accepts unencrypted
+   * streams.
+   */
   readonly allowPlain?: boolean | undefined;
-  /** How long the other side may take for each step, in ms; 30,000 by default. */
+  /** The timeout for each step of a transfer, in ms. Default: 30,000. */
   readonly timeoutMs?: number | undefined;
-  /** Where a long stream waits until it is whole; by default where the system keeps temporary files. */
+  /**
+   * The directory in which large streams are staged until complete. Defaults to the system's
+   * temporary directory.
+   */
   readonly folder?: string | undefined;
 }
 
+/** The options of sendSnapshot(). */
 export interface SendSnapshotOptions extends ChannelOptions {
-  /** The channel that takes it. */
+  /** The address of the receiver. */
   readonly to: AddressOption;
-  /** The address of this machine to send from, "host" or "host:port"; by default the system chooses. */
+  /** The local address to send from, as "host" or "host:port". By default, the system chooses. */
   readonly sendAddress?: string | undefined;
-  /** Plain bytes of a chunk, 1 to 5 MiB, encrypted a multiple of 16; 16 KiB by default. */
+  /**
+   * The plaintext size of a chunk, from 1 byte to 5 MiB. With encryption, it must be a multiple of
+   * 16. Default: 16 KiB.
+   */
   readonly bufferBytes?: number | undefined;
-  /** Bytes of the snapshot header, 8 to 1,024, which is the default. */
+  /** The size of the stream header, from 8 to 1,024 bytes. Default: 1,024. */
   readonly headerBytes?: number | undefined;
 }
 
+/** The options of receiveSnapshots(). */
 export interface ReceiveSnapshotsOptions extends ChannelOptions {
-  /** Where senders connect; port 0 takes any that is free. */
+  /** The address to listen on. Port 0 selects any free port. */
   readonly listen: AddressOption;
-  /** Longest snapshot that is taken; 2^32 - 2 by default. */
+  /** The maximum size of a snapshot, in bytes. Default: 2^32 - 2. */
   readonly maxStreamBytes?: number | undefined;
-  /** Bytes that all may have together that are not whole yet; 8 GiB by default. */
+  /** The maximum total size of all incomplete snapshots, in bytes. Default: 8 GiB. */
   readonly maxStagedBytes?: number | undefined;
-  /** Senders at a time; 16 by default. */
+  /** The maximum number of concurrent senders. Default: 16. */
   readonly maxConnections?: number | undefined;
-  /** Hears which snapshots were taken, and which were refused and why; nobody by default. */
+  /** Receives log messages about accepted and rejected snapshots. By default, nothing is logged. */
   readonly log?: Logger | undefined;
 }
 
+/** A listener for snapshots, as returned by receiveSnapshots(). */
 export interface SnapshotReceiver {
   readonly address: ListenAddress;
-  /** Takes nothing more. What apply() has been called with is its own to finish. */
+  /** Stops receiving snapshots. Calls of apply() that are in progress are not interrupted. */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** See snapshots.ts. */
+/** Implements the public sendSnapshot() in snapshots.ts. */
 export async function sendSnapshot(
   snapshot: SnapshotContent,
   options: SendSnapshotOptions,
@@ -88,7 +103,7 @@ export async function sendSnapshot(
   }
 }
 
-/** See snapshots.ts. */
+/** Implements the public receiveSnapshots() in snapshots.ts. */
 export async function receiveSnapshots(
   sink: SnapshotSink,
   options: ReceiveSnapshotsOptions,
@@ -132,7 +147,7 @@ function channelOf(options: Readonly<Record<string, unknown>>, ends: Ends): Entr
   });
 }
 
-/** Of an end that is not there. */
+/** A placeholder for the unused source or sink. */
 const NOTHING = { snapshot: () => "", apply: () => {} };
 
 function cipherOf(
@@ -154,7 +169,7 @@ const material: OptionReader<Uint8Array> = (value, at) => {
   throw new SettingError(at, `give ${MATERIAL_BYTES} bytes, not ${value.length}`);
 };
 
-/** The settings of a node that options here stand for. */
+/** Maps each option to the node setting that it corresponds to. */
 const SETTING_OF = {
   keyFile: "reconKeyFile",
   ivFile: "reconIvFile",

@@ -1,4 +1,7 @@
-/** Snapshots of a program without a node, on Node.js. The entropy channel is loaded with the first. */
+/**
+ * The public functions that transfer application snapshots without a node. They load the entropy
+ * channel on first use.
+ */
 import type { SnapshotContent, SnapshotSink } from "../../entropy/program-snapshots.ts";
 import type { SentSnapshot } from "../../entropy/send-snapshot.ts";
 import type {
@@ -8,12 +11,17 @@ import type {
 } from "./snapshot-channel.ts";
 
 /**
- * Sends a snapshot: any bytes up to 2^32 - 2. Resolves when the other side has closed; `taken` is undefined where it has said nothing, as
- * receivers of other engines do. Rejects with SettingError for options that cannot be, and with RingletError: DIAL_… where nobody can be
- * reached, ENTROPY_REFUSED, ENTROPY_SOURCE, ENTROPY_TOO_LARGE (nothing was taken), ENTROPY_CUT and ENTROPY_TIMEOUT (that is unknown).
+ * Sends a snapshot of up to 2^32 - 2 arbitrary bytes. Resolves when the receiver has closed the
+ * connection. In the result, `taken` is undefined if the receiver sent no acknowledgement, as is
+ * the case with other implementations.
+ *
+ * Rejects with SettingError for invalid options, or with a RingletError:
+ * - DIAL_*: the receiver is unreachable.
+ * - ENTROPY_REFUSED, ENTROPY_SOURCE, ENTROPY_TOO_LARGE: the snapshot was not applied.
+ * - ENTROPY_CUT, ENTROPY_TIMEOUT: the snapshot may or may not have been applied.
  *
  * @example
- * await sendSnapshot("all that I know", { to: "127.0.0.1:8105", keyFile: "key", ivFile: "iv" });
+ * await sendSnapshot("my state", { to: "127.0.0.1:8105", keyFile: "key", ivFile: "iv" });
  */
 export async function sendSnapshot(
   snapshot: SnapshotContent,
@@ -24,12 +32,13 @@ export async function sendSnapshot(
 }
 
 /**
- * Takes snapshots in and gives each to `sink` when it is whole. Rejects with SettingError, EntropyError (ENTROPY_KEY_…, ENTROPY_NO_KEY) and
- * ListenError; nothing listens then.
+ * Listens for snapshots, and passes each complete snapshot to `sink`. If it cannot start listening,
+ * rejects with SettingError, EntropyError (ENTROPY_KEY_*, ENTROPY_NO_KEY) or ListenError.
  *
  * @example
  * const sink = { apply: async (snapshot) => console.log(await snapshot.text()) };
- * const receiver = await receiveSnapshots(sink, { listen: "127.0.0.1:8105", keyFile: "key", ivFile: "iv" });
+ * const options = { listen: "127.0.0.1:8105", keyFile: "key", ivFile: "iv" };
+ * const receiver = await receiveSnapshots(sink, options);
  */
 export async function receiveSnapshots(
   sink: SnapshotSink,

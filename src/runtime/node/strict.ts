@@ -1,4 +1,4 @@
-/** What a node with strict databases has besides; few load it. */
+/** Sets up strict databases on Node.js. This module is loaded only if a node has any. */
 import { openStrict as open } from "../../strict/open.ts";
 import { loadLua } from "./lua.ts";
 

@@ -1,4 +1,4 @@
-/** One TCP connection of Node.js as a byte stream, accepted or dialled, with TLS or without. */
+/** Implements ByteStream for an inbound or outbound TCP connection, with or without TLS. */
 import { connect, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { Views } from "../../base/views.ts";
@@ -7,27 +7,35 @@ import { GatheredReplies } from "./gathered-replies.ts";
 import { HandleWriter, type SocketHandle, WriteParts } from "./handle-writer.ts";
 
 /**
- * Bytes that one read takes at most. A pipeline of large values comes whole, and with a part kept from before it still fits the
- * kernel's input region.
+ * The maximum size of one read. It is large enough for a pipeline of large values, and still fits
+ * into the kernel's input region together with a leftover partial command.
  */
 export const READ_BYTES = 192 * 1024;
-/** Bytes that one write copies without an allocation at first: the kernel's output region. */
+/** The initial size of the reusable write buffer, which equals the kernel's output region. */
 const WRITE_BYTES = 256 * 1024;
-/** The same at most: what members of a group send in one turn. */
+/**
+ * The maximum size of the reusable write buffer. It holds what members of a group send in one turn.
+ */
 const MOST_WRITE_BYTES = 1024 * 1024;
-/** Buffers that are kept when sockets have written them. */
+/** The maximum number of drained write buffers that are kept for reuse. */
 const MAX_SPARE = 4;
-/** Writes of fewer bytes are copied into memory of their own: what a slow client keeps must be near what waits for it. */
+/**
+ * Shorter writes are copied into a buffer of their own size, so that a slow client does not pin
+ * much more memory than its queued bytes.
+ */
 const LONG_WRITE_BYTES = 16 * 1024;
-/** How long a connection may stay half open after it was ended, in ms. */
+/** How long a connection may stay half-open after end(), in ms. */
 export const CLOSE_GRACE_MS = 2000;
 
-/** What all connections of a listener, or all that are dialled, read into and write from, one after the other: no allocation per read or write. */
+/**
+ * Buffers shared by all connections of a listener, or by all outbound connections. They avoid an
+ * allocation per read or write.
+ */
 export class SharedBuffers {
   readonly read = new Uint8Array(READ_BYTES);
   readonly received = new Views(this.read);
   readonly parts = new WriteParts();
-  /** Only connections of clients gather their replies. */
+  /** Set only for client connections, whose replies are batched. */
   readonly replies: GatheredReplies | undefined;
   #write = Buffer.allocUnsafeSlow(WRITE_BYTES);
   readonly #spare: Buffer<ArrayBuffer>[] = [];
@@ -36,7 +44,10 @@ export class SharedBuffers {
     if (areOfClients) this.replies = new GatheredReplies();
   }
 
-  /** Writes a copy of `bytes`. A socket that does not take a long one at once keeps the buffer that it is in. */
+  /**
+   * Writes a copy of `bytes`. If a large write does not complete immediately, the socket keeps the
+   * shared buffer and a new one takes its place.
+   */
   write(socket: Socket, bytes: Uint8Array): void {
     const { length } = bytes;
     if (length < LONG_WRITE_BYTES || length > MOST_WRITE_BYTES || socket.writableLength !== 0) {
@@ -53,7 +64,7 @@ export class SharedBuffers {
     socket.write(buffer.subarray(0, length));
     if (socket.writableLength === 0) return;
     this.#write = this.#spare.pop() ?? Buffer.allocUnsafeSlow(WRITE_BYTES);
-    // Without this event a listener would wait for ever, with its buffer.
+    // If no "drain" event is due, the listener would leak together with its buffer.
     if (!socket.writableNeedDrain) return;
     socket.once("drain", () => {
       if (this.#spare.length < MAX_SPARE) this.#spare.push(buffer);
@@ -66,13 +77,13 @@ export class TcpStream implements ByteStream {
   readonly localAddress: string;
   readonly isEncrypted: boolean;
   readonly #buffers: SharedBuffers;
-  /** The socket of the server, which gives its handle away at start(). */
+  /** The socket that the server accepted. start() transfers its handle to a new socket. */
   readonly #accepted: Socket | undefined;
   #socket: Socket;
   #handler: StreamHandler | undefined;
-  /** Of a socket without TLS, where Node.js lets it. */
+  /** Writes directly to the handle. Undefined with TLS, or if the runtime does not support it. */
   #writer: HandleWriter | undefined;
-  /** Nothing more is written. */
+  /** True after end() or destroy(). Nothing more is written. */
   #ending = false;
 
   private constructor(socket: Socket, buffers: SharedBuffers, kind: SocketKind) {
@@ -84,17 +95,23 @@ export class TcpStream implements ByteStream {
     this.localAddress = hostPort(socket.localAddress, socket.localPort);
   }
 
-  /** A socket of a server that pauses on connection. */
+  /** Wraps a socket from a server with `pauseOnConnect`. */
   static accepted(socket: Socket, buffers: SharedBuffers): TcpStream {
     return new TcpStream(socket, buffers, "accepted");
   }
 
-  /** A socket that has agreed on TLS, accepted or dialled, of which nothing is read yet. */
+  /**
+   * Wraps an inbound or outbound socket that has completed the TLS handshake and has not been read
+   * from.
+   */
   static secured(socket: TLSSocket, buffers: SharedBuffers): TcpStream {
     return new TcpStream(socket, buffers, "secured");
   }
 
-  /** Connects. Rejects with the error of node:net, or with one whose code is ETIMEDOUT after `timeoutMs`. */
+  /**
+   * Connects to an address. Rejects with the error from node:net, or with the code ETIMEDOUT after
+   * `timeoutMs`.
+   */
   static dialled(
     address: { readonly host: string; readonly port: number } | { readonly path: string },
     timeoutMs: number,
@@ -113,7 +130,7 @@ export class TcpStream implements ByteStream {
         },
       },
     });
-    // Nothing is read before somebody listens to it.
+    // Do not read until start() has installed a handler.
     socket.pause();
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => socket.destroy(timeoutError(timeoutMs)), timeoutMs);
@@ -151,19 +168,20 @@ export class TcpStream implements ByteStream {
       failure = error;
     });
     socket.on("close", () => {
-      // The server counts the socket that it accepted; without a handle this only takes it off the count.
+      // The server counts the socket that it accepted. That socket has no handle now, so destroying
+      // it only decrements the count.
       if (accepted !== undefined && socket !== accepted) accepted.destroy();
       handler.closed(failure);
     });
     if (reading !== undefined) return;
-    // A dialled socket without TLS reads into the buffer by itself.
+    // An outbound socket without TLS already reads into the shared buffer.
     if (accepted !== undefined || this.isEncrypted) {
       socket.on("data", (bytes: Buffer) => handler.received(bytes));
     }
     socket.resume();
   }
 
-  /** So many bytes were read into the buffer of all. */
+  /** Handles `length` bytes that were read into the shared buffer. */
   #read(length: number): boolean {
     const { received, replies } = this.#buffers;
     replies?.begin(this, length);
@@ -171,7 +189,7 @@ export class TcpStream implements ByteStream {
     return true;
   }
 
-  /** Bytes that a dialled socket has read. */
+  /** Handles bytes that an outbound socket has read. */
   receivedBytes(bytes: Uint8Array): void {
     this.#handler?.received(bytes);
   }
@@ -180,13 +198,13 @@ export class TcpStream implements ByteStream {
     if (this.#buffers.replies?.keep(this, bytes) !== true) this.send(bytes);
   }
 
-  /** As write(), for what has waited with the replies of others, or need not. */
+  /** Like write(), but bypasses reply batching. */
   send(bytes: Uint8Array): void {
     const writer = this.#writer;
     if (writer !== undefined && !this.#ending && writer.isFree && writer.write(bytes)) return;
     if (!this.#socket.writable) return;
     writer?.useSocket();
-    // The bytes may lie in memory that changes before the system has taken them.
+    // Write a copy, because the caller may overwrite the bytes before the OS has accepted them.
     this.#buffers.write(this.#socket, bytes);
   }
 
@@ -202,7 +220,8 @@ export class TcpStream implements ByteStream {
     if (this.#ending || this.#socket.destroyed) return;
     this.#buffers.replies?.sendAllOf(this);
     this.#ending = true;
-    // What still comes is read: closing on unread bytes would take the last reply from the other side.
+    // Keep reading. Closing with unread input resets the connection, and the peer could lose the
+    // last reply.
     this.#socket.resume();
     this.#socket.end(() => {
       if (this.#socket.readableEnded) {
@@ -220,7 +239,10 @@ export class TcpStream implements ByteStream {
   }
 }
 
-/** The handle of a socket that is connected; undefined: Node.js has none that takes writes of ours. */
+/**
+ * Returns the native handle of a connected socket, or undefined if it does not support direct
+ * writes.
+ */
 function handleOf(socket: Socket): SocketHandle | undefined {
   const { _handle: handle } = socket as Socket & { _handle?: SocketHandle | null };
   return typeof handle?.writeBuffer === "function" ? handle : undefined;
@@ -228,28 +250,29 @@ function handleOf(socket: Socket): SocketHandle | undefined {
 
 type SocketKind = "accepted" | "dialled" | "secured";
 
-/** No connection has been made within `timeoutMs`. */
+/** Returns the error for a connect timeout. */
 export function timeoutError(timeoutMs: number): Error {
   const text = `no connection within ${timeoutMs} ms`;
   return Object.assign(new Error(text), { code: "ETIMEDOUT" });
 }
 
-/** What Socket's constructor takes beside what its types tell: the handle of another socket. */
+/** Undocumented options of the Socket constructor, which take over the handle of another socket. */
 interface AdoptingOptions {
   handle: object;
   allowHalfOpen: boolean;
   onread: { buffer: Uint8Array; callback(length: number, buffer: Uint8Array): boolean };
 }
 
-/** The handle of a socket that can read into a buffer of ours. */
+/** A socket handle that can read into a caller-supplied buffer. */
 interface AdoptedHandle extends SocketHandle {
   readonly useUserBuffer: unknown;
 }
 
 /**
- * A socket in the place of `accepted` that reads into the buffer of all. Node.js offers this only for sockets that dial, so the handle
- * changes its owner; undefined where it cannot, and then `accepted` is as it was. (Measured: a fifth less processor time per
- * command at a pipeline of 16, a third at 128.)
+ * Replaces `accepted` with a socket that reads into the shared buffer. Node.js offers this only for
+ * outbound sockets, so the handle is moved to a new Socket. If that is not possible, returns
+ * undefined and leaves `accepted` unchanged. This saves a fifth of the CPU time per command with
+ * pipelines of 16, and a third with pipelines of 128.
  */
 function adopt(
   accepted: Socket,

@@ -1,4 +1,4 @@
-/** The transport between nodes on Node.js: TCP. */
+/** The TCP transport between members, and outbound TCP connections to backends and other peers. */
 import { RingletError } from "../../base/errors.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import type { DialBackend } from "../../store/backend/backend.ts";
@@ -7,8 +7,8 @@ import { listenTcp } from "./tcp.ts";
 import { SharedBuffers, TcpStream } from "./tcp-stream.ts";
 
 /**
- * A transport of its own for each node: its dialled connections share one read and one write buffer. `from`: where on this machine they begin;
- * undefined: where the system likes.
+ * Creates a transport for one node. Its outbound connections share their read and write buffers.
+ * `from` is the local address to connect from. If it is undefined, the system chooses.
  */
 export function tcpTransport(from?: HostPort): Transport {
   const buffers = new SharedBuffers();
@@ -19,13 +19,16 @@ export function tcpTransport(from?: HostPort): Transport {
   };
 }
 
-/** Dials the server behind a node, over TCP or a Unix socket. */
+/** Returns a function that connects to a backend over TCP or a Unix socket. */
 export function dialBackend(): DialBackend {
   const buffers = new SharedBuffers();
   return (address, timeoutMs) => dial(address, timeoutMs, buffers);
 }
 
-/** Dials programs, where a node has any to dial: the buffers are made with the first. */
+/**
+ * Returns a function that connects to external peers. Its buffers are allocated on first use,
+ * because most nodes have no such peers.
+ */
 export function dialPrograms(): Transport["dial"] {
   let buffers: SharedBuffers | undefined;
   return (address, timeoutMs) => {
@@ -47,7 +50,7 @@ async function dial(
   }
 }
 
-/** What a dial to `at` came to, as RingletError DIAL_REFUSED, DIAL_TIMEOUT or DIAL_FAILED. */
+/** Converts a connection error to RingletError DIAL_REFUSED, DIAL_TIMEOUT or DIAL_FAILED. */
 export function dialError(at: string, cause: NodeJS.ErrnoException): RingletError {
   switch (cause.code) {
     case "ECONNREFUSED":

@@ -1,19 +1,21 @@
-/** Listening over TCP on Node.js. */
+/** TCP listeners on Node.js. */
 import { createServer, type Server, type Socket } from "node:net";
 import type { ByteStream, Listener } from "../../transport/stream.ts";
 import { listenError, type SystemError } from "./listen-error.ts";
 import { SharedBuffers, TcpStream } from "./tcp-stream.ts";
 
-/** Connections that wait to be accepted, at most. */
+/** The maximum number of connections that wait to be accepted. */
 export const LISTEN_BACKLOG = 511;
 
-/** After how many seconds without a byte the system asks whether the other side is there; 0: never. Read for each connection. */
+/**
+ * Returns the idle time in seconds before TCP keepalive probes start, or 0 to disable them. Called
+ * for each new connection.
+ */
 export type KeepAlive = () => number;
 
 /**
- * Listens on `host:port` (port 0: any that is free) and hands each connection to `accept`. `forClients`: left out for other members,
- * to whom everything leaves at once.
- * Throws ListenError with what to do.
+ * Listens on `host:port` and passes each connection to `accept`. Port 0 selects any free port. Omit
+ * `forClients` for links between members, whose output is not batched. Throws ListenError.
  */
 export function listenTcp(
   host: string,
@@ -28,17 +30,17 @@ export function listenTcp(
   return listenOn(server, { host, port });
 }
 
-/** Has the system look after the connections of a server whose other side may be gone without a word. */
+/** Enables TCP keepalive on a server's connections, to detect dead peers. */
 export function keepConnectionsAlive(server: Server, keepAlive: KeepAlive | undefined): void {
   if (keepAlive === undefined) return;
-  // In front of who takes the connection: its handle may get another owner there.
+  // Run before the connection handler, which may move the handle to another socket.
   server.prependListener("connection", (socket: Socket) => {
     const seconds = keepAlive();
     if (seconds !== 0) socket.setKeepAlive(true, seconds * 1000);
   });
 }
 
-/** Has a server listen. Throws ListenError with what to do. */
+/** Starts listening. Throws ListenError. */
 export function listenOn(
   server: Server,
   { host, port }: { readonly host: string; readonly port: number },
@@ -56,7 +58,8 @@ export function listenOn(
 function listener(server: Server, host: string): Listener {
   const address = server.address();
   const port = typeof address === "object" && address !== null ? address.port : 0;
-  // Without a listener an error of accept() (out of file descriptors) would end the process.
+  // Without a listener, an accept() error such as running out of file descriptors would crash the
+  // process.
   server.on("error", () => {});
   return {
     host,

@@ -1,4 +1,4 @@
-/** The keys of tickets on Node.js: read from a file, and again when an operator asks for it. */
+/** Loads the keys that verify tickets (JWTs) from a file, and reloads them on request. */
 import type { Logger } from "../../base/logger.ts";
 import { sayPassedOver } from "../../server/tickets/keys.ts";
 import { Tickets } from "../../server/tickets/tickets.ts";
@@ -6,13 +6,13 @@ import { readNamedFile } from "./named-file.ts";
 
 export interface TicketKeysFile {
   readonly tickets: Tickets;
-  /** Reads the file again; rejects as loadTicketKeys() does, and nothing was changed then. */
+  /** Reloads the file. On failure, rejects like loadTicketKeys() and keeps the old keys. */
   reload(): Promise<void>;
 }
 
 /**
- * Reads a file of keys. `audiences`: names that a ticket may be for. Rejects with RingletError TICKET_KEYS_UNREADABLE or
- * TICKET_KEYS_BAD.
+ * Loads a key file. `audiences` lists the accepted audience names. Rejects with RingletError
+ * TICKET_KEYS_UNREADABLE or TICKET_KEYS_BAD.
  */
 export async function loadTicketKeys(
   path: string,

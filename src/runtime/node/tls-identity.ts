@@ -1,23 +1,23 @@
-/** What a node shows of itself in TLS, and whom it trusts: certificate, key and CAs from files, which can be read again. */
+/** Loads, validates and reloads a node's TLS certificate, private key and trusted CAs. */
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import { readNamedFile } from "./named-file.ts";
 
-/** Oldest version of TLS that is spoken. */
+/** The oldest supported TLS version. */
 export const MIN_TLS_VERSION = "TLSv1.2";
 
 export interface TlsFiles {
-  /** What the flags with these files begin with: `--tls` or `--peer-tls`. */
+  /** The prefix of the corresponding flags, for error messages: `--tls` or `--peer-tls`. */
   readonly flags: string;
   readonly certFile: string;
   readonly keyFile: string;
-  /** Empty: nobody's certificate is asked for. */
+  /** Empty if peers are not asked for a certificate. */
   readonly caFile: string;
 }
 
-/** What is read from the files, whole and checked. */
+/** The validated contents of the files. */
 interface Loaded {
   readonly options: SecureContextOptions;
   readonly context: SecureContext;
@@ -29,14 +29,17 @@ export class TlsIdentity {
   readonly #listeners = new Set<(options: SecureContextOptions) => void>();
   #loaded: Loaded;
 
-  /** Reads the files. Throws RingletError TLS_FILE_MISSING, TLS_FILE_UNREADABLE, TLS_BAD_CERT, TLS_BAD_KEY, TLS_KEY_MISMATCH or TLS_BAD_CA. */
+  /**
+   * Loads the files. Throws RingletError TLS_FILE_MISSING, TLS_FILE_UNREADABLE, TLS_BAD_CERT,
+   * TLS_BAD_KEY, TLS_KEY_MISMATCH or TLS_BAD_CA.
+   */
   constructor(files: TlsFiles, log: Logger) {
     this.#files = files;
     this.#log = log;
     this.#loaded = this.#load();
   }
 
-  /** For connections that are made from now on. */
+  /** The context for new connections. */
   get context(): SecureContext {
     return this.#loaded.context;
   }
@@ -45,12 +48,15 @@ export class TlsIdentity {
     return this.#loaded.options;
   }
 
-  /** What the flags with the files begin with. */
+  /** The prefix of the corresponding flags. */
   get flags(): string {
     return this.#files.flags;
   }
 
-  /** Reads the files again and returns what puts them in use; connections that are open stay as they are. Throws as the constructor. */
+  /**
+   * Reads the files again, and returns a function that activates them. Open connections are not
+   * affected. Throws the same errors as the constructor.
+   */
   reload(): () => void {
     const loaded = this.#load();
     return () => {
@@ -59,7 +65,10 @@ export class TlsIdentity {
     };
   }
 
-  /** Calls `listener` when other files are in use; returns what ends that. */
+  /**
+   * Calls `listener` when reloaded files are activated. Returns a function that removes the
+   * listener.
+   */
   onReload(listener: (options: SecureContextOptions) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -82,7 +91,7 @@ export class TlsIdentity {
     const options: SecureContextOptions = {
       cert,
       key,
-      // Without it, the CAs of the web would be trusted.
+      // An undefined `ca` would trust the public root CAs.
       ca: ca ?? [],
       minVersion: MIN_TLS_VERSION,
     };
@@ -108,7 +117,7 @@ export class TlsIdentity {
     return readNamedFile(path, "TLS_FILE_UNREADABLE", `${flags}-${name}: the file`);
   }
 
-  /** The certificates of a file, at least one. */
+  /** Parses the certificates in a file. Throws if there are none. */
   #certificates(code: string, name: string, path: string, text: string): X509Certificate[] {
     const parts = text.match(PEM_CERTIFICATE) ?? [];
     try {
@@ -136,7 +145,10 @@ export class TlsIdentity {
     }
   }
 
-  /** A node whose certificate is not valid now still serves those who do not look. */
+  /**
+   * Warns if the certificate is expired or not yet valid. The node still starts, because it can
+   * serve clients that do not verify the certificate.
+   */
   #warnOfTime({ validFrom, validTo }: X509Certificate): void {
     const now = Date.now();
     if (now >= Date.parse(validFrom) && now <= Date.parse(validTo)) return;

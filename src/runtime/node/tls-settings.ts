@@ -1,10 +1,12 @@
-/** TLS as the settings of a node ask for it: at the doors of clients, and between members. */
+/**
+ * Builds the TLS configuration of client listeners and of links between members from the settings.
+ */
 import type { Logger } from "../../base/logger.ts";
 import { SettingError, type Settings } from "../../base/settings/settings.ts";
 import type { TlsOptions } from "./tls.ts";
 import { TlsIdentity } from "./tls-identity.ts";
 
-/** The settings of one of the two. */
+/** The names of the TLS settings for either clients or members. */
 interface Names {
   readonly flags: string;
   readonly cert: "tlsCertFile" | "peerTlsCertFile";
@@ -29,14 +31,20 @@ const PEERS: Names = {
   authentication: "peerTlsAuthClients",
 };
 
-/** TLS at the doors of clients; undefined: they have none. Throws SettingError, and RingletError TLS_… as TlsIdentity does. */
+/**
+ * Returns the TLS options for client listeners, or undefined without TLS. Throws SettingError, or
+ * RingletError TLS_* from TlsIdentity.
+ */
 export function doorTls(settings: Settings, log: Logger): TlsOptions | undefined {
   const tls = read(DOORS, settings, log);
   if (tls !== undefined && tls.authentication !== "no") requireCa(DOORS, settings);
   return tls;
 }
 
-/** TLS at the HTTP door, which is that of the other doors. Throws SettingError where it is asked for and they have none. */
+/**
+ * Returns the TLS options for the operator endpoints, which reuse those of the client listeners.
+ * Throws SettingError if `statsTls` is on but clients have no TLS.
+ */
 export function statsTls(
   settings: Settings,
   doors: TlsOptions | undefined,
@@ -46,10 +54,14 @@ export function statsTls(
   throw new SettingError("statsTls", "HTTPS needs a certificate: give --tls-cert-file too");
 }
 
-/** TLS between members; undefined: they have none. Throws as doorTls() does. */
+/**
+ * Returns the TLS options for links between members, or undefined without TLS. Throws the same
+ * errors as doorTls().
+ */
 export function peerTls(settings: Settings, log: Logger): TlsOptions | undefined {
   const tls = read(PEERS, settings, log);
-  // Those that this node dials show a certificate, whether it asks those that dial it for one or not.
+  // A CA is always required, because outbound connections verify the peer even if inbound
+  // connections do not.
   if (tls !== undefined) requireCa(PEERS, settings);
   return tls;
 }
@@ -68,7 +80,7 @@ function read(
   };
 }
 
-/** Throws SettingError where certificates are asked for that nothing can be compared with. */
+/** Throws SettingError if no CA is configured to verify certificates with. */
 function requireCa({ flags, ca }: Names, settings: Settings): void {
   if (settings.get(ca) !== "") return;
   const orNot = flags === "--tls" ? `, or ${flags}-auth-clients no` : "";

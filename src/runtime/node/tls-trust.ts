@@ -1,10 +1,19 @@
-/** Whether the certificate that the other side of a TLS connection has shown is trusted, and what went wrong in TLS, in words. */
+/**
+ * Checks whether the certificate of a TLS peer is trusted, and explains TLS failures in plain
+ * language.
+ */
 import type { TLSSocket } from "node:tls";
 
-/** Whether the other side must show a certificate; "optional": it may, and one that is shown must be right. */
+/**
+ * Whether the peer must present a certificate. With "optional", a certificate is verified only if
+ * the peer presents one.
+ */
 export type Authentication = "yes" | "no" | "optional";
 
-/** Why the other side is not trusted, as the end of a sentence; undefined: it is. `flags`: those of the CA that it is held to. */
+/**
+ * Returns the reason why the peer is not trusted, or undefined if it is trusted. `flags` is the
+ * prefix of the CA flag to name in the reason.
+ */
 export function distrustOf(
   socket: TLSSocket,
   authentication: Authentication,
@@ -27,8 +36,8 @@ const TRUST_WORDS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Why TLS was not agreed on, as the end of a sentence that begins with the other side; undefined: it only closed the connection, as
- * those do who look whether somebody listens.
+ * Returns the reason for a failed handshake, as a clause about the peer. Returns undefined if the
+ * peer simply closed the connection, as TCP health checks do.
  */
 export function tlsFailure(
   error: Error & { readonly code?: string | undefined },
@@ -41,7 +50,7 @@ export function tlsFailure(
   return `TLS could not be agreed on (${code || message})`;
 }
 
-/** What OpenSSL says of bytes that are no TLS. */
+/** OpenSSL error codes for input that is not TLS. */
 const NO_TLS = [
   "ERR_SSL_WRONG_VERSION_NUMBER",
   "ERR_SSL_HTTP_REQUEST",

@@ -1,10 +1,12 @@
 /**
- * What two members tell each other when TLS is agreed on, before anything else, so that both know why a connection ends:
+ * After the TLS handshake, two members first exchange one line each, so that both know why a
+ * connection is rejected:
  *
- *   each side   "RINGLET-TLS ok" LF                 it trusts the other's certificate
- *               "RINGLET-TLS refused " reason LF    it does not, and closes
+ *   "RINGLET-TLS ok" LF                 the sender trusts the peer's certificate
+ *   "RINGLET-TLS refused " reason LF    the sender does not, and closes the connection
  *
- * TLS has no word for most reasons, and in version 1.3 the one that dials has finished before its certificate is looked at.
+ * TLS alerts cannot express most reasons, and in TLS 1.3 the client finishes its handshake before
+ * the server has checked the client's certificate.
  */
 import type { TLSSocket } from "node:tls";
 import { CLOSE_GRACE_MS } from "./tcp-stream.ts";
@@ -13,22 +15,22 @@ const GREETING = "RINGLET-TLS ";
 const OK = "ok";
 const REFUSED = "refused ";
 const LF = 10;
-/** Longest line, in bytes. */
+/** The maximum length of the line. */
 const MAX_LINE_BYTES = 512;
 
-/** What two members think of each other. */
+/** The result of the exchange. */
 export type Verdict =
   | { readonly kind: "trusted" }
-  /** This side refuses the other. */
+  /** This node rejects the peer. */
   | { readonly kind: "refusing"; readonly reason: string }
-  /** The other side refuses this one. */
+  /** The peer rejects this node. */
   | { readonly kind: "refused"; readonly reason: string }
-  /** The other side does not keep to this. */
+  /** The peer does not follow the protocol. */
   | { readonly kind: "broken"; readonly reason: string };
 
 /**
- * Tells the other side what this one thinks of it, and hears the same of it. The socket is closed unless both trust each other; then
- * it is paused, and what has come behind the line is still to be read.
+ * Sends this node's verdict and reads the peer's. If both sides trust each other, the socket is
+ * paused and any bytes after the line remain unread. Otherwise the socket is closed.
  */
 export function exchangeVerdicts(
   socket: TLSSocket,
@@ -74,7 +76,10 @@ function broken(reason: string): Verdict {
   return { kind: "broken", reason };
 }
 
-/** Sends what is written, and closes. What comes is dropped: closing on unread bytes would take the words from the other side. */
+/**
+ * Flushes the output and closes the socket. Input is discarded, because closing with unread input
+ * resets the connection, and the peer could lose the verdict.
+ */
 function closeSoon(socket: TLSSocket): void {
   socket.resume();
   socket.end();

@@ -1,4 +1,4 @@
-/** Listening and dialling over TLS on Node.js: the doors of clients, and the links between members. */
+/** TLS listeners for clients, and the TLS transport between members. */
 import type { Socket } from "node:net";
 import { connect, createServer, type TLSSocket } from "node:tls";
 import { RingletError } from "../../base/errors.ts";
@@ -11,24 +11,27 @@ import type { TlsIdentity } from "./tls-identity.ts";
 import { type Authentication, distrustOf, tlsFailure } from "./tls-trust.ts";
 import { exchangeVerdicts } from "./tls-verdict.ts";
 
-/** Connections of a listener that have not agreed on TLS yet, at most; the next one is closed. */
+/** The maximum number of concurrent TLS handshakes per listener. Further connections are closed. */
 export const MAX_PENDING_HANDSHAKES = 256;
 
 export interface TlsOptions {
   readonly identity: TlsIdentity;
-  /** Whether those who connect must show a certificate. */
+  /** Whether inbound connections must present a certificate. */
   readonly authentication: Authentication;
-  /** How long agreeing on TLS may take, in ms. */
+  /** The timeout of the TLS handshake, in ms. */
   readonly handshakeTimeoutMs: number;
 }
 
-/** Who hears of what comes in. */
+/** Callbacks for inbound connections. */
 interface Incoming {
   accept(stream: ByteStream): void;
   refused(connection: RefusedStream): void;
 }
 
-/** Listens for clients at `address` (port 0: any that is free). One that is not trusted can still be told so. Throws ListenError. */
+/**
+ * Listens for clients at `address`. Port 0 selects any free port. An untrusted client is passed to
+ * `refused` with its stream, so that it can be sent an error. Throws ListenError.
+ */
 export function listenTls(
   address: PeerAddress,
   tls: TlsOptions,
@@ -47,7 +50,10 @@ export function listenTls(
   });
 }
 
-/** The transport between members over TLS: both sides show a certificate, and tell each other whether they trust it. */
+/**
+ * Creates the TLS transport between members. Both sides present a certificate, and report whether
+ * they trust the other's.
+ */
 export function tlsTransport(tls: TlsOptions): Transport {
   const buffers = new SharedBuffers();
   return {
@@ -76,7 +82,10 @@ export function tlsTransport(tls: TlsOptions): Transport {
   };
 }
 
-/** What listenSecured() tells of: sockets that have agreed on TLS, and why the other side is not trusted. */
+/**
+ * Callbacks of listenSecured(). `secured` is called after each handshake, with the reason if the
+ * peer is not trusted.
+ */
 interface Secured extends Pick<Incoming, "refused"> {
   readonly keepAlive?: KeepAlive | undefined;
   secured(socket: TLSSocket, distrust: string | undefined): void;
@@ -89,14 +98,14 @@ async function listenSecured(
 ): Promise<Listener> {
   const server = createServer({
     ...identity.options,
-    // Who is not trusted is refused here, with the reason.
+    // Untrusted peers are rejected after the handshake, so that they can be given the reason.
     requestCert: authentication !== "no",
     rejectUnauthorized: false,
     noDelay: true,
     allowHalfOpen: true,
   });
   keepConnectionsAlive(server, keepAlive);
-  /** Those that have not agreed on TLS yet, by where they are, and when that ends. */
+  /** The timeout of each handshake in progress, by remote address. */
   const pending = new Map<string, NodeJS.Timeout>();
   const settle = (remoteAddress: string) => {
     clearTimeout(pending.get(remoteAddress));
@@ -141,7 +150,10 @@ async function listenSecured(
   }
 }
 
-/** Dials a member. Rejects with RingletError DIAL_…; DIAL_UNTRUSTED where one of the two does not trust the other. */
+/**
+ * Connects to a member. Rejects with RingletError DIAL_UNTRUSTED if either side does not trust the
+ * other, or with another DIAL_* code.
+ */
 async function dial(
   address: PeerAddress,
   timeoutMs: number,
@@ -170,7 +182,10 @@ async function dial(
   }
 }
 
-/** Connects and agrees on TLS; nothing is read yet. Rejects with the error of node:tls, or with one whose code is ETIMEDOUT. */
+/**
+ * Connects and completes the handshake without reading any data. Rejects with the error from
+ * node:tls, or with the code ETIMEDOUT.
+ */
 function connectSecured(
   address: PeerAddress,
   timeoutMs: number,
@@ -179,7 +194,8 @@ function connectSecured(
   const options = {
     ...address,
     secureContext: identity.context,
-    // Who is not trusted is refused by dial(), with the reason. Members are known by their CA: they may be at any address.
+    // dial() rejects untrusted peers, so that it can give the reason. Host names are not checked,
+    // because members are identified by their CA and may have any address.
     rejectUnauthorized: false,
     checkServerIdentity: () => undefined,
     allowHalfOpen: true,

@@ -1,4 +1,4 @@
-/** Keeps a kernel trap from ending the process as an unhandled rejection. */
+/** Prevents a kernel trap from crashing the process through an unhandled rejection. */
 import { KernelTrap } from "../../store/kernel/trap-guard.ts";
 
 /** How long after the node has closed its promises may still settle, in ms. */

@@ -1,12 +1,13 @@
-/** Turns of the event loop for a simulation, which needs one after each of its events. */
+/** Cheap event loop turns for the simulator, which needs one after each simulated event. */
 
-/** Turns that are asked for at once. */
+/** The number of setImmediate() callbacks that are scheduled at a time. */
 const TURNS_AHEAD = 64;
 
 /**
- * A function that resolves when every promise that can settle has, and when unhandled rejections have been told. That holds between
- * any two callbacks of setImmediate(), also of the same pass through the event loop. So they are asked for in advance: a pass for
- * each turn costs as much as a simulated event.
+ * Returns a function that resolves once all pending microtasks have run and unhandled rejections
+ * have been reported. That is the case between any two setImmediate() callbacks, even in the same
+ * event loop iteration. The callbacks are scheduled in batches, because a full iteration costs as
+ * much as a simulated event.
  */
 export function eventLoopTurns(): () => Promise<void> {
   const waiting: (() => void)[] = [];

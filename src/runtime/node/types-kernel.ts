@@ -1,4 +1,6 @@
-/** The kernel of standalone nodes. It has its own file so that they do not load the ring's kernel. */
+/**
+ * The kernel of standalone nodes. It has its own file so that they do not load the ring's kernel.
+ */
 import type { KernelExports } from "../../store/kernel/kernel.ts";
 import { exportsOf, readModule } from "./wasm-file.ts";
 

@@ -1,13 +1,19 @@
-/** The package's WebAssembly modules on Node.js: on disk in `dist/`, or in `build/` when run from the sources. */
+/**
+ * Loads the package's WebAssembly modules from `dist/`, or from `build/` when running from source.
+ */
 import { readFileSync } from "node:fs";
 import { instantiateSync } from "@assemblyscript/loader";
 
-/** The exports of a new instance of a module, as they are: the loader's own wrap each call. */
+/**
+ * Instantiates a module and returns its raw exports. The loader's exports would wrap every call.
+ */
 export function exportsOf<Exports>(module: WebAssembly.Module | Uint8Array<ArrayBuffer>): Exports {
   return instantiateSync(module).instance.exports as Exports;
 }
 
-/** The same by name, for tests and tools. The library calls readModule() itself. */
+/**
+ * Instantiates a module by name, for tests and tools. Library code must call readModule() directly.
+ */
 export function loadModule<Exports>(name: ModuleName, module?: WebAssembly.Module): Exports {
   return exportsOf(module ?? readModule(name));
 }

@@ -1,4 +1,4 @@
-/** The transport between members over WebSockets, where only HTTP gets through. */
+/** The WebSocket transport between members, for networks that allow only HTTP. */
 import { createServer } from "node:http";
 import type { Listener } from "../../transport/stream.ts";
 import type { PeerAddress, Transport } from "../../transport/transport.ts";
@@ -28,7 +28,7 @@ function listen(address: PeerAddress, accept: Accept): Promise<Listener> {
   );
   takeWebSockets(server, {
     maxMessageBytes: MESSAGE_BYTES,
-    // A browser says where its page is from; members are no pages.
+    // Browsers send an Origin header, and members do not.
     refuse: (origin) => (origin === null ? undefined : "only members connect here, not web pages"),
     distrust: () => undefined,
     accept,

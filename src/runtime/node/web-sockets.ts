@@ -1,4 +1,4 @@
-/** WebSockets of Node.js as byte streams: those that come in at an HTTP server, and those that are dialled. */
+/** Adapts inbound and outbound WebSockets to byte streams on Node.js. */
 import type { IncomingMessage, Server } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
@@ -13,23 +13,26 @@ import {
 } from "../../transport/web-socket-stream.ts";
 import { CLOSE_GRACE_MS, hostPort } from "./tcp-stream.ts";
 
-/** Who comes in. */
+/** Limits and callbacks for inbound WebSockets. */
 export interface SocketAdmission {
-  /** Longest message. A longer one closes the WebSocket with code 1009. */
+  /** The maximum message size. A larger message closes the WebSocket with code 1009. */
   readonly maxMessageBytes: number;
-  /** Why one is refused that brings this Origin; undefined: it is not. */
+  /** Returns the reason for rejecting this Origin, or undefined to accept it. */
   readonly refuse: (origin: string | null) => string | undefined;
   readonly accept: (stream: ByteStream) => void;
-  /** Hears of each that this side has closed, and with which code. */
+  /** Called with the close code whenever this side closes a WebSocket. */
   readonly closed?: (remoteAddress: string, code: number) => void;
 }
 
-/** How often a WebSocket is pinged, in ms: proxies close one over which nothing comes for a minute. */
+/** The interval between pings, in ms. Proxies close WebSockets that are idle for a minute. */
 export const PING_MS = 30_000;
-/** Parts that a message may come in. */
+/** The maximum number of fragments per message. */
 const MAX_FRAGMENTS = 1024;
 
-/** Takes WebSockets in at "/" of a server, until it closes. `distrust`: why the other side is not trusted. */
+/**
+ * Accepts WebSockets at the path "/" until the server closes. `distrust` returns the reason if a
+ * peer is not trusted.
+ */
 export function takeWebSockets(
   server: Server,
   admission: SocketAdmission & {
@@ -45,7 +48,7 @@ export function takeWebSockets(
     clientTracking: false,
   });
   server.on("upgrade", (incoming, socket, head) => {
-    // Until the WebSocket is open, its errors have nobody else.
+    // The socket has no other error listener until the WebSocket is open.
     socket.on("error", () => {});
     const reason = distrust(incoming) ?? refuse(incoming.headers.origin ?? null);
     if (reason !== undefined) {
@@ -66,7 +69,10 @@ function turnAway(socket: Duplex, status: string, reason: string): void {
   socket.end(`${head}\r\n\r\n${body}`, () => socket.destroy());
 }
 
-/** Opens a WebSocket to "/" of an address. Rejects with the error of ws or node:net; `timeoutMs` is for all of it. */
+/**
+ * Opens a WebSocket to the path "/" of an address. `timeoutMs` covers connecting and the handshake.
+ * Rejects with the error from ws or node:net.
+ */
 export function openWebSocket(
   { host, port }: PeerAddress,
   timeoutMs: number,
@@ -79,7 +85,7 @@ export function openWebSocket(
   return new Promise((resolve, reject) => {
     let socket: SocketAddresses = { remoteAddress: host, remotePort: port };
     webSocket.once("upgrade", (response) => {
-      // Bun shows no socket here.
+      // Bun does not expose the socket.
       socket = response.socket ?? socket;
     });
     webSocket.once("open", () => resolve(streamOf(webSocket, socket)));
@@ -91,7 +97,7 @@ type SocketAddresses = Partial<
   Pick<Socket, "remoteAddress" | "remotePort" | "localAddress" | "localPort" | "bytesRead">
 >;
 
-/** An open WebSocket as a stream. */
+/** Wraps an open WebSocket in a stream. */
 function streamOf(
   webSocket: WebSocket,
   socket: SocketAddresses,
@@ -99,7 +105,7 @@ function streamOf(
 ): WebSocketStream {
   const remoteAddress = hostPort(socket.remoteAddress, socket.remotePort);
   const said = (code: number) => closed(remoteAddress, code);
-  /** Bytes that had come when the last message was whole. */
+  /** The value of `bytesRead` at the end of the last complete message. */
   let wholeBytes = socket.bytesRead ?? 0;
   const held = () => (socket.bytesRead ?? 0) - wholeBytes;
   const stream = new WebSocketStream(messageSocket(webSocket, said, held), {
@@ -108,7 +114,7 @@ function streamOf(
     isEncrypted: "encrypted" in socket,
   });
   webSocket.binaryType = "nodebuffer";
-  // Nothing is read before somebody listens to it.
+  // Do not read until a handler has been installed.
   webSocket.pause();
   let failure: Error | undefined;
   const pings = setInterval(() => webSocket.ping(), PING_MS);
@@ -129,13 +135,16 @@ function streamOf(
   return stream;
 }
 
-/** What ws has closed a WebSocket for; undefined: it was lost. */
+/** Returns the reason why ws closed a WebSocket, or undefined if the connection was lost. */
 function faultOf({ code = "" }: NodeJS.ErrnoException): ClosingReason | undefined {
   if (!code.startsWith("WS_ERR_")) return undefined;
   return code === "WS_ERR_UNSUPPORTED_MESSAGE_LENGTH" ? "tooLong" : "noFrame";
 }
 
-/** `said`: hears the code with which this side has closed it; `held`: bytes of a message that has come in part. */
+/**
+ * Adapts a WebSocket to MessageSocket. `said` receives the close code if this side closes it, and
+ * `held` returns the size of a partially received message.
+ */
 function messageSocket(
   webSocket: WebSocket,
   said: (code: number) => void,

@@ -1,2 +1,4 @@
-/** The codec for nodes that do more than serve Redis clients; few load it. */
+/**
+ * The full codec, in a separate module so that nodes which only serve Redis clients do not load it.
+ */
 export { loadCodec } from "./codec.ts";

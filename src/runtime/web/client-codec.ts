@@ -1,4 +1,4 @@
-/** The codec of clients in a browser, and wherever no other condition matches. */
+/** Loads the client codec in browsers, and wherever no other export condition matches. */
 import { type ClientCodec, createClientCodec } from "../../codec/client-codec.ts";
 import { codecText } from "./codec-text.ts";
 import { bytesOf } from "./module-text.ts";

@@ -1,4 +1,7 @@
-/** What `ringlet/web` has on every runtime, besides createNode() and createClient(). */
+/**
+ * The exports of `ringlet/web` that are the same on every runtime: everything except createNode()
+ * and createClient().
+ */
 export { RingletError } from "../../base/errors.ts";
 export type { Change, ChangesOptions } from "../../client/changes.ts";
 export type { Message, SubscribeOptions } from "../../client/messages.ts";

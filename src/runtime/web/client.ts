@@ -1,4 +1,4 @@
-/** A client of a node over a WebSocket, on any runtime that has one. */
+/** Implements createClient(), a WebSocket client that works on any runtime with WebSockets. */
 
 import { readOptions } from "../../base/options/options.ts";
 import { callable, passwordOf, text } from "../../base/options/readers.ts";
@@ -9,16 +9,23 @@ import type { ClientCodec } from "../../codec/client-codec.ts";
 import { webRuntime } from "./web-runtime.ts";
 import { dialWebSocket, type WebSocketClass } from "./web-socket.ts";
 
+/** The options of createClient(). */
 export interface CreateClientOptions {
-  /** Where the node's --web-listen is: ws://host:port, or wss:// over TLS. */
+  /** The node's `--web-listen` address: `ws://host:port`, or `wss://host:port` for TLS. */
   readonly url: string;
-  /** The password of the node (--requirepass), or a ticket; a function is asked with each connection. None by default. */
+  /**
+   * The node's password (`--requirepass`) or a ticket (JWT). A function is called for each new
+   * connection. Default: none.
+   */
   readonly password?: string | (() => string) | undefined;
-  /** The class of WebSockets; by default the runtime's own. Node.js has one from 22 on, and takes that of the package ws before. */
+  /**
+   * The WebSocket class. Defaults to the runtime's global class. Before Node.js 22, pass the class
+   * from the `ws` package.
+   */
   readonly WebSocket?: WebSocketClass | undefined;
 }
 
-/** What every client and edge node takes. */
+/** Validators for the options that clients and edge nodes have in common. */
 export const WEB_READERS = {
   WebSocket: callable<WebSocketClass>(),
 } as const;
@@ -32,9 +39,11 @@ const READERS = {
 const NAMING = { alsoCalled: { requirepass: "password", connect: "url" } } as const;
 
 /**
- * Makes a client that sends commands of Redis over a WebSocket. It connects with the first command, and again with the next one after
- * the connection was lost; commands that waited then are rejected with CLOSED, and may have been run. Errors and options are
- * described at NodeClient. Throws RingletError BAD_SETTING for options that there are not.
+ * Creates a client that sends Redis commands over a WebSocket.
+ *
+ * The client connects on the first command. If the connection is lost, pending commands reject with
+ * CLOSED and may have run, and the next command reconnects. Throws RingletError BAD_SETTING for
+ * invalid options. See NodeClient for the methods and their errors.
  *
  * @example
  * const client = createClient({ url: "ws://127.0.0.1:8104" });
@@ -43,7 +52,7 @@ const NAMING = { alsoCalled: { requirepass: "password", connect: "url" } } as co
  */
 export type CreateClient = (options: CreateClientOptions) => NodeClient;
 
-/** createClient() of a runtime, with its way of loading the codec. */
+/** Builds createClient() from a runtime's codec loader. */
 export function clientMaker(loadCodec: () => ClientCodec): CreateClient {
   return (options) => {
     const { url, password = () => "", WebSocket } = readOptions(READERS, options, NAMING);

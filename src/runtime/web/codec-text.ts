@@ -1,2 +1,5 @@
-/** `codec.wasm` as text (module-text.ts). The build replaces the compiled form of this file by one that holds the module it has just built. */
+/**
+ * `codec.wasm`, encoded as described in module-text.ts. The build replaces the compiled form of
+ * this file with one that contains the module.
+ */
 export const codecText: string = "";

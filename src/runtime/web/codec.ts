@@ -1,5 +1,8 @@
 /// <reference path="../platform-types.ts" preserve="true" />
-/** `ringlet/codec` in a browser, and wherever no other condition matches: the module inlined in the code. */
+/**
+ * The `ringlet/codec` entry point for browsers, and wherever no other export condition matches. The
+ * WebAssembly module is inlined.
+ */
 
 import { type Codec, createCodec } from "../../codec/codec.ts";
 import type { ModuleSource } from "../../codec/instance.ts";
@@ -9,9 +12,9 @@ import { bytesOf } from "./module-text.ts";
 export * from "../../codec/exports.ts";
 
 /**
- * Makes a codec, synchronously. Each call makes an instance of its own.
+ * Creates a new, independent codec instance synchronously.
  *
- * @param moduleOrBytes `codec.wasm`, compiled or as bytes; the package's own by default.
+ * @param moduleOrBytes `codec.wasm`, compiled or as bytes. Defaults to the bundled module.
  */
 export function loadCodec(moduleOrBytes?: ModuleSource): Codec {
   return createCodec(moduleOrBytes ?? bytesOf(codecText));

@@ -1,4 +1,4 @@
-/** `createNode` where a node can only be at the edge of a cluster. */
+/** Implements createNode() for runtimes that support only edge nodes. */
 
 import type { ClientCodec } from "../../codec/client-codec.ts";
 import { EdgeNode } from "../../edge/edge-node.ts";
@@ -8,14 +8,17 @@ import { onWake } from "./wake.ts";
 import { webRuntime } from "./web-runtime.ts";
 import { dialWebSocket, noWebSocket, type WebSocketClass } from "./web-socket.ts";
 
+/** The options of createNode() for an edge node. */
 export interface CreateEdgeNodeOptions extends EdgeNodeOptions {
-  /** The class of WebSockets; by default the runtime's own. */
+  /** The WebSocket class. Defaults to the runtime's global class. */
   readonly WebSocket?: WebSocketClass | undefined;
 }
 
 /**
- * Makes a node at the edge of a cluster, which begins to connect. Rejects with RingletError EDGE_CANNOT for what only a member can,
- * BAD_SETTING for other options that there are not, BAD_URL for an address that is none, and NO_WEBSOCKET.
+ * Creates an edge node, which starts connecting to a member in the background.
+ *
+ * Rejects with RingletError EDGE_CANNOT for options that only members support, BAD_SETTING for
+ * other invalid options, BAD_URL for an invalid address, or NO_WEBSOCKET.
  *
  * @example
  * const node = await createNode({ role: "edge", connect: "wss://node.example:8104" });
@@ -23,7 +26,7 @@ export interface CreateEdgeNodeOptions extends EdgeNodeOptions {
  */
 export type CreateEdgeNode = (options: CreateEdgeNodeOptions) => Promise<EdgeNode>;
 
-/** createNode() of a runtime, with its way of loading the codec. */
+/** Builds createNode() from a runtime's codec loader. */
 export function edgeNodeMaker(loadCodec: () => ClientCodec): CreateEdgeNode {
   return async (options) => {
     const { addresses, password } = readEdgeOptions(options, WEB_READERS);

@@ -1,13 +1,12 @@
-/**
- * A WebAssembly module as text in a script, for loaders that have no file to read. A byte is a character, # for 0 and so on up to | for
- * 89; behind } it is 90 more, and behind ~ 180 more. With gzip that is about as small as the module itself, which base64 is not: there,
- * the same bytes look different each time.
- */
+// Encodes a WebAssembly module as a string, for runtimes that cannot read files. The characters "#"
+// to "|" stand for the bytes 0 to 89. The prefix "}" adds 90, and "~" adds 180. After gzip, the
+// string is about as small as the binary module. Base64 compresses worse, because it encodes the
+// same bytes differently at different offsets.
 
 const FIRST = 35;
 const SINGLES = 90;
 
-/** The module of such text. */
+/** Decodes a module. */
 export function bytesOf(text: string): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(text.length);
   let length = 0;
@@ -24,7 +23,7 @@ export function bytesOf(text: string): Uint8Array<ArrayBuffer> {
   return bytes.slice(0, length);
 }
 
-/** The text of a module. */
+/** Encodes a module. */
 export function textOf(bytes: Uint8Array): string {
   let text = "";
   for (const byte of bytes) {

@@ -1,6 +1,8 @@
-/** Signs that a page has slept, or that its network is back; elsewhere there are none. */
+/**
+ * Detects that a web page has resumed or that its network is back. Does nothing outside browsers.
+ */
 
-/** Calls `woken` at each of them; returns what ends that. */
+/** Calls `woken` on each such event. Returns a function that removes the listeners. */
 export function onWake(woken: () => void): () => void {
   const ended = new AbortController();
   const { signal } = ended;
@@ -9,7 +11,8 @@ export function onWake(woken: () => void): () => void {
     if (page?.visibilityState === "visible") woken();
   };
   page?.addEventListener("visibilitychange", seen, { signal });
-  // A page that was frozen, and one that comes out of the cache for "back".
+  // "resume" fires after a page was frozen, and "pageshow" when it returns from the back/forward
+  // cache.
   page?.addEventListener("resume", woken, { signal });
   for (const name of page === undefined ? [] : ["pageshow", "online"]) {
     globalThis.addEventListener(name, woken, { signal });

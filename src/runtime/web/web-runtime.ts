@@ -1,4 +1,4 @@
-/** The world of a neutral layer on any runtime with the interfaces of the web. */
+/** Implements Runtime (clocks, timers and randomness) with standard web APIs. */
 import { afterAnyTime } from "../../base/long-timer.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
 

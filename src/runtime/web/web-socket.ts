@@ -1,18 +1,21 @@
-/** WebSockets that are dialled with the interface of browsers, which Deno, Bun, Workers and Node.js from 22 on have too. */
+/**
+ * Adapts the standard WebSocket API to byte streams. Browsers, Deno, Bun, Workers and Node.js 22 or
+ * later have this API.
+ */
 import { RingletError } from "../../base/errors.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { type MessageSocket, WebSocketStream } from "../../transport/web-socket-stream.ts";
 
-/** How often it is looked at whether what was sent has left, while it has not, in ms: a WebSocket does not say so. */
+/** The interval for polling `bufferedAmount`, in ms. WebSockets have no drain event. */
 const LOOK_MS = 20;
-/** Codes of an end that is none of a failure: done, and going away. */
+/** Close codes that do not indicate an error: normal closure and going away. */
 const ENDS: ReadonlySet<number> = new Set([1000, 1001]);
-/** How long a connection may take until it is open, in ms. */
+/** The connect timeout, in ms. */
 export const DIAL_TIMEOUT_MS = 10_000;
 
 /**
- * The part of a WebSocket that is used here. Browsers' class has it, and that of the package ws. A type of our own, so that programs
- * compile without the types of browsers.
+ * The subset of the WebSocket API that Ringlet uses. The browser class and the `ws` package both
+ * satisfy it. It is declared here so that applications do not need the DOM types.
  */
 export interface WebSocketLike {
   binaryType: string;
@@ -26,7 +29,7 @@ export interface WebSocketLike {
   addEventListener(type: "close", listener: (event: SocketEnd) => void): void;
 }
 
-/** What a WebSocket says of its end. */
+/** The fields of a WebSocket close event. */
 export interface SocketEnd {
   readonly code: number;
   readonly reason: string;
@@ -36,8 +39,8 @@ export interface SocketEnd {
 export type WebSocketClass = new (url: string) => WebSocketLike;
 
 /**
- * Opens a WebSocket whose binary messages are a stream. Rejects with RingletError DIAL_FAILED, DIAL_TIMEOUT, or BAD_URL.
- * `implementation`: the class to use; by default the runtime's own.
+ * Opens a WebSocket and returns its binary messages as a stream. `implementation` defaults to the
+ * runtime's global class. Rejects with RingletError DIAL_FAILED, DIAL_TIMEOUT or BAD_URL.
  */
 export function dialWebSocket(
   url: string,
@@ -85,7 +88,7 @@ export function noWebSocket(): RingletError {
   );
 }
 
-/** A WebSocket with the interface of browsers as a stream. */
+/** Wraps a standard WebSocket in a stream. */
 export function streamOver(
   socket: WebSocketLike,
   facts: { readonly remoteAddress: string; readonly isEncrypted: boolean },
@@ -95,7 +98,7 @@ export function streamOver(
   socket.addEventListener("message", ({ data }) =>
     stream.received(data instanceof ArrayBuffer ? new Uint8Array(data) : undefined),
   );
-  // It says nothing of what was wrong, and "close" follows.
+  // The "error" event has no details, and is always followed by "close".
   socket.addEventListener("error", () => {});
   socket.addEventListener("close", (event) =>
     stream.closed(
@@ -113,7 +116,7 @@ function closeError(to: string, { code, reason }: SocketEnd): RingletError {
 }
 
 function messageSocket(socket: WebSocketLike): MessageSocket {
-  // Workers do not say how much waits.
+  // Workers do not implement `bufferedAmount`.
   const bufferedBytes = () => socket.bufferedAmount ?? 0;
   let waiting: (() => void) | undefined;
   const look = () => {
@@ -141,7 +144,7 @@ function messageSocket(socket: WebSocketLike): MessageSocket {
       try {
         socket.close(code, reason);
       } catch {
-        // Pages may not say the codes that are the protocol's own.
+        // Browsers do not allow scripts to send most of the protocol's close codes.
         socket.close();
       }
     },

@@ -1,4 +1,4 @@
-/** The codec of clients on workerd. */
+/** Loads the client codec on workerd. */
 import { type ClientCodec, createClientCodec } from "../../codec/client-codec.ts";
 import module from "../../codec.wasm";
 

@@ -1,5 +1,8 @@
 /// <reference path="../platform-types.ts" preserve="true" />
-/** `ringlet/codec` on workerd, which compiles no bytes at run time: the module comes by static import. */
+/**
+ * The `ringlet/codec` entry point for workerd. The module is imported statically, because workerd
+ * cannot compile WebAssembly at run time.
+ */
 
 import { type Codec, createCodec } from "../../codec/codec.ts";
 import type { ModuleSource } from "../../codec/instance.ts";
@@ -8,9 +11,9 @@ import module from "../../codec.wasm";
 export * from "../../codec/exports.ts";
 
 /**
- * Makes a codec, synchronously. Each call makes an instance of its own.
+ * Creates a new, independent codec instance synchronously.
  *
- * @param compiled `codec.wasm` as a compiled module; the package's own by default. Bytes cannot be compiled here.
+ * @param compiled `codec.wasm` as a compiled module, not bytes. Defaults to the bundled module.
  */
 export function loadCodec(compiled?: ModuleSource): Codec {
   return createCodec(compiled ?? module);

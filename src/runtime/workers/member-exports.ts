@@ -1,5 +1,8 @@
 /// <reference path="../platform-types.ts" preserve="true" />
-/** `ringlet/workers`: nodes in Durable Objects. Bundlers leave out the kernel of the kind that a Worker does not use. */
+/**
+ * The `ringlet/workers` entry point: nodes in Durable Objects. Bundlers drop the standalone or ring
+ * kernel if the Worker does not use it.
+ */
 export { RingletError } from "../../base/errors.ts";
 export type { Logger } from "../../base/logger.ts";
 export { SettingError } from "../../base/settings/settings.ts";

@@ -1,4 +1,4 @@
-/** A member of a ring in a Durable Object. */
+/** Implements memberObject(), which runs a ring member in a Durable Object. */
 import { RingletError } from "../../base/errors.ts";
 import { readOptions } from "../../base/options/options.ts";
 import type { AddressOption } from "../../base/options/readers.ts";
@@ -20,12 +20,16 @@ import {
 } from "./node-object.ts";
 import { WorkerTransport } from "./transport.ts";
 
+/** The options of memberObject(). */
 export interface MemberObjectOptions extends NodeObjectOptions {
-  /** What the program agrees on with those of the other members; RINGLET MEMBERS tells what. */
+  /**
+   * Application-defined capabilities to negotiate with other members. RINGLET MEMBERS shows the
+   * results.
+   */
   readonly capabilities?: readonly GivenCapability[] | undefined;
-  /** The ring, whose members link over WebSockets. */
+  /** The ring to join. Its members must use WebSocket links. */
   readonly cluster: Omit<GivenCluster, "listen" | "advertise"> & {
-    /** Where the others reach this Worker, as their seeds name it. */
+    /** The address at which other members reach this Worker, as written in their seed lists. */
     readonly advertise: AddressOption;
   };
 }
@@ -33,11 +37,19 @@ export interface MemberObjectOptions extends NodeObjectOptions {
 const { listen: _, ...READERS } = CLUSTER_READERS;
 
 /**
- * A class of Durable Objects that are members of a ring; all else is as nodeObject() says.
+ * Creates a Durable Object class whose instances are ring members. The requirements and startup
+ * behavior are the same as for nodeObject(). Requests fail with OBJECT_NEEDS_CLUSTER if `configure`
+ * returns no `cluster` option.
  *
  * ```js
  * export const Member = memberObject((env) => ({
- *   cluster: { rack: "rack3", tokens: "0", advertise: { host: env.HOST, port: 443 }, seeds: env.SEEDS.split(","), secret: env.SECRET },
+ *   cluster: {
+ *     rack: "rack3",
+ *     tokens: "0",
+ *     advertise: { host: env.HOST, port: 443 },
+ *     seeds: env.SEEDS.split(","),
+ *     secret: env.SECRET,
+ *   },
  *   password: env.PASSWORD,
  * }));
  * ```

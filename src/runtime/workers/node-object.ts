@@ -1,4 +1,7 @@
-/** A node in a Durable Object, whose storage keeps its data. */
+/**
+ * Runs a node in a Durable Object, and persists its data in the object's storage. nodeObject() and
+ * memberObject() share this code.
+ */
 
 import { DurableObject } from "cloudflare:workers";
 import type { Logger } from "../../base/logger.ts";
@@ -31,33 +34,42 @@ import { SqlPersistence } from "./sql-persistence.ts";
 
 export type { NodeObjectOptions };
 
-/** What objects of one isolate have in common, whatever their classes are: the platform ends them all where it is exceeded. */
+/**
+ * The memory budget of all objects in this isolate, whatever their class. The platform terminates
+ * all of them if the isolate's limit is exceeded.
+ */
 const ISOLATE = new SharedMemory();
 
-/** What makes a node a member of a ring. */
+/** The additional parts of a ring member. */
 export interface MemberParts {
   /** The name of the cluster. */
   readonly name: string | undefined;
   readonly cluster: NodeParts["cluster"];
   readonly doors: ServedNodeParts["member"];
   readonly codec: ClientCodec;
-  /** Takes another member's connection. */
+  /** Accepts a connection from another member. */
   readonly accept: (stream: ByteStream) => void;
 }
 
-/** What other parts of a Worker can do with the object, by its binding; errors and options are described at NodeClient. */
+/**
+ * A node in a Durable Object. A Worker calls these methods through the object's binding. See
+ * NodeClient for their options and errors.
+ */
 export interface NodeObject extends Pick<NodeClient, "get" | "set" | "del" | "execute"> {
   /**
-   * Takes a request: a WebSocket at CLIENT_PATH is a client's, as `ringlet/web` has it, one at "/" another member's; all else are commands
-   * over HTTP.
+   * Handles a request. A WebSocket at CLIENT_PATH is a client connection from `ringlet/web`, and a
+   * WebSocket at "/" is a link from another member. Other requests are commands over HTTP.
    */
   fetch(request: Request): Promise<Response>;
 }
 
-/** The path at which clients open WebSockets; members come to "/". */
+/** The path at which clients open WebSockets. Members connect to "/". */
 export const CLIENT_PATH = "/client";
 
-/** What differs from the defaults of other runtimes: an object has 128 MB of memory, and everybody can reach a Worker. */
+/**
+ * Defaults that differ from other runtimes, because an object has only 128 MB of memory and a
+ * Worker is publicly reachable.
+ */
 const DEFAULTS: Partial<SettingValues> = {
   ceilingBytes: 64 * 1024 ** 2,
   hintBytes: 16 * 1024 ** 2,
@@ -65,16 +77,16 @@ const DEFAULTS: Partial<SettingValues> = {
   requireEncryption: true,
 };
 
-/** A class of Durable Objects that are nodes, for a Worker to export. */
+/** A Durable Object class for a Worker to export. Each instance is a node. */
 export type NodeObjectClass<Env> = new (state: ObjectState, env: Env) => NodeObject;
 
 interface ObjectParts {
   readonly options: NodeObjectOptions;
-  /** The module that fits: with all types for a node that is alone, with the ring for a member. */
+  /** The kernel with all data types for a standalone node, or the ring kernel for a member. */
   readonly kernel: WebAssembly.Module;
-  /** Undefined for a node that is alone. */
+  /** Undefined for a standalone node. */
   readonly member?: MemberParts;
-  /** As nodeObject() has them. */
+  /** The factory for Raft groups. Undefined if collections are disabled. */
   readonly groups: NodeParts["groups"];
 }
 
@@ -123,7 +135,10 @@ interface Running {
   readonly share: MemoryShare;
 }
 
-/** `stopped` is called when the node has closed after a kernel trap, so that it can start again. */
+/**
+ * Starts the node. `stopped` is called if the node closes after a kernel trap, so that the next
+ * request can restart it.
+ */
 async function start(
   { storage }: ObjectState,
   { options, member, groups, kernel }: ObjectParts,
@@ -191,7 +206,7 @@ async function ticketsOf(
 
 async function answer(running: Running, request: Request): Promise<Response> {
   const { door, member, maxBodyBytes, share } = running;
-  // Who asks says so itself where no proxy does: nobody counts as a program of this machine.
+  // Without a proxy, the client can forge this header, so no client is treated as local.
   const remoteAddress = `worker/${request.headers.get("cf-connecting-ip") ?? "unknown"}:0`;
   if (request.headers.get("upgrade")?.toLowerCase() !== "websocket") {
     if (Number(request.headers.get("content-length") ?? 0) > maxBodyBytes()) {
@@ -215,7 +230,9 @@ async function answer(running: Running, request: Request): Promise<Response> {
   return new Response(null, { status: 101, webSocket: theirs } as ResponseInit);
 }
 
-/** Workers do not cancel a ReadableStream when its client disconnects, but fail writes to this pipe. */
+/**
+ * Workers do not cancel a ReadableStream when its client disconnects, but fail writes to this pipe.
+ */
 const openPipe = () => new IdentityTransformStream();
 
 function refuseMember(member: MemberParts | undefined, origin: string | null): string | undefined {
@@ -233,7 +250,7 @@ const RUNTIME: Runtime = {
   },
 };
 
-/** An object listens at no address. */
+/** A placeholder listener, because a Durable Object has no listen address. */
 const NOWHERE = { host: "", port: 0, close: async () => {} };
 
 const FACTS = {

@@ -1,4 +1,4 @@
-/** The options of a node in a Durable Object. */
+/** The options of a node in a Durable Object, and their validation. */
 import { type Logger, SILENT } from "../../base/logger.ts";
 import { readOptions } from "../../base/options/options.ts";
 import { callable, text, wholeNumber } from "../../base/options/readers.ts";
@@ -9,15 +9,23 @@ import {
   settingsAmong,
 } from "../../base/settings/setting-options.ts";
 
+/**
+ * The options of nodeObject(). Settings have the same names as in createNode(). Settings that name
+ * a file or directory, and strict databases, are not supported.
+ */
 export interface NodeObjectOptions extends Omit<SettingOptions, "ticketKeys"> {
-  /** The keys of tickets, as the file of --ticket-keys has them: a JSON Web Key Set, or one secret; without them there are no tickets. */
+  /**
+   * The keys that verify tickets (JWTs): a JSON Web Key Set or a single secret, as in the file of
+   * `--ticket-keys`. If omitted, tickets are disabled.
+   */
   readonly ticketKeys?: string | undefined;
   /**
-   * Bytes that all objects of one isolate may take together, since they share its 128 MB: tables, values, and what is held for clients. Beyond
-   * them writes are refused, and no other object starts. Default: 96 MiB.
+   * The total memory that all objects in one isolate may use for tables, values and client buffers,
+   * in bytes. They share the isolate's 128 MB. At the limit, writes are rejected and no further
+   * object starts. Default: 96 MiB.
    */
   readonly isolateMemoryBytes?: number | undefined;
-  /** Says what an operator should know, as `console` does; nothing by default. */
+  /** Receives the node's log messages. You can pass `console`. By default, nothing is logged. */
   readonly log?: Logger | undefined;
 }
 
@@ -31,7 +39,10 @@ const READERS = {
   log: callable<Logger>("debug", "info", "warn", "error"),
 } as const;
 
-/** Reads the options of an object. Throws SettingError for those that are unknown, and for values that cannot be. */
+/**
+ * Validates the options of an object. Throws SettingError for an unknown option or an invalid
+ * value.
+ */
 export function readObjectOptions(given: unknown) {
   const {
     ticketKeys,

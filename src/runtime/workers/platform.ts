@@ -1,4 +1,7 @@
-/** What Workers give a Durable Object, as far as a node uses it: programs need no types of a platform for ours. */
+/**
+ * The subset of the Durable Objects API that a node uses. It is declared here so that applications
+ * do not need the Workers type definitions.
+ */
 
 /** The first argument of a Durable Object's constructor. */
 export interface ObjectState {
@@ -7,7 +10,7 @@ export interface ObjectState {
 
 export interface ObjectStorage {
   readonly sql: SqlStorage;
-  /** Runs `task` as a transaction: where it throws, nothing of it was done. */
+  /** Runs `task` in a transaction, which is rolled back if `task` throws. */
   transactionSync<T>(task: () => T): T;
 }
 
@@ -19,12 +22,12 @@ export interface SqlStorage {
 export type SqlValue = string | number | Uint8Array;
 export type SqlResult = string | number | ArrayBuffer | null;
 
-/** The WebSocket of Workers: it says and hears nothing before accept(). */
+/** A WebSocket in Workers. It cannot send or receive until accept() is called. */
 export interface WorkerSocket extends WebSocket {
   accept(): void;
 }
 
-/** What answers a WebSocket that comes in. */
+/** The response to a WebSocket upgrade request. */
 export interface WorkerResponse extends Response {
   readonly webSocket: WorkerSocket | null;
 }

@@ -1,17 +1,18 @@
 /**
- * The storage of a Durable Object as the disk of a node. What a file was given in one call is a row, at the offset where it begins; an empty
- * file has an empty row. Nothing that the object sends leaves it before what it has written until then is safe: Workers hold it back.
+ * Implements the Disk interface with the SQLite storage of a Durable Object. Each append is stored
+ * in rows keyed by file name and offset. An empty file has one empty row. Workers hold back all
+ * output of an object until its earlier writes are durable.
  */
 import type { Disk, DiskFile } from "../../store/disk/disk.ts";
 import type { ObjectStorage, SqlResult, SqlValue } from "./platform.ts";
 import { HELD_BACK, ROW_BYTES, run, transaction } from "./sql.ts";
 
-/** Bytes that the storage of one object takes at most. */
+/** The storage limit of one Durable Object. */
 export const STORAGE_BYTES = 10 * 1000 ** 3;
 
 export class SqlDisk implements Disk {
   readonly place = "the storage of the Durable Object";
-  /** What is lost with a machine nobody has heard of. */
+  /** A constant boot ID. A write that is lost with a machine was never acknowledged. */
   readonly power = "held";
   readonly #storage: ObjectStorage;
 

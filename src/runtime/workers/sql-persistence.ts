@@ -1,4 +1,7 @@
-/** The storage of a Durable Object as a Persistence. A value is in as many rows as it needs. */
+/**
+ * Implements Persistence with the SQLite storage of a Durable Object. Large values are split across
+ * several rows.
+ */
 import { joined } from "../../codec/concat.ts";
 import type { Change, Entry, Persistence, ScanLimits } from "../../store/persistence.ts";
 import type { ObjectStorage, SqlResult } from "./platform.ts";
@@ -78,7 +81,7 @@ export class SqlPersistence implements Persistence {
   async close(): Promise<void> {}
 }
 
-/** What rows say that are ordered by key and part. */
+/** Reassembles entries from rows that are ordered by key and part. */
 function* entriesOf(rows: Iterable<Record<string, SqlResult>>): Generator<Entry> {
   let key: ArrayBuffer | undefined;
   let parts: Uint8Array[] = [];

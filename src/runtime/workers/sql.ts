@@ -1,11 +1,11 @@
-/** SQL in the storage of a Durable Object, with the errors that a node knows. */
+/** Runs SQL in the storage of a Durable Object, and translates its errors to RingletError. */
 import { RingletError } from "../../base/errors.ts";
 import type { ObjectStorage, SqlResult, SqlValue } from "./platform.ts";
 
-/** Bytes that are put into one row at most: Workers allow 2 MB. */
+/** The maximum number of bytes stored in one row. Workers allow 2 MB. */
 export const ROW_BYTES = 1024 * 1024;
 
-/** The rows of a query. Throws RingletError DISK_FULL, DISK_FAILED. */
+/** Runs a query and returns its rows. Throws RingletError DISK_FULL or DISK_FAILED. */
 export function run(
   { sql }: ObjectStorage,
   query: string,
@@ -18,7 +18,7 @@ export function run(
   }
 }
 
-/** Makes all changes of `task` or none. Throws RingletError DISK_FULL, DISK_FAILED. */
+/** Runs `task` atomically. Throws RingletError DISK_FULL or DISK_FAILED. */
 export function transaction(storage: ObjectStorage, task: () => void): void {
   try {
     storage.transactionSync(task);
@@ -27,7 +27,9 @@ export function transaction(storage: ObjectStorage, task: () => void): void {
   }
 }
 
-/** How a node waits until what it has written is safe: not at all, since Workers hold back until then whatever it sends. */
+/**
+ * A sync that does nothing, because Workers hold back all output until earlier writes are durable.
+ */
 export const HELD_BACK = async (): Promise<void> => {};
 
 function reasonOf(cause: unknown): RingletError {

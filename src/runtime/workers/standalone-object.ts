@@ -1,20 +1,28 @@
-/** A node that is alone, in a Durable Object. Its kernel is imported here only: a Worker with members alone does not load it. */
+/**
+ * Implements nodeObject(), which runs a standalone node in a Durable Object. Only this file imports
+ * the standalone kernel, so a Worker with only ring members does not load it.
+ */
 import { RingletError } from "../../base/errors.ts";
 import type { NodeParts } from "../../node/node.ts";
 import types from "../../types.wasm";
 import { type NodeObjectClass, type NodeObjectOptions, objectClass } from "./node-object.ts";
 
 /**
- * A class of Durable Objects that are nodes, each of them alone. One begins with its first request, with the data that it had; one that cannot
- * begin (see createNode() of `ringlet/node`) rejects the request with the reason, and tries again with the next. The Worker needs the
- * compatibility flag `nodejs_compat`, and the class storage with SQLite.
+ * Creates a Durable Object class whose instances are standalone nodes. The Worker needs the
+ * `nodejs_compat` compatibility flag, and the class must use SQLite storage.
+ *
+ * An object starts on its first request and loads its persisted data. If it cannot start, the
+ * request rejects with the reason (see createNode() of `ringlet/node`), and the next request tries
+ * again.
  *
  * ```js
  * export const Cache = nodeObject((env) => ({ password: env.PASSWORD }));
  * export default { fetch: (request, env) => env.CACHE.getByName("cache").fetch(request) };
  * ```
  *
- * `groups`: `collections` of this module, for a node whose clients use those; without them it starts sooner.
+ * @param configure Returns the node's options for the Worker's environment.
+ * @param groups Pass `collections` from `ringlet/workers` if clients use collections. The node
+ * starts faster without it.
  */
 export const nodeObject = <Env>(
   configure: (env: Env) => NodeObjectOptions,

@@ -1,4 +1,7 @@
-/** The transport between members on Workers: WebSockets, dialled with fetch(), and handed over by who takes requests. */
+/**
+ * The transport between members on Workers. Outbound WebSockets are opened with fetch(), and
+ * inbound WebSockets are handed over by the request handler.
+ */
 import { RingletError } from "../../base/errors.ts";
 import { formatHostPort } from "../../base/host-port.ts";
 import type { ByteStream, Listener } from "../../transport/stream.ts";
@@ -40,7 +43,9 @@ export class WorkerTransport implements Transport {
     };
   }
 
-  /** Takes a member's WebSocket in, once listen() was called. */
+  /**
+   * Accepts a WebSocket from another member. The stream is closed if listen() has not been called.
+   */
   accept(stream: ByteStream): void {
     if (this.#accept === undefined) stream.destroy();
     else this.#accept(stream);

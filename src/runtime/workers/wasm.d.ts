@@ -1,11 +1,13 @@
-/** A static import of a WebAssembly file is a compiled module on workerd. */
+// Ambient type declarations for workerd.
+
+/** On workerd, a static import of a WebAssembly file yields a compiled module. */
 declare module "*.wasm" {
   const module: WebAssembly.Module;
   export default module;
 }
 
 declare module "cloudflare:workers" {
-  /** What makes the methods of an object callable from elsewhere in a Worker. */
+  /** The base class that exposes the methods of an object to Workers through RPC. */
   export class DurableObject<Env> {
     protected readonly ctx: import("./platform.ts").ObjectState;
     protected readonly env: Env;
@@ -13,7 +15,7 @@ declare module "cloudflare:workers" {
   }
 }
 
-/** Two ends of a WebSocket: one for who asked for it, one for the object. */
+/** Creates the two ends of a WebSocket: one for the client and one for the object. */
 declare const WebSocketPair: new () => Record<0 | 1, import("./platform.ts").WorkerSocket>;
 
 /** A pipe for bytes that the runtime implements natively. */
