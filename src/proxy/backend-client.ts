@@ -1,80 +1,103 @@
-// A client of a node with a server behind it: what its requests see of it, and what it sees of them, whatever the protocol.
+// Protocol-independent interfaces for proxy mode. They connect a client's stream (BackendStream) to
+// the code that forwards its requests to the backend.
 
 import type { CommandRest } from "../codec/resp-relay.ts";
 import type { BackendConnection } from "../store/backend/connection.ts";
 import type { HeldRequests } from "./held-requests.ts";
 
-/** What the client's next request waits for. */
+/** The reason why a client's next request cannot run yet. */
 export type Wait = "replies" | "room" | "connection" | "door" | "pause" | "output";
 
-/** The client, as its requests see it. */
+/** The client connection, as seen by the code that forwards its requests. */
 export interface RequestClient {
   readonly isClosed: boolean;
-  /** Whether more replies wait for it than may. */
+  /** True if the client's unsent replies exceed the output limit. */
   readonly isFull: boolean;
-  /** It gets what it does not ask for. */
+  /** True if the client receives unsolicited messages, such as Pub/Sub messages. */
   isListener: boolean;
-  /** Nothing more of it runs until goOn() says that this is over. */
+  /** Suspends the client's requests until goOn() is called with the same reason. */
   waitFor(wait: Wait): undefined;
   goOn(over: Wait): void;
-  /** Gives a request to the door, which answers it. Only where no reply is missing. */
+  /**
+   * Passes a request to the node's own connection handler. Requires that no reply is outstanding.
+   */
   answerHere(bytes: Uint8Array): void;
-  /** Sends it bytes of replies. */
+  /** Sends reply bytes to the client. */
   reply(bytes: Uint8Array): void;
-  /** Reads no more of it; when all has been answered it is told `words`, if any, and its stream ends. */
+  /**
+   * Stops reading. Once all requests are answered, sends `words` (if not empty) and ends the
+   * stream.
+   */
   endWith(words: string): void;
-  /** All may have been answered: ends what has been waiting for that. */
+  /** Ends the stream if it is due to end and all requests have been answered. */
   endWhenDone(): void;
   destroy(): void;
 }
 
-/** A run of requests that go one way, and what is behind it. */
+/**
+ * A run of consecutive requests that can be forwarded together, and a description of what follows
+ * it.
+ */
 export interface RequestRun {
   /**
-   * "end": the bytes end behind the run. "stop": behind it is a whole request with a way of its own. "incomplete": a request goes on
-   * behind the bytes. "error": what is behind the run is no request, and the rest cannot be read.
+   * Describes what follows the run:
+   * - "end": nothing. The input ends with the run.
+   * - "stop": a complete request that needs special handling.
+   * - "incomplete": a request that continues beyond the input.
+   * - "error": bytes that are not a valid request, so the rest cannot be parsed.
    */
   readonly status: "end" | "stop" | "incomplete" | "error";
-  /** Offset behind the run. */
+  /** The offset just after the run. */
   readonly end: number;
-  /** With "stop": the offset behind that request, which may lie behind the bytes. */
+  /**
+   * With "stop", the offset just after the special request. It may be beyond the end of the input.
+   */
   readonly stopEnd: number;
-  /** With "incomplete": see HeldRequests.expect(). */
+  /** With "incomplete", the arguments for HeldRequests.expect(). */
   readonly wanted: number;
   readonly resumeAt: number;
   readonly left: number;
 }
 
-/** The requests of one client to the server: what a protocol makes of them. */
+/** The protocol-specific handling of one client's requests. */
 export interface ClientRequests<Run extends RequestRun> {
-  /** Requests without a reply. */
+  /** The number of requests that have not been answered yet. */
   readonly outstanding: number;
-  /** Whether a request waits in the server for as long as it likes. */
+  /** True if a blocking command is waiting on the backend. */
   readonly isBlocking: boolean;
-  /** Whether all bytes of the server pass as they come. */
+  /** True if the backend's output is passed through unparsed. */
   readonly isRaw: boolean;
-  /** Finds the run from `at` on, up to `limit`. */
+  /** Finds the run of requests that starts at `at` and does not extend beyond `limit`. */
   read(bytes: Uint8Array, at: number, limit: number): Run;
-  /** Passes on the run that was just found and is not empty, or answers it; false: it must wait. */
+  /**
+   * Forwards or answers the non-empty run that read() just found. Returns false if it must wait.
+   */
   pass(bytes: Uint8Array, run: Run): boolean;
-  /** Does what is to be done for the request that the run stopped at, or what is no request; false: it must wait. */
+  /**
+   * Handles the special request or invalid input that ended a run. Returns false if it must wait.
+   */
   perform(bytes: Uint8Array, run: Run): boolean;
-  /** Passes on a long request that is whole; false: it must wait. */
+  /** Forwards a complete long request. Returns false if it must wait. */
   passLong(held: HeldRequests, end: number): boolean;
-  /** Reads on in a long request: see RespRelay.rest(). */
+  /** Continues parsing a long request (see RespRelay.rest()). */
   rest(bytes: Uint8Array, left: number): CommandRest;
-  /** Answers a long request that is broken in its end; false: nothing behind it is read any more, or it must wait. */
+  /** Rejects a long request with a malformed end. Returns false if reading stops or must wait. */
   refuseLong(): boolean;
-  /** What is said to a client whose request is longer than the limit. */
+  /** The reply to a request that exceeds the size limit. */
   readonly tooLong: string;
-  /** The client is gone. */
+  /** Releases the client's resources after it has disconnected. */
   drop(): void;
 }
 
-/** In the place of a connection: there is none, and the requests have been answered. */
+/**
+ * Returned instead of a connection if none is available and the requests were answered with errors.
+ */
 export const FAILED = "failed";
 
-/** The connection, where it takes requests; undefined: those of the client must wait. */
+/**
+ * Returns the connection if it can accept requests. Otherwise suspends the client and returns
+ * undefined.
+ */
 export function withRoom(
   connection: BackendConnection,
   client: RequestClient,

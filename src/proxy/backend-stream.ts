@@ -1,5 +1,6 @@
-// What stands between a client's stream and its connection of the door on a node with a server behind it: plain requests are passed to
-// the server in runs as they came, and their replies back; what the node answers itself goes on to the door.
+// In proxy mode, sits between a client's stream and the node's own connection handler (the door).
+// Runs of ordinary requests go to the backend unchanged, and their replies go straight back. Only
+// the requests that the node answers itself reach the door.
 
 import type { ClosingReason } from "../transport/closing.ts";
 import type { ByteStream, StreamHandler } from "../transport/stream.ts";
@@ -8,37 +9,37 @@ import { HeldRequests } from "./held-requests.ts";
 
 const TEXT = new TextEncoder();
 
-/** The client's connection of the door: it answers what the node answers itself. */
+/** The door's connection handler, which answers the requests that are not forwarded. */
 export interface LocalConnection extends StreamHandler {
-  /** A command of the client waits in it. */
+  /** True while one of the client's commands is blocked in this handler. */
   readonly waiting: boolean;
-  /** The client gets what it does not ask for. */
+  /** True if the client receives unsolicited messages. */
   isListener: boolean;
-  /** Commands of the client wait in front of it. */
+  /** True while the BackendStream is holding back commands of the client. */
   waitsInFront: boolean;
-  /** It is to close when what has come is answered. */
+  /** True if the connection should close once the received commands are answered. */
   readonly isFinishing: boolean;
-  /** Counts bytes that came from the client, and those that went to it, by another way than through it. */
+  /** Count input and output bytes that bypassed this handler. */
   passedIn(bytes: number): void;
   passedOut(bytes: number): void;
-  /** Counts bytes of commands that wait in front of it. */
+  /** Adjusts the count of input bytes that the BackendStream is holding. */
   holdInput(bytes: number): void;
-  /** Closes the connection: the client does not read its replies. */
+  /** Closes the connection because the client does not read its replies. */
   cutOff(): void;
 }
 
 export interface BackendStreamParts<Run extends RequestRun> {
   readonly stream: ByteStream;
-  /** What the client's protocol makes of its requests. */
+  /** Creates the protocol-specific request handler. */
   readonly requests: (client: RequestClient) => ClientRequests<Run>;
   readonly limits: {
-    /** Bytes of replies that may wait for the client: beyond them nothing more of it runs. */
+    /** The reply backlog in bytes above which the client's further requests wait. */
     readonly outputLimitBytes: number;
-    /** Bytes beyond those, of replies to what was running, that may wait before the client is cut off. */
+    /** The additional backlog allowed for in-flight requests before the client is disconnected. */
     readonly inFlightBudgetBytes: number;
     readonly maxRequestBytes: number;
   };
-  /** Calls a task later in this turn. */
+  /** Runs a task later in the current event loop turn. */
   readonly later: (task: () => void) => void;
 }
 
@@ -53,9 +54,11 @@ export class BackendStream<Run extends RequestRun>
   readonly #held: HeldRequests;
   #wait: Wait | undefined;
   readonly #requests: ClientRequests<Run>;
-  /** Bytes to come that belong to a request which was refused. */
+  /** The number of bytes still to discard from a rejected request. */
   #skipped = 0;
-  /** Nothing more is read: when all is answered, this is said, and the stream ends. */
+  /**
+   * Set once reading has stopped. This text is sent after the last reply, and then the stream ends.
+   */
   #lastWords: string | undefined;
   #ended = false;
   isClosed = false;
@@ -74,7 +77,7 @@ export class BackendStream<Run extends RequestRun>
     );
   }
 
-  // ---- The stream as the door sees it -------------------------------------------------------------------------------
+  // ---- ByteStream, used by the door ----
 
   get bufferedBytes(): number {
     return this.#stream.bufferedBytes;
@@ -116,7 +119,7 @@ export class BackendStream<Run extends RequestRun>
     this.#stream.destroy();
   }
 
-  // ---- The client as its requests see it ----------------------------------------------------------------------------
+  // ---- RequestClient, used by the request handler ----
 
   get isFull(): boolean {
     return this.#stream.bufferedBytes > this.#parts.limits.outputLimitBytes;
@@ -129,7 +132,7 @@ export class BackendStream<Run extends RequestRun>
     this.#door.isListener = isListener;
   }
 
-  // ---- What the client sends ----------------------------------------------------------------------------------------
+  // ---- Input from the client ----
 
   received(bytes: Uint8Array): void {
     if (this.isClosed || this.#lastWords !== undefined) return;
@@ -148,7 +151,7 @@ export class BackendStream<Run extends RequestRun>
 
   ended(): void {
     this.#ended = true;
-    // Who closes while a command waits in the server takes no reply any more; the server itself sees it so.
+    // Like the backend itself, treat a half-close during a blocking command as a disconnect.
     if (this.#requests.isBlocking || this.#requests.isRaw) this.#stream.destroy();
     else this.endWhenDone();
   }
@@ -228,7 +231,8 @@ export class BackendStream<Run extends RequestRun>
           }
           at = Math.min(stopEnd, length);
           this.#skipped = stopEnd - at;
-          // What follows is looked at again from here: not all of it each time.
+          // Parsing restarts here, so limit it to a window instead of rescanning all input each
+          // time.
           limit = Math.min(length, at + WINDOW_BYTES);
           break;
         case "error":
@@ -238,7 +242,7 @@ export class BackendStream<Run extends RequestRun>
     }
   }
 
-  /** Keeps what has not been passed on. */
+  /** Buffers the input that has not been forwarded. */
   #keep(bytes: Uint8Array, at: number): void {
     if (at === bytes.length || this.isClosed) return;
     this.#held.push(bytes.subarray(at));
@@ -251,7 +255,7 @@ export class BackendStream<Run extends RequestRun>
   }
 
   answerHere(bytes: Uint8Array): void {
-    // It counts them itself.
+    // The door counts these bytes itself.
     this.#door.passedIn(-bytes.length);
     this.#door.received(bytes);
     if (!this.isClosed && this.#door.waiting) this.waitFor("door");
@@ -265,7 +269,7 @@ export class BackendStream<Run extends RequestRun>
     if (this.#stream.bufferedBytes > outputLimitBytes + inFlightBudgetBytes) this.#door.cutOff();
   }
 
-  // ---- Waiting and ending -------------------------------------------------------------------------------------------
+  // ---- Waiting and closing ----
 
   waitFor(wait: Wait): undefined {
     this.#wait = wait;
@@ -273,7 +277,7 @@ export class BackendStream<Run extends RequestRun>
     this.#updateReading();
   }
 
-  /** Goes on with what was held, if that is what it waits for, and that is over. */
+  /** Resumes the buffered requests if the client was waiting for `over` and that wait has ended. */
   goOn(over: Wait): void {
     if (this.#wait !== over || this.isClosed) return;
     if (over === "door" && this.#door.waiting) return;
@@ -295,7 +299,10 @@ export class BackendStream<Run extends RequestRun>
     else this.#stream.resume();
   }
 
-  /** Reads no more; when all has been answered it sends `words`, if any, and ends. */
+  /**
+   * Stops reading. Once all requests are answered, sends `words` (if not empty) and ends the
+   * stream.
+   */
   endWith(words: string): void {
     this.#lastWords ??= words;
     this.endWhenDone();
@@ -316,7 +323,7 @@ export class BackendStream<Run extends RequestRun>
   }
 }
 
-/** Bytes behind a command with a way of its own that are looked at first. */
+/** The number of bytes to parse first after a request that needed special handling. */
 const WINDOW_BYTES = 16 * 1024;
-/** Bytes that may come behind a command that waits, before reading stops until it goes on. */
+/** The number of bytes to buffer after a waiting command before reading pauses. */
 const MAX_BEHIND_WAIT_BYTES = 64 * 1024;

@@ -1,20 +1,20 @@
-// What a client has sent and was not passed on yet: a command that came in part, or whole ones that wait. A long command is not read
-// again from its beginning with each chunk that comes.
+// Buffers client input that has not been forwarded yet: a partial command, or complete commands
+// that must wait. A long command is parsed incrementally instead of from its start with each chunk.
 
 import { concat, joined } from "../codec/concat.ts";
 import type { CommandRest } from "../codec/resp-relay.ts";
 
-/** What there is to go on with. */
+/** The result of inspecting the buffered input. */
 export type Held =
   | { readonly status: "incomplete" }
-  /** What is held is no command, up to `end`. */
+  /** The input up to `end` is not a valid command. */
   | { readonly status: "error"; readonly end: number }
-  /** One command up to `end`, which is whole and long; what is behind it has not been looked at. */
+  /** A complete long command extends to `end`. Later input has not been parsed. */
   | { readonly status: "long"; readonly end: number }
-  /** All that is held. */
+  /** All of the buffered input, to be parsed from the start. */
   | { readonly status: "bytes"; readonly bytes: Uint8Array };
 
-/** Commands and missing parts above this are read on where reading had stopped. */
+/** Parsing is incremental if the buffered or the missing part of a command exceeds this size. */
 const LONG_BYTES = 64 * 1024;
 
 export class HeldRequests {
@@ -22,16 +22,19 @@ export class HeldRequests {
   readonly #count: (bytes: number) => void;
   #parts: Uint8Array[] = [];
   bytes = 0;
-  /** How many bytes there must be before it is worth looking. */
+  /** The number of bytes that must be buffered before parsing can make progress. */
   needed = 0;
-  /** Of a long command: where it is to be read on, the arguments that it lacks, and whether one of them ends at `needed`. */
+  /**
+   * For a long command: the offset at which parsing resumes, the number of missing arguments, and
+   * whether one of them ends at `needed`.
+   */
   #resumeAt = 0;
   #left = 0;
   #inArgument = false;
-  /** Where the long command ends, when that is known; else 0. */
+  /** The end offset of the long command, or 0 if it is not known yet. */
   #end = 0;
 
-  /** `rest` reads on in a long command; `count` hears how many bytes more are held, or fewer. */
+  /** `rest` continues parsing a long command. `count` receives each change of the buffered size. */
   constructor(
     rest: (bytes: Uint8Array, left: number) => CommandRest,
     count: (bytes: number) => void,
@@ -54,7 +57,7 @@ export class HeldRequests {
     this.#forget();
   }
 
-  /** Says what the command that begins here lacks. */
+  /** Records how much of the buffered command is still missing. */
   expect(wanted: number, resumeAt: number, left: number): void {
     this.needed = this.bytes + wanted;
     if (wanted <= LONG_BYTES && this.bytes <= LONG_BYTES) return;
@@ -99,17 +102,17 @@ export class HeldRequests {
     return { status: "long", end };
   }
 
-  /** The first bytes, as many as are wanted or less. */
+  /** Returns up to `length` bytes from the start. */
   head(length: number): Uint8Array {
     return concat(this.#slices(0, Math.min(length, this.bytes)));
   }
 
-  /** The bytes up to `end`, in parts. */
+  /** Returns the bytes up to `end`, without copying them. */
   peek(end: number): Uint8Array[] {
     return this.#slices(0, end);
   }
 
-  /** Forgets the bytes up to `end`. */
+  /** Discards the bytes up to `end`. */
   drop(end: number): void {
     this.#parts = this.#slices(end, this.bytes);
     this.bytes -= end;

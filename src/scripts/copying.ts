@@ -1,9 +1,11 @@
+// Copies bytes between the memories of two WebAssembly modules, such as Lua and the kernel.
+
 import type { KernelMemory } from "../store/kernel/memory.ts";
 
-/** From so many bytes on, a view and one call copy them sooner than a loop. */
+/** Above this length, TypedArray.set() is faster than a loop. */
 const LONG_BYTES = 192;
 
-/** Copies bytes from one module's memory to another's. Both addresses are multiples of 4; up to 3 bytes more may be copied. */
+/** Copies whole words. Both addresses must be multiples of 4. Up to 3 extra bytes may be copied. */
 export function copyWords(
   from: KernelMemory,
   start: number,
@@ -22,7 +24,7 @@ export function copyWords(
   for (let word = start >>> 2; word < end; word++) copy[at++] = source[word]!;
 }
 
-/** The same from and to any address. */
+/** Copies exactly `length` bytes, at any alignment. */
 export function copyBytes(
   from: KernelMemory,
   start: number,

@@ -1,4 +1,7 @@
-/** What the subcommands of FUNCTION do with libraries: those of a node, or those of strict databases. */
+/**
+ * Implements the FUNCTION subcommands, for both a node's own libraries and those of strict
+ * databases.
+ */
 
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/commands/command.ts";
@@ -82,5 +85,5 @@ function codesIn(call: FunctionCall): Uint8Array[] {
   throw new CommandError("ERR DUMP payload version or checksum are wrong");
 }
 
-/** Those that change nothing. */
+/** The read-only subcommands. */
 export const FUNCTION_READS: ReadonlySet<string> = new Set(["dump", "list", "stats"]);

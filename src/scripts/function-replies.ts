@@ -1,4 +1,4 @@
-// What FUNCTION LIST and STATS tell: the libraries with their functions, and what takes long.
+// Writes the replies of FUNCTION LIST and FUNCTION STATS.
 
 import { fromLatin1 } from "../base/latin1.ts";
 import type { ArgumentReader } from "../store/arguments.ts";

@@ -1,4 +1,4 @@
-/** The libraries of functions that FUNCTION LOAD has loaded. */
+/** The registry of function libraries loaded with FUNCTION LOAD. */
 import { CommandError } from "../store/commands/command.ts";
 import { type LuaRunner, REFUSED, STATUS, WAY } from "./lua-runner.ts";
 import { isFunctionName, readLibraryHead, type ScriptFlags, scriptFlags } from "./script-code.ts";
@@ -7,7 +7,7 @@ import { ScriptAborted } from "./script-timer.ts";
 export interface LibraryFunction {
   readonly name: string;
   readonly description: string | undefined;
-  /** In Redis's order. */
+  /** The names of the function's flags, in the order that Redis lists them. */
   readonly flagNames: readonly string[];
   readonly flags: ScriptFlags;
   /** Identifies the function within an instance of Lua. */
@@ -21,20 +21,20 @@ export interface Library {
   readonly functions: ReadonlyMap<string, LibraryFunction>;
 }
 
-/** Bytes of all libraries together. */
+/** The maximum total size of all libraries. */
 const MAX_BYTES = 64 * 1024 * 1024;
 
 export class Libraries {
   readonly #lua: LuaRunner;
   #libraries = new Map<string, Library>();
-  /** All functions, by their names in lower case: their case does not count. */
+  /** All functions by lower-case name. Function names are case-insensitive. */
   #functions = new Map<string, LibraryFunction>();
   /** The functions of the library that is being loaded. */
   #loading: Map<string, LibraryFunction> | undefined;
-  /** The codes of libraries that are loaded when they are first asked for. */
+  /** The source code of restored libraries that have not been loaded into Lua yet. */
   #remembered: readonly Uint8Array[] = [];
   #keep: ((codes: readonly Uint8Array[]) => Promise<void>) | undefined;
-  /** Resolves when the last change is where keptBy() says; undefined: nothing was kept yet. */
+  /** Resolves when the last change has been persisted. Undefined if nothing was persisted yet. */
   persisted: Promise<void> | undefined;
 
   constructor(lua: LuaRunner) {
@@ -55,17 +55,17 @@ export class Libraries {
     return this.#libraries.values();
   }
 
-  /** The code of each. */
+  /** The source code of each library. */
   get codes(): readonly Uint8Array[] {
     return [...this.#remembered, ...[...this.#libraries.values()].map(({ code }) => code)];
   }
 
-  /** Has `keep` keep the codes of all libraries after each change. */
+  /** Sets the function that persists the source code of all libraries after each change. */
   keptBy(keep: (codes: readonly Uint8Array[]) => Promise<void>): void {
     this.#keep = keep;
   }
 
-  /** Takes libraries that were loaded before, in the place of all: Lua reads them when one is first needed. */
+  /** Restores previously loaded libraries. They are loaded into Lua when one is first needed. */
   remember(codes: readonly Uint8Array[]): void {
     this.#remembered = codes.map((code) => code.slice());
   }
@@ -77,7 +77,7 @@ export class Libraries {
     this.#setAll(codes.map((code) => this.#read(code)));
   }
 
-  /** Throws CommandError where there is none. */
+  /** Looks up a function. Throws CommandError if it does not exist. */
   find(name: string): LibraryFunction {
     this.#recall();
     const key = name.toLowerCase();
@@ -87,7 +87,7 @@ export class Libraries {
     return found;
   }
 
-  /** Loads a library; its name. Throws CommandError where it cannot be; nothing has changed then. */
+  /** Loads a library and returns its name. On failure, throws CommandError and changes nothing. */
   load(code: Uint8Array, replaces: boolean): string {
     this.#recall();
     const library = this.#read(code);
@@ -99,7 +99,7 @@ export class Libraries {
     return library.name;
   }
 
-  /** Adds libraries, all or none; `policy`: what becomes of those that are there. */
+  /** Adds libraries atomically. `policy` decides what happens to the existing libraries. */
   restore(codes: readonly Uint8Array[], policy: "flush" | "append" | "replace"): void {
     this.#recall();
     const added = codes.map((code) => this.#read(code));
@@ -121,7 +121,10 @@ export class Libraries {
     this.#replaceAll([]);
   }
 
-  /** Takes a function of the library that is being loaded: 0, or one of REFUSED. `facts`: flags, a 0, and + with the description. */
+  /**
+   * Registers a function of the library that is being loaded. Returns 0 or a REFUSED code. `facts`
+   * holds the flags, a NUL character, and then "+" with the description or "-" for none.
+   */
   register(name: string, reference: number, facts: string): number {
     const loading = this.#loading;
     if (loading === undefined) throw new Error("no library is being loaded");
@@ -150,7 +153,7 @@ export class Libraries {
   #replaceAll(libraries: readonly Library[]): void {
     this.#setAll(libraries);
     this.persisted = this.#keep?.(this.codes);
-    // Who has made the change hears of it.
+    // The command that made the change reports any failure.
     this.persisted?.catch(() => {});
   }
 
@@ -178,7 +181,7 @@ export class Libraries {
     this.#libraries = new Map(libraries.map((library) => [library.name, library]));
   }
 
-  /** Runs the code of a library, which names its functions. */
+  /** Runs a library's code, which registers its functions. */
   #read(code: Uint8Array): Library {
     const { name, codeAt } = readLibraryHead(code);
     const lua = this.#lua;
@@ -211,7 +214,7 @@ export class Libraries {
     return { name, code, functions };
   }
 
-  /** Loads the library of a function into the present instance of Lua, and returns the function. */
+  /** Reloads a function's library into the current Lua instance, and returns the function. */
   #loadAgain(key: string): LibraryFunction | undefined {
     const libraries = [...this.#libraries.values()];
     this.#setAll(libraries.map((each) => (each.functions.has(key) ? this.#read(each.code) : each)));

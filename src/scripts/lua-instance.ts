@@ -1,18 +1,19 @@
 /**
- * An instance of Lua 5.1 with Redis's additions. Lua comes as WebAssembly that was compiled from C with Emscripten; scripts.wasm
- * (assembly/scripts/) shares its memory and calls it. This file is what both need of the host.
+ * An instance of Lua 5.1 with Redis's extensions. Lua is a WebAssembly module compiled from C with
+ * Emscripten. scripts.wasm (assembly/scripts/) shares its memory and calls its C API. This file
+ * instantiates both modules and provides their imports.
  */
 import { KernelMemory } from "../store/kernel/memory.ts";
 import { PRELUDE } from "./prelude.ts";
 
 export interface LuaModules {
-  /** Lua itself. */
+  /** The Lua interpreter. */
   readonly lua: WebAssembly.Module;
-  /** scripts.wasm. */
+  /** scripts.wasm, which implements Redis's extensions. */
   readonly scripts: WebAssembly.Module;
 }
 
-/** The functions of Lua that the host calls itself. */
+/** The Lua exports that the host calls directly. */
 interface LuaExports {
   readonly memory: WebAssembly.Memory;
   readonly __indirect_function_table: WebAssembly.Table;
@@ -42,7 +43,7 @@ interface LuaExports {
   luaopen_math(state: number): number;
 }
 
-/** What scripts.wasm exports for the host; all else are functions that Lua calls. */
+/** The exports of scripts.wasm that the host calls. Its other exports are called by Lua. */
 export interface ScriptExports {
   allocate(data: number, address: number, before: number, wanted: number): number;
   hook(state: number, record: number): void;
@@ -90,7 +91,7 @@ export interface ScriptExports {
   resetJson(): void;
 }
 
-/** What scripts.wasm asks of the host. Addresses are in the memory of Lua. */
+/** The host functions that scripts.wasm imports. Addresses refer to Lua's memory. */
 export interface LuaHost {
   runCommand(count: number, request: number, bytes: number): number;
   placeRequest(bytes: number): number;
@@ -115,7 +116,7 @@ export interface LuaHost {
   ): number;
 }
 
-/** Functions that Lua code gets by these names. */
+/** The exports of scripts.wasm that are passed to the prelude by name. */
 const FUNCTIONS = [
   "redisCall",
   "redisPcall",
@@ -181,18 +182,21 @@ const FUNCTIONS = [
   "jsonArrayMetatable",
 ];
 
-/** What Lua throws to leave C functions. */
+/** The exception that implements longjmp(), which Lua uses to unwind C functions. */
 const LONG_JUMP = Object.freeze({ name: "longjmp" });
 
-/** Lua has ended: an error outside of all that catches one, as a rule for want of memory. The instance is of no use any more. */
+/**
+ * Thrown when Lua exits after an unprotected error, usually because it ran out of memory. The
+ * instance is unusable afterwards.
+ */
 export class LuaEnded extends Error {}
 
 const REGISTRY = -10000;
 const GLOBALS = -10002;
 const PAGE_BYTES = 65536;
-/** What lua_gc() does, by number. */
+/** The option codes of lua_gc(). */
 const GC = { collect: 2 } as const;
-/** scripts.wasm has its constants here, in the part of Lua's stack that is the last to be used. */
+/** The address of the constants of scripts.wasm, in the part of Lua's C stack that is used last. */
 const CONSTANTS_AT = 32768;
 
 const nothing = () => 0;
@@ -204,13 +208,16 @@ const NO_KERNEL = {
 };
 
 export interface LuaOptions {
-  /** What scripts.wasm calls of the kernel, which is one with all types (assembly/kernel/run.ts); undefined: there is none, and it is not to. */
+  /**
+   * The kernel exports that scripts.wasm calls directly (see assembly/kernel/run.ts). Undefined
+   * unless the kernel has all data types, in which case every command goes through the host.
+   */
   readonly kernel: object | undefined;
-  /** Bytes that scripts may use together. */
+  /** The memory limit for all scripts together, in bytes. */
   readonly maxBytes: number;
-  /** The version of Redis that scripts are told. */
+  /** The Redis version that scripts see. */
   readonly redisVersion: string;
-  /** Whether Lua must behave as in log version 1, without the fixes that scripts can observe. */
+  /** True if Lua must behave as in log version 1, without the fixes that scripts can observe. */
   readonly isOriginal: boolean;
 }
 
@@ -247,12 +254,12 @@ export class LuaInstance {
     this.#begin(exports as Readonly<Record<string, unknown>>, options.redisVersion);
   }
 
-  /** Bytes of linear memory. */
+  /** The size of Lua's linear memory, in bytes. */
   get linearBytes(): number {
     return this.#lua.memory.buffer.byteLength;
   }
 
-  /** Frees all that nothing refers to any more. */
+  /** Runs a full garbage collection. */
   collect(): void {
     this.#lua.lua_gc(this.#state, GC.collect, 0);
   }
@@ -307,7 +314,7 @@ export class LuaInstance {
     this.scripts.setGlobals(forScripts, forLibraries, setLoading);
   }
 
-  /** Puts ASCII text where Lua can read it, for as long as the instance lives. */
+  /** Copies ASCII text into Lua's memory and returns its address. The text is never freed. */
   #writeText(text: string): number {
     const at = this.#lua.malloc(text.length);
     const { bytes } = this.memory;
@@ -315,7 +322,10 @@ export class LuaInstance {
     return at;
   }
 
-  /** What a program compiled by Emscripten imports. Lua calls little of it without its libraries for files and the system. */
+  /**
+   * Provides the imports of an Emscripten program. Without its io and os libraries Lua calls only a
+   * few of them, so the rest are stubs.
+   */
   #imports(module: WebAssembly.Module): WebAssembly.Imports {
     const functions: ((state: number, data: number) => void)[] = [];
     const known: Readonly<Record<string, (...args: number[]) => number | undefined>> = {
@@ -326,7 +336,7 @@ export class LuaInstance {
       exit: () => {
         throw new LuaEnded("Lua has ended");
       },
-      // Calls a function that may jump out of others: that is how Lua raises errors.
+      // Calls a function that may longjmp(), which is how Lua raises errors.
       invoke_vii: (index, state, data) => {
         const lua = this.#lua;
         const stack = lua.stackSave();
@@ -366,7 +376,7 @@ export class LuaInstance {
     const wanted = Math.ceil(bytes / PAGE_BYTES);
     const present = memory.buffer.byteLength / PAGE_BYTES;
     if (wanted > this.#maxPages) return 0;
-    // A quarter more than is asked for, so that it is not asked for each time.
+    // Grow by an extra 25%, so that growing is infrequent.
     const pages = Math.min(this.#maxPages, Math.ceil(wanted * 1.25)) - present;
     try {
       memory.grow(pages);
@@ -377,5 +387,5 @@ export class LuaInstance {
   }
 }
 
-/** Pages of Lua's constants and stack, and of what it has before any script. */
+/** The pages for Lua's constants, stack and initial state. */
 const FIXED_PAGES = 80;

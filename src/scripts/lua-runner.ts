@@ -1,4 +1,7 @@
-/** Runs code in an instance of Lua that is made when it is needed, and made anew when it has become too large or cannot go on. */
+/**
+ * Runs code in a Lua instance. The instance is created on demand, and replaced if it grows too
+ * large or becomes unusable.
+ */
 import { Copies } from "../base/copies.ts";
 import { latin1 } from "../base/latin1.ts";
 import { LOG_VERSION } from "../base/log-version.ts";
@@ -19,30 +22,30 @@ export interface LuaRunnerParts extends ScriptTimerParts {
   readonly store: EmbeddedStore;
   readonly host: ScriptHost;
   readonly log: Logger;
-  /** Loads the modules. */
+  /** Loads the WebAssembly modules. */
   readonly modules: () => LuaModules;
   readonly redisVersion: string;
-  /** Bytes that scripts may use together. */
+  /** The memory limit for all scripts together, in bytes. */
   readonly maxBytes: number;
-  /** Takes a function of the library that is being loaded: 0, or one of REFUSED. */
+  /** Registers a function of the library that is being loaded. Returns 0 or a REFUSED code. */
   readonly register: (name: string, reference: number, facts: string) => number;
 }
 
-/** Why a function is not taken (assembly/scripts/redis.ts). */
+/** The reasons for rejecting a function (see assembly/scripts/redis.ts). */
 export const REFUSED = { known: 1, badName: 2 } as const;
 
-/** What start() runs (assembly/scripts/run.ts). */
+/** The kinds of code that start() runs (see assembly/scripts/run.ts). */
 export const WAY = { script: 0, function: 1, library: 2 } as const;
 
-/** How a run has ended, or that it was suspended. */
+/** The status codes of a run. */
 export const STATUS = { done: 0, suspended: 1, noMemory: 4 } as const;
 
-/** How writes are noted (assembly/scripts/writes.ts). */
+/** The modes for recording a script's writes (see assembly/scripts/writes.ts). */
 const NOTING = { off: 0, whole: 1, streamed: 2 } as const;
 
-/** Beyond what scripts may use, for what comes behind them. */
+/** Extra memory above the limit, for cleaning up after a script. */
 const RESERVE_BYTES = 1024 * 1024;
-/** An instance that has grown beyond this is given up when nothing runs in it, and another is made. */
+/** An instance with more linear memory than this is discarded once it is idle. */
 const KEPT_LINEAR_BYTES = 64 * 1024 * 1024;
 const LOG_METHODS = ["debug", "debug", "info", "warn"] as const;
 
@@ -58,13 +61,15 @@ export class LuaRunner {
     hasWritten: false,
     monitors: undefined,
   };
-  /** Of a log: whether it is noted what scripts write, for members that need not run them. */
+  /**
+   * In strict databases, records a script's writes so that other members need not run the script.
+   */
   notesWrites = false;
-  /** Of a log: whether all writes of scripts go to its wrote() instead. */
+  /** In strict databases, streams all writes to LogSupervisor.wrote() instead. */
   streamsWrites = false;
   #isStreaming = false;
   #hasRun = false;
-  /** Of the place where the last result was. */
+  /** Cached views of the memory that held the last result. */
   #results: { bytes: Uint8Array; at: number; views: Views<Uint8Array> } | undefined;
   readonly #writes = new Copies();
   readonly #parts: LuaRunnerParts;
@@ -78,18 +83,20 @@ export class LuaRunner {
     this.timer = new ScriptTimer(parts);
   }
 
-  /** Numbers the instance: what another one has compiled is unknown to it. */
+  /**
+   * The ID of the current instance. Compiled code is valid only in the instance that compiled it.
+   */
   get instance(): number {
     this.prepare();
     return this.#instance;
   }
 
-  /** Whether the script that runs has written anything. */
+  /** True if the running script has written anything. */
   get hasWritten(): boolean {
     return this.#commands?.hasWritten ?? this.rights.hasWritten;
   }
 
-  /** Bytes that scripts use now. */
+  /** The memory that Lua currently uses, in bytes. */
   get usedBytes(): number {
     return this.#lua === undefined ? 0 : this.#lua.scripts.usedMemory() >>> 0;
   }
@@ -111,7 +118,10 @@ export class LuaRunner {
     return this.#parts.store.logVersion < LOG_VERSION.deterministicScripts;
   }
 
-  /** Makes an instance unless there is one for the present log version. Returns the ms it took. */
+  /**
+   * Creates an instance unless one exists for the current log version. Returns the time taken in
+   * ms.
+   */
   prepare(): number {
     if (this.#lua?.isOriginal === this.#needsOriginal) return 0;
     this.close();
@@ -121,7 +131,7 @@ export class LuaRunner {
     return monotonic() - start;
   }
 
-  /** Gives up the instance. */
+  /** Discards the instance. */
   close(): void {
     this.timer.end();
     this.flushWrites();
@@ -132,7 +142,7 @@ export class LuaRunner {
     this.#results = undefined;
   }
 
-  /** The digest of an argument that is code. */
+  /** Returns the SHA-1 digest of an argument. */
   digestOf(args: Arguments, index: number): string {
     const { memory, scripts } = this.#open();
     try {
@@ -151,7 +161,7 @@ export class LuaRunner {
     return at;
   }
 
-  /** Compiles code; its reference, or the reason why not. */
+  /** Compiles code. Returns its reference, or an error message. */
   compile(code: Uint8Array, isLibrary: boolean): number | string {
     const lua = this.#open();
     this.timer.beginLoading();
@@ -174,14 +184,15 @@ export class LuaRunner {
     if (instance === this.#instance) this.#lua?.scripts.forget(reference);
   }
 
-  /** What the last call has left as text. */
+  /** Returns the text that the last call into scripts.wasm produced. */
   #text(): string {
     const { memory, scripts } = this.#lua!;
     return latin1(memory.bytes, scripts.textAt() >>> 0, scripts.textLength());
   }
 
   /**
-   * Runs something with the arguments from `first` on, of which the first `keys` are keys: one of STATUS, or another number where it has failed.
+   * Runs compiled code with the arguments of an EVAL or FCALL command, of which the first `keys`
+   * are keys. Returns a STATUS code, or another number if the code failed.
    */
   start(reference: number, way: number, args: Arguments | undefined, keys: number): number {
     const lua = this.#open();
@@ -190,7 +201,7 @@ export class LuaRunner {
     const count = args === undefined ? 0 : args.length - FIRST_ARGUMENT;
     if (count === 0) return this.#stopped(scripts.start(reference, 0, 0, 0, keys, way, rights));
     const from = this.#parts.store.memory;
-    // The arguments of a request lie one behind the other.
+    // The arguments of a request are contiguous in memory.
     const last = args!.length - 1;
     const first = args!.pointer(FIRST_ARGUMENT) & ~3;
     const bytes = args!.pointer(last) + args!.size(last) - first;
@@ -205,14 +216,14 @@ export class LuaRunner {
     return this.#stopped(this.#open().scripts.goOn(0));
   }
 
-  /** Lua has returned with a status, which this method passes on. */
+  /** Notifies the supervisor if the run was not repeatable, and returns `status`. */
   #stopped(status: number): number {
     const { ofLog } = this.#parts;
     if (ofLog !== undefined && this.#lua!.scripts.takeUnrepeatable() !== 0) ofLog.unrepeatable?.();
     return status;
   }
 
-  /** What the script has returned, in RESP; it is there until the next call. */
+  /** Returns the script's result in RESP. The bytes are valid until the next call. */
   result(protocol: 2 | 3): Uint8Array {
     const { memory, scripts } = this.#open();
     scripts.putResult(protocol === 3 ? 1 : 0, this.rights.protocol === 3 ? 1 : 0);
@@ -224,34 +235,34 @@ export class LuaRunner {
     return this.#results.views.first(scripts.textLength());
   }
 
-  /** The error that has ended a script. */
+  /** The message of the error that stopped the script. */
   get message(): string {
     this.#open().scripts.putFailure();
     return this.#text();
   }
 
-  /** The end of an error reply that says where a script has stopped; "" if that is not known. */
+  /** Returns the suffix of an error reply that says where the script stopped, or "" if unknown. */
   whereIn(script: string): string {
     this.#open().scripts.putPlace();
     const place = this.#text();
     return place === "" ? "" : ` script: ${script}, on ${place}.`;
   }
 
-  /** Lets go of a script that has failed, or will not go on. */
+  /** Releases a script that has failed or will not be resumed. */
   drop(): void {
     this.timer.end();
     const lua = this.#lua;
     if (lua === undefined) return;
     const { scripts } = lua;
     const { maxBytes } = this.#parts;
-    // What it takes to let go of a script must not fail because of the script.
+    // Cleanup must not fail because the script has used up the memory.
     scripts.limitMemory(maxBytes + RESERVE_BYTES);
     scripts.drop();
     if (scripts.usedMemory() >>> 0 > maxBytes / 2) lua.collect();
     scripts.limitMemory(maxBytes);
   }
 
-  /** Nothing runs any more; `mayForget`: the instance may be given up. */
+  /** Finishes a run. With `mayForget`, an oversized instance is discarded. */
   end(mayForget: boolean): void {
     this.timer.end();
     this.#commands?.end();
@@ -261,11 +272,11 @@ export class LuaRunner {
     if (mayForget && lua.linearBytes > KEPT_LINEAR_BYTES) this.close();
   }
 
-  /** A script begins. */
+  /** Prepares the random seed, write recording and timer for a new script. */
   beginScript(): void {
     this.seed(this.drawSeed());
     const { scripts } = this.#open();
-    // What the compiler has observed does not count.
+    // Ignore anything unrepeatable that the compiler observed.
     if (this.#parts.ofLog !== undefined) scripts.takeUnrepeatable();
     this.#isStreaming = this.streamsWrites;
     const whole = this.notesWrites ? NOTING.whole : NOTING.off;
@@ -274,7 +285,7 @@ export class LuaRunner {
     this.timer.beginScript();
   }
 
-  /** Passes the writes that were noted since the last call to the log. See `streamsWrites`. */
+  /** Passes the writes recorded since the last call to the Raft log. See `streamsWrites`. */
   flushWrites(): void {
     const lua = this.#isStreaming ? this.#lua : undefined;
     const length = lua?.scripts.writesLength() ?? 0;
@@ -290,17 +301,23 @@ export class LuaRunner {
     scripts.resetJson();
   }
 
-  /** Who does the writes of a script without running it draws this number, too: others may follow. */
+  /**
+   * Draws a script's random seed. A member that only replays the script's writes must also call
+   * this, so that later random numbers match.
+   */
   drawSeed(): number {
     return this.#parts.store.randomBelow(MAX_SEED);
   }
 
-  /** The next script may come to nothing before it begins. */
+  /** Clears the recorded writes, in case the next script fails before it starts. */
   forgetWrites(): void {
     this.#hasRun = false;
   }
 
-  /** What the script has written that has begun since forgetWrites(), as commands in RESP; undefined: who needs to know has to run it. */
+  /**
+   * Returns the writes of the script that started since forgetWrites(), as RESP commands. Returns
+   * undefined if they were not recorded, in which case other members must run the script.
+   */
   takeWrites(): Uint8Array | undefined {
     const lua = this.#hasRun ? this.#lua : undefined;
     this.#hasRun = false;
@@ -372,7 +389,7 @@ export class LuaRunner {
 }
 
 const MAX_SEED = 2 ** 31;
-/** Behind the name of the command, what it runs, and the number of keys. */
+/** The index of the first key or argument, after the command name, the script and the key count. */
 const FIRST_ARGUMENT = 3;
 const DIGEST_CHARACTERS = 40;
 
@@ -382,11 +399,13 @@ export const noMemory = (maxBytes: number): string =>
 const TOO_DEEP =
   "ERR stack overflow: a pattern or a value of the script is nested too deeply; what the script had written stays";
 
-/** Firefox has an error class of its own for this. */
+/**
+ * Returns true for a JavaScript stack overflow. Firefox throws InternalError instead of RangeError.
+ */
 const isStackOverflow = (error: unknown): boolean =>
   error instanceof RangeError || (error instanceof Error && error.name === "InternalError");
 
-/** As strtod() of C reads it, which knows NaN, too. */
+/** Parses a number like strtod() in C, which also accepts NaN. */
 function readNumber(text: string): number {
   if (/^[+-]?nan$/i.test(text)) return Number.NaN;
   return readDouble(text, true);

@@ -1,6 +1,6 @@
 /**
- * The commands that scripts call, but for those that scripts.wasm has the kernel run itself (assembly/scripts/kernel-call.ts): what is to be looked at
- * before they run, and what the host runs.
+ * Checks and runs the commands that scripts call with redis.call(). Commands that scripts.wasm
+ * passes directly to the kernel (assembly/scripts/kernel-call.ts) bypass this file.
  */
 import { fromLatin1 } from "../base/latin1.ts";
 import { RespWriter } from "../codec/resp-writer.ts";
@@ -15,36 +15,44 @@ import { copyWords } from "./copying.ts";
 import type { LuaInstance } from "./lua-instance.ts";
 import type { ScriptCommand, ScriptConnection, ScriptHost, ScriptMonitors } from "./script-host.ts";
 
-/** What a script that runs may do, and has done. */
+/** The permissions and state of the running script. */
 export interface ScriptRights extends ScriptConnection {
-  /** Who has sent it. */
+  /** The client that sent the script. */
   client: unknown;
   onlyReads: boolean;
   allowsOom: boolean;
-  /** Of a log, whose table has no limit of its own: there was no memory when the script came. */
+  /**
+   * True if memory was full when the script arrived. Used in strict databases, whose table has no
+   * memory limit of its own.
+   */
   isFull: boolean;
   hasWritten: boolean;
   monitors: ScriptMonitors | undefined;
 }
 
-/** A command, and what is looked at each time that it is called. */
+/** A command, with the properties that are checked on every call. */
 interface KnownCommand {
   readonly command: ScriptCommand;
-  /** Its name, to be compared with what a script has written. */
+  /** The command name as bytes, for comparison with the name that the script passed. */
   readonly letters: Uint8Array;
   readonly arity: number;
   readonly isRefused: boolean;
   readonly isInKernel: boolean;
-  /** Scripts that only read may not call it, though it writes no keys: PUBLISH, and PFCOUNT, which keeps its result in the value. */
+  /**
+   * True for commands that write no keys but that read-only scripts may not call: PUBLISH, and
+   * PFCOUNT, which caches its result in the value.
+   */
   readonly reachesOthers: boolean;
 }
 
 const PAGE_BYTES = 65536;
-/** Pages for a reply of the kernel: more than a context has for its output. */
+/**
+ * The pages reserved for a kernel reply. This is more than the output buffer of a kernel context.
+ */
 const REPLY_PAGES = 5;
-/** Parts of deleted values that one call of maintain() frees. */
+/** The number of parts of deleted values that one call of maintain() frees. */
 const FREED_PARTS = 4;
-/** Names whose commands are remembered. */
+/** The maximum number of commands in the lookup cache. */
 const MAX_KNOWN = 512;
 
 export class NestedCommands {
@@ -55,15 +63,15 @@ export class NestedCommands {
   readonly #args: Arguments;
   readonly #reply = new RespWriter();
   readonly #known = new Map<number, KnownCommand>();
-  /** The setting script-memory. */
+  /** The script-memory setting. */
   readonly #scriptBytes: number;
-  /** Where requests of a page go, and replies; in the kernel's memory. */
+  /** The addresses in kernel memory for requests of up to one page, and for replies. */
   readonly #target: number;
   readonly #area: number;
-  /** Where a longer request is. */
+  /** The address of the buffer for longer requests. */
   #long = 0;
   #longPages = 0;
-  /** Whether maxmemory has been raised for the rest of the script. */
+  /** True if maxmemory has been raised for the rest of the script. */
   #isOverLimit = false;
   rights: ScriptRights;
 
@@ -88,7 +96,10 @@ export class NestedCommands {
     lua.scripts.setArea(this.#area, REPLY_PAGES * PAGE_BYTES);
   }
 
-  /** A script begins: what it may have the kernel run without the host, and the connection that it has, for scripts.wasm. */
+  /**
+   * Starts a script. Returns bit flags for scripts.wasm: which commands it may pass directly to the
+   * kernel, and the script's protocol and database.
+   */
   begin(): number {
     const store = this.#store;
     const { client, onlyReads, monitors } = this.rights;
@@ -102,7 +113,7 @@ export class NestedCommands {
     return may | this.#connection();
   }
 
-  /** The script has chosen another protocol or database. */
+  /** Updates scripts.wasm after the script has changed its protocol or database. */
   change(): void {
     this.#lua.scripts.changeCalls(this.#connection());
   }
@@ -118,7 +129,10 @@ export class NestedCommands {
     );
   }
 
-  /** What scripts.wasm must know of the command in a request to have the kernel run it. */
+  /**
+   * Returns the arity and FACTS bits that scripts.wasm needs to pass a command directly to the
+   * kernel.
+   */
   factsOf(count: number, request: number, bytes: number): number {
     const known = this.#find(this.#takeIn(count, request, bytes));
     const isPlain =
@@ -134,7 +148,9 @@ export class NestedCommands {
     return (arity << 8) | FACTS.plain | writes | slow | (command.denyOom ? FACTS.grows : 0);
   }
 
-  /** The work of the command in a request. A clock that runs makes a closer estimate needless. */
+  /**
+   * Estimates the work of a command. A precise estimate is needed only if the clock stands still.
+   */
   workOf(count: number, request: number, bytes: number, isClockStill: boolean): number {
     if (!isClockStill) return COMMAND_WORK;
     const args = this.#takeIn(count, request, bytes);
@@ -143,13 +159,15 @@ export class NestedCommands {
     return workOf(known.command, args, this.#store.databases[this.rights.database]!);
   }
 
-  /** Gives back what it has of the kernel's memory. */
+  /** Frees the kernel memory that this object holds. */
   close(): void {
     this.end();
     this.#store.kernel.freePages(this.#target, 1 + REPLY_PAGES);
   }
 
-  /** Frees a part of what the script has deleted. Otherwise that is done between commands. */
+  /**
+   * Frees some of the values that the script has deleted. Normally that happens between commands.
+   */
   maintain(): void {
     if (!this.hasWritten) return;
     const { kernel } = this.#store;
@@ -158,7 +176,7 @@ export class NestedCommands {
     this.#store.releaseObjects();
   }
 
-  /** A script is over. */
+  /** Cleans up after a script and restores maxmemory. */
   end(): void {
     this.#freeLong();
     if (!this.#isOverLimit) return;
@@ -166,7 +184,7 @@ export class NestedCommands {
     this.#store.setMaxMemory(this.#store.maxMemoryBytes, this.#store.maxMemoryPolicy);
   }
 
-  /** Where a request goes that is longer than a page; 0: there is no room. */
+  /** Returns the address for a request longer than one page, or 0 if there is not enough memory. */
   place(bytes: number): number {
     const pages = Math.ceil((bytes + 8) / PAGE_BYTES);
     if (pages > this.#longPages) {
@@ -183,7 +201,7 @@ export class NestedCommands {
     this.#longPages = 0;
   }
 
-  /** Runs the command in a request; returns where its reply is. */
+  /** Runs a command and returns the address of its reply in Lua's memory. */
   run(count: number, request: number, bytes: number): number {
     const store = this.#store;
     const args = this.#takeIn(count, request, bytes);
@@ -206,7 +224,7 @@ export class NestedCommands {
     if (command.write) rights.hasWritten = true;
     if (rights.monitors?.areThere) rights.monitors.tellOfScript(rights.database, command, args);
     const { fullName } = command;
-    // Writes are noted without their databases.
+    // These commands cannot be replayed from the recorded writes, which omit the database.
     if (known.reachesOthers || DRAWING.has(fullName) || fullName === "select")
       this.#lua.scripts.spoilWrites();
     command.counters.calls.total++;
@@ -222,7 +240,9 @@ export class NestedCommands {
     return reply === 0 ? this.#runOnHost(command, args) : reply;
   }
 
-  /** Whether the client may run the command in a request: 1 or 0; -1: there is none. */
+  /**
+   * Returns 1 if the client may run the command, 0 if it may not, and -1 if the command is unknown.
+   */
   mayRun(count: number, request: number, bytes: number): number {
     const args = this.#takeIn(count, request, bytes);
     const known = this.#find(args);
@@ -247,7 +267,7 @@ export class NestedCommands {
     return ran === RAN.large ? this.takeLarge() : 0;
   }
 
-  /** Has Lua have the value that the kernel has found for a reply. */
+  /** Copies a reply with a large value from the kernel into Lua's memory. */
   takeLarge(): number {
     const types = this.#types!;
     const area = this.#area;
@@ -258,7 +278,7 @@ export class NestedCommands {
     return this.#giveBackReply();
   }
 
-  /** Has Lua have a reply that the kernel has written. */
+  /** Copies a reply that the kernel has written into Lua's memory. */
   #giveBack(area: number, length: number): number {
     const to = this.#lua.scripts.replyRoom(length + 8) >>> 0;
     copyWords(this.#store.memory, area, this.#lua.memory, to, length);
@@ -290,7 +310,7 @@ export class NestedCommands {
         this.change();
       } else {
         const { database, client } = rights;
-        // run() has taken care of keyspace notifications, also for commands of the kernel.
+        // run() has already handled keyspace notifications, for kernel commands as well.
         runCommand(store, command, args, reply, { database, client, isOfScript: true });
       }
     } catch (error) {
@@ -306,8 +326,8 @@ export class NestedCommands {
   }
 
   /**
-   * Whether a script may add data. Once it has begun to, it may exceed maxmemory, but only so far
-   * that a runaway script cannot take all memory.
+   * Returns true if the script may add data. Once it has started writing it may exceed maxmemory,
+   * but only by a bounded amount, so that a runaway script cannot take all memory.
    */
   #hasRoom(): boolean {
     const store = this.#store;
@@ -323,12 +343,17 @@ export class NestedCommands {
     return true;
   }
 
-  /** Whether the script that runs has written anything, through here or by itself. */
+  /**
+   * True if the running script has written anything, through the host or directly in the kernel.
+   */
   get hasWritten(): boolean {
     return this.rights.hasWritten || this.#lua.scripts.wroteItself() === 1;
   }
 
-  /** The error of a command usually becomes that of the script, whose other writes are not undone. */
+  /**
+   * Rewords "nothing was changed" in an error. The error usually becomes the script's error, and
+   * the script's earlier writes are not undone.
+   */
   #aboutCommand(text: string): string {
     return this.#lua.isOriginal ? text : text.replace(NOTHING_HAPPENED, ONLY_THIS_COMMAND);
   }
@@ -360,7 +385,7 @@ export class NestedCommands {
       command,
       letters: fromLatin1(fullName),
       arity: facts.arity,
-      // Those that would wait find nothing at once, as in a transaction.
+      // Blocking commands are allowed, and return immediately as they do in a transaction.
       isRefused: facts.flags.includes("noscript") && !facts.flags.includes("blocking"),
       isInKernel: this.#types !== undefined && facts.kernel !== undefined,
       reachesOthers: facts.group === "pubsub" || facts.redisServer?.changesValue === true,
@@ -371,7 +396,7 @@ export class NestedCommands {
   }
 }
 
-/** Reads that draw random numbers, so that what is drawn behind them depends on them. */
+/** Read commands that consume random numbers, and so affect all later random numbers. */
 export const DRAWING: ReadonlySet<string> = new Set([
   "hrandfield",
   "randomkey",
@@ -379,13 +404,13 @@ export const DRAWING: ReadonlySet<string> = new Set([
   "zrandmember",
 ]);
 
-/** See assembly/scripts/kernel-call.ts; `ofHost`: the host runs it. */
+/** See assembly/scripts/kernel-call.ts. `ofHost` means that the host must run the command. */
 const FACTS = { ofHost: 1, plain: 2, writes: 4, grows: 8, slow: 16 } as const;
 
 const MINUS = 45;
 const LOWER_CASE = 0x20;
 const MAX_HASHED = 24;
-/** The limit for a reply in log version 1, although no script has that much memory. */
+/** The reply size limit in log version 1, although no script has that much memory. */
 const ORIGINAL_REPLY_BYTES = 1024 * 1024 * 1024;
 
 const NOTHING_HAPPENED = /; nothing was (?:changed|done|run|written)/;
@@ -407,13 +432,13 @@ function isSameName(
   for (let i = 0; i < length; i++) {
     const byte = bytes[start + i]!;
     const letter = letters[i]!;
-    // Of letters the case does not count.
+    // Compare letters case-insensitively.
     if (byte !== letter && !(byte === letter - LOWER_CASE && letter >= 97)) return false;
   }
   return true;
 }
 
-/** TIME: it stands still while a script runs. */
+/** Writes the reply of TIME. The clock stands still while a script runs. */
 function replyTime(reply: RespWriter, now: number): void {
   const seconds = Math.floor(now / 1000);
   reply.array(2);

@@ -1,4 +1,7 @@
-/** The error of KILL where nothing takes long. In a file of its own, since nodes without Lua say it, too. */
+/**
+ * The error for SCRIPT KILL and FUNCTION KILL if no script is running. It has its own file because
+ * nodes without Lua also use it.
+ */
 import { CommandError } from "../store/commands/command.ts";
 
 export const notBusy = (): CommandError =>

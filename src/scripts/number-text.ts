@@ -1,11 +1,13 @@
-// Numbers as C writes them, for scripts.
+// Formats numbers for scripts in the same way as Redis and C.
 
-/** As few digits as name the number, in the form in which Redis replies it: 0.1, 1e+20, 1.5e-7. */
+/**
+ * Returns the shortest text that round-trips, in the format of Redis replies: 0.1, 1e+20, 1.5e-7.
+ */
 export function shortestText(value: number): string {
   if (!Number.isFinite(value)) return nameOf(value);
   const [sign, digits, power] = partsOf(value.toExponential());
   const count = digits.length;
-  // The decimal point stands behind so many digits.
+  // The number of digits before the decimal point.
   const point = power + 1;
   const behind = point - count;
   if (behind >= 0 && power < count + 7) return sign + digits + "0".repeat(behind);
@@ -18,7 +20,7 @@ export function shortestText(value: number): string {
   return `${sign}${mantissa}e${power < 0 ? "-" : "+"}${Math.abs(power)}`;
 }
 
-/** As %.*g of C, with `precision` digits at most. */
+/** Formats like %.*g in C, with at most `precision` significant digits. */
 export function preciseText(value: number, precision: number): string {
   if (!Number.isFinite(value)) return nameOf(value);
   if (value === 0) return Object.is(value, -0) ? "-0" : "0";
@@ -34,7 +36,7 @@ export function preciseText(value: number, precision: number): string {
   return sign + (part === "" ? whole : `${whole}.${part}`);
 }
 
-/** Sign, digits and power of ten of the first digit. */
+/** Splits exponential notation into the sign, the digits and the exponent. */
 function partsOf(exponential: string): [sign: string, digits: string, power: number] {
   const [, sign = "", mantissa = "", power] = /^(-?)([\d.]+)e(.+)$/.exec(exponential)!;
   return [sign, mantissa.replace(".", ""), Number(power)];

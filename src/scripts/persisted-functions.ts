@@ -1,4 +1,4 @@
-/** Keeps the functions of a node over its restarts, where it has a disk. */
+/** Persists a node's function libraries across restarts, if the node has a disk. */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import { AREA, type Persistence } from "../store/persistence.ts";
 import type { Libraries } from "./libraries.ts";

@@ -1,10 +1,11 @@
 /**
- * The code that makes the globals of scripts and functions, once for each instance of Lua. It gets the functions of scripts.wasm by their names, and
- * returns what scripts see, what functions of libraries see, and a function that says whether a library is being loaded.
+ * The Lua code that sets up the globals of scripts and functions, once per Lua instance. It
+ * receives the functions of scripts.wasm by name. It returns the globals for scripts, the globals
+ * for library functions, and a function that switches library loading mode on or off.
  *
- * Nobody may change what others see: every table that a script can reach is sealed (assembly/scripts/sealed.ts).
- * Log version 1 (`isOriginal`) depends on the order of these tables, and on the number of
- * instructions in the functions that scripts call.
+ * A script must not be able to affect other scripts, so every reachable table is read-only (see
+ * assembly/scripts/sealed.ts). Log version 1 (`isOriginal`) depends on the order of these tables,
+ * and on the number of instructions in the functions that scripts call.
  */
 export const PRELUDE = `
 local host, version, versionNumber, isOriginal = ...

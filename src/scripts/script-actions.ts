@@ -1,4 +1,7 @@
-/** What the subcommands of SCRIPT do with the scripts that are remembered: those of a node, or those of strict databases. */
+/**
+ * Implements the SCRIPT subcommands, for both a node's own script cache and that of strict
+ * databases.
+ */
 
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/commands/command.ts";

@@ -1,25 +1,27 @@
-/** The scripts that a node knows, by their digests. */
+/** The script cache, which maps SHA-1 digests to scripts. */
 
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import { CommandError } from "../store/commands/command.ts";
 import type { ScriptFlags } from "./script-code.ts";
 
 export interface KnownScript {
-  /** SHA-1 of the code, in 40 hexadecimal digits. */
+  /** The SHA-1 digest of the code, as 40 hexadecimal digits. */
   readonly digest: string;
   readonly code: Uint8Array;
-  /** What its first line says; undefined: it has none. */
+  /** The flags from the shebang line. Undefined if there is no such line. */
   readonly flags: ScriptFlags | undefined;
-  /** What Lua knows it by, in one of its instances. */
+  /**
+   * The reference to the compiled function, and the ID of the Lua instance in which it is valid.
+   */
   reference: number;
   instance: number;
-  /** SCRIPT LOAD has brought it: it stays. */
+  /** True if the script was added with SCRIPT LOAD, which exempts it from eviction. */
   isLoaded: boolean;
 }
 
-/** Scripts that EVAL has brought, which are remembered; the oldest go first. */
+/** The maximum number of cached scripts that came from EVAL. The oldest are evicted first. */
 const MAX_EVALUATED = 500;
-/** Bytes of all scripts together. */
+/** The maximum total size of all scripts. */
 const MAX_BYTES = 64 * 1024 * 1024;
 
 const DIGEST_LETTERS = 40;
@@ -28,7 +30,9 @@ const LOWER_CASE = 0x20;
 
 export class ScriptCache {
   readonly #scripts = new Map<string, KnownScript>();
-  /** Those that were asked for by their digests, by a few letters of these. */
+  /**
+   * Speeds up EVALSHA: scripts that were looked up before, by a hash of the start of their digest.
+   */
   readonly #found = new Map<
     number,
     { readonly letters: Uint8Array; readonly script: KnownScript }
@@ -37,7 +41,7 @@ export class ScriptCache {
   #evaluated = 0;
   #bytes = 0;
 
-  /** `forget`: has Lua let go of a script. */
+  /** `forget` releases a script's compiled function in Lua. */
   constructor(forget: (script: KnownScript) => void) {
     this.#forget = forget;
   }
@@ -46,7 +50,7 @@ export class ScriptCache {
     return this.#scripts.size;
   }
 
-  /** Bytes of the scripts. */
+  /** The total size of the cached scripts, in bytes. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -59,7 +63,7 @@ export class ScriptCache {
     return this.#scripts.get(digest);
   }
 
-  /** The script whose digest is at an address, in any case. */
+  /** Looks up the script whose digest is in `bytes` at `start`. The digest is case-insensitive. */
   find(bytes: Uint8Array, start: number, length: number): KnownScript | undefined {
     if (length !== DIGEST_LETTERS) return undefined;
     let hash = 0;
@@ -75,7 +79,7 @@ export class ScriptCache {
     return script;
   }
 
-  /** Throws CommandError where there is no room for it. */
+  /** Adds a script, evicting older ones if necessary. Throws CommandError if it does not fit. */
   add(script: KnownScript): void {
     const { length } = script.code;
     while (this.#bytes + length > MAX_BYTES && this.#evaluated > 0) this.#dropOldest();
@@ -91,14 +95,14 @@ export class ScriptCache {
     if (this.#evaluated > MAX_EVALUATED) this.#dropOldest();
   }
 
-  /** EVAL has brought it again: others are older. */
+  /** Marks a script as recently used by EVAL. */
   refresh(script: KnownScript): void {
     if (script.isLoaded || this.#evaluated < MAX_EVALUATED / 2) return;
     this.#scripts.delete(script.digest);
     this.#scripts.set(script.digest, script);
   }
 
-  /** SCRIPT LOAD has brought it. */
+  /** Exempts a cached script from eviction, for SCRIPT LOAD. */
   keep(script: KnownScript): void {
     if (script.isLoaded) return;
     script.isLoaded = true;

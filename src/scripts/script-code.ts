@@ -1,17 +1,20 @@
-/** The first line of scripts and libraries: `#!lua flags=no-writes,allow-oom`, `#!lua name=library`. */
+/**
+ * Parses the shebang line of scripts and libraries, such as `#!lua flags=no-writes,allow-oom` or
+ * `#!lua name=library`.
+ */
 import { latin1 } from "../base/latin1.ts";
 import { CommandError } from "../store/commands/command.ts";
 
 export interface ScriptFlags {
-  /** It writes nothing. */
+  /** The script does not write. */
   readonly noWrites: boolean;
-  /** It may write where there is no memory left. */
+  /** The script may write even if the memory limit has been reached. */
   readonly allowsOom: boolean;
-  /** It is not to run in a cluster. */
+  /** The script must not run in a cluster. */
   readonly noCluster: boolean;
 }
 
-/** Flags by their names, in Redis's order. */
+/** The flag names, in the order that Redis lists them. */
 export const SCRIPT_FLAGS = [
   "no-writes",
   "allow-oom",
@@ -20,7 +23,10 @@ export const SCRIPT_FLAGS = [
   "allow-cross-slot-keys",
 ] as const;
 
-/** Of Upstash, whose packages send scripts with it: other scripts may run beside this one. Here, one runs at a time. */
+/**
+ * An Upstash flag that lets other scripts run concurrently. Upstash's packages send it. It is
+ * ignored, because scripts always run one at a time here.
+ */
 const ALLOWS_OTHERS = "allow-key-locking";
 
 export const NO_FLAGS: ScriptFlags = { noWrites: false, allowsOom: false, noCluster: false };
@@ -33,7 +39,10 @@ export function scriptFlags(names: readonly string[]): ScriptFlags {
   };
 }
 
-/** What the first line of a script says; `codeAt`: where Lua begins, with the line end of that line, so that lines keep their numbers. */
+/**
+ * The parsed shebang line. `codeAt` is the offset of the Lua code, which includes that line's
+ * newline so that line numbers stay correct.
+ */
 export interface ScriptHead {
   readonly flags: ScriptFlags | undefined;
   readonly codeAt: number;
@@ -41,7 +50,7 @@ export interface ScriptHead {
 
 const LF = 10;
 
-/** Throws CommandError for a first line that says what it cannot. */
+/** Parses a script's shebang line. Throws CommandError if it is invalid. */
 export function readScriptHead(code: Uint8Array): ScriptHead {
   const words = headOf(code);
   if (words === undefined) return { flags: undefined, codeAt: 0 };
@@ -66,7 +75,9 @@ export function readScriptHead(code: Uint8Array): ScriptHead {
   return { flags: scriptFlags(names), codeAt: code.indexOf(LF) };
 }
 
-/** The name of a library, and where its code begins. Throws CommandError. */
+/**
+ * Returns a library's name and the offset of its code. Throws CommandError if the line is invalid.
+ */
 export function readLibraryHead(code: Uint8Array): { name: string; codeAt: number } {
   const words = headOf(code);
   if (words === undefined) throw new CommandError("ERR Missing library metadata");
@@ -97,10 +108,13 @@ export function readLibraryHead(code: Uint8Array): { name: string; codeAt: numbe
 
 export const isFunctionName = (name: string): boolean => /^[A-Za-z0-9_]+$/.test(name);
 
-/** What stands between quotes is part of a word, as on a command line. */
+/** Matches words. As in a shell, quoted text belongs to a single word. */
 const WORDS = /(?:"[^"]*"|'[^']*'|[^\s"'])+/g;
 
-/** The words of a first line that begins with "#!"; none where it never ends; undefined: there is no such line. */
+/**
+ * Splits the shebang line into words. Returns an empty list if the line has no newline, and
+ * undefined if the code does not start with "#!".
+ */
 function headOf(code: Uint8Array): string[] | undefined {
   if (code[0] !== 35 || code[1] !== 33) return undefined;
   const end = code.indexOf(LF);

@@ -1,15 +1,17 @@
+// The interfaces through which the scripting engine looks up, authorizes and runs commands.
+
 import type { RespWriter } from "../codec/resp-writer.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { Command, CommandFacts } from "../store/commands/command.ts";
 
-/** A command as scripts call it. */
+/** A command that a script can call. */
 export interface ScriptCommand {
   readonly facts: CommandFacts;
-  /** In lower case; of a subcommand behind its parent's. */
+  /** The lower-case name, or "parent|subcommand" for a subcommand. */
   readonly fullName: string;
-  /** What runs it, where it is about keys; undefined: ScriptHost does. */
+  /** The implementation of a command on keys. Undefined if ScriptHost runs the command. */
   readonly keyspace: Command | undefined;
-  /** Its second argument names one of these; undefined: it has none. */
+  /** The subcommands, selected by the first argument. Undefined if there are none. */
   readonly subcommands: unknown;
   readonly write: boolean;
   readonly reads: boolean;
@@ -17,34 +19,36 @@ export interface ScriptCommand {
   readonly counters: { readonly calls: { total: number }; readonly failed: { total: number } };
 }
 
-/** What a script has chosen on the connection that it does not have. */
+/** The connection state of a script, which has no real connection. */
 export interface ScriptConnection {
   database: number;
   protocol: 2 | 3;
 }
 
-/** Shows the commands of scripts to the clients of MONITOR. */
+/** Reports the commands of scripts to MONITOR clients. */
 export interface ScriptMonitors {
   readonly areThere: boolean;
   tellOfScript(database: number, command: ScriptCommand, args: Arguments): void;
 }
 
-/** What knows the commands that scripts may call. */
+/** Provides the commands that scripts may call. */
 export interface ScriptHost {
-  /** The command that arguments name; undefined: there is none. */
+  /** Looks up the command that the arguments name. Returns undefined if it is unknown. */
   find(args: Arguments): ScriptCommand | undefined;
-  /** Why a client may not run a command in a database, as an error reply; undefined: it may. */
+  /** Returns the error reply if the client may not run the command in this database. */
   refusal(
     client: unknown,
     command: ScriptCommand,
     args: Arguments,
     database: number,
   ): string | undefined;
-  /** Whether refusal() refuses a client no command that isAlwaysFree() names. */
+  /**
+   * Returns true if refusal() allows this client every command for which isAlwaysFree() is true.
+   */
   isFree(client: unknown): boolean;
-  /** Whether what a command may do does not depend on its arguments. */
+  /** Returns true if permission to run the command does not depend on its arguments. */
   isAlwaysFree(command: ScriptCommand): boolean;
-  /** Runs a command about the session or the node, which writes its reply or throws. */
+  /** Runs a command that concerns the connection or the node. Writes its reply or throws. */
   run(
     client: unknown,
     command: ScriptCommand,

@@ -6,7 +6,7 @@
 
 /** Controls the scripts of a strict database in place of `busy-reply-threshold`. */
 export interface LogSupervisor {
-  /** Read when a script begins: the Lua instructions after which it is aborted, if there is a limit. */
+  /** The number of Lua instructions after which a script is aborted, if any. Read at its start. */
   readonly instructions: number | undefined;
   /**
    * Called about once per millisecond of a script, but not while a library loads. May return
@@ -20,21 +20,23 @@ export interface LogSupervisor {
 }
 
 export interface ScriptTimerParts {
-  /** Milliseconds on a clock that never goes back. It may stand still while code runs. */
+  /** Returns the time in ms on a monotonic clock. The clock may stand still while code runs. */
   readonly monotonic: () => number;
-  /** After so many ms other clients are answered BUSY; 0: never. */
+  /** Returns the time in ms after which other clients get BUSY errors. 0 means never. */
   readonly busyAfterMs: () => number;
   readonly ofLog?: LogSupervisor | undefined;
-  /** In a ring, other members wait while a script runs. So it is aborted, and never suspended. */
+  /**
+   * Set in a ring. Other members wait while a script runs, so it is aborted rather than suspended.
+   */
   readonly ofRing?: { readonly requestTimeoutMs: () => number } | undefined;
 }
 
 /**
- * Unwinds Lua from wherever it is, so no script can catch it. The instance of Lua is unusable
- * afterwards.
+ * Aborts a script by unwinding Lua from any point, so no script can catch it. The Lua instance is
+ * unusable afterwards.
  */
 export class ScriptAborted extends Error {
-  /** Whether the error reply should say where the script was. */
+  /** True if the error reply should say where the script stopped. */
   readonly namesPlace: boolean;
 
   constructor(text: string, namesPlace = true) {
@@ -45,16 +47,18 @@ export class ScriptAborted extends Error {
 
 const WORK_PER_MS = 1_000_000;
 const WORK_PER_INSTRUCTION = 6;
-/** How long a script that is late runs before clients are answered again. */
+/**
+ * The time slice of a script that has exceeded the threshold. Clients are answered between slices.
+ */
 const SLICE_MS = 25;
-/** How long a script that is late may continue where it cannot be suspended. */
+/** How long a script may exceed the threshold at a point where it cannot be suspended. */
 const GRACE_MS = 2000;
 /** A script in a ring is aborted early enough for its error to reach the client. */
 const SHARE_OF_TIMEOUT = 0.8;
 /** The limits for compiling code and loading a library. They do not depend on the clock. */
 const LOAD_INSTRUCTIONS = 50_000_000;
 const LOAD_WORK = 1000 * WORK_PER_MS;
-/** Equal readings in a row after which the clock is considered to stand still. */
+/** The number of consecutive equal readings after which the clock is considered to stand still. */
 const STILL_READINGS = 4;
 
 export class ScriptTimer {
@@ -66,16 +70,18 @@ export class ScriptTimer {
   /** The last reading of the clock. Most scripts exit before the first one. */
   #clock: number | undefined;
   #equalReadings = 0;
-  /** The time that work has added to #elapsedMs since the clock last moved. */
+  /** The estimated time that has been added to #elapsedMs since the clock last moved. */
   #estimatedMs = 0;
   #elapsedMs = 0;
   #checkedAtMs = 0;
-  /** A check waits for the next Lua instruction, where the script can be suspended. */
+  /** True if a check is due at the next Lua instruction, where the script can be suspended. */
   #isCheckDue = false;
   #sliceEndsAtMs: number | undefined;
-  /** Since when the script is late and could not be suspended. */
+  /** The elapsed time at which the script should have been suspended but could not be. */
   #lateSinceMs: number | undefined;
-  /** Whether it may be suspended: not where its client needs the answer at once. */
+  /**
+   * False if the script must not be suspended, because its client needs the reply synchronously.
+   */
   maySuspend = true;
 
   constructor(parts: ScriptTimerParts) {
@@ -97,19 +103,19 @@ export class ScriptTimer {
     this.maySuspend = true;
   }
 
-  /** Code is about to be compiled, or a library to be loaded. */
+  /** Starts the limits for compiling code or loading a library. */
   beginLoading(): void {
     this.#state = "loading";
     this.#instructions = 0;
     this.#loadWork = 0;
   }
 
-  /** Work from now on belongs to no script, and is not limited. */
+  /** Stops timing. Further work belongs to no script and is not limited. */
   end(): void {
     this.#state = "idle";
   }
 
-  /** The script resumes after it was suspended. */
+  /** Starts a time slice when a suspended script resumes. */
   beginSlice(): void {
     this.#advance(0);
     this.#sliceEndsAtMs = this.#elapsedMs + SLICE_MS;
@@ -120,13 +126,16 @@ export class ScriptTimer {
     return Math.round(this.#elapsedMs + sinceReading);
   }
 
-  /** Whether only counted work tells how long the script runs, as in Workers and the simulator. */
+  /**
+   * True if the clock stands still and only counted work measures time, as in Workers and the
+   * simulator.
+   */
   get isClockStill(): boolean {
     return this.#equalReadings >= STILL_READINGS;
   }
 
   /**
-   * Takes work that was done outside the interpreter. Returns true if check() must be called at the
+   * Adds work that was done outside the interpreter. Returns true if check() must be called at the
    * next instruction. Throws ScriptAborted.
    */
   addWork(work: number): boolean {
@@ -168,7 +177,7 @@ export class ScriptTimer {
     return true;
   }
 
-  /** Time passes by the clock if that moves, and by the counted work otherwise. */
+  /** Advances the elapsed time by the clock if it has moved, and by the counted work otherwise. */
   #advance(work: number): void {
     const now = this.#parts.monotonic();
     const passedMs = now - (this.#clock ?? now);

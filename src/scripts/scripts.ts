@@ -1,6 +1,7 @@
 /**
- * The scripts of a node: EVAL and its relatives, and SCRIPT. One runs at a time, with nothing of another client in between. One that takes long
- * is suspended now and then, so that clients can be told that the node is busy, and can end it.
+ * The scripting engine behind EVAL, FCALL and SCRIPT. Scripts run one at a time, and no other
+ * client's command runs in between. A slow script is suspended periodically, so that other clients
+ * can get a BUSY error or kill the script.
  */
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import { ReplyTooLong } from "../codec/resp-writer.ts";
@@ -21,16 +22,16 @@ export interface ScriptsParts extends Omit<LuaRunnerParts, "register"> {
   readonly nextTurn: () => Promise<void>;
 }
 
-/** What runs now. */
+/** A slow script that is still running. */
 export interface Running {
-  /** A function's name, or the digest of a script. */
+  /** The function name, or the digest of the script. */
   readonly name: string;
   readonly isFunction: boolean;
-  /** As it came. */
+  /** The original command and its arguments. */
   readonly command: readonly Uint8Array[];
 }
 
-/** What is to be run. */
+/** A script or function that is about to run. */
 interface Job {
   readonly name: string;
   readonly reference: number;
@@ -48,8 +49,9 @@ export class Scripts implements ScriptRunner {
   readonly #onBusy: ((isBusy: boolean) => void)[] = [];
   #running: Running | undefined;
   /**
-   * Of a log: scripts that only read. One member runs them alone, and what all members know must follow from the log: digests in it mean the
-   * same everywhere.
+   * In strict databases, a separate cache for read-only scripts. These run on a single member,
+   * whereas the main cache must depend only on the Raft log so that a digest means the same on
+   * every member.
    */
   readonly #read: ScriptCache | undefined;
   /** The error of a suspended script that must not resume. */
@@ -67,17 +69,18 @@ export class Scripts implements ScriptRunner {
     this.libraries = new Libraries(this.lua);
   }
 
-  // ---- SCRIPT ---------------------------------------------------------------------------------------------------------
+  // ---- The SCRIPT command ----
 
-  /** Scripts that are known; their bytes; bytes that Lua uses. */
+  /** The number and total size of cached scripts, and the memory that Lua uses. */
   get counters(): { readonly count: number; readonly bytes: number; readonly usedBytes: number } {
     return { count: this.#cache.size, bytes: this.#cache.bytes, usedBytes: this.lua.usedBytes };
   }
 
   /**
-   * Remembers a script; its digest. Of a log, it is one among those of EVAL: a member that has come later may know others, and where there was no
-   * room for all, members would come to different ends.
-   * Throws CommandError for one that cannot be compiled.
+   * Caches a script and returns its digest. Throws CommandError if it does not compile.
+   *
+   * In strict databases the script can be evicted like one from EVAL. A member that joined later
+   * may have other scripts cached, so a full cache would otherwise make the members diverge.
    */
   load(args: Arguments, index: number): string {
     const script = this.#byText(args, index, this.#parts.ofLog === undefined);
@@ -88,17 +91,17 @@ export class Scripts implements ScriptRunner {
     return this.#cache.get(digest) !== undefined;
   }
 
-  /** The code of a script; undefined: it is not known. */
+  /** Returns the source code of a script, or undefined if it is not cached. */
   show(digest: string): Uint8Array | undefined {
     return this.#cache.get(digest)?.code;
   }
 
-  /** All digests, each with its code behind it: for remember() of another node. */
+  /** All cached scripts as alternating digests and code, for remember() on another node. */
   get remembered(): readonly Uint8Array[] {
     return [...this.#cache].flatMap(({ digest, code }) => [fromLatin1(digest), code]);
   }
 
-  /** Lua compiles them when they are needed. */
+  /** Restores cached scripts. They are compiled on first use. */
   remember(all: readonly Uint8Array[]): void {
     for (let at = 0; at + 1 < all.length; at += 2) {
       const [digest, code] = [latin1(all[at]!), all[at + 1]!.slice()];
@@ -113,26 +116,26 @@ export class Scripts implements ScriptRunner {
     if (this.libraries.size === 0) this.lua.close();
   }
 
-  // ---- What runs, and takes long --------------------------------------------------------------------------------------
+  // ---- Slow scripts ----
 
-  /** What clients are told while a script takes long, with the command that ends it; undefined: none does. */
+  /** The BUSY error for other clients while a slow script is running. Otherwise undefined. */
   get busyText(): string | undefined {
     if (this.#running === undefined) return undefined;
     const kill = this.#running.isFunction ? "FUNCTION" : "SCRIPT";
     return `BUSY Redis is busy running a script. You can only call ${kill} KILL or SHUTDOWN NOSAVE.`;
   }
 
-  /** What takes long now, and for how many ms it has. */
+  /** The slow script that is running, if any, and its run time so far. */
   get busyWith(): (Running & { readonly runsForMs: number }) | undefined {
     return this.#running && { ...this.#running, runsForMs: this.lua.timer.runsForMs };
   }
 
-  /** Calls `listener` when a script begins to take long, and when it is over. */
+  /** Calls `listener` when a script exceeds the busy threshold, and again when it finishes. */
   onBusy(listener: (isBusy: boolean) => void): void {
     this.#onBusy.push(listener);
   }
 
-  /** Ends what takes long. Throws CommandError where that cannot be. */
+  /** Kills the slow script. Throws CommandError if there is none or it cannot be killed. */
   kill(isFunction: boolean): void {
     if (this.#running === undefined) {
       throw notBusy();
@@ -151,14 +154,17 @@ export class Scripts implements ScriptRunner {
     if (this.#running !== undefined) this.#abortText = text;
   }
 
-  // ---- Running --------------------------------------------------------------------------------------------------------
+  // ---- Running ----
 
   /** Loads Lua, so that the first script need not wait for it. */
   prepare(): void {
     this.lua.prepare();
   }
 
-  /** The first script begins when Lua is there: what it sets to expire must not have waited for that. */
+  /**
+   * Loads Lua if necessary, and advances the clock so that the load time does not shorten any TTL
+   * that the first script sets.
+   */
   #loadFor({ store }: Call): void {
     const lateMs = this.lua.prepare();
     if (lateMs !== 0 && this.#parts.ofLog === undefined)
@@ -222,14 +228,17 @@ export class Scripts implements ScriptRunner {
     else this.#finish(status, job, call.reply);
   }
 
-  /** Who says what a script does, and not that it may write where there is no memory left, has it refused there. */
+  /**
+   * Rejects a script with declared flags if memory is full, unless it is read-only or has
+   * allow-oom.
+   */
   #requireRoom({ store }: Call, { flags, onlyReads }: Job): void {
     if (flags.allowsOom || onlyReads) return;
     if (!this.lua.rights.isFull && (store.maxMemoryBytes === 0 || store.makeRoom(0))) return;
     throw new CommandError("OOM command not allowed when used memory > 'maxmemory'.");
   }
 
-  /** Writes what has come of a script, or throws its error. */
+  /** Writes a script's result, or throws its error. */
   #finish(status: number, job: Job, reply: Pick<LongReply, "protocol" | "raw">): void {
     const lua = this.lua;
     try {
@@ -252,7 +261,10 @@ export class Scripts implements ScriptRunner {
     return new CommandError((this.#abortText ?? lua.message) + where);
   }
 
-  /** The rest of a script that takes long. Nothing of another client runs before it is over. */
+  /**
+   * Returns the remaining work of a suspended script. No other client's command runs until it
+   * finishes.
+   */
   #suspended({ args, store }: Call, job: Job): LongWork {
     const { nextTurn } = this.#parts;
     const lua = this.lua;
@@ -273,7 +285,7 @@ export class Scripts implements ScriptRunner {
       let status: number = STATUS.suspended;
       try {
         while (status === STATUS.suspended && this.#abortText === undefined) {
-          // Who needs the answer now has it run to its end.
+          // A caller that needs the reply synchronously runs the script to completion.
           const finish = () => {
             lua.timer.maySuspend = false;
           };
@@ -295,7 +307,7 @@ export class Scripts implements ScriptRunner {
     return { steps: steps.bind(this) };
   }
 
-  // ---- Known scripts --------------------------------------------------------------------------------------------------
+  // ---- The script cache ----
 
   #byDigest({ args, store }: Call, beside: ScriptCache | undefined): KnownScript {
     const { bytes } = store.memory;
@@ -328,7 +340,7 @@ export class Scripts implements ScriptRunner {
     return script;
   }
 
-  /** What Lua knows a script by, which it compiles where that is needed. */
+  /** Returns a script's reference in the current Lua instance, compiling it if necessary. */
   #referenceOf(script: KnownScript): number {
     const { instance } = this.lua;
     if (script.instance === instance) return script.reference;
@@ -355,9 +367,9 @@ const NOT_IN_CLUSTER = "ERR Can not run script on cluster, 'no-cluster' flag is 
 const killedText = (isFunction: boolean): string =>
   `ERR Script killed by user with ${isFunction ? "FUNCTION" : "SCRIPT"} KILL...`;
 
-/** The argument that says how many keys follow. */
+/** Parses the numkeys argument. */
 function keyCount(args: Arguments, error: () => CommandError): number {
-  // Most scripts have few keys.
+  // Fast path for a single digit.
   if (args.size(2) === 1) {
     const digit = args.firstByte(2) - ZERO;
     if (digit >= 0 && digit <= 9 && digit <= args.length - 3) return digit;

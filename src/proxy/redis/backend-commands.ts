@@ -1,22 +1,24 @@
-// The commands that cannot go to the server behind a node over a connection that clients share, and what becomes of each.
+// The commands that cannot be forwarded to a Redis backend over a shared connection, and how each
+// is handled instead.
 
 import { NAMED_COMMANDS as NAMED, SERVER_SUBCOMMANDS } from "../../base/generated/commands.ts";
 import type { CommandWay } from "../../store/commands/other-engines.ts";
 
 /**
- * The names, and the way of each, from their rows. All other commands are passed on as they came, over a shared connection. The relay knows a
- * name by its position, counted from 1.
+ * The name and handling of each special command, generated from the command definitions. All other
+ * commands are forwarded unchanged over a shared connection. The relay identifies a name by its
+ * position in this list, counted from 1.
  */
 export const NAMED_COMMANDS: readonly (readonly [name: string, way: CommandWay])[] = NAMED;
 
-/** Why a command is refused. */
+/** Returns the error for a command that is not forwarded. */
 export function refusalOf(name: string): string {
   return `ERR ${name.toUpperCase()} is not passed on: it would take the server behind this node from its other clients. Send it to the server itself`;
 }
 
-/** Whether a subcommand is about the connection to the server, once that is the client's own. */
+/** Returns true if a subcommand applies to the client's dedicated backend connection. */
 export const isForServer = (name: string, subcommand: string): boolean =>
   SERVER_SUBCOMMANDS.includes(`${name} ${subcommand}`);
 
-/** Sections of INFO that only the node has. */
+/** The INFO sections that the node answers itself, because the backend does not have them. */
 export const SECTIONS_OF_NODE: ReadonlySet<string> = new Set(["backend", "ringlet", "ring"]);

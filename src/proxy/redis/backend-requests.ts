@@ -1,4 +1,5 @@
-// What becomes of each command of a client of the server behind the node: it goes there, is answered here, or is refused.
+// Decides for each command whether a standalone proxy forwards it to the Redis backend, answers it
+// locally or rejects it.
 
 import type { ReplySink } from "../../store/backend/connection.ts";
 import type { CommandWay } from "../../store/commands/other-engines.ts";
@@ -26,17 +27,17 @@ export class BackendRequests implements CommandRequests {
     return this.#server.outstanding;
   }
 
-  /** Whether a command waits in the server for as long as it likes. */
+  /** True if a blocking command is waiting on the backend. */
   get isBlocking(): boolean {
     return this.#server.own?.isBlocking === true;
   }
 
-  /** Whether all bytes of the server pass as they come. */
+  /** True if the backend's output is passed through unparsed. */
   get isRaw(): boolean {
     return this.#server.own?.isRaw === true;
   }
 
-  /** Gives a command to the door, behind all replies; false: it must wait. */
+  /** Lets the node answer a command, after all earlier replies. Returns false if it must wait. */
   answerHere(bytes: Uint8Array, name = ""): boolean {
     if (this.#server.outstanding !== 0) {
       this.#client.waitFor("replies");
@@ -48,7 +49,7 @@ export class BackendRequests implements CommandRequests {
     return true;
   }
 
-  /** Forgets what it has selected, watched and subscribed to. */
+  /** Resets the client's database, watched keys and subscriptions. */
   #reset(): void {
     this.drop();
     this.#server.database = 0;
@@ -59,17 +60,17 @@ export class BackendRequests implements CommandRequests {
     return this.#server.passParts(parts(), 1);
   }
 
-  /** Passes on a run of commands, or answers them; false: they must wait. */
+  /** Forwards or answers a run of commands. Returns false if they must wait. */
   pass(bytes: Uint8Array, commands: number): boolean {
     return this.#server.pass(bytes, commands);
   }
 
-  /** The client is gone. */
+  /** Closes the client's dedicated connection, if it has one. */
   drop(): void {
     this.#server.drop();
   }
 
-  /** Runs one command that has a way of its own; false: it must wait. */
+  /** Runs one command that needs special handling. Returns false if it must wait. */
   perform(number: number, args: readonly Uint8Array[], bytes: Uint8Array): boolean {
     const [name, way] = NAMED_COMMANDS[number - 1]!;
     if (this.#server.isTransactionRefused && way === "end") return this.#endRefused(name);
@@ -126,7 +127,10 @@ export class BackendRequests implements CommandRequests {
     }
   }
 
-  /** Sends one command over the connection of its own; `before` hears which, or that there is none. False: it must wait. */
+  /**
+   * Sends one command over the dedicated connection. `before` first receives that connection, or
+   * undefined if none is available. Returns false if the command must wait.
+   */
   #sendOwn(bytes: Uint8Array, before: (own: OwnState | undefined) => void): boolean {
     const own = this.#server.openOwn();
     if (own === undefined) return false;
@@ -135,7 +139,10 @@ export class BackendRequests implements CommandRequests {
     return true;
   }
 
-  /** Sends a command that may take as long as it likes. `afterOthers`: it asks for what the connection has done. */
+  /**
+   * Sends a command without a timeout. `afterOthers` is for commands such as WAIT, which refer to
+   * the connection's earlier commands.
+   */
   #block(bytes: Uint8Array, afterOthers = false): boolean {
     const own = this.#server.openOwn();
     if (own === undefined) return false;
@@ -147,7 +154,10 @@ export class BackendRequests implements CommandRequests {
     return true;
   }
 
-  /** CLIENT UNBLOCK: the server lets the command go on; false where it does not know which. */
+  /**
+   * Forwards CLIENT UNBLOCK to the backend. Returns false if the backend's client ID is unknown or
+   * no connection is available.
+   */
   #unblock(own: OwnState, reason: "timeout" | "error"): boolean {
     const { serverId } = own.connection;
     const shared = this.#parts.backend.share();
@@ -173,7 +183,7 @@ export class BackendRequests implements CommandRequests {
     return true;
   }
 
-  /** Gives the client a connection of its own on which everything passes as it comes, in both directions. */
+  /** Switches the client to a dedicated connection that passes bytes through in both directions. */
   #beginRaw(bytes: Uint8Array): boolean {
     if (this.#server.outstanding !== 0) {
       this.#client.waitFor("replies");
@@ -189,7 +199,7 @@ export class BackendRequests implements CommandRequests {
     return true;
   }
 
-  /** Tracking takes pushes, which only protocol 3 has on the same connection. */
+  /** Tracking needs pushes, which only RESP3 can deliver on the same connection. */
   #mayStream(subcommand: string): boolean {
     return subcommand === "reply" || this.#server.protocol === 3;
   }
@@ -246,6 +256,6 @@ export class BackendRequests implements CommandRequests {
   }
 }
 
-/** Takes replies that nobody waits for. */
+/** Discards replies. */
 const NOBODY: ReplySink = { replies() {}, failed() {}, settled() {} };
 const PLUS = 43;

@@ -1,5 +1,5 @@
-// The commands of one client of the RESP door as they come, on a node with a Redis server behind it: which go in runs, which one by
-// one, and what is no command.
+// Splits a RESP client's input in proxy mode into runs of ordinary commands, single commands that
+// need special handling, and invalid input.
 
 import { concat } from "../../codec/concat.ts";
 import { type CommandRest, type CommandRun, INLINE_COMMAND } from "../../codec/resp-relay.ts";
@@ -7,16 +7,16 @@ import type { Backend } from "../../store/backend/backend.ts";
 import type { ClientRequests, RequestClient } from "../backend-client.ts";
 import type { HeldRequests } from "../held-requests.ts";
 
-/** What becomes of the commands of one client. */
+/** Handles the commands of one client. */
 export interface CommandRequests
   extends Pick<ClientRequests<CommandRun>, "outstanding" | "isBlocking" | "isRaw" | "drop"> {
-  /** Begins a run of commands that have no way of their own, or answers them; false: they must wait. */
+  /** Starts or answers a run of ordinary commands. Returns false if they must wait. */
   pass(bytes: Uint8Array, commands: number): boolean;
-  /** The same with one long command. */
+  /** Like pass(), for a single long command. */
   passLong(parts: () => readonly Uint8Array[]): boolean;
-  /** Runs one command that has a way of its own, known to the relay by a number; false: it must wait. */
+  /** Runs a special command, identified by its relay number. Returns false if it must wait. */
   perform(number: number, args: readonly Uint8Array[], bytes: Uint8Array): boolean;
-  /** Gives a command to the door, behind all replies; false: it must wait. */
+  /** Lets the node answer a command, after all earlier replies. Returns false if it must wait. */
   answerHere(bytes: Uint8Array): boolean;
 }
 
@@ -25,7 +25,7 @@ export interface RelayedCommandsParts {
   readonly codec: Backend["codec"];
 }
 
-/** Bytes of a command that tell its name. */
+/** The number of leading bytes that are enough to read a command's name. */
 const HEAD_BYTES = 128;
 
 export class RelayedCommands implements ClientRequests<CommandRun> {
@@ -60,7 +60,7 @@ export class RelayedCommands implements ClientRequests<CommandRun> {
   }
 
   pass(bytes: Uint8Array, { commands }: CommandRun): boolean {
-    // Arrays without an argument are no commands, and nothing answers them.
+    // Empty arrays are not commands and get no reply.
     return commands === 0 || this.#requests.pass(bytes, commands);
   }
 
@@ -91,7 +91,7 @@ export class RelayedCommands implements ClientRequests<CommandRun> {
     this.#requests.drop();
   }
 
-  /** Runs one command by its number; one without an array is written as one first. */
+  /** Runs one command by its relay number. An inline command is first converted to an array. */
   #perform(number: number, bytes: Uint8Array): boolean {
     const codec = this.#codec;
     const args = codec.parseRequests(bytes).commands[0];
@@ -104,7 +104,9 @@ export class RelayedCommands implements ClientRequests<CommandRun> {
       : this.#requests.perform(known, args, request);
   }
 
-  /** Has the door say what is wrong: it knows, and closes. */
+  /**
+   * Passes invalid input to the node, which reports the protocol error and closes the connection.
+   */
   #refuse(bytes: Uint8Array): boolean {
     if (!this.#requests.answerHere(bytes)) return false;
     this.#client.endWith("");

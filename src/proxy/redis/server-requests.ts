@@ -1,5 +1,5 @@
-// Sends the requests of one client to the server behind the node, over a connection that clients share or over one of its own, and
-// hands on what comes back.
+// Sends one client's requests to the Redis backend, over a shared or a dedicated connection, and
+// passes the replies back.
 
 import { latin1 } from "../../base/latin1.ts";
 import type { Release } from "../../engine/client.ts";
@@ -16,10 +16,13 @@ const TEXT = new TextEncoder();
 export interface RequestParts {
   readonly backend: Backend;
   readonly session: { readonly protocol: 2 | 3; readonly authenticated: boolean };
-  /** CLIENT PAUSE. */
+  /** The serving state and the CLIENT PAUSE state. */
   readonly state: Pick<ServingState, "refusal">;
   readonly pause: { readonly mode: string | undefined; readonly over: Promise<void> };
-  /** Notes that the client waits in a command of the server, and how to let it go on; undefined: it does no more. */
+  /**
+   * Marks the client as blocked on the backend, with a function that unblocks it. Undefined clears
+   * the mark.
+   */
   readonly setWaiting: (release: Release | undefined) => void;
 }
 
@@ -27,18 +30,21 @@ export class ServerRequests implements ReplySink {
   readonly #client: RequestClient;
   readonly #parts: RequestParts;
   readonly #backend: Backend;
-  /** Requests without a reply. */
+  /** The number of requests that have not been answered yet. */
   outstanding = 0;
-  /** The shared connection that it is on: its order holds on one only. */
+  /** The shared connection in use. Order is guaranteed only within one connection. */
   #shared: BackendConnection | undefined;
   #own: OwnState | undefined;
-  /** Why it has no connection of its own, to be told to the command that needs one. */
+  /** The reason why a dedicated connection could not be opened, for the command that needs it. */
   #ownError: BackendError | undefined;
-  /** The database that it has selected. */
+  /** The selected database. */
   database = 0;
-  /** MULTI could not be begun: up to EXEC nothing runs. */
+  /** True if MULTI failed. All commands up to EXEC are then rejected. */
   isTransactionRefused = false;
-  /** A command on which the server may close the connection is under way, alone; and whether the server has said that it does. */
+  /**
+   * `#isAlone` is true while a command that may make the backend close the connection is in flight
+   * by itself. `#isCutOff` is true if its reply says that the backend is closing the connection.
+   */
   #isAlone = false;
   #isCutOff = false;
 
@@ -48,7 +54,7 @@ export class ServerRequests implements ReplySink {
     this.#backend = parts.backend;
   }
 
-  /** The connection of its own, and what the server knows of that. */
+  /** The client's dedicated connection and its state on the backend. */
   get own(): OwnState | undefined {
     return this.#own;
   }
@@ -57,7 +63,7 @@ export class ServerRequests implements ReplySink {
     return this.#parts.session.protocol;
   }
 
-  /** The client has chosen the other protocol, perhaps: its own connection follows. */
+  /** Switches the dedicated connection to the client's protocol version, if that has changed. */
   followProtocol(): void {
     const protocol = this.protocol;
     if (this.#own === undefined || this.#own.protocol === protocol) return;
@@ -65,9 +71,13 @@ export class ServerRequests implements ReplySink {
     this.sendSilently(this.#own, ["HELLO", protocol]);
   }
 
-  // ---- Passing on -----------------------------------------------------------------------------------------------------
+  // ---- Forwarding ----
 
-  /** What the server may take for too long goes when all before it is answered, over a connection of the client's own, and the rest waits. */
+  /**
+   * Forwards commands that are given in parts. Input that may exceed the backend's size limit is
+   * sent by itself over a dedicated connection, after all earlier replies. Later commands wait for
+   * it.
+   */
   passParts(parts: readonly Uint8Array[], commands: number): boolean {
     const isAlone = parts.reduce((sum, { length }) => sum + length, 0) > SURE_ARGUMENT_BYTES;
     if (isAlone && this.outstanding !== 0) {
@@ -84,7 +94,7 @@ export class ServerRequests implements ReplySink {
     return true;
   }
 
-  /** Passes on a run of commands, or answers them; false: they must wait. */
+  /** Forwards or answers a run of commands. Returns false if they must wait. */
   pass(bytes: Uint8Array, commands: number): boolean {
     if (bytes.length > SURE_ARGUMENT_BYTES) return this.passParts([bytes], commands);
     const connection = this.#open(commands);
@@ -94,8 +104,8 @@ export class ServerRequests implements ReplySink {
   }
 
   /**
-   * Where the next `commands` commands go; `own`: to a connection of its own. Undefined: they must wait; FAILED: they have been
-   * answered with an error.
+   * Returns the connection for the next `commands` commands. `own` requests a dedicated connection.
+   * Returns undefined if they must wait, and FAILED if they were answered with an error.
    */
   #open(commands: number, own = false): BackendConnection | typeof FAILED | undefined {
     if (this.isTransactionRefused) {
@@ -120,7 +130,7 @@ export class ServerRequests implements ReplySink {
       connection = found.connection;
     } else {
       if (this.#shared?.isOpen !== true) {
-        // What was lost with it has been answered.
+        // Any requests on the lost connection have already been answered.
         this.#shared = this.#backend.share();
         if (this.#shared === undefined) {
           this.#ownError = this.#backend.error;
@@ -132,7 +142,7 @@ export class ServerRequests implements ReplySink {
     return withRoom(connection, this.#client);
   }
 
-  /** Sends one request over the connection of its own; `sink` gets what comes back in the place of this. */
+  /** Sends one request over the dedicated connection. `sink` can intercept the reply. */
   sendOver(own: OwnState, bytes: Uint8Array, options?: SendOptions, sink: ReplySink = this): void {
     this.outstanding++;
     own.connection.send(sink, 1, bytes, options);
@@ -147,7 +157,10 @@ export class ServerRequests implements ReplySink {
     connection.send(this, commands, bytes);
   }
 
-  /** The connection of its own. Undefined: it must wait for one; FAILED: there is none, for #ownError. */
+  /**
+   * Returns the dedicated connection, undefined if the client must wait for one, or FAILED with the
+   * reason in #ownError.
+   */
   #takeOwn(): OwnState | typeof FAILED | undefined {
     if (this.#own !== undefined) {
       if (this.#own.connection.isOpen) return this.#own;
@@ -176,13 +189,16 @@ export class ServerRequests implements ReplySink {
     return this.#client.waitFor("connection");
   }
 
-  /** The connection of its own. Undefined: the command must wait; FAILED: it has been answered. */
+  /**
+   * Returns the dedicated connection, undefined if the command must wait, or FAILED if it was
+   * answered with an error.
+   */
   openOwn(): OwnState | typeof FAILED | undefined {
     const connection = this.#open(1, true);
     return connection === undefined || connection === FAILED ? connection : this.#own!;
   }
 
-  /** Sends a command whose reply the client does not get. */
+  /** Sends a command and discards its reply. */
   sendSilently(own: OwnState, request: readonly (string | number)[]): void {
     this.outstanding++;
     own.connection.send(
@@ -200,9 +216,11 @@ export class ServerRequests implements ReplySink {
     );
   }
 
-  // ---- What the node answers ----------------------------------------------------------------------------------------
+  // ---- Replies from the node ----
 
-  /** Answers an error `count` times, behind all replies; false: it must wait. */
+  /**
+   * Replies with an error `count` times, after all earlier replies. Returns false if it must wait.
+   */
   answer(error: string, count = 1): boolean {
     if (this.outstanding !== 0) {
       this.#client.waitFor("replies");
@@ -216,7 +234,7 @@ export class ServerRequests implements ReplySink {
     return true;
   }
 
-  /** Answers that there is no connection; for each command. */
+  /** Replies to `count` commands that no backend connection is available. */
   #answerFailure(count: number): typeof FAILED {
     const error = this.#ownError ?? this.#backend.error;
     this.#ownError = undefined;
@@ -226,7 +244,7 @@ export class ServerRequests implements ReplySink {
     return FAILED;
   }
 
-  // ---- What the server answers --------------------------------------------------------------------------------------
+  // ---- Replies from the backend ----
 
   replies(bytes: Uint8Array, count: number): void {
     this.outstanding -= count;
@@ -269,7 +287,10 @@ export class ServerRequests implements ReplySink {
     this.#parts.setWaiting(undefined);
   }
 
-  /** The server has forgotten what it knew of the client, who can only begin anew if that was anything. */
+  /**
+   * Handles the loss of the dedicated connection. If it had state on the backend, the client is
+   * disconnected so that it can start over.
+   */
   #loseOwn(): void {
     const own = this.#own;
     this.#own = undefined;
@@ -278,7 +299,7 @@ export class ServerRequests implements ReplySink {
     if (!own.isClean) this.#client.endWith("");
   }
 
-  /** Closes the connection of its own: the client is gone, or begins anew. */
+  /** Closes the dedicated connection when the client disconnects or sends RESET. */
   drop(): void {
     const own = this.#own;
     this.#own = undefined;
@@ -286,5 +307,5 @@ export class ServerRequests implements ReplySink {
   }
 }
 
-/** What a server says before it closes a connection on what it has been sent. */
+/** The start of the error that Redis sends before it closes a connection because of its input. */
 const CUT_OFF = "-ERR Protocol error";

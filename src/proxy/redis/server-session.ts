@@ -1,4 +1,4 @@
-// What the server behind a node knows of a client that has a connection of its own.
+// Tracks the state that the Redis backend holds for a client's dedicated connection.
 
 import type { OwnConnection } from "../../store/backend/backend.ts";
 import type { BackendConnection } from "../../store/backend/connection.ts";
@@ -8,17 +8,19 @@ export class OwnState implements OwnConnection {
   readonly connection: BackendConnection;
   readonly database: number;
   protocol: 2 | 3;
-  /** Between MULTI and EXEC. */
+  /** True between MULTI and EXEC. */
   inMulti = false;
-  /** A command of the transaction was refused here: EXEC must not run the others. */
+  /**
+   * True if the node rejected a command of the transaction, so that EXEC must not run the others.
+   */
   isSpoilt = false;
-  /** WATCH has been sent, and what ends it has not. */
+  /** True while keys are watched. */
   isWatching = false;
-  /** A command that may take as long as it likes has no reply yet. */
+  /** True while a blocking command is waiting for its reply. */
   isBlocking = false;
-  /** All bytes pass as they come, to the end. */
+  /** True if bytes are passed through unparsed for the rest of the connection. */
   isRaw = false;
-  /** It may differ from how it began in more than is known here. */
+  /** True if the connection's state may have changed in ways that are not tracked here. */
   isChanged = false;
 
   constructor({ connection, protocol, database }: OwnConnection) {
@@ -27,12 +29,12 @@ export class OwnState implements OwnConnection {
     this.database = database;
   }
 
-  /** Whether nothing is lost with it but what its client can choose again here. */
+  /** True if the connection has no state that the node could not restore on a new one. */
   get isClean(): boolean {
     return !(this.inMulti || this.isWatching || this.isRaw || this.isChanged);
   }
 
-  /** EXEC or DISCARD has been sent. */
+  /** Records that EXEC or DISCARD was sent. */
   endTransaction(): void {
     this.inMulti = false;
     this.isSpoilt = false;

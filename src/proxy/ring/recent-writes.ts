@@ -1,15 +1,16 @@
-// The keys that a client of a ring has written last, for WAIT: the replicas that hold them are counted when it asks.
+// Remembers the keys that a client wrote most recently, so that WAIT can count their replicas in
+// proxy mode.
 
-/** Keys that are remembered of each client, and their bytes together; what was written before is not looked at. */
+/** The maximum number and total size of keys per client. WAIT ignores older writes. */
 export const WAIT_KEYS = 64;
 const WAIT_KEY_BYTES = 16 * 1024;
 
 export class WrittenKeys {
-  /** In the order in which they were written last. */
+  /** Ordered from least to most recently written. */
   readonly #keys = new Set<string>();
   #bytes = 0;
 
-  /** One character for each byte, as all keys here. */
+  /** Records written keys, given as latin1 strings. */
   note(keys: readonly string[]): void {
     for (const key of keys) {
       if (!this.#keys.delete(key)) this.#bytes += key.length;

@@ -1,24 +1,27 @@
-// The commands that a client of a ring may send which are not about its keys, where the nodes have servers behind them, and why some are
-// refused.
+// The commands that need special handling in a ring with Redis backends, and the errors for those
+// that are rejected.
 
 import { NOT_IN_RING, RING_NAMED_COMMANDS as RING_NAMED } from "../../base/generated/commands.ts";
 import type { CommandWay } from "../../store/commands/other-engines.ts";
 
-/** The names, and the way of each, as NAMED_COMMANDS; the number of a name is its position, counted from 1. */
+/**
+ * The name and handling of each command, as in NAMED_COMMANDS. A command's number is its position
+ * in this list, counted from 1.
+ */
 export const RING_NAMED_COMMANDS: readonly (readonly [name: string, way: CommandWay])[] =
   RING_NAMED;
 
-/** Why a command, or one with its first argument, is refused, and what to do. */
+/** The reason for rejecting a command or subcommand, with advice on what to do instead. */
 const REASONS: ReadonlyMap<string, string> = new Map(NOT_IN_RING);
 
 const OTHERS =
   "a ring with servers behind its nodes does not know it. Use only commands on keys, or let the nodes keep the data (data_store: embedded)";
 
-/** Whether a ring refuses a subcommand for a reason of its own. */
+/** Returns true if the ring rejects this subcommand for a specific reason. */
 export const isRefusedInRing = (name: string, subcommand: string): boolean =>
   REASONS.has(`${name} ${subcommand}`);
 
-/** The error for a command that is refused; of one with a subcommand, both. */
+/** Returns the error for a rejected command. For a subcommand, `name` holds both words. */
 export function refusalInRing(name: string): string {
   const reason = REASONS.get(name.toLowerCase()) ?? OTHERS;
   return `ERR '${name}' was not run, because ${reason}`;

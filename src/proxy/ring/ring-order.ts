@@ -1,13 +1,17 @@
-// Which earlier commands of a client of a ring its next one comes after: those on the same keys. One that is about all keys, or about the
-// servers, comes after all of them; one of these that changes something comes before all that follow.
+// Orders one client's concurrent commands in a ring with Redis backends. A command waits for
+// earlier commands on the same keys. A command without keys waits for all earlier commands and, if
+// it writes, all later commands wait for it.
 
 export class CommandOrder {
-  /** The last command on each key that is under way, by the key. */
+  /** The most recent in-flight command on each key. */
   readonly #last = new Map<string, Promise<void>>();
-  /** The last one that all that follows comes after. */
+  /** The most recent command that all later commands must wait for. */
   #barrier: Promise<void> | undefined;
 
-  /** Resolves when those are done that a command on these keys comes after; undefined: none is under way. */
+  /**
+   * Returns a promise for the commands that must finish before a command on `keys`, or undefined if
+   * there are none.
+   */
   before(keys: readonly string[]): Promise<void> | undefined {
     const before = keys.flatMap((key) => this.#last.get(key) ?? []);
     if (this.#barrier !== undefined) before.push(this.#barrier);
@@ -15,24 +19,27 @@ export class CommandOrder {
     return Promise.all(before).then(() => {});
   }
 
-  /** The same for a command that names no keys. Those that wait for the same go on in the order in which they have asked. */
+  /**
+   * Like before(), for a command without keys. Commands that wait for the same predecessors resume
+   * in the order in which they called.
+   */
   beforeAll(): Promise<void> | undefined {
     const before = [...this.#last.values()];
     if (this.#barrier !== undefined) before.push(this.#barrier);
     return before.length === 0 ? undefined : Promise.all(before).then(() => {});
   }
 
-  /** Notes a command that has begun; `done` never rejects. */
+  /** Records a command that has started. `done` must not reject. */
   begun(keys: readonly string[], done: Promise<void>): void {
     for (const key of keys) this.#last.set(key, done);
   }
 
-  /** The same for one that everything comes after. */
+  /** Records a command that all later commands must wait for. */
   begunForAll(done: Promise<void>): void {
     this.#barrier = done;
   }
 
-  /** Nothing is under way any more. */
+  /** Resets the state once no commands are in flight. */
   clear(): void {
     this.#last.clear();
     this.#barrier = undefined;

@@ -1,20 +1,20 @@
-// The replies of a client whose commands run at once, which leave in the order of the requests.
+// Sends the replies to a client's concurrently running commands in request order.
 
 import { concat } from "../../codec/concat.ts";
 
-/** The place of a reply. */
+/** A reserved position in the reply order. */
 export interface ReplySlot {
   reply: Uint8Array | undefined;
-  /** The client has asked for none. */
+  /** True if CLIENT REPLY suppresses this reply. */
   readonly isSilent: boolean;
 }
 
 export interface RingRepliesParts {
-  /** Sends the client replies that need not wait. */
+  /** Sends the replies that are ready to the client. */
   readonly send: (replies: Uint8Array) => void;
-  /** Calls a task later in this turn. */
+  /** Runs a task later in the current event loop turn. */
   readonly later: (task: () => void) => void;
-  /** Whether the client gets no reply to the command that begins now (CLIENT REPLY). */
+  /** Returns true if CLIENT REPLY suppresses the reply to the command that is starting. */
   readonly takeSilence: () => boolean;
 }
 
@@ -22,7 +22,7 @@ const NOTHING = new Uint8Array(0);
 
 export class RingReplies {
   readonly #parts: RingRepliesParts;
-  /** In the order of the requests; those at the beginning leave when they have their reply. */
+  /** Slots in request order. Leading slots are sent as soon as they are filled. */
   #slots: ReplySlot[] = [];
   #isScheduled = false;
 
@@ -30,12 +30,12 @@ export class RingReplies {
     this.#parts = parts;
   }
 
-  /** Requests whose replies have not left. */
+  /** The number of requests whose replies have not been sent. */
   get outstanding(): number {
     return this.#slots.length;
   }
 
-  /** A place behind all others. */
+  /** Reserves a slot after all existing ones. */
   add(): ReplySlot {
     const slot: ReplySlot = { reply: undefined, isSilent: this.#parts.takeSilence() };
     this.#slots.push(slot);

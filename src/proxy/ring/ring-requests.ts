@@ -1,5 +1,6 @@
-// The requests of one client of a ring whose nodes have servers behind them: each is a command of the ring, routed by its keys. Those on
-// the same key run one after the other, all others at once; replies leave in the order of the requests.
+// Handles one client's requests in a ring with Redis backends. Each command is routed by its keys.
+// Commands on the same key run in sequence and all others run concurrently. Replies are sent in
+// request order.
 
 import { TRANSACTION_COMMANDS } from "../../base/generated/commands.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -33,30 +34,30 @@ export interface RingRequestParts {
   readonly session: SessionOptions & Pick<ClientState, "replies" | "setHostOnly">;
   readonly commands: CommandTable;
   readonly state: Pick<ServingState, "refusal">;
-  /** CLIENT PAUSE. */
+  /** The CLIENT PAUSE state. */
   readonly pause: { readonly mode: string | undefined; readonly over: Promise<void> };
-  /** Bytes that a client may queue between MULTI and EXEC. */
+  /** Returns the maximum bytes that a client may queue between MULTI and EXEC. */
   readonly maxTransactionBytes: () => number;
-  /** How often what a command waits for is looked for, in ms. */
+  /** Returns the polling interval of blocking commands, in ms. */
   readonly blockedRetryMs: () => number;
   readonly runtime: Pick<Runtime, "after" | "monotonic">;
-  /** Notes what ends the waiting of the client; undefined: it waits no more. */
+  /** Marks the client as blocked, with a function that unblocks it. Undefined clears the mark. */
   readonly setWaiting: (release: Release | undefined) => void;
-  /** Calls a task later in this turn. */
+  /** Runs a task later in the current event loop turn. */
   readonly later: (task: () => void) => void;
 }
 
-/** Requests of one client that may be under way; beyond them it waits. */
+/** The maximum number of in-flight requests per client. Further requests wait. */
 export const MAX_RUNNING_REQUESTS = 4096;
 
 const TEXT = new TextEncoder();
 const DECODER = new TextDecoder();
 const OK = TEXT.encode("+OK\r\n");
-/** Ways of named commands that mean something between MULTI and EXEC, or are answered as ever. */
+/** The kinds of special commands that are allowed between MULTI and EXEC. */
 const IN_TRANSACTION: ReadonlySet<CommandWay> = new Set([
   ...(["multi", "end", "watch", "read", "blocking"] as const),
 ]);
-/** Whether a command may come at any time: QUIT and RESET end what the client has begun. */
+/** Returns true for QUIT and RESET, which are allowed in any state. */
 const endsAll = (name: string, way: CommandWay): boolean =>
   way === "local" && TRANSACTION_COMMANDS.includes(name);
 
@@ -69,7 +70,7 @@ export class RingRequests implements CommandRequests {
   readonly #order = new CommandOrder();
   readonly #subscriptions: RingSubscriptions;
   readonly #transaction: RingTransaction;
-  /** The command that waits until there is something. */
+  /** The blocking command in progress, if any. */
   #blocked: RingWait | undefined;
 
   constructor(client: RequestClient, parts: RingRequestParts) {
@@ -94,7 +95,7 @@ export class RingRequests implements CommandRequests {
 
   pass(bytes: Uint8Array, _commands: number): boolean {
     if (!this.#mayBegin()) return false;
-    // The arguments outlive the call.
+    // Copy the bytes, because the arguments outlive this call.
     for (const args of this.#parts.backend.codec.parseRequests(bytes.slice()).commands)
       this.#begin(args);
     return true;
@@ -118,7 +119,7 @@ export class RingRequests implements CommandRequests {
       this.#transaction.break();
       return this.#answerError(notInTransaction(name));
     }
-    // They outlive the call.
+    // Copy the arguments, because they outlive this call.
     const readWaiting = () =>
       waitingCommand(
         this.#parts.commands.get(name)!,
@@ -140,7 +141,7 @@ export class RingRequests implements CommandRequests {
         if (!args.some((_, index) => word(index) === "block")) return this.pass(bytes, 1);
         return isOpen ? this.pass(bytes, 1) : this.#wait(name, readWaiting);
       case "blocking":
-        // In a transaction the server does not wait.
+        // The backend does not block inside a transaction.
         return isOpen ? this.pass(bytes, 1) : this.#wait(name, readWaiting);
       case "kill":
         if (this.#runsOnServers(name, word(1))) return this.pass(bytes, 1);
@@ -163,7 +164,7 @@ export class RingRequests implements CommandRequests {
     }
   }
 
-  /** Whether the servers run a subcommand of SCRIPT or FUNCTION. */
+  /** Returns true if a SCRIPT or FUNCTION subcommand is forwarded to the backends. */
   #runsOnServers(name: string, subcommand: string): boolean {
     const { subcommands = {} } = this.#parts.commands.get(name)?.command.redisServer ?? {};
     return Object.hasOwn(subcommands, subcommand) && subcommands[subcommand] === true;
@@ -190,12 +191,12 @@ export class RingRequests implements CommandRequests {
     this.#blocked?.end("timeout");
   }
 
-  /** HELLO with a protocol. */
+  /** Handles HELLO with a protocol version. */
   #greet(bytes: Uint8Array): boolean {
     return this.#subscriptions.isActive ? this.#answerError(LISTENS) : this.answerHere(bytes);
   }
 
-  /** SUBSCRIBE and its kind, behind all replies. */
+  /** Handles the subscribe and unsubscribe commands, after all earlier replies. */
   #listen(name: string, bytes: Uint8Array): boolean {
     if (this.#transaction.isOpen) {
       this.#transaction.break();
@@ -208,7 +209,7 @@ export class RingRequests implements CommandRequests {
     return this.#subscriptions.change(bytes);
   }
 
-  /** Begins a command that waits until there is something: nothing else of the client runs meanwhile. */
+  /** Starts a blocking command. The client's later commands wait until it finishes. */
   #wait(name: string, read: () => WaitingCommand | string): boolean {
     if (this.#transaction.isOpen) {
       this.#transaction.break();
@@ -238,7 +239,7 @@ export class RingRequests implements CommandRequests {
     return this.#answerLater([], found);
   }
 
-  /** Whether a request can begin now; else the client waits. */
+  /** Returns true if a request can start now. Otherwise suspends the client. */
   #mayBegin(): boolean {
     if (this.isBlocking || this.#subscriptions.outstanding !== 0) {
       this.#client.waitFor("replies");
@@ -284,7 +285,7 @@ export class RingRequests implements CommandRequests {
     else this.#answerLater(keys, reply, isWide && found.writes);
   }
 
-  /** Why a command is not begun; undefined: it is. */
+  /** Returns the error for a command that may not run, or undefined if it may. */
   #refusalOf(found: KeyspaceCommand | undefined, args: readonly Uint8Array[]): string | undefined {
     if (found === undefined) return refusalInRing(textOf(args[0]!.subarray(0, SHOWN_BYTES)));
     if (!fitsArity(found.command, args.length)) return wrongArity(found.name).message;
@@ -292,7 +293,10 @@ export class RingRequests implements CommandRequests {
     return refusal === undefined ? undefined : `ERR ${refusal}`;
   }
 
-  /** The reply comes in its place; what the client sends next on these keys waits for it, or all that it sends. */
+  /**
+   * Reserves a slot for a pending reply. Later commands on `keys` wait for it, or all later
+   * commands if `isForAll` is set.
+   */
   #answerLater(keys: readonly string[], reply: Promise<Uint8Array>, isForAll = false): true {
     const slot = this.#replies.add();
     const failed = (error: unknown) => errorReply(`ERR internal error: ${String(error)}`);
@@ -312,7 +316,9 @@ export class RingRequests implements CommandRequests {
     return this.#answerLater(answer.keys, answer.reply);
   }
 
-  /** Whether the next command gets no reply, which CLIENT REPLY SKIP says of one alone. */
+  /**
+   * Returns true if the next reply is suppressed. CLIENT REPLY SKIP applies to one command only.
+   */
   #takeSilence(): boolean {
     const { session } = this.#parts;
     if (session.replies === "on") return false;
@@ -335,7 +341,7 @@ export class RingRequests implements CommandRequests {
     return this.#answer(errorReply(text));
   }
 
-  /** Answers behind the replies of what is under way. */
+  /** Queues a reply after those of the in-flight commands. */
   #answer(reply: Uint8Array): true {
     const slot = this.#replies.add();
     this.#replies.fulfil(slot, reply);
@@ -346,7 +352,7 @@ export class RingRequests implements CommandRequests {
 const NOTHING = new Uint8Array(0);
 const NAME_KEYS =
   "In a ring, a command runs where its keys are: give their number, and their names";
-/** Of a command that nobody knows, the bytes of its name that are shown. */
+/** The maximum bytes of an unknown command's name in an error message. */
 const SHOWN_BYTES = 64;
 const PONG = TEXT.encode("*2\r\n$4\r\npong\r\n");
 const LISTENS =
@@ -359,11 +365,11 @@ const namesNoKey = (name: string): string =>
 
 const textOf = (bytes: Uint8Array): string => latin1(bytes);
 
-/** The keys that a command names. */
+/** Returns the keys of a command as latin1 strings. */
 const keysOf = ({ command }: KeyspaceCommand, args: readonly Uint8Array[]): string[] =>
   keyIndexes(command, args).map((index) => textOf(args[index]!));
 
-/** In the words of Redis. */
+/** Returns the same error text as Redis. */
 const whileSubscribed = (name: string): string =>
   `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`;
 

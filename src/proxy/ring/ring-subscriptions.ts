@@ -1,5 +1,6 @@
-// What a client of a ring has subscribed to, where the nodes have servers behind them: at the server of its own node, over a connection
-// of its own. What that sends passes as it comes, whole replies at a time, since replies of the ring may stand in between.
+// A client's subscriptions in a ring with Redis backends. The client subscribes at its own node's
+// backend, over a dedicated connection. Messages are forwarded only as whole replies, because they
+// are interleaved with replies from the ring.
 
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
@@ -15,23 +16,26 @@ export interface RingSubscriptionsParts {
 }
 
 const TEXT = new TextEncoder();
-/** Sent behind each command: its answer says that all that the command gave has come. */
+/**
+ * The argument of a PING that follows each command. Its reply marks the end of the command's
+ * replies.
+ */
 const MARK = "ringlet:subscribed";
-/** Kinds of confirmations about channels of shards: SSUBSCRIBE and SUNSUBSCRIBE. */
+/** Matches the confirmations of SSUBSCRIBE and SUNSUBSCRIBE. */
 const OF_SHARDS = /^s(?:un)?subscribe$/;
 
 export class RingSubscriptions implements ReplySink {
   readonly #client: RequestClient;
   readonly #parts: RingSubscriptionsParts;
   #connection: BackendConnection | undefined;
-  /** Why there is no connection, to be told to the command that needs one. */
+  /** The reason why the connection could not be opened, for the command that needs it. */
   #error: BackendError | undefined;
-  /** Commands whose mark has not come. */
+  /** The number of commands whose mark has not arrived yet. */
   outstanding = 0;
-  /** How many there are of channels and patterns, and of channels of shards. */
+  /** The number of subscribed channels and patterns, and of shard channels. */
   #channels = 0;
   #shards = 0;
-  /** The beginning of a reply, and the bytes of all of it at least. */
+  /** The buffered start of a partial reply. `#needed` is the minimum length of the whole reply. */
   #held: Uint8Array[] = [];
   #heldBytes = 0;
   #needed = 0;
@@ -41,17 +45,20 @@ export class RingSubscriptions implements ReplySink {
     this.#parts = parts;
   }
 
-  /** Whether it may get what it does not ask for. */
+  /** True if the client has any subscriptions. */
   get isActive(): boolean {
     return this.#channels + this.#shards > 0;
   }
 
-  /** Whether the client may do nothing else: in protocol 2 nobody could tell a reply from a message. */
+  /**
+   * True if the client may run only Pub/Sub commands, because RESP2 cannot distinguish replies from
+   * messages.
+   */
   get isExclusive(): boolean {
     return this.isActive && this.#parts.session.protocol === 2;
   }
 
-  /** Sends SUBSCRIBE, UNSUBSCRIBE or one of their kind; false: it must wait. */
+  /** Sends a subscribe or unsubscribe command. Returns false if it must wait. */
   change(bytes: Uint8Array): boolean {
     const connection = this.#connection;
     if (connection === undefined) {
@@ -68,7 +75,7 @@ export class RingSubscriptions implements ReplySink {
     return true;
   }
 
-  /** Gives all of them up: the client begins anew, or is gone. */
+  /** Drops all subscriptions and closes the backend connection. */
   drop(): void {
     const connection = this.#connection;
     this.#connection = undefined;
@@ -108,7 +115,7 @@ export class RingSubscriptions implements ReplySink {
     if (this.#connection === undefined) return;
     this.#connection = undefined;
     this.outstanding = 0;
-    // The server has forgotten what it listens to: it can only begin anew.
+    // The subscriptions are lost, so disconnect the client to make it subscribe again.
     this.#client.endWith("");
   }
 
@@ -142,7 +149,7 @@ export class RingSubscriptions implements ReplySink {
     return false;
   }
 
-  /** Notes what a confirmation says: kind, channel, how many there are now. */
+  /** Updates the subscription count from a confirmation, which holds kind, channel and count. */
   #count(value: RespValue): void {
     if (value.type !== "array" && value.type !== "push") return;
     const [kind, , count] = value.items;
@@ -159,7 +166,10 @@ export class RingSubscriptions implements ReplySink {
   }
 }
 
-/** The answer to PING has the text alone, or behind "pong" where the connection has subscribed in protocol 2. */
+/**
+ * Returns true for the reply to the marker PING. On a subscribed RESP2 connection, that reply is
+ * the array ["pong", MARK].
+ */
 function isMark(value: RespValue): boolean {
   if (value.type !== "array") return wordOf(value) === MARK;
   const [first, second] = value.items;

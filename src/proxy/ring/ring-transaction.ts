@@ -1,5 +1,5 @@
-// What a client of a ring has begun by MULTI and WATCH, where the nodes have servers behind them: its commands run at the executor of
-// their keys, and what they publish goes to the subscribers when they have.
+// MULTI, EXEC and WATCH for one client in a ring with Redis backends. The commands run on the
+// executor of their keys. Queued messages are published afterwards.
 
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
@@ -16,17 +16,17 @@ export interface RingTransactionParts {
   readonly ring: RingKeyspace;
   readonly session: SessionOptions;
   readonly order: CommandOrder;
-  /** Bytes that a client may queue between MULTI and EXEC. */
+  /** Returns the maximum bytes that a client may queue between MULTI and EXEC. */
   readonly maxTransactionBytes: () => number;
 }
 
-/** A reply that comes later, and the keys that it is about. It never rejects. */
+/** A pending reply and the keys that it concerns. The promise never rejects. */
 export interface LaterAnswer {
   readonly keys: readonly string[];
   readonly reply: Promise<Uint8Array>;
 }
 
-/** A message that is published behind the commands, and its place among all. */
+/** A message to publish after the transaction, with its position among the queued commands. */
 interface QueuedMessage {
   readonly at: number;
   readonly name: string;
@@ -36,36 +36,36 @@ interface QueuedMessage {
 const TEXT = new TextEncoder();
 const OK = TEXT.encode("+OK\r\n");
 const QUEUED = TEXT.encode("+QUEUED\r\n");
-/** The reply to EXEC where a watched key has changed. */
+/** The reply to EXEC if a watched key has changed. */
 const NOTHING_WAS_RUN = { 2: TEXT.encode("*-1\r\n"), 3: TEXT.encode("_\r\n") } as const;
 
 export class RingTransaction {
   readonly #parts: RingTransactionParts;
-  /** Commands since MULTI; undefined: there was none. */
+  /** The commands queued since MULTI. Undefined outside a transaction. */
   #commands: QueuedCommand[] | undefined;
   #messages: QueuedMessage[] = [];
-  /** Their keys, and those that are watched. */
+  /** The keys of the queued commands, and the watched keys. */
   #keys: string[] = [];
-  /** The replicas that all of these have, undefined before the first. */
+  /** The replica set that all of these keys share. Undefined before the first key. */
   #set: ReplicaSet | undefined;
-  /** Bytes of all arguments. */
+  /** The total bytes of all queued arguments. */
   #bytes = 0;
-  /** A command was refused: EXEC runs nothing. */
+  /** True if a command was rejected, so that EXEC runs nothing. */
   #isBroken = false;
   #watched = new WatchedKeys();
-  /** Resolves when what WATCH remembers is known; it never rejects. */
+  /** Resolves once the versions of all watched keys are known. Never rejects. */
   #whenWatched: Promise<void> = Promise.resolve();
 
   constructor(parts: RingTransactionParts) {
     this.#parts = parts;
   }
 
-  /** Whether MULTI has come, and what ends it has not. */
+  /** True between MULTI and EXEC or DISCARD. */
   get isOpen(): boolean {
     return this.#commands !== undefined;
   }
 
-  /** Between MULTI and EXEC, lets go of the commands: they cannot be run any more. */
+  /** Marks an open transaction as failed and discards its commands. */
   break(): void {
     if (this.#commands === undefined) return;
     this.#isBroken = true;
@@ -74,7 +74,7 @@ export class RingTransaction {
     this.#bytes = 0;
   }
 
-  /** Forgets commands and watched keys. */
+  /** Discards the queued commands and the watched keys. */
   clear(): void {
     this.#commands = undefined;
     this.#messages = [];
@@ -86,7 +86,7 @@ export class RingTransaction {
     this.#whenWatched = Promise.resolve();
   }
 
-  /** MULTI. */
+  /** Implements MULTI. */
   begin(args: readonly Uint8Array[]): Uint8Array {
     if (args.length !== 1) return errorReply(wrongArity("multi").message);
     if (this.isOpen) return errorReply("ERR MULTI calls can not be nested");
@@ -94,7 +94,7 @@ export class RingTransaction {
     return OK;
   }
 
-  /** Queues a command, or refuses it with the reason, and the transaction with it. */
+  /** Queues a command. If the command is rejected, the whole transaction fails. */
   queue(
     { name, command }: KeyspaceCommand,
     args: readonly Uint8Array[],
@@ -115,12 +115,12 @@ export class RingTransaction {
     return QUEUED;
   }
 
-  /** WATCH. */
+  /** Implements WATCH. */
   watch(args: readonly Uint8Array[]): Uint8Array | LaterAnswer {
     if (this.isOpen) return errorReply("ERR WATCH inside MULTI is not allowed");
     if (args.length < 2) return errorReply(wrongArity("watch").message);
     const { order, ring, session } = this.#parts;
-    // They outlive the call.
+    // Copy the keys, because they outlive this call.
     const keys = args.slice(1).map((key) => key.slice());
     const names = keys.map((key) => latin1(key));
     try {
@@ -143,7 +143,7 @@ export class RingTransaction {
     return { keys: names, reply };
   }
 
-  /** EXEC. */
+  /** Implements EXEC. */
   run(): Uint8Array | LaterAnswer {
     const commands = this.#commands;
     if (commands === undefined) return errorReply("ERR EXEC without MULTI");
@@ -173,14 +173,16 @@ export class RingTransaction {
     return { keys, reply: reply().catch(failed) };
   }
 
-  /** DISCARD. */
+  /** Implements DISCARD. */
   discard(): Uint8Array {
     if (!this.isOpen) return errorReply("ERR DISCARD without MULTI");
     this.clear();
     return OK;
   }
 
-  /** Adds a command to the replicas and bytes; a text: why it cannot be part of the transaction. */
+  /**
+   * Adds a command to the transaction's replica set and size. Returns an error if it does not fit.
+   */
   #refusal(name: string, args: readonly Uint8Array[]): string | undefined {
     const { ring, maxTransactionBytes } = this.#parts;
     const limit = maxTransactionBytes();
@@ -194,6 +196,6 @@ export class RingTransaction {
   }
 }
 
-/** Why a command that names no keys is refused in a transaction. */
+/** Returns the error for a command without keys inside a transaction. */
 export const notInTransaction = (name: string): string =>
   `ERR '${name}' cannot be part of a transaction of a ring: use only commands on keys, or send it before MULTI`;

@@ -1,5 +1,5 @@
-// Commands that wait until there is something (BLPOP, XREAD with BLOCK …), in a ring whose nodes have servers behind them: what they wait
-// for may come to any of these servers, so the same without waiting is tried again and again.
+// Blocking commands (BLPOP, XREAD BLOCK and others) in a ring with Redis backends. The awaited data
+// may arrive at any backend, so the node polls with the non-blocking form of the command.
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -11,21 +11,21 @@ import { integerOf } from "../../ring/commands/reply-parts.ts";
 import type { Backend } from "../../store/backend/backend.ts";
 import { wrongArity } from "../../store/commands/command.ts";
 
-/** A command that waits, as what is tried in its place. */
+/** A blocking command, expressed as the non-blocking commands to poll with. */
 export interface WaitingCommand {
-  /** In their order, until one gets something. */
+  /** The commands to try in order, until one returns data. */
   readonly tries: readonly Try[];
-  /** 0: for ever. */
+  /** The timeout in ms. 0 waits forever. */
   readonly timeoutMs: number;
-  /** It waits for an integer from this on, and gets the last one when it has waited long enough. */
+  /** For WAIT: poll until the reply is at least this integer. On timeout, return the last reply. */
   readonly atLeast?: number;
 }
 
 interface Try {
-  /** In lower case. */
+  /** The command name in lower case. */
   readonly name: string;
   readonly args: readonly Uint8Array[];
-  /** What the client gets before the reply, whose items it is one of. */
+  /** The key to put in front of the result, as BLPOP does. */
   readonly key?: Uint8Array;
 }
 
@@ -33,24 +33,24 @@ const TEXT = new TextEncoder();
 const ASTERISK = 0x2a;
 const MINUS = 0x2d;
 const NEWEST = ["+", "-", "COUNT", "1"].map((word) => TEXT.encode(word));
-/** What comes after the beginning of a stream without entries is all of it. */
+/** The ID that replaces "$" for an empty stream, so that every entry counts as new. */
 const FIRST_ID = TEXT.encode("0-0");
 const NOTHING_CAME = { 2: TEXT.encode("*-1\r\n"), 3: TEXT.encode("_\r\n") } as const;
 
-/** How replies of both protocols begin that say that there was nothing. */
+/** The prefixes of empty replies in RESP2 and RESP3. */
 const NOTHINGS = ["$-1", "*-1", "*0", "_", "%0"];
 
 export interface RingWaitParts {
-  /** Runs a command of the client; its reply in RESP. */
+  /** Runs a command for the client and resolves to its RESP reply. */
   readonly run: (name: string, args: readonly Uint8Array[]) => Promise<Uint8Array>;
   readonly codec: Backend["codec"];
   readonly runtime: Pick<Runtime, "after" | "monotonic">;
   readonly session: { readonly protocol: 2 | 3 };
-  /** How often what a command waits for is looked for, in ms. */
+  /** Returns the polling interval, in ms. */
   readonly blockedRetryMs: () => number;
 }
 
-/** A command that waits. */
+/** A blocking command in progress. */
 export class RingWait {
   readonly reply: Promise<Uint8Array>;
   readonly #parts: RingWaitParts;
@@ -62,7 +62,7 @@ export class RingWait {
     this.reply = this.#untilFound(command);
   }
 
-  /** CLIENT UNBLOCK, or the client is gone: it waits no more. */
+  /** Ends the wait, for CLIENT UNBLOCK or when the client disconnects. */
   end(reason: "timeout" | "error"): true {
     this.#ended = reason;
     this.#wake();
@@ -91,7 +91,7 @@ export class RingWait {
     }
   }
 
-  /** The same with the newest ids of streams in the place of "$". */
+  /** Returns the command with each "$" replaced by the stream's current last ID. */
   async #withIds(each: Try): Promise<Try> {
     const args = [...each.args];
     for (const { key, at } of lastIdsOf(each)) {
@@ -116,7 +116,7 @@ export class RingWait {
   }
 }
 
-/** Reads a command that waits; its arguments must outlive the call. A text: what is wrong with it. */
+/** Parses a blocking command, or returns an error text. `args` must stay valid after the call. */
 export function waitingCommand(
   { name, command }: KeyspaceCommand,
   args: readonly Uint8Array[],
@@ -133,7 +133,7 @@ export function waitingCommand(
   return { timeoutMs, tries: rest.map((key) => ({ ...tried(tries.name, [key]), key })) };
 }
 
-/** WAIT, for keys that were written. */
+/** Parses WAIT into a poll for the replicas of the written keys. */
 export function waitForReplicas(
   args: readonly Uint8Array[],
   keys: readonly string[],
@@ -156,7 +156,7 @@ function ofStreams(name: string, args: readonly Uint8Array[]): WaitingCommand | 
   return { timeoutMs, tries: [tried(name, rest)] };
 }
 
-/** The keys of an XREAD that is to tell what comes after its beginning ("$"), with the place of each among its arguments. */
+/** Returns the streams for which XREAD has the ID "$", each with the index of that argument. */
 function lastIdsOf({ name, args }: Try): { readonly key: Uint8Array; readonly at: number }[] {
   if (name !== "xread") return [];
   const first = args.findIndex((argument) => textOf(argument).toLowerCase() === "streams") + 1;
@@ -166,17 +166,17 @@ function lastIdsOf({ name, args }: Try): { readonly key: Uint8Array; readonly at
   );
 }
 
-/** Whether a reply says that there was nothing. */
+/** Returns true if a reply is null or empty. */
 function isNothing(reply: Uint8Array): boolean {
   const text = latin1(reply, 0, Math.min(reply.length, 4));
   return NOTHINGS.some((nothing) => text.startsWith(nothing));
 }
 
-/** The reply of a command that waited, made of that of a try. */
+/** Converts the reply of a poll into the reply of the blocking command. */
 function replyOf({ key }: Try, reply: Uint8Array): Uint8Array {
   if (key === undefined) return reply;
   const head = TEXT.encode(`$${key.length}\r\n`);
-  // A member with its score comes as two items of an array, an element by itself.
+  // A sorted set pop returns an array of member and score. A list pop returns a single element.
   const isPair = reply[0] === ASTERISK;
   const items = isPair ? reply.subarray(reply.indexOf(0x0a) + 1) : reply;
   return concat([TEXT.encode(isPair ? "*3\r\n" : "*2\r\n"), head, key, TEXT.encode("\r\n"), items]);
@@ -187,5 +187,5 @@ const tried = (name: string, rest: readonly Uint8Array[]): Try => ({
   args: [TEXT.encode(name), ...rest],
 });
 
-/** Arguments that are words or numbers are short. */
+/** Decodes an option or number, which never needs more than 64 bytes. */
 const textOf = (bytes: Uint8Array): string => latin1(bytes, 0, Math.min(bytes.length, 64));
