@@ -43,7 +43,9 @@ export interface SessionClient extends FeedClient {
   readonly session: Client;
   /** Suspends the connection until answer() is called. */
   awaitAnswer(): void;
-  /** Sends the awaited replies and resumes the connection. The bytes are valid only during the call. */
+  /**
+   * Sends the awaited replies and resumes the connection. The bytes are valid only during the call.
+   */
   answer(replies: Uint8Array): void;
 }
 

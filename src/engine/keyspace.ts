@@ -89,7 +89,9 @@ export class Keyspaces<C extends Client = Client> {
     return this.#byDatabase[database]!;
   }
 
-  /** Returns this node's table for a database, which is empty while a strict member has no state. */
+  /**
+   * Returns this node's table for a database, which is empty while a strict member has no state.
+   */
   storeOf(database: number): EmbeddedStore {
     return this.of(database).store ?? this.#own.store!;
   }

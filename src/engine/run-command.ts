@@ -26,11 +26,15 @@ export interface RunOptions {
   readonly isOfScript?: boolean;
   /** Whether the command produces keyspace notifications, if they are enabled. */
   readonly notifies?: boolean;
-  /** Takes over the rest of a long command. By default it is finished before runCommand() returns. */
+  /**
+   * Takes over the rest of a long command. By default it is finished before runCommand() returns.
+   */
   readonly onWork?: ((work: LongWork) => LaterReply | undefined) | undefined;
   /** Takes over a blocking command that found no data. By default it replies as after a timeout. */
   readonly onWait?: ((request: WaitRequest) => LaterReply | undefined) | undefined;
-  /** Returns the error reply that replaces the reply if the command throws. By default it throws. */
+  /**
+   * Returns the error reply that replaces the reply if the command throws. By default it throws.
+   */
   readonly textOf?: (error: unknown) => string;
 }
 

@@ -23,7 +23,9 @@ export function followStoreSettings(settings: Settings, store: EmbeddedStore): v
   followReplyLimit(settings, () => store);
 }
 
-/** Keeps the reply limit of a store up to date. Returns a function to call if the store is replaced. */
+/**
+ * Keeps the reply limit of a store up to date. Returns a function to call if the store is replaced.
+ */
 export function followReplyLimit(
   settings: Settings,
   storeNow: () => EmbeddedStore | undefined,

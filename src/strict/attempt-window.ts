@@ -1,6 +1,6 @@
 /**
- * Limits how many attempts of blocking commands this member has in the Raft log at once. The others
- * wait here, where no request timeout runs and where they delay no other command.
+ * Limits how many attempts of blocking commands this member has in the Raft log at once. Further
+ * attempts are queued here, where no request timeout runs and they delay no other command.
  */
 
 /** Large enough for one round trip between members to serve many workers. */
@@ -18,8 +18,8 @@ export class AttemptWindow {
   readonly #others: Queued[] = [];
 
   /**
-   * Takes a place for an attempt. Returns undefined if a place is free, and otherwise a promise that
-   * resolves when the waiter has one. Urgent attempts get places first.
+   * Acquires a slot for an attempt. Returns undefined if a slot is free, and otherwise a promise
+   * that resolves when the waiter has a slot. Urgent attempts get slots first.
    */
   take(waiter: number, isUrgent: boolean): Promise<void> | undefined {
     if (this.#running.size < MAX_ATTEMPTS) {
@@ -29,7 +29,7 @@ export class AttemptWindow {
     return new Promise((start) => (isUrgent ? this.#urgent : this.#others).push({ waiter, start }));
   }
 
-  /** Passes the place of a waiter on to the next attempt. Does nothing if the waiter has no place. */
+  /** Passes a waiter's slot to the next attempt. Does nothing if the waiter has no slot. */
   release(waiter: number): void {
     if (!this.#running.delete(waiter)) return;
     const next = this.#urgent.shift() ?? this.#others.shift();

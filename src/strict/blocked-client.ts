@@ -1,6 +1,7 @@
 /**
- * A client whose command waits until there is something at its keys (BLPOP …). The command goes into the log again when it is its turn (see
- * WaitingLines), so it finds what is there then, and what it takes nobody else gets.
+ * Runs a blocking command, such as BLPOP, on a strict database. Whenever it is the client's turn
+ * (see WaitingLines), the command is proposed to the Raft log again. Each attempt sees the data at
+ * its position in the log, so no two clients can take the same element.
  */
 import type { Runtime } from "../base/runtime.ts";
 import type { BlockedClients } from "../engine/client.ts";
@@ -17,9 +18,12 @@ export interface BlockedParts {
   readonly runtime: Pick<Runtime, "after">;
   readonly clients: BlockedClients;
   readonly member: Pick<StrictMember, "outageReason">;
-  /** The client gets an error that the log has not made. */
+  /** Reports an error reply that was not produced by applying the log. */
   failed(line: Uint8Array): void;
-  /** Has the command run by the log, with these arguments; without any, the others only hear that it waits no more. Rejects with StrictError. */
+  /**
+   * Runs the command `words` through the log. Without `words`, only announces to the other members
+   * that the client has stopped waiting. Rejects with StrictError.
+   */
   attempt(waiter: WaiterId, words: readonly Uint8Array[] | undefined): Promise<Done>;
 }
 
@@ -29,12 +33,12 @@ export class BlockedClient {
   readonly reply: LaterReply;
   readonly #parts: BlockedParts;
   readonly #waiter: WaiterId;
-  /** Why it waits no more; undefined: it does. */
+  /** The reason why the wait ended. Undefined while the client is still blocked. */
   #end: "timeout" | "error" | undefined;
   #isCalled = false;
   #wake = (): void => {};
 
-  /** `id`: of the client. */
+  /** `id` is the client ID. */
   constructor(parts: BlockedParts, id: number, words: readonly Uint8Array[]) {
     this.#parts = parts;
     this.#waiter = parts.lines.enter(() => {
@@ -50,7 +54,7 @@ export class BlockedClient {
       const queued = lines.window.take(this.#waiter.number, false);
       if (queued !== undefined) {
         await queued;
-        // An element that is taken for a client that has disconnected would be lost.
+        // An element popped for a client that has disconnected would be lost.
         if (clients.get(id)?.isFinishing !== false) return (reply) => reply.nullArray();
       }
       const { replies, waitRequest } = await this.#attempt(words);
@@ -70,7 +74,7 @@ export class BlockedClient {
     }
   }
 
-  /** Runs an attempt in the place that this client has taken in the window. */
+  /** Runs an attempt in the window slot that this client holds, and releases the slot. */
   async #attempt(words: readonly Uint8Array[] | undefined): Promise<Done> {
     try {
       return await this.#parts.attempt(this.#waiter, words);
@@ -86,7 +90,10 @@ export class BlockedClient {
     await this.#attempt(undefined).catch(() => undefined);
   }
 
-  /** Undefined: it was ended, which happens between two attempts only: what one of them takes must reach the client. */
+  /**
+   * Retries the command until it finds data. Returns undefined if the wait was ended. A wait ends
+   * only between attempts, because an element that an attempt pops must reach the client.
+   */
   async #wait(
     id: number,
     words: readonly Uint8Array[],

@@ -1,4 +1,7 @@
-/** WATCH and EXEC of the clients of this member, and all else that comes into the log as a transaction. */
+/**
+ * Runs WATCH and EXEC for this member's clients. Other requests that are encoded as transactions in
+ * the Raft log, such as numbered writes and blocking commands, also go through this class.
+ */
 
 import type { Client } from "../engine/client.ts";
 import { encodeRequest, type LaterReply } from "../engine/kernel-driver.ts";
@@ -20,7 +23,7 @@ export interface TransactionsParts {
   readonly member: StrictMember;
   readonly machine: StrictMachine;
   readonly proposals: Proposals;
-  /** Which databases are strict. */
+  /** The indexes of the strict databases. */
   readonly databases: ReadonlySet<number>;
 }
 
@@ -44,7 +47,7 @@ export class ClientTransactions {
       }
       const missing = watched.filter(({ version }) => !isThere(version));
       if (missing.length !== 0) {
-        // Every member has to look after them.
+        // A missing key has no version, so every member must count how often it is created.
         const made = await this.run(session, { watch: missing });
         const text = new TextDecoder();
         const later = missing.map((key, at) => ({ ...key, version: text.decode(made![at]) }));
@@ -80,14 +83,20 @@ export class ClientTransactions {
     }
   }
 
-  /** Nobody waits for that; it comes behind the transaction that the keys were watched for. */
+  /**
+   * Stops tracking missing keys, in the background. The release is deferred so that it enters the
+   * log after the transaction that watched the keys.
+   */
   #release(session: Client, release: readonly PlacedKey[]): void {
     Promise.resolve()
       .then(() => this.run(session, { release }))
       .catch(() => undefined);
   }
 
-  /** Undefined: a watched key has changed. Rejects with StrictError. */
+  /**
+   * Runs a transaction through the log and returns its replies, or undefined if a watched key has
+   * changed. Rejects with StrictError.
+   */
   async run(
     session: ProposalClient,
     transaction: Partial<StrictTransaction>,
@@ -104,7 +113,7 @@ export class ClientTransactions {
   }
 }
 
-/** Whether a version is that of a key that was there. */
+/** Returns true if a version belongs to an existing key. */
 const isThere = (version: string): boolean => /^\d/.test(version);
 
 const KEYSPACE: ReadonlySet<string> = new Set(commands.map(({ name }) => name));

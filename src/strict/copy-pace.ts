@@ -1,12 +1,14 @@
 /**
- * How fast a member gives its state to another one while clients write. Their commits wait for it, and it may share a machine with the others. So it
- * rests between two slices: the longer the more entries come, and less with each second, since a large state must get through, too.
+ * Throttles a member that sends its state to another member while clients are writing. Commits may
+ * depend on the sender, and it may share a machine with other members, so it pauses between time
+ * slices. The pause grows with the write rate. It shrinks every second, because a large state must
+ * also get through.
  */
 import type { LogIndex } from "../raft/position.ts";
 
-/** For each entry of the last tick, in each of the first seconds, in ms. */
+/** The pause in ms per entry applied during the last tick, for each of the first five seconds. */
 const RESTS_MS = [0.25, 0.2, 0.15, 0.1, 0.05];
-/** More in a tick make no rest longer. */
+/** More entries per tick than this do not lengthen the pause. */
 const MOST_ENTRIES = 100;
 
 export class CopyPace {
@@ -14,7 +16,7 @@ export class CopyPace {
   #index: LogIndex;
   #entries = 0;
 
-  /** `now`: in ms of Runtime.monotonic(). `index`: what is applied. */
+  /** `now` is in ms of Runtime.monotonic(), and `index` is the applied index. */
   constructor(now: number, index: LogIndex) {
     this.#beganAt = now;
     this.#index = index;
@@ -25,7 +27,7 @@ export class CopyPace {
     this.#index = index;
   }
 
-  /** How long it rests behind a slice, in ms. */
+  /** Returns the pause after a slice, in ms. */
   restMs(now: number): number {
     return Math.floor(this.#entries * (RESTS_MS[Math.floor((now - this.#beganAt) / 1000)] ?? 0));
   }

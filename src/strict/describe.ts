@@ -1,4 +1,7 @@
-/** What operators see of strict databases: who leads, how far the others are, and the log of this member. */
+/**
+ * Builds the status report of the strict databases: the leader, each member's lag, and this
+ * member's log.
+ */
 
 import type { HostPort } from "../base/host-port.ts";
 import { formatHostPort } from "../base/host-port.ts";

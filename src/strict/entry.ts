@@ -1,17 +1,20 @@
 /**
- * Entries of the log of strict databases. All integers are little-endian; numbers that count are f64.
+ * The encoding of the Raft log entries of strict databases. Integers are little-endian, and indexes
+ * and sequence numbers are f64.
  *
- *   head    u8 kind   f64 time, ms since the epoch   f64 index, u32 digest: what the state of the leader was there
- *   begin   16 bytes: the secret of the table's hash, with which the state begins
- *   time    nothing: only time has passed
- *   version u32: the log version by whose rules all later entries are applied
- *   batch   u64 session   f64 since, number, floor (see Sessions)
- *           what clients want, one behind the other: requests as they send them, or a transaction (transaction.ts)
- *           for each of these units: u8 flags   u8 database   u32 length     u32 how many units there are
- *   outcomes   no head: see outcome.ts
+ *     head       u8 kind   f64 time in ms since the epoch
+ *                f64 index, u32 digest: the digest of the leader's state at that index
+ *     begin      16 bytes: the secret of the table's hash function; creates the state
+ *     time       no body; only advances the time
+ *     version    u32: the log version under which all later entries are applied
+ *     batch      u64 session   f64 since, number, floor (see DedupTable)
+ *                the proposals: raw client requests, or a transaction (transaction.ts)
+ *                for each proposal: u8 flags   u8 database   u32 length
+ *                u32 number of proposals
+ *     outcomes   no head; see outcome.ts
  *
- * The leader writes kind, time and digest into the head of what members send it. Units that lie beside each other and have the same flags can be
- * run as one.
+ * The leader fills in the head of each batch that a member sends it. Adjacent proposals with the
+ * same flags and database can run as one.
  */
 import { RingletError } from "../base/errors.ts";
 import { setU32, u32At } from "../base/little-endian.ts";
@@ -19,47 +22,52 @@ import { LATEST_LOG_VERSION, LOG_VERSION } from "../base/log-version.ts";
 import type { ReadsFrom } from "../engine/client.ts";
 import { MOST_ENDS } from "./reply-marks.ts";
 
-/** What clients of one connection want done in one go. */
+/** Requests from one connection that run together as part of one entry. */
 export interface Proposal {
   readonly database: number;
   readonly protocol: 2 | 3;
-  /** Look-ups leave the access clock alone. */
+  /** CLIENT NO-TOUCH: lookups do not update the access time of keys. */
   readonly noTouch: boolean;
-  /** It changes nothing, so only who wants the replies runs it. */
+  /** Whether the proposal is read-only. Only the member that needs the replies runs it then. */
   readonly isRead: boolean;
-  /** What `bytes` are: a transaction, or requests one behind the other. */
+  /** Whether `bytes` is an encoded transaction rather than a sequence of requests. */
   readonly isTransaction: boolean;
-  /** What it deletes, the leader has evicted. */
+  /** Whether the proposal deletes keys that the leader has chosen for eviction. */
   readonly isEviction?: boolean;
-  /** The member that was asked had no memory for it: its scripts may add no data. */
+  /** Whether the proposing member was out of memory. Its scripts may not add data then. */
   readonly isFull?: boolean;
-  /** It has a command that runs Lua. Left out: the member finds that out. */
+  /** Whether the proposal has a command that runs Lua. If omitted, the member inspects `bytes`. */
   readonly runsLua?: boolean | undefined;
-  /** What it reads depends on the time, also where no key expires; the log does not have it. */
+  /** Whether the reply depends on the time even if no key expires. Not stored in the log. */
   readonly readsClock?: boolean;
-  /** Where the client wants it read; the log does not have it. */
+  /** The client's read mode. Not stored in the log. */
   readonly reads?: ReadsFrom;
   readonly bytes: Uint8Array;
-  /** Where it stands for several units of a batch: where each of them ends in `bytes`. */
+  /** For several joined proposals, the offset in `bytes` at which each ends. */
   readonly ends?: number[] | undefined;
 }
 
-/** How the units of a batch are wanted: each by itself; those that write as one where they can be, with their ends; the same without ends and reads. */
+/**
+ * How the proposals of a batch are decoded.
+ * - "each": every proposal separately.
+ * - "joined": adjacent writes are joined where possible, with `ends` set.
+ * - "writes": like "joined", but without `ends` and without read-only proposals.
+ */
 export type ProposalsAs = "each" | "joined" | "writes";
 
-/** The state of a member at an index: members compare them. */
+/** The digest of a member's state at an index, which members compare. */
 export interface StateDigest {
   readonly index: number;
   readonly digest: number;
 }
 
-/** Who sends a batch, and which of its batches this is: what makes it be done once. */
+/** The sender and sequence number of a batch, which ensure that it is applied only once. */
 export interface BatchPlace {
   readonly session: bigint;
-  /** What was applied when the first batch was sent of those that still wait. */
+  /** The sender's applied index when it first sent any of its pending batches. */
   readonly since: number;
   readonly number: number;
-  /** The first batch that still waits: nobody waits for those before. */
+  /** The number of the oldest pending batch. The sender no longer waits for earlier batches. */
   readonly floor: number;
 }
 
@@ -75,9 +83,10 @@ export type StrictEntry = { readonly time: number; readonly of: StateDigest } & 
 );
 
 /**
- * "spread": a batch as the first release had them, with the head of each unit in front of it.
- * "batch2": a batch from log version 2 on. A release that knows only version 1 stops at it, also if
- * it has copied a state and has never seen the version entry.
+ * The entry kinds, indexed by their first byte.
+ * - "spread" is a batch of the first release, in which a header precedes each proposal.
+ * - "batch2" is a batch from log version 2 on. A release that knows only version 1 stops at it,
+ *   even if it has copied a state and has never seen the version entry.
  */
 const KINDS = ["begin", "time", "spread", "batch", "version", "batch2"] as const;
 export const OUTCOMES_KIND = 6;
@@ -87,9 +96,9 @@ const PROPOSAL_HEAD_BYTES = 6;
 export const SECRET_BYTES = 16;
 const START = HEAD_BYTES + PLACE_BYTES;
 const COUNT_BYTES = 4;
-/** Memory of a batch at first. */
+/** The initial buffer size of a batch. */
 const FIRST_BYTES = 16 * 1024;
-/** Memory that is kept for the next batches: how many, and bytes of each. */
+/** The maximum number of buffers cached for reuse, and the maximum size of each. */
 const MAX_SPARE = 8;
 const MAX_SPARE_BYTES = 1024 * 1024;
 
@@ -100,19 +109,19 @@ const FLAG = {
   transaction: 8,
   eviction: 16,
   full: 32,
-  /** Means nothing in log version 1. */
+  /** Ignored in log version 1. */
   lua: 64,
 } as const;
 
-/** Puts units one behind the other, in memory that is used again. */
+/** Encodes proposals into a batch, reusing the buffers of earlier batches. */
 export class BatchWriter {
   #bytes = new Uint8Array(0);
   #length = 0;
-  /** Of each unit: its flags with its database, and its length. */
+  /** Two numbers per proposal: its flags combined with its database, and its length. */
   #heads: number[] = [];
   readonly #spare: Uint8Array<ArrayBuffer>[] = [];
 
-  /** Bytes of what was added. */
+  /** The size of the open batch in bytes. */
   get length(): number {
     return this.#length;
   }
@@ -125,7 +134,10 @@ export class BatchWriter {
     this.#heads.push(flagsOf(proposal) | (proposal.database << 8), bytes.length);
   }
 
-  /** The batch, which is the caller's, who has to place it; the next one begins. */
+  /**
+   * Returns the finished batch and starts a new one. The caller owns the result, and must call
+   * placeBatch() on it.
+   */
   seal(): Uint8Array<ArrayBuffer> {
     const heads = this.#heads;
     const count = heads.length / 2;
@@ -145,14 +157,14 @@ export class BatchWriter {
     return batch;
   }
 
-  /** Nobody needs a batch any more: another one may take its memory. */
+  /** Takes back the buffer of a batch that is no longer needed. */
   reuse(batch: Uint8Array<ArrayBuffer>): void {
     const { buffer } = batch;
     if (this.#spare.length === MAX_SPARE || buffer.byteLength > MAX_SPARE_BYTES) return;
     this.#spare.push(new Uint8Array(buffer));
   }
 
-  /** Room behind what is there: where it begins. */
+  /** Reserves `bytes` at the end of the batch and returns their offset. */
   #take(bytes: number): number {
     const at = this.#length;
     this.#length += bytes;
@@ -165,7 +177,7 @@ export class BatchWriter {
   }
 }
 
-/** Says where a batch stands that is sent. */
+/** Writes the session and the sequence numbers into a batch before it is sent. */
 export function placeBatch(batch: Uint8Array, { session, since, number, floor }: BatchPlace): void {
   const view = viewOf(batch);
   view.setBigUint64(HEAD_BYTES, session, true);
@@ -174,7 +186,7 @@ export function placeBatch(batch: Uint8Array, { session, since, number, floor }:
   view.setFloat64(HEAD_BYTES + 24, floor, true);
 }
 
-/** Makes an entry of a batch: the leader says when it happens, and what its state is. */
+/** Turns a batch into a log entry by adding the leader's time and state digest. */
 export function stampBatch(
   batch: Uint8Array,
   time: number,
@@ -206,7 +218,7 @@ export function encodeTime(time: number, of: StateDigest): Uint8Array {
   return entry;
 }
 
-/** `secret`: SECRET_BYTES random bytes. */
+/** `secret` must be SECRET_BYTES random bytes. */
 export function encodeBegin(time: number, secret: Uint8Array): Uint8Array {
   const entry = new Uint8Array(HEAD_BYTES + SECRET_BYTES);
   writeHead(entry, "begin", time, { index: 0, digest: 0 });
@@ -214,7 +226,7 @@ export function encodeBegin(time: number, secret: Uint8Array): Uint8Array {
   return entry;
 }
 
-/** The bytes of its units are views of `entry`. Throws RingletError STRICT_BAD_ENTRY. */
+/** Decodes an entry. Its proposals are views of `entry`. Throws RingletError STRICT_BAD_ENTRY. */
 export function decodeEntry(entry: Uint8Array): StrictEntry {
   const kind = KINDS[entry[0] ?? KINDS.length];
   if (entry.length < HEAD_BYTES || kind === undefined) throw badEntry();
@@ -236,7 +248,7 @@ export function decodeEntry(entry: Uint8Array): StrictEntry {
   }
 }
 
-/** Whether an entry is a batch in which a unit that writes has a command that runs Lua. */
+/** Returns true if the entry is a batch with a proposal that runs Lua and is not read-only. */
 export function hasScripts(entry: Uint8Array): boolean {
   const kind = KINDS[entry[0]!];
   if ((kind !== "batch" && kind !== "batch2") || entry.length < START + COUNT_BYTES) return false;

@@ -1,33 +1,39 @@
 /**
- * Why strict databases have not done what a client wanted. The message is the error reply, with its code word: clients of Redis Cluster send a command
- * again by themselves at CLUSTERDOWN, so that stands only in front of what was not run.
+ * The errors of commands that the strict databases could not complete. Each message is the error
+ * reply, including its prefix. Redis Cluster clients retry automatically on CLUSTERDOWN, so a reply
+ * starts with that word only if the command had no effect.
  */
 import { RingletError } from "../base/errors.ts";
 import { UNKNOWN } from "../base/outcome-texts.ts";
 
 export class StrictError extends RingletError {}
 
-/** There is no majority, and nothing of the command is in a log. */
+/** The error for a command that never entered a log, for example because there is no quorum. */
 export const notRun = (why: string): StrictError =>
   new StrictError("STRICT_OFFLINE", `CLUSTERDOWN ${why}; the command was not run`);
 
-/** A leader has got it, and has not said what became of it. `writes`: false where that changes nothing. */
+/**
+ * The error for a command that was sent to a leader and has no known result. `writes` is false for
+ * a read-only command, which is safe to retry.
+ */
 export const notAnswered = (why: string, writes: boolean): StrictError =>
   writes
     ? new StrictError("STRICT_OUTCOME_UNKNOWN", `UNKNOWN CLUSTERDOWN ${why}${UNKNOWN}`)
     : new StrictError("STRICT_OFFLINE", `CLUSTERDOWN ${why}; nothing was changed`);
 
-/** A script holds the strict databases up, or SCRIPT KILL cannot abort it. `text`: the reply. */
+/**
+ * The error while a script blocks the strict databases or SCRIPT KILL fails. `text` is the reply.
+ */
 export const busy = (text: string): StrictError => new StrictError("STRICT_BUSY", text);
 
-/** A write is in the log after a script that is taking too long. */
+/** The error for a write that may be in the log after a script that is taking too long. */
 export const queuedAfterScript = (): StrictError =>
   new StrictError(
     "STRICT_OUTCOME_UNKNOWN",
     `UNKNOWN BUSY a script is running, and the command may run after it${UNKNOWN}`,
   );
 
-/** It was run, and this member has come to the state behind it without the reply. */
+/** The error for a command that ran, but whose entry this member skipped by copying a state. */
 export const replyLost = (): StrictError =>
   new StrictError(
     "STRICT_REPLY_LOST",

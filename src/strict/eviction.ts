@@ -1,6 +1,7 @@
 /**
- * What `--maxmemory-policy` says, for strict databases: the leader chooses keys, and has the log delete them, so that all members keep the same. It begins a
- * little below the limit, since it takes a moment.
+ * Implements --maxmemory-policy for strict databases. The leader chooses the keys and deletes them
+ * through the Raft log, so that all members evict the same keys. Eviction starts slightly below the
+ * limit, because the deletions take time to commit.
  */
 import type { Settings } from "../base/settings/settings.ts";
 import { encodeRequest } from "../engine/kernel-driver.ts";
@@ -13,15 +14,18 @@ export interface EvictionParts {
   readonly settings: Settings;
   readonly member: { readonly leads: boolean };
   readonly store: () => EmbeddedStore | undefined;
-  /** Has the log run a unit. */
+  /** Runs a proposal through the log. */
   order(proposal: Proposal): Promise<unknown>;
 }
 
-/** Share of the limit from which on keys are deleted. */
+/** The fraction of the memory limit at which eviction starts. */
 const FULL = 0.95;
-/** Keys that are chosen at once beside those for what clients have written meanwhile: so eviction gains on them, and holds nobody up for long. */
+/**
+ * The number of keys per round beyond those that offset new writes. This lets eviction catch up
+ * without blocking clients for long.
+ */
 const MORE_KEYS = 1000;
-/** Keys that are chosen at once in all. */
+/** The maximum number of keys per round. */
 const MAX_KEYS = 100_000;
 const DELETE = new TextEncoder().encode("DEL");
 const EVICTION: Omit<Proposal, "database" | "bytes"> = {
@@ -32,14 +36,17 @@ const EVICTION: Omit<Proposal, "database" | "bytes"> = {
   isEviction: true,
 };
 
-/** Whether a policy finds keys to evict in a table. */
+/** Returns true if the table has keys that the policy can evict. */
 export function mayEvict({ databases }: EmbeddedStore, policy: MaxMemoryPolicy): boolean {
   if (policy === "noeviction") return false;
   const isVolatile = policy.startsWith("volatile");
   return databases.some((database) => (isVolatile ? database.volatileSize : database.size) !== 0);
 }
 
-/** Bytes that the data takes. What was flushed counts until it is freed, which is done now as far as the data is over `limit`. */
+/**
+ * Returns the bytes used by the data. Flushed data counts until it is freed, so this frees it first
+ * for as long as usage exceeds `limit`.
+ */
 export function usedAfterFreeing(store: EmbeddedStore, limit: number): number {
   for (let isMore = true; ; isMore = store.free()) {
     const used = store.counter("usedBytes");
@@ -50,9 +57,9 @@ export function usedAfterFreeing(store: EmbeddedStore, limit: number): number {
 export class Eviction {
   readonly #parts: EvictionParts;
   #isDeleting = false;
-  /** What the data would take by now if nothing had been written since keys were chosen last, in bytes. */
+  /** The expected memory use after the last round if nothing had been written since, in bytes. */
   #leftBytes = Number.POSITIVE_INFINITY;
-  /** The setting, which is needed after every entry. */
+  /** A cached copy of the setting, which is read after every entry. */
   #maxBytes: number;
 
   constructor(parts: EvictionParts) {
@@ -63,7 +70,10 @@ export class Eviction {
     });
   }
 
-  /** To be called when entries were applied, and several times a second. */
+  /**
+   * Starts a round of eviction if needed. Call it after applying entries and several times per
+   * second.
+   */
   readonly look = (): void => {
     const { settings, member } = this.#parts;
     const limit = this.#maxBytes * FULL;
@@ -75,7 +85,7 @@ export class Eviction {
     else this.#leftBytes = Number.POSITIVE_INFINITY;
   };
 
-  /** Keys by their databases. */
+  /** Returns the keys to evict, grouped by database. */
   #choose(store: EmbeddedStore, policy: MaxMemoryPolicy, limit: number): Map<number, Uint8Array[]> {
     const byDatabase = new Map<number, Uint8Array[]>();
     const chosen = new Set<number>();
@@ -102,7 +112,7 @@ export class Eviction {
     );
     const outcomes = await Promise.allSettled(ordered);
     this.#isDeleting = false;
-    // What the log has not taken is tried again with the next tick.
+    // Failed deletions are retried on the next tick.
     if (outcomes.every(({ status }) => status === "fulfilled")) this.look();
   }
 }

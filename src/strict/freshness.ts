@@ -1,25 +1,26 @@
 /**
- * How old reads may be that this member answers by itself. Now and then it asks the leader up to where the log goes: when it has applied that, its state is
- * as new as the question.
+ * Estimates how stale this member's local reads can be. The member periodically requests a read
+ * index from the leader. Once it has applied that index, its state is at least as recent as the
+ * request.
  */
 import type { Runtime } from "../base/runtime.ts";
 
 export interface FreshnessParts {
   readonly runtime: Pick<Runtime, "monotonic">;
   readonly member: {
-    /** Whether what was read here until now was the newest. */
+    /** Whether local reads up to this moment were linearizable. */
     readonly wasNewest: boolean;
     catchUp(timeoutMs: number): Promise<void>;
   };
 }
 
-/** How often it asks, and how long it waits for the answer, in ms. */
+/** The interval between requests and the timeout of a request, in ms. */
 const ASK_MS = 250;
 const TIMEOUT_MS = 1000;
 
 export class Freshness {
   readonly #parts: FreshnessParts;
-  /** When the question was asked that was answered last. */
+  /** The time at which the last successful request was made. */
   #newestAt: number | undefined;
   #askedAt = Number.NEGATIVE_INFINITY;
   #isAsking = false;
@@ -28,14 +29,14 @@ export class Freshness {
     this.#parts = parts;
   }
 
-  /** In ms; undefined: it has never been as new as the others. */
+  /** The maximum staleness in ms. Undefined if this member has never caught up. */
   get ms(): number | undefined {
     const { runtime, member } = this.#parts;
     if (member.wasNewest) return 0;
     return this.#newestAt && runtime.monotonic() - this.#newestAt;
   }
 
-  /** To be called several times a second. */
+  /** Must be called several times per second. */
   tick(): void {
     const { runtime, member } = this.#parts;
     const now = runtime.monotonic();

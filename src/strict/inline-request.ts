@@ -1,16 +1,22 @@
-/** Commands as people type them, and as files for `redis-cli --pipe` often have them: one line each. */
+/**
+ * Recognizes inline commands: one command per line, as typed by hand or as often found in files for
+ * `redis-cli --pipe`.
+ */
 import { latin1 } from "../base/latin1.ts";
 
 const LF = 10;
-/** Well below what the kernel takes. */
+/** The longest line that is recognized here. This is well below the kernel's limit. */
 const MAX_LINE_BYTES = 32 * 1024;
 
 const WORD = /[!#-&(-\xff]+/.source;
 const QUOTED = /"(?:[ !#-[\]-\xff]|\\[ -\xff])*"|'[ -&(-[\]-\xff]*'/.source;
-/** Less than the kernel understands (assembly/codec/inline-arguments.ts), and nothing that it refuses. */
+/** Matches only lines that the kernel accepts, but not all (assembly/codec/inline-arguments.ts). */
 const LINE = new RegExp(`^(\\w+)(?:[ \\t]+(?:${WORD}|${QUOTED}))*[ \\t]*\\r?$`);
 
-/** Where the line at `from` ends, and how long its name is; undefined: it is not whole, longer than `maxBytes`, or may be no request. */
+/**
+ * Returns the end of the line at `from` and the length of its command name. Returns undefined if
+ * the line is incomplete, is longer than `maxBytes`, or might not be a valid request.
+ */
 export function inlineRequest(
   bytes: Uint8Array,
   from: number,

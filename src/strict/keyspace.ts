@@ -1,4 +1,7 @@
-/** Strict databases for the clients of this member: any member takes any command. */
+/**
+ * The Keyspace of the strict databases. It runs the commands of this member's clients, through the
+ * Raft log or as local reads. Any member accepts any command.
+ */
 import { toHex } from "../base/hex.ts";
 import { latin1 } from "../base/latin1.ts";
 import type { Runtime } from "../base/runtime.ts";
@@ -52,11 +55,14 @@ export interface DatabasesParts {
   readonly machine: StrictMachine;
   readonly runtime: Runtime;
   readonly settings: Settings;
-  /** Which databases they are. */
+  /** The indexes of the strict databases. */
   readonly databases: ReadonlySet<number>;
-  /** The script with a digest, in lower case; undefined: this member has not heard of it. Left out: it knows none. */
+  /**
+   * Returns the script with a lower-case SHA-1 digest, or undefined if this member does not know
+   * it. If omitted, no script is known.
+   */
   readonly codeOf?: CodeOf;
-  /** How old reads may be that this member answers by itself. */
+  /** Reports how stale this member's local reads can be. */
   readonly freshness?: Pick<Freshness, "ms">;
   /** Where the log is stored. Undefined if it is only in memory. */
   readonly disk?: { sync(): Promise<void> } | undefined;
@@ -65,7 +71,7 @@ export interface DatabasesParts {
 /** The parts of the server that strict databases report to. */
 export interface ServerHooks {
   readonly clients: BlockedClients;
-  /** Shows the commands of the scripts that this member runs. */
+  /** Reports the commands of scripts that run on this member to MONITOR clients. */
   readonly monitors: ScriptMonitors;
   /** Delivers a message that a script has published to the subscribers of this member. */
   readonly publish: TellMessage;
@@ -79,9 +85,9 @@ export interface StrictSeries {
   claim(write: NumberedWrite): Promise<boolean>;
 }
 
-/** Commands of the session on keys that have a way of their own here. */
+/** Server commands with keys that have their own support for strict databases. */
 const OWN_WAY: ReadonlySet<string> = new Set(["migrate", "watch"]);
-/** Those that look at the table of the node, though no argument of theirs counts as a key. */
+/** Commands that access the node's own table although they declare no key argument. */
 const ON_OWN_TABLE: ReadonlySet<string> = new Set(["debug object", "debug populate"]);
 const NOBODY: ProposalClient = { database: 0, protocol: 2, noTouch: true, reads: "newest" };
 const NEEDS_ALL_KEYS =
@@ -261,7 +267,7 @@ export class StrictKeyspace implements Keyspace {
       : this.#runOnce(session, words, numbered);
   }
 
-  /** See BlockedParts. */
+  /** See BlockedParts.attempt(). */
   async #attempt(session: Client, waiter: WaiterId, words?: readonly Uint8Array[]): Promise<Done> {
     const commands = words && [{ database: session.database, request: encodeRequest(words) }];
     const { replies, waitRequest } = await this.#transactions.propose(session, {
@@ -276,7 +282,7 @@ export class StrictKeyspace implements Keyspace {
   }
 
   exec(session: Client, transaction: EndedTransaction, runQueued: RunQueued): LaterReply {
-    // A key of this node's own table could change before a majority has the commands.
+    // A key in this node's own table could change before the transaction is committed.
     if (transaction.watchesLocalKeys) throw new CommandError(MIXED_KINDS);
     return this.#transactions.exec(session, transaction, runQueued);
   }
@@ -298,7 +304,10 @@ export class StrictKeyspace implements Keyspace {
     if (scripts !== undefined) scripts.lua.rights.monitors = this.#server?.monitors;
   }
 
-  /** A script has published a message. While this member catches up with the others, its clients have come later than that. */
+  /**
+   * Delivers a message that a script has published. Messages are dropped while this member catches
+   * up, because its clients subscribed after they were published.
+   */
   tell(...message: Parameters<TellMessage>): void {
     if (this.group.isReady) this.#server?.publish(...message);
   }
@@ -317,7 +326,7 @@ export class StrictKeyspace implements Keyspace {
     return laterBytes(Promise.resolve(this.#proposals.perform(proposal)));
   }
 
-  /** A write that is run if it was not before, and has the same reply then. */
+  /** Runs a numbered write at most once. A repeated write gets the original reply. */
   async #runOnce(session: Client, words: readonly Uint8Array[], once: NumberedWrite): LaterReply {
     try {
       const { database } = session;
@@ -330,5 +339,8 @@ export class StrictKeyspace implements Keyspace {
   }
 }
 
-/** Whether a read keeps what it has found in the value, as PFCOUNT does: all members do, or none. */
+/**
+ * Returns true for a read that caches its result in the value, such as PFCOUNT. Such a read must
+ * run on all members or on none.
+ */
 const keepsResults = ({ redisServer }: CommandFacts): boolean => redisServer?.changesValue === true;

@@ -1,17 +1,20 @@
-/** Who leads the strict databases, as this member knows it. */
+/** Tracks the leader of the strict databases as this member knows it, and detects a lost quorum. */
 import { callEach } from "../base/call-each.ts";
 import { nodeOf } from "../group/member-id.ts";
 import type { GroupStatus } from "../group/status.ts";
 import type { LogIndex, NodeId } from "../raft/position.ts";
 import type { Raft } from "../raft/raft.ts";
 
-/** How long no leader may be known until clients are told at once that there is no majority, in ms: an election takes less. */
+/**
+ * After this many ms without a leader, commands fail at once if there is no quorum. A normal
+ * election takes less time.
+ */
 const OUTAGE_MS = 2000;
 
 export class KnownLeader {
   readonly #listeners = new Set<() => void>();
   #id: NodeId | undefined;
-  /** In ms of Runtime.monotonic(). */
+  /** The time of the last leader change, in ms of Runtime.monotonic(). */
   #since: number;
   #leadsFrom: LogIndex = Number.POSITIVE_INFINITY;
 
@@ -27,23 +30,28 @@ export class KnownLeader {
     return this.#id && nodeOf(this.#id);
   }
 
-  /** Since when it leads, or nobody does, in ms of Runtime.monotonic(). */
+  /** The time at which the current leader was recognized or lost, in ms of Runtime.monotonic(). */
   get since(): number {
     return this.#since;
   }
 
-  /** The last entry of others when this member began to lead; Infinity: it never did. */
+  /**
+   * The last log index when this member became leader. Infinity if it has never been the leader.
+   */
   get leadsFrom(): LogIndex {
     return this.#leadsFrom;
   }
 
-  /** Names of members, the leader last: it has more to do. */
+  /** Returns the node names of `members`, with the leader last because it is the busiest. */
   behindOthers(members: readonly NodeId[]): readonly string[] {
     const names = members.filter((id) => id !== this.#id).map(nodeOf);
     return names.length === members.length ? names : [...names, this.name!];
   }
 
-  /** Why nobody will lead in a moment; undefined: somebody may, or does. `statusOf`: what the group says of itself. */
+  /**
+   * Returns the reason why no leader can be elected soon. Returns undefined if there is a leader or
+   * an election may still succeed. `statusOf` returns the group's status.
+   */
   outageReason(now: number, statusOf: () => GroupStatus | undefined): string | undefined {
     if (this.#id !== undefined || now - this.#since < OUTAGE_MS) return undefined;
     const status = statusOf();
@@ -55,13 +63,13 @@ export class KnownLeader {
     return `the strict databases have no majority: ${present} of ${all} voters are connected, ${needed} are needed`;
   }
 
-  /** Calls `listener` when another member leads, or none; returns what ends that. */
+  /** Calls `listener` when the leader changes or is lost. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Another member leads than `id` says, or none. `first` is called in front of the listeners. */
+  /** Records a leader change. `first` is called before the listeners. */
   changed({ leader, id, log }: Raft, now: number, first: () => void): void {
     this.#id = leader;
     this.#since = now;

@@ -1,43 +1,49 @@
 /**
- * The time of the log: it goes on from the last entry by the monotonic clock of who leads, and nears the wall clock slowly. So a new leader
- * whose clock is a minute ahead does not end every lock.
+ * Generates the timestamps of log entries. The time advances from the last entry by the leader's
+ * monotonic clock, and slews towards the wall clock. A new leader whose clock is a minute ahead
+ * therefore does not expire every lock.
  */
 
 export interface ClockParts {
-  /** In ms since the epoch. */
+  /** Returns the wall clock time in ms since the epoch. */
   wall(): number;
-  /** In ms, on a clock that never goes back. */
+  /** Returns the time of a monotonic clock, in ms. */
   monotonic(): number;
 }
 
-/** How much faster or slower than the monotonic clock it runs to near the wall clock, as a share. */
+/**
+ * The maximum fraction by which the log's time runs faster or slower to approach the wall clock.
+ */
 const SLEW = 0.05;
 
 export class LogClock {
   readonly #parts: ClockParts;
-  /** Time of the last entry that was applied. */
+  /** The timestamp of the last applied entry. */
   #applied = 0;
   #heardAt = 0;
-  /** What was heard last was old already: how much time has passed since only the wall clock knows. */
+  /**
+   * Whether the last entry was replayed. Only the wall clock shows how much time has passed since.
+   */
   #isOld = true;
-  /** From which time it goes on, with a fraction, and since when on the monotonic clock. */
+  /** The base time, including its fraction. #since is the same moment on the monotonic clock. */
   #time = 0;
   #since = 0;
-  /** Times of entries that this member has stamped, and that were not applied yet. */
+  /** The timestamps that this member has issued for entries that are not applied yet. */
   readonly #stamped: number[] = [];
 
   constructor(parts: ClockParts) {
     this.#parts = parts;
   }
 
-  /** An entry is applied. `isOld`: it was in a log that was kept, so that it was not heard of when it was made. */
+  /** Records an applied entry. `isOld` is true if the entry is replayed from a persisted log. */
   applied(time: number, isOld: boolean): void {
     const stamped = this.#stamped;
     this.#applied = Math.max(this.#applied, time);
     this.#heardAt = this.#parts.monotonic();
     this.#isOld = isOld;
     while (stamped.length !== 0 && stamped[0]! < time) stamped.shift();
-    // Time goes on from when this member has stamped it, or it would stand still while entries are agreed on.
+    // For this member's own entry, keep the base time. Otherwise the clock would stall during
+    // commits.
     if (stamped[0] === time) stamped.shift();
     else {
       stamped.length = 0;
@@ -46,12 +52,15 @@ export class LogClock {
     }
   }
 
-  /** How old the last entry is, in ms; Infinity: nobody knows. */
+  /** The age of the last applied entry in ms, or Infinity if it is unknown. */
   get age(): number {
     return this.#isOld ? Number.POSITIVE_INFINITY : this.#parts.monotonic() - this.#heardAt;
   }
 
-  /** The time for an entry that this member stamps, in ms since the epoch: never before one that was applied. */
+  /**
+   * Returns the timestamp for a new entry in ms since the epoch, never earlier than an applied
+   * entry.
+   */
   stamp(): number {
     const wall = this.#parts.wall();
     const now = this.#parts.monotonic();

@@ -1,6 +1,7 @@
 /**
- * Does what the raft member of strict databases asks for: sends, keeps and applies, in the order that Ready states. While something is being made
- * durable, more comes together for the next time. It also keeps the log short.
+ * The host of the Raft member of the strict databases. It sends, persists and applies in the order
+ * that Ready requires, and compacts the log. Writes that arrive during one sync are batched into
+ * the next.
  */
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { LogCounters } from "../engine/group-view.ts";
@@ -19,77 +20,83 @@ import type { StatePart } from "./moving-state.ts";
 export interface LogHostParts {
   readonly raft: Raft;
   readonly machine: StrictMachine;
-  /** Undefined: nothing outlives the process. */
+  /** Undefined if nothing is persisted. */
   readonly store: StrictStore | undefined;
   readonly runtime: Pick<Runtime, "after" | "endOfTurn" | "monotonic" | "nextTurn">;
-  /** Bytes of the log from which on it is shortened, to half. */
+  /** The log size in bytes at which the log is compacted to half. */
   readonly maxLogBytes: number | undefined;
   readonly scheduler: BatchScheduler;
   send(message: Message): void;
-  /** What was sent shall leave now. */
+  /** Sends the buffered messages now. */
   flush(): void;
-  /** The member has nothing more to send, to keep or to apply now. */
+  /** Called when the Raft member has nothing more to send, persist or apply. */
   settled(): void;
-  /** Called before the member is asked what is to be done: the last moment to tell it something in this turn. */
+  /** Called before Raft.ready(). This is the last chance to pass input to Raft in this turn. */
   begin(): void;
   /** Called for each committed entry, in order, before it is applied. */
   committed(entry: Entry): void;
   /** Returns false if the entry cannot be finished now. It is offered again after each touch(). */
   apply(entry: Entry): boolean;
-  /** All that can be applied now is. */
+  /** Called when all entries that can be applied now have been applied. */
   applied(): void;
   answerReads(reads: readonly ReadyRead[]): void;
-  /** The state that has come for a snapshot takes the place of the one here. */
+  /** Replaces the local state with the state that has arrived for a snapshot. */
   install(snapshot: Snapshot): void;
-  /** Runs what may end the membership by an error. */
+  /** Runs a task. If the task throws, this member leaves the group. */
   guard(task: () => void): void;
   failed(error: unknown): void;
 }
 
-/** How long nothing may follow a commit until the others are told of it, in ms; and under a crowd, where such gaps come by chance. */
+/**
+ * How long the leader waits for more entries before it announces a commit, in ms. The wait is
+ * longer with many clients, where short gaps occur by chance.
+ */
 const SILENT_MS = 2;
 const BUSY_SILENT_MS = 6;
-/** How often that may pass under load, until they are told anyway. */
+/** The number of such waits after which deferred entries and commits are sent even under load. */
 const MOST_SILENCES = 4;
-/** Of a raft member with this host, which sees to it that what is held back follows. */
+/** The Raft limits for this host. Holding entries back is safe because the host calls tellAll(). */
 export const LIMITS = { maxHeldBytes: 192 * 1024 };
-/** See LogHostParts. */
+/** The default of LogHostParts.maxLogBytes for a member without a disk. */
 const MAX_LOG_BYTES = 64 * 1024 * 1024;
-/** Bytes of the log of a member with a disk, after which it writes its state there. */
+/** The default for a member with a disk, which writes a snapshot when its log reaches this size. */
 const STATE_AFTER_BYTES = 256 * 1024 * 1024;
-/** Bytes that the log may grow by for a member that is behind, or copies a state: else it would need another one when it has that. */
+/**
+ * How much further the log may grow for a member that lags or is copying a state. Without this
+ * margin, the member could need another copy as soon as the first has arrived.
+ */
 const SPARE_BYTES = 192 * 1024 * 1024;
-/** How long a state that came to nothing is not written again, in ms. */
+/** The delay before retrying a snapshot that was cancelled or failed, in ms. */
 const RETRY_MS = 10_000;
 
-/** Messages that wait until what they promise is durable. */
+/** Replies that wait until the state that they acknowledge is durable. */
 interface Waiting {
   readonly replies: readonly Message[];
   readonly mark: DurableMark;
   readonly term: Term;
 }
 
-/** Whether a message promises nothing but that its sender is in its term. */
+/** Returns true if a message depends on no persisted state other than the sender's term. */
 const isFree = ({ type }: Message): boolean =>
   type === "alive" || type === "ask-read" || type === "read";
 
 export class LogHost {
   readonly #parts: LogHostParts;
   readonly #maxLogBytes: number;
-  /** Committed entries, of which those from #next on are not applied. */
+  /** Committed entries. Those from #next on have not been applied yet. */
   #queue: Entry[] = [];
   #next = 0;
   #isWriting = false;
-  /** What was written and is not synced. */
+  /** Writes that have not been synced yet, with their replies. */
   #waiting: Waiting[] = [];
   #isSyncing = false;
   #syncedTerm: Term;
-  /** Until when no state is written. */
+  /** No snapshot is written before this time. */
   #notBefore = Number.NEGATIVE_INFINITY;
   readonly #schedule: () => void;
   #isClosed = false;
   #telling: Timer | undefined;
-  /** Bytes of applied entries that are in the log. */
+  /** The size of the applied entries that are still in the log. */
   #logBytes = 0;
   #shortenedAt: number | undefined;
   #compacting: Promise<void> | undefined;
@@ -102,7 +109,9 @@ export class LogHost {
     this.#maxLogBytes = maxLogBytes ?? (store === undefined ? MAX_LOG_BYTES : STATE_AFTER_BYTES);
   }
 
-  /** What the state here stands for; undefined: a newer one has come for the log, and is about to take its place. */
+  /**
+   * The snapshot metadata of the local state. Undefined if a newer snapshot is about to replace it.
+   */
   get position(): Snapshot | undefined {
     const { machine, raft } = this.#parts;
     const { index } = machine;
@@ -129,25 +138,25 @@ export class LogHost {
     };
   }
 
-  /** Something was told to the member: what comes of it is done at the end of the turn. */
+  /** Schedules processing of the Raft member's pending work for the end of this turn. */
   touch(): void {
     if (!this.#isClosed) this.#schedule();
   }
 
-  /** The same before anything else that has come in this turn. */
+  /** Like touch(), but runs before any other event of this turn. */
   touchNow(): void {
     Promise.resolve().then(this.#runGuarded);
   }
 
   readonly #runGuarded = (): void => this.#parts.guard(() => this.#run());
 
-  /** Nothing is held back from the others. */
+  /** Sends all deferred entries and commits to the other members. */
   tellAll(): void {
     this.#parts.raft.tellAll();
     this.touch();
   }
 
-  /** Resolves when nothing is being written. */
+  /** Stops the host. Resolves when any compaction in progress has ended. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#telling?.cancel();
@@ -161,14 +170,17 @@ export class LogHost {
     begin();
     this.#doWhatIsReady();
     this.#applyAll();
-    // What has waited for a batch that is done now.
+    // Send the requests that were waiting for a batch that has just been applied.
     begin();
     this.#doWhatIsReady();
     if (this.#telling === undefined && raft.hasUntold) this.#tellLater();
     flush();
   }
 
-  /** What the others are not told at once, they are told when no entries follow, when nothing is committed without them, and now and then. */
+  /**
+   * Sends deferred entries and commits when no new entries follow, when the commit index stalls, or
+   * after MOST_SILENCES waits.
+   */
   #tellLater(times = 1): void {
     const { raft, runtime, scheduler } = this.#parts;
     const { log } = raft;
@@ -199,17 +211,21 @@ export class LogHost {
         for (const message of ready.replies) this.#parts.send(message);
         raft.advance();
       } else this.#keep(store, ready);
-      // The others go on meanwhile. Nothing is read here before all is applied that they hear to be committed.
+      // Flush first, so that the other members work while this one applies. No local read can run
+      // before the announced commits have been applied here.
       if (ready.committed.length !== 0) this.#parts.flush();
       this.#applyLater(ready.committed);
       this.#parts.answerReads(ready.reads);
     }
   }
 
-  /** Writes what is to be kept. What promises nothing of it leaves at once, all else when it is as durable as --fsync wants. */
+  /**
+   * Persists a Ready. Replies that do not depend on it are sent at once, and the others when it is
+   * as durable as --fsync requires.
+   */
   #keep(store: StrictStore, { persist, replies }: Ready): void {
     const { raft, send } = this.#parts;
-    // The commit index alone is learnt again from the others.
+    // A change of only the commit index is not written, because the leader announces it again.
     const isToSync = persist?.isOptional === false && store.append(persist);
     const mark = raft.log.beginDurable();
     if (isToSync || this.#isSyncing) {
@@ -226,7 +242,9 @@ export class LogHost {
     raft.durable(mark);
   }
 
-  /** One sync after the other, each for all that was written during the one before. */
+  /**
+   * Group commit: syncs repeatedly, and each sync covers all writes made during the previous sync.
+   */
   async #syncRounds(store: StrictStore): Promise<void> {
     const { raft, send, guard, failed } = this.#parts;
     this.#isSyncing = true;
@@ -252,7 +270,7 @@ export class LogHost {
     }
   }
 
-  /** A state that has come takes the place of the log, here and on the disk. */
+  /** Installs a received snapshot in place of the log, in memory and on disk. */
   #keepState(store: StrictStore, ready: Ready, snapshot: Snapshot): void {
     const { machine, guard, failed } = this.#parts;
     this.#isWriting = true;
@@ -274,12 +292,12 @@ export class LogHost {
     );
   }
 
-  /** The state that `install` puts here takes the place of one that was wrong: the log behind it is applied again. */
+  /** Replaces a wrong state by calling `install`, and applies the log after the snapshot again. */
   repair({ at }: Snapshot, install: () => void): void {
     const { log } = this.#parts.raft;
     install();
     this.#clearQueue();
-    // The state on the disk comes from the wrong one.
+    // The snapshot on disk derives from the wrong state, so force a new snapshot.
     if (this.#parts.store !== undefined) this.#logBytes = this.#maxLogBytes;
     this.#applyLater(log.slice(at.index + 1, Number.POSITIVE_INFINITY, log.applied));
   }
@@ -319,7 +337,7 @@ export class LogHost {
     const { machine } = this.#parts;
     while (this.isBehind) {
       const entry = this.#queue[this.#next]!;
-      // A state that was taken over may stand for more than was handed out.
+      // An installed snapshot may already cover this entry.
       if (entry.index > machine.index) {
         if (!this.#parts.apply(entry)) break;
         this.#logBytes += sizeOf(entry);
@@ -333,7 +351,7 @@ export class LogHost {
     this.#parts.applied();
   }
 
-  /** Lets go of what all have applied, once that is long. */
+  /** Compacts the log if it has reached its size limit. */
   shorten(): void {
     const { raft, runtime, store, failed } = this.#parts;
     if (this.#compacting !== undefined || this.#isWriting) return;
@@ -361,12 +379,15 @@ export class LogHost {
       });
   }
 
-  /** Writes the state to the disk while entries are applied; resolves to what was written, if it is whole. */
+  /**
+   * Writes a snapshot while entries continue to be applied. Resolves to undefined if it is
+   * cancelled.
+   */
   async #writeState(store: StrictStore, from: LogIndex): Promise<Snapshot | undefined> {
     const { machine } = this.#parts;
     const state = machine.moving();
     if (state === undefined) return undefined;
-    // A state of another member that waits to be written takes the place of this one.
+    // A pending snapshot from another member supersedes this snapshot.
     const isInVain = () => this.#isClosed || this.#isWriting;
     function* parts(): Generator<StatePart> {
       for (const part of state!.parts()) {
@@ -390,7 +411,7 @@ export class LogHost {
     }
   }
 
-  /** A state is kept: half of the log before it may go. */
+  /** Registers a finished snapshot, and discards the older half of the log that it covers. */
   #isKept(snapshot: Snapshot): void {
     const { raft, runtime } = this.#parts;
     this.#logBytes = Math.ceil(this.#logBytes / 2);
@@ -399,7 +420,7 @@ export class LogHost {
     raft.snapshotTaken(snapshot, index - this.#middle(index));
   }
 
-  /** Up to where the log may go when a state stands for everything up to `index`. */
+  /** Returns the index up to which the log is discarded after a snapshot at `index`. */
   #middle(index: LogIndex): LogIndex {
     return Math.ceil((index + this.#parts.raft.log.start.index) / 2);
   }

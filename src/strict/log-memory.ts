@@ -1,30 +1,31 @@
 /**
- * Where the commands of the log lie: blocks that are filled one after the other, and used again when the log has let go of all that is in them.
- * With memory of its own for each entry, the garbage collector took a third of the time of all members.
+ * Stores the commands of the Raft log in large blocks. Blocks are filled in order, and reused once
+ * all their entries are compacted. A separate buffer per entry would make the members spend a third
+ * of their time in garbage collection.
  */
 import type { EntryMemory } from "../raft/log.ts";
 import type { LogIndex } from "../raft/position.ts";
 
 interface Block {
   readonly bytes: Uint8Array;
-  /** The last entry that has something in it. */
+  /** The index of the last entry stored in the block. */
   last: LogIndex;
 }
 
 const BLOCK_BYTES = 1024 * 1024;
-/** What is longer has memory of its own. */
+/** A command longer than this gets its own buffer. */
 const MAX_SHARED_BYTES = BLOCK_BYTES / 2;
-/** Blocks that are kept for what comes. */
+/** The maximum number of free blocks cached for reuse. */
 const MAX_SPARE = 64;
-/** Blocks of a long log, and how many it gets at a time at most. */
+/** From LONG_BLOCKS blocks on, blocks are allocated in groups of up to MOST_AT_A_TIME. */
 const LONG_BLOCKS = 16;
 const MOST_AT_A_TIME = 32;
 
 export class LogMemory implements EntryMemory {
-  /** The oldest first; the last one is being filled. */
+  /** The blocks in use, oldest first. The last block is being filled. */
   #blocks: Block[] = [];
   #filled = 0;
-  /** The log has let go of them, and messages may still have what is in them. */
+  /** Blocks that the log has released, but to which unsent messages may still refer. */
   #left: Uint8Array[] = [];
   readonly #spare: Uint8Array[] = [];
   #unused = new Uint8Array(0);
@@ -46,8 +47,9 @@ export class LogMemory implements EntryMemory {
   }
 
   /**
-   * A long log gets many blocks at a time. V8 collects all garbage whenever buffers have grown by a few MB, however much more than that it was, and the
-   * system gives no memory for those that were not used yet.
+   * Allocates several blocks at a time for a long log. V8 runs a full garbage collection whenever
+   * buffers have grown by a few MB, regardless of the size of the allocation. Untouched blocks use
+   * no physical memory.
    */
   #newBlock(): Uint8Array {
     if (this.#unused.length === 0) {
@@ -62,7 +64,7 @@ export class LogMemory implements EntryMemory {
 
   free(index: LogIndex): void {
     const used = this.#blocks.findIndex(({ last }) => last > index);
-    // The one that is being filled stays.
+    // Never release the block that is being filled.
     const count = used === -1 ? this.#blocks.length - 1 : Math.min(used, this.#blocks.length - 1);
     if (count <= 0) return;
     for (const { bytes } of this.#blocks.splice(0, count)) this.#left.push(bytes);
@@ -73,7 +75,7 @@ export class LogMemory implements EntryMemory {
     this.#left = [];
   }
 
-  /** No message is on its way that was made until now. */
+  /** Makes released blocks reusable. Call it when all messages created so far have been sent. */
   settle(): void {
     if (this.#left.length === 0) return;
     for (const bytes of this.#left) if (this.#spare.length < MAX_SPARE) this.#spare.push(bytes);

@@ -1,9 +1,9 @@
 /**
  * Tracks which log version each member supports. The leader switches to a newer version only when
- * every member supports it, including members that are down, joining or without a vote.
+ * every member supports it, including learners and members that are down or joining.
  *
- * Members announce their version on a channel of their own, which a release that knows only
- * version 1 ignores: u32 version, u8 whether the receiver shall answer. Further bytes are ignored.
+ * Members announce their version on a separate channel, which a release that knows only version 1
+ * ignores. A packet is a u32 version and a u8 that requests an answer. Further bytes are ignored.
  */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import { LATEST_LOG_VERSION, LOG_VERSION } from "../base/log-version.ts";
@@ -14,7 +14,7 @@ type Parts = Pick<
   "fullName" | "links" | "log" | "runtime" | "who" | "machine" | "maxLogVersion"
 >;
 
-/** How often a linked member is asked again while it has announced nothing, in ms. */
+/** The interval at which a linked member that has announced nothing is asked again, in ms. */
 const ASK_MS = 1000;
 /** How long a linked member may stay silent before it counts as an older release, in ms. */
 const SILENT_MS = 3000;
@@ -62,7 +62,7 @@ export class LogVersions {
     return Math.min(this.#own, ...others.map((member) => this.#versionOf(member)));
   }
 
-  /** Whether a member is not known to support the version that the log has now. */
+  /** Returns true if a member is not known to support the current log version. */
   isOutdated(member: string): boolean {
     return this.#versionOf(member) < this.#parts.machine.logVersion;
   }

@@ -1,4 +1,7 @@
-/** What a leader puts into the log: batches with their time, the entry that the state begins with, and time that passes. */
+/**
+ * Creates the entries that a leader appends to the Raft log: timestamped batches, the entry that
+ * creates the state, version switches, and entries that only advance the time.
+ */
 import type { Runtime } from "../base/runtime.ts";
 import type { Raft } from "../raft/raft.ts";
 import { encodeBegin, encodeTime, encodeVersion, SECRET_BYTES, stampBatch } from "./entry.ts";
@@ -6,7 +9,7 @@ import type { LogClock } from "./log-clock.ts";
 import type { LogVersions } from "./log-versions.ts";
 import type { StrictMachine } from "./machine.ts";
 
-/** How old the time of the log may be while keys expire, in ms. */
+/** The maximum age of the log's time while any key has an expiry, in ms. */
 const MAX_IDLE_MS = 1000;
 /** How often the version entry is repeated while an outdated member is linked, in ms. */
 const REPEAT_VERSION_MS = 5000;
@@ -20,7 +23,7 @@ export interface LogWriterParts {
 
 export class LogWriter {
   readonly #parts: LogWriterParts;
-  /** The term in which this member has begun the state. */
+  /** The term in which this member proposed the "begin" entry. */
   #begunIn = -1;
   /** The last version entry that this member has appended. */
   #offered = { term: -1, version: 0 };
@@ -29,7 +32,9 @@ export class LogWriter {
     this.#parts = parts;
   }
 
-  /** Puts a batch into the log; false: this member does not lead, or the log takes no more now. */
+  /**
+   * Appends a batch. Returns false if this member is not the leader or the log refuses it for now.
+   */
   append(raft: Raft, batch: Uint8Array): boolean {
     if (raft.role !== "leader") return false;
     this.#begin(raft);
@@ -38,13 +43,15 @@ export class LogWriter {
     return raft.propose([batch]).outcome === "appended";
   }
 
-  /** To be called now and then: the state begins also where no client wants anything, and keys expire. */
+  /**
+   * Must be called periodically, so that the state is created and keys expire even without clients.
+   */
   tick(raft: Raft): void {
     if (raft.role !== "leader") return;
     this.#begin(raft);
     this.#switchVersion(raft);
     const { clock, machine, versions } = this.#parts;
-    // An outdated member that has copied the state stops, with a reason, at the next entry.
+    // This entry makes an outdated member that has copied the state stop with a clear error.
     if (clock.age > REPEAT_VERSION_MS && versions.hasOutdated) {
       raft.propose([encodeVersion(clock.stamp(), machine.of, machine.logVersion)]);
     }
@@ -53,7 +60,7 @@ export class LogWriter {
     }
   }
 
-  /** There is no batch before the first entry. */
+  /** Proposes the "begin" entry if there is no state yet. It must precede the first batch. */
   #begin(raft: Raft): void {
     const { clock, machine, runtime } = this.#parts;
     if (machine.store !== undefined || this.#begunIn === raft.term) return;

@@ -1,21 +1,21 @@
 /**
  * Assembles the outcome of one entry from the parts in the committed log. Several members may have
- * run the scripts, and parts may be repeated. All members see the same parts in the same order, so
- * they all choose the same run: the first one, unless it is still incomplete when another one comes
- * that explicitly replaces it, or that is repeatable.
+ * run the scripts, and parts may be duplicated. All members see the same parts in the same order,
+ * so they all choose the same run. The first run wins, unless it is still incomplete when another
+ * run arrives that either explicitly replaces it or is repeatable.
  */
 import { type OutcomePart, PART, scriptsIn } from "./outcome.ts";
 
 export class LoggedOutcome {
-  /** Of the run that counts. */
+  /** The parts of the winning run. */
   parts: OutcomePart[] = [];
   /** Positions in the entry of the long scripts whose runners were lost. They are not run again. */
   readonly abandoned = new Set<number>();
-  /** How many scripts have ended in these parts. */
+  /** The number of scripts that have finished in these parts. */
   endedScripts = 0;
   /** When the last part was committed, in ms of Runtime.monotonic(). */
   heardAt = 0;
-  /** The runner has reported that it no longer has the run, because it was restarted. */
+  /** Whether the runner has reported that it lost the run in a restart. */
   isDropped = false;
 
   /** Undefined until a first part has been accepted. */
@@ -27,12 +27,12 @@ export class LoggedOutcome {
     return this.has(PART.last);
   }
 
-  /** Whether the latest part has a flag of PART. */
+  /** Returns true if the latest part has the given PART flag. */
   has(flag: number): boolean {
     return ((this.latest?.flags ?? 0) & flag) !== 0;
   }
 
-  /** The scripts that a run which replaces the present one must not run. */
+  /** The scripts that must not run again if another run replaces the current run. */
   get abandonedIfReplaced(): ReadonlySet<number> {
     if (!this.has(PART.long)) return this.abandoned;
     return new Set([...this.abandoned, this.endedScripts]);

@@ -1,10 +1,13 @@
-/** Which requests run Lua, and which commands give a script the same reply on every member. */
+/**
+ * Classifies commands for scripting: those that run Lua, and those that give a script the same
+ * reply on every member.
+ */
 import { latin1 } from "../base/latin1.ts";
 import type { CommandFacts } from "../store/commands/command.ts";
 import type { Proposal } from "./entry.ts";
 import { decodeTransaction } from "./transaction.ts";
 
-/** FUNCTION is among them because loading a library runs its code. */
+/** The commands that run Lua. FUNCTION is included because loading a library runs its code. */
 export const LUA_COMMANDS: ReadonlySet<string> = new Set([
   "eval",
   "eval_ro",
@@ -18,7 +21,10 @@ export const LUA_COMMANDS: ReadonlySet<string> = new Set([
 /** Bytes at the start of a request that are enough to hold any of these names. */
 const HEAD_BYTES = 32;
 
-/** For a transaction, or a unit that is one request as encodeRequest() writes it. */
+/**
+ * Returns true if a proposal runs Lua. It must be a transaction, or one request as encoded by
+ * encodeRequest().
+ */
 export function hasLuaCommand({ isTransaction, bytes }: Proposal): boolean {
   if (!isTransaction) return isLuaRequest(bytes);
   return decodeTransaction(bytes).commands.some(({ request }) => isLuaRequest(request));
@@ -29,7 +35,7 @@ function isLuaRequest(request: Uint8Array): boolean {
   return LUA_COMMANDS.has(name.toLowerCase());
 }
 
-/** Types whose elements have an order of their own, apart from the commands in UNORDERED. */
+/** Command groups whose replies have a defined order, except for the commands in UNORDERED. */
 const ORDERED_GROUPS: ReadonlySet<CommandFacts["group"]> = new Set([
   ...(["string", "bitmap", "list", "sorted-set", "geo", "hyperloglog", "stream"] as const),
 ]);
@@ -79,12 +85,12 @@ const OTHERS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Whether the reply to a command depends only on its arguments and on the data, not on how a member
- * has laid the data out in memory. This only decides whether the leader may reply before a script's
- * outcome is committed, so leaving a command out is safe.
+ * Returns true if a command's reply depends only on its arguments and on the data, and not on a
+ * member's memory layout. This only decides whether the leader may reply before a script's outcome
+ * is committed, so omitting a command is safe.
  */
 export const isRepeatable = (fullName: string, { group }: CommandFacts): boolean =>
   ORDERED_GROUPS.has(group) ? !UNORDERED.test(fullName) : OTHERS.has(fullName);
 
-/** These are repeatable for a small hash, which has its fields in the order of their insertion. */
+/** These commands are repeatable on a small hash, which stores its fields in insertion order. */
 export const LISTS_HASH: ReadonlySet<string> = new Set(["hgetall", "hkeys", "hvals"]);

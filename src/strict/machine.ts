@@ -1,6 +1,8 @@
 /**
- * What the members of strict databases agree on: a table of its own, and which batches of each member are done. What an entry does depends on
- * the log and this state alone, so the limits of a node (memory, CONFIG) are looked at before something comes into the log.
+ * The replicated state machine of the strict databases: a separate table, and a record of which
+ * batches of each member have been applied. The effect of an entry depends only on the log and on
+ * this state. A node's own limits (memory, CONFIG) are therefore checked before a command enters
+ * the log.
  */
 import { Copies } from "../base/copies.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
@@ -38,40 +40,47 @@ import type { Waiting } from "./waiting-lines.ts";
 import type { PlacedKey } from "./watches.ts";
 
 export interface MachineParts {
-  /** A kernel with all types, for one table. */
+  /** Creates a kernel with all data types, for one table. */
   makeKernel(): KernelExports;
   readonly table: CommandTable;
   readonly log: Logger;
-  /** Has a table run scripts; left out: it runs none. */
+  /** Adds scripting to a table. If omitted, the table cannot run scripts. */
   readonly addScripts?: (store: EmbeddedStore) => void;
   readonly ceilingBytes: number;
   readonly maxBulkBytes: number;
 }
 
-/** Who has asked for what is in the log. */
+/** Finds the local clients that are waiting for the replies to a batch. */
 export interface RepliesWanted {
-  /** What takes the replies to a batch; undefined: nobody here wants them. */
+  /**
+   * Returns the buffer for a batch's replies, or undefined if no local client is waiting for them.
+   */
   repliesTo(batch: BatchPlace): Replies | undefined;
 }
 
-/** What became of an entry. */
+/** The result of applying an entry. */
 export interface Applied {
   readonly time: number;
-  /** Undefined: it was none. */
+  /** Undefined if the entry was not a batch. */
   readonly batch: Batch | undefined;
-  /** "now": it was done. */
+  /** The result of deduplication. "now" means that the batch ran. */
   readonly turn: Turn;
-  /** The state here was another one than that of the leader. */
+  /** Whether the leader's digest in the entry differs from this member's. */
   readonly differs: boolean;
 }
 
-/** The same on all members. */
+/** The capacity of the deduplication table. It must be the same on all members. */
 const MAX_SESSIONS = 4096;
-/** Entries whose digests are remembered: the leader tells that of a state some entries ago. */
+/**
+ * The number of recent digests to retain. An entry carries the leader's digest of an earlier index.
+ */
 const DIGESTS = 8192;
-/** Bytes of a part of the state, unless a single record takes more. */
+/** The size of one part of the state, unless a single record is larger. */
 const PART_BYTES = 256 * 1024;
-/** V8 collects all garbage whenever buffers have grown by a few MB, and the system gives no memory for what is not used. */
+/**
+ * Large blocks reduce garbage collections, which V8 runs whenever buffers have grown by a few MB.
+ * Untouched parts of a block use no physical memory.
+ */
 const CHANGES_BLOCK_BYTES = 32 * 1024 * 1024;
 const NOTHING = new Uint8Array(0);
 
@@ -86,9 +95,9 @@ export class StrictMachine {
   readonly #parts: MachineParts;
   #live: Live | undefined;
   #onStore: (store: EmbeddedStore) => void = () => {};
-  /** Hears of the clients of all members that wait at keys. */
+  /** Receives the attempts of blocked clients on all members. */
   waiting: Waiting | undefined;
-  /** See ProposalRunner. */
+  /** See ProposalRunner.onError. */
   onError: ProposalRunner["onError"] = () => {};
   readonly timeLimit = new ScriptTimeLimit();
   readonly unlogged = new UnloggedOutcomes();
@@ -104,30 +113,30 @@ export class StrictMachine {
     this.#parts = parts;
   }
 
-  /** The table; undefined before the log has begun. */
+  /** The table. Undefined until the "begin" entry has been applied. */
   get store(): EmbeddedStore | undefined {
     return this.#live?.store;
   }
 
-  /** Calls `listener` with each table that takes the place of the one before. */
+  /** Calls `listener` whenever the table is created or replaced. */
   onStore(listener: (store: EmbeddedStore) => void): void {
     this.#onStore = listener;
   }
 
-  /** The last entry that was applied. */
+  /** The index of the last applied entry. */
   get index(): LogIndex {
     return this.#index;
   }
 
   /**
-   * Whether the table is exactly the state after `index`. It is not while the next entry is applied
-   * in part, or has writes of scripts whose outcome is not committed. Nothing may read it then.
+   * Whether the table is exactly the state after `index`. It is not while the next entry is partly
+   * applied, or has script writes whose outcome is not committed. Nothing may read the table then.
    */
   get isSettled(): boolean {
     return this.#isSettled;
   }
 
-  /** Resolves at the next wake(), when the caller has to look at `isSettled` again. */
+  /** Resolves at the next wake(). The caller must then check `isSettled` again. */
   nextChance(): Promise<void> {
     if (this.#awaited === undefined) {
       let resolve = (): void => {};
@@ -139,7 +148,10 @@ export class StrictMachine {
     return this.#awaited.promise;
   }
 
-  /** To be called when it has settled, and now and then. Returns whether anybody was waiting. */
+  /**
+   * Resolves nextChance(), and returns true if a caller was waiting. Call it when the machine has
+   * settled, and periodically.
+   */
   wake(): boolean {
     const awaited = this.#awaited;
     this.#awaited = undefined;
@@ -147,7 +159,7 @@ export class StrictMachine {
     return awaited !== undefined;
   }
 
-  /** The version by whose rules the next entry is applied. */
+  /** The log version under which the next entry is applied. */
   get logVersion(): number {
     return this.#live?.store.logVersion ?? LOG_VERSION.initial;
   }
@@ -156,7 +168,7 @@ export class StrictMachine {
     return { index: this.#index, digest: this.#digest };
   }
 
-  /** Whether keys of a database may expire with time. */
+  /** Returns true if the database has keys or hash fields with an expiry. */
   hasVolatile(database: number): boolean {
     const table = this.#live?.store.databases[database];
     return table !== undefined && mayExpire(table);
@@ -166,12 +178,12 @@ export class StrictMachine {
     return this.#live?.store.databases.some(mayExpire) === true;
   }
 
-  /** Whether a batch was done, or will never be. */
+  /** Returns true if a batch has been applied or will never be applied. */
   isDone(session: bigint, number: number): boolean {
     return this.#sessions.turnOf(session, number) === "done";
   }
 
-  /** Nothing was done up to there. */
+  /** Resets the machine to an empty state at `index`. */
   beginAt(index: LogIndex): void {
     this.#live = undefined;
     this.#sessions = new DedupTable(MAX_SESSIONS);
@@ -181,14 +193,15 @@ export class StrictMachine {
     this.#noteIndex(index);
   }
 
-  /** An entry of the log that is none of ours (who the members are) passes. */
+  /** Advances past an entry that does not change the state, such as a membership change. */
   pass(index: LogIndex): void {
     this.#noteIndex(index);
   }
 
   /**
-   * Applies an entry that needs no outcome. `scripts`: see ScriptWrites; left out: this member runs
-   * them, and tells nobody. Throws RingletError STRICT_BAD_ENTRY, STRICT_ENDLESS_SCRIPT.
+   * Applies an entry that needs no script outcome. For `scripts`, see ScriptWrites. If it is
+   * omitted, this member runs the scripts without recording their writes.
+   * Throws RingletError STRICT_BAD_ENTRY or STRICT_ENDLESS_SCRIPT.
    */
   apply(
     bytes: Uint8Array,
@@ -199,14 +212,14 @@ export class StrictMachine {
     return this.steps(bytes, index, wanted, scripts).next().value as Applied;
   }
 
-  /** Counts the batch in an entry as done, without running any of its commands. */
+  /** Marks the batch in an entry as applied, without running any of its commands. */
   skip(bytes: Uint8Array, index: LogIndex): void {
     const entry = decodeEntry(bytes);
     if (entry.kind === "batch") this.#takeTurn(entry.batch, index);
     this.#noteIndex(index);
   }
 
-  /** As apply(), for any entry. Only `scripts.run` makes it pause. */
+  /** Like apply(), for any entry. The generator pauses only if `scripts.run` is set. */
   *steps(
     bytes: Uint8Array,
     index: LogIndex,
@@ -228,7 +241,7 @@ export class StrictMachine {
     if (batch !== undefined) turn = this.#takeTurn(batch, index);
     const run = scripts?.run;
     const changes = run && this.#live!.store.changes;
-    // Followers of changes hear of the writes of scripts when they are final.
+    // Change stream subscribers must see the writes of scripts only once they are final.
     changes?.hold(true);
     if (batch !== undefined && turn === "now")
       yield* this.#applyBatch(batch, index, wanted, scripts);
@@ -246,18 +259,18 @@ export class StrictMachine {
     });
   }
 
-  /** The work of a quiet moment, see EmbeddedStore. */
+  /** Runs the table's background maintenance. See EmbeddedStore. */
   keepHouse(): void {
     const store = this.#isSettled ? this.store : undefined;
-    // What expires now is told, though no entry may come for long.
+    // Report keys that expire now, because the next entry may not come for a long time.
     store?.changes.expect();
     store?.tick();
     store?.free();
   }
 
   /**
-   * Runs what changes nothing; the machine must be settled. `slicer`: see ProposalRunner.read(); left
-   * out: all of it at once. Throws NeedsLog.
+   * Runs a read-only proposal. The machine must be settled. For `slicer`, see
+   * ProposalRunner.read(); without it, long reads run in a single step. Throws NeedsLog.
    */
   read(proposal: Proposal, take: TakeReply, slicer?: Slicer): FeedOutcome | undefined {
     const mayUseLog = this.logVersion !== LOG_VERSION.initial;
@@ -268,14 +281,17 @@ export class StrictMachine {
     throw new NeedsLog();
   }
 
-  /** See ProposalRunner. */
+  /** See ProposalRunner.versionOf(). */
   versionOf(placed: PlacedKey): string {
     return this.#live?.runner.versionOf(placed) ?? "";
   }
 
-  // ---- The whole state -----------------------------------------------------------------------------------------------
+  // ---- Snapshots ----
 
-  /** The state in parts. Nothing may be applied until the last one was taken, or the generator was returned. */
+  /**
+   * Yields the whole state in parts. No entry may be applied until the generator has finished or
+   * been returned.
+   */
   *parts(): Generator<Uint8Array, void, void> {
     const live = this.#live;
     yield this.#head(live);
@@ -294,7 +310,10 @@ export class StrictMachine {
     }
   }
 
-  /** The state while entries are applied; undefined: there is none yet, or it is read already. Throws OutOfMemory. */
+  /**
+   * Starts reading the state while entries continue to be applied. Returns undefined if there is no
+   * state yet, or another such read is in progress. Throws OutOfMemory.
+   */
   moving(): MovingState | undefined {
     const live = this.#live;
     if (live === undefined || live.isMoving) return undefined;
@@ -306,7 +325,7 @@ export class StrictMachine {
     return state;
   }
 
-  /** What a member must know before it takes pages of this state. */
+  /** The metadata that a receiver needs before the first page of this state. */
   get beginning(): Uint8Array {
     const live = this.#live;
     const writer = new FieldWriter().integer(this.#time).bytes(live?.secret ?? NOTHING);
@@ -328,7 +347,7 @@ export class StrictMachine {
     return head.u32(store.logVersion).list(this.unlogged.encode(this.#index)).done();
   }
 
-  /** Goes on with a state that was kept; no parts: nothing was done up to `index`. */
+  /** Loads a persisted state. Without parts, the state at `index` is empty. */
   resume(parts: readonly Uint8Array[], index: LogIndex): void {
     if (parts.length === 0) {
       this.beginAt(index);
@@ -339,7 +358,10 @@ export class StrictMachine {
     taker.finish(index);
   }
 
-  /** Makes the state of its parts, and puts it in the place of what is here with finish(). `parts`: what will be taken, where that is known. */
+  /**
+   * Returns a StateTaker that builds a state from its parts. Its finish() replaces the current
+   * state. If `parts` is known in advance, it is used to size the index.
+   */
   restore(parts: readonly Uint8Array[] = []): StateTaker {
     let hasHead = false;
     const changes: Uint8Array[] = [];
@@ -354,7 +376,7 @@ export class StrictMachine {
     let unlogged: Uint8Array[] = [];
     const takeHead = (part: Uint8Array): void => {
       hasHead = true;
-      // What is read of it stays.
+      // Copy the part, because views of it are retained.
       const head = new FieldReader(part.slice());
       time = head.integer();
       digest = head.u32();
@@ -368,7 +390,7 @@ export class StrictMachine {
       const scripts = scriptsOf(live.store);
       const remembered = head.list();
       scripts?.remember(remembered);
-      // Earlier releases had neither functions nor numbered writes.
+      // The header of an earlier release ends before functions and numbered writes.
       if (head.isAtEnd) return;
       const libraries = head.list();
       scripts?.libraries.remember(libraries);
@@ -387,7 +409,7 @@ export class StrictMachine {
         time = reader.integer();
         const secret = reader.bytes().slice();
         const sizes: number[] = [];
-        // The first release does not tell them.
+        // The first release does not send the database sizes.
         while (!reader.isAtEnd && sizes.length < DATABASES) sizes.push(reader.integer());
         live = this.#begin(secret, sizes);
         if (!reader.isAtEnd) live.store.logVersion = knownLogVersion(reader.integer());
@@ -406,7 +428,7 @@ export class StrictMachine {
       },
       finish: (index) => {
         live?.store.types?.followStamp(stamp);
-        // Now that all keys are there, none of them counts as made.
+        // Restore watches last, so that loading the keys does not count as creating them.
         if (watches.length !== 0) live?.runner.watches.restore(watches);
         this.#live = live;
         this.#sessions = sessions;
@@ -424,9 +446,9 @@ export class StrictMachine {
     const { makeKernel, table, log, ceilingBytes, maxBulkBytes, addScripts } = this.#parts;
     const store = new EmbeddedStore(makeKernel(), secret, { ceilingBytes, maxBulkBytes });
     store.logVersion = LOG_VERSION.initial;
-    // The member that was asked has looked at their length, by a limit of its own.
+    // The proposing member has already checked argument lengths against its own limit.
     store.types!.readAnyLength();
-    // Cursors of SCAN go on at every member.
+    // A fixed seed makes SCAN cursors valid on every member.
     store.types!.randomSeed(0n);
     void store.walker;
     makeRoomFor(store, counts);
@@ -439,7 +461,7 @@ export class StrictMachine {
     return { secret, store, runner, isMoving: false };
   }
 
-  /** Counts a batch as done if it is its turn. */
+  /** Deduplicates a batch, and marks it as applied if it is the next batch of its session. */
   #takeTurn({ session, since, floor, number }: Batch, index: LogIndex): Turn {
     if (!this.#sessions.meet(session, since, floor, index)) return "forgotten";
     const turn = this.#sessions.turnOf(session, number);
@@ -461,10 +483,11 @@ export class StrictMachine {
     const replies = wanted.repliesTo(batch);
     runner.setScripts(replies === undefined ? scripts : scripts && { ...scripts, told: undefined });
     if (replies !== undefined) this.waiting?.forgetWrites();
-    // Replies wait for the clients that their unit serves.
+    // With blocked clients, run proposals separately: a reply waits for the clients that it
+    // unblocks.
     const form = replies === undefined ? "writes" : store.waits.isEmpty ? "joined" : "each";
     for (const proposal of batch.proposals(form)) {
-      // The others do not run what only reads, so what that draws must not change what comes next.
+      // Other members skip reads, so a read must not change the random state for later commands.
       const drawn = proposal.isRead ? store.types!.randomState() : undefined;
       timeLimit.begin(proposal.isRead ? "read" : "entry");
       const waitRequest = yield* runner.steps(proposal, replies?.take);
@@ -473,7 +496,7 @@ export class StrictMachine {
       if (drawn !== undefined) store.types!.randomSeed(drawn);
     }
     runner.setScripts(undefined);
-    // Stamps count the writes: where one member has written something else, its next ones differ.
+    // Stamps count writes, so a member whose writes have differed generates different stamps.
     this.#digest = mixed(this.#digest, Number(live.store.kernel.lastStampSeen() & 0xffffffffn));
   }
 

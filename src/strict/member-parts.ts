@@ -1,4 +1,4 @@
-/** What a member of the strict databases is made of. */
+/** The dependencies and options of a StrictMember. */
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { GroupLinks } from "../group/links.ts";
@@ -9,7 +9,7 @@ import type { StrictStore } from "./disk/strict-store.ts";
 import type { StrictMachine } from "./machine.ts";
 
 export interface MemberParts {
-  /** Under which it is known to people, and on links and disks. */
+  /** The group's display name. `fullName` identifies the group on links and on disk. */
   readonly name: string;
   readonly fullName: string;
   readonly links: GroupLinks;
@@ -18,12 +18,12 @@ export interface MemberParts {
   readonly settings: GroupSettings;
   readonly who: WhoNow;
   readonly machine: StrictMachine;
-  /** Undefined: the data lives as long as a majority does. */
+  /** Undefined if nothing is persisted. The data then survives only while a majority is running. */
   readonly store: StrictStore | undefined;
-  /** Bytes of the log from which on it is shortened, to half. */
+  /** The log size in bytes at which the log is compacted to half. */
   readonly maxLogBytes?: number;
-  /** Stops the node at an entry that cannot be applied; left out: only the member leaves. */
+  /** Stops the node at an entry that cannot be applied. If omitted, only the member stops. */
   readonly traps?: Pick<TrapGuard, "explain" | "stop" | "failure">;
-  /** The newest log version that this member announces; left out: the latest. */
+  /** The newest log version that this member announces. Defaults to the latest version. */
   readonly maxLogVersion?: number;
 }

@@ -1,4 +1,4 @@
-/** What a member of the strict databases says in the log of its node about the others. `name`: as people know them. */
+/** Messages of a member of the strict databases. `name` is the display name of the group. */
 export const memberTexts = (name: string) => ({
   begins: (founders: readonly string[]) => `The ${name} begin on ${founders.join(", ")}.`,
   foreign: (node: string) =>

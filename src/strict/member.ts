@@ -1,7 +1,9 @@
 /**
- * This node as a member of the group that runs the strict databases: its raft member over the links, and the machine on its log.
+ * This node's membership in the Raft group of the strict databases. It connects the Raft member to
+ * the links, the disk and the state machine.
  *
- *   units of clients ──> StrictRequests ──> the leader's log ──> machine of every member ──> replies, at the member that was asked
+ *     client proposals ──> StrictRequests ──> leader's log ──> StrictMachine on every member
+ *                                                                └──> replies, on the proposer
  */
 
 import { capitalised } from "../base/capitalised.ts";
@@ -35,14 +37,14 @@ import { type CommandEntry, ScriptEntries } from "./script-entries.ts";
 import { ScriptWrites } from "./script-writes.ts";
 import { StateStream } from "./state-stream.ts";
 
-/** How often it is looked whether it can answer clients, in ms. */
+/** The polling interval of whenReady(), in ms. */
 const READY_MS = 20;
-/** How long one question may take what the newest entry is, in ms. */
+/** The timeout of each read index request while a new member waits for the state, in ms. */
 const HEARING_MS = 1000;
 
 export class StrictMember {
   readonly #parts: MemberParts;
-  /** Looks after the votes, and has the log of the group. */
+  /** Manages the group's membership and owns the Raft member. */
   readonly own: OwnMember;
   readonly #clock: LogClock;
   readonly #versions: LogVersions;
@@ -52,27 +54,29 @@ export class StrictMember {
   readonly #reads = new ReadRequests();
   readonly #scripts = new ScriptWrites();
   readonly #scriptEntries: ScriptEntries;
-  /** The clock for the timeouts of clients. It stands still while they wait for a long script. */
+  /** The clock for client timeouts. It is paused while clients wait for a long script. */
   readonly #requestClock = { monotonic: () => this.#now() - this.#pausedMs };
   #pausedMs = 0;
   #tickedAt = 0;
   readonly #leader: KnownLeader;
   readonly #stream: StateStream;
-  /** Undefined: the group has not begun, as far as this node knows. */
+  /** Undefined until this node has joined the group. */
   #host: LogHost | undefined;
   #checks: DataChecks | undefined;
   #isClosed = false;
-  /** Why this node has left the group; undefined: it has not. */
+  /** The reason why this node left the group. Undefined if it has not left. */
   #failure: string | undefined;
-  /** Whether it holds what the group has agreed on, if not the newest; one that has joined copies that first. */
+  /** Whether this member has the group's state, possibly stale. A new member must copy it first. */
   hasState = false;
-  /** Hears when entries were applied. */
+  /** Called after entries are applied. */
   onApplied = (): void => {};
-  /** Up to where the log was kept: when that was made is not known. */
+  /** The last index loaded from disk. The age of the entries up to here is unknown. */
   #keptUntil = 0;
-  /** The state from the disk, while --accept-data-loss may have to replay the log without an entry. */
+  /**
+   * The state from the disk, while --accept-data-loss may have to replay the log without an entry.
+   */
   #persistedState: Pick<PersistedGroup, "snapshot" | "parts"> | undefined;
-  /** Where the log begins again because nobody has kept it. */
+  /** The index after which the log restarts empty, because all members have lost it. */
   #emptyAfter: number | undefined;
 
   constructor(parts: MemberParts) {
@@ -141,7 +145,7 @@ export class StrictMember {
         resume: (persisted) => this.#resume(persisted),
         joined: (raft) => this.#joined(raft),
         append: (batch, from) => {
-          // Who has sent it waits until it is committed.
+          // The sender is waiting for the commit, so notify it without delay.
           const raft = this.#raft();
           if (raft !== undefined && this.#writer.append(raft, batch)) raft.hurry(from);
         },
@@ -165,7 +169,7 @@ export class StrictMember {
     );
   }
 
-  /** Joins the others. Throws RingletError DISK_FAILED, and as findGroup(). */
+  /** Joins the group. Throws RingletError DISK_FAILED, and the errors of findGroup(). */
   async start(): Promise<void> {
     this.#versions.start();
     this.hasState = await this.own.start();
@@ -190,9 +194,12 @@ export class StrictMember {
     await this.#parts.store?.close();
   }
 
-  // ---- For clients ---------------------------------------------------------------------------------------------------
+  // ---- Client requests ----
 
-  /** Has all members run a unit, and tells `asker` within `timeoutMs` or soon after; why not, where that is clear at once. */
+  /**
+   * Proposes to the Raft log, and notifies `asker` of the result within about `timeoutMs`. Returns
+   * an error instead if the proposal is refused immediately.
+   */
   order(proposal: Proposal, asker: Asker, timeoutMs: number): StrictError | undefined {
     const refusal =
       this.busy ?? this.#requests.add(this.#forLog(proposal), asker, this.#requestClock, timeoutMs);
@@ -201,7 +208,10 @@ export class StrictMember {
     return refusal;
   }
 
-  /** A script that only reads is run like any other in the log: it may have to be suspended. */
+  /**
+   * Flags proposals that run Lua. From log version 2 on, a read-only script in the log is treated
+   * as a write, because it may have to be suspended.
+   */
   #forLog(proposal: Proposal): Proposal {
     if (!(proposal.runsLua ?? hasLuaCommand(proposal))) return proposal;
     const isRead = proposal.isRead && this.#parts.machine.logVersion === LOG_VERSION.initial;
@@ -234,39 +244,42 @@ export class StrictMember {
     return read();
   }
 
-  /** Resolves when this member is as new as anything that was answered before. Rejects with RingletError. */
+  /**
+   * Resolves when this member has applied every write acknowledged before the call. Rejects with
+   * RingletError.
+   */
   catchUp(timeoutMs: number): Promise<void> {
     const read = this.#reads.add(this.#requestClock.monotonic() + timeoutMs);
     this.#touch();
     return read;
   }
 
-  /** If this member leads, the others hear at once of all that it has applied. */
+  /** On the leader, sends all deferred entries and commits to the other members now. */
   readonly hurry = (): void => this.#host?.tellAll();
 
-  /** Whether what was read here until now was the newest. */
+  /** Whether local reads up to this moment were linearizable. Check it after the read. */
   get wasNewest(): boolean {
     const raft = this.#raft();
     if (raft === undefined || this.#leader.id !== raft.id || this.#isClosed) return false;
     // Other members may have applied an entry that is still waiting here.
     if (this.#host!.isBehind) return false;
-    // What is committed since then is answered when it is applied here, at the earliest.
+    // Entries committed in this term are not acknowledged to clients before they are applied here.
     return this.#parts.machine.index >= this.#leader.leadsFrom && raft.holdsLease;
   }
 
-  /** How old the time of the log is, in ms. */
+  /** The age of the last applied entry, in ms. */
   get age(): number {
     return this.#clock.age;
   }
 
-  /** Resolves when it can answer clients, or has ended. */
+  /** Resolves when this member can serve clients, or has been closed. */
   async whenReady(): Promise<void> {
     const { runtime } = this.#parts;
     while (!this.isReady && !this.#isClosed)
       await new Promise<void>((done) => runtime.after(READY_MS, done));
   }
 
-  /** Why nothing can be done now, and will not be in a moment; undefined: it may be. */
+  /** The reason for a lasting outage. Undefined if commands can run now or may be able to soon. */
   get outageReason(): string | undefined {
     if (this.#isClosed) return this.#failure ?? "this node is shutting down";
     if (this.#checks?.isWrong === true) return HAS_WRONG_DATA;
@@ -275,19 +288,19 @@ export class StrictMember {
     return this.#leader.outageReason(this.#now(), status);
   }
 
-  /** The same, or what there is to say when the time is over. */
+  /** The reason to give a client whose request has timed out. */
   get reason(): string {
     return (
       this.outageReason ?? this.unavailableReason ?? "the strict databases did not answer in time"
     );
   }
 
-  /** The work of a quiet moment, see EmbeddedStore. */
+  /** Runs the table's background maintenance. See EmbeddedStore. */
   keepHouse(): void {
     if (!this.#isClosed) this.#parts.machine.keepHouse();
   }
 
-  // ---- For operators -------------------------------------------------------------------------------------------------
+  // ---- Monitoring and administration ----
 
   get leader(): string | undefined {
     return this.#isClosed ? undefined : this.#leader.name;
@@ -308,7 +321,10 @@ export class StrictMember {
     return this.own.statusAt(this.#parts.machine.index);
   }
 
-  /** Whether it can answer clients, and another member may end: there is a leader, and it has the state, and the vote that it had. */
+  /**
+   * Whether this member can serve clients, so that another member may be stopped. That requires a
+   * leader, the state, and the vote that this member had before any restart.
+   */
   get isReady(): boolean {
     if (this.#isClosed || this.#leader.id === undefined || !this.hasState) return false;
     if (this.#checks?.isWrong === true) return false;
@@ -319,7 +335,7 @@ export class StrictMember {
     return this.#host?.counters;
   }
 
-  /** States that were taken over from other members since the start. */
+  /** The number of states copied from other members since startup. */
   get takenStates(): number {
     return this.#stream.taken;
   }
@@ -334,7 +350,7 @@ export class StrictMember {
 
   readonly recover = (): void => this.own.recover();
 
-  // ---- Beginning -----------------------------------------------------------------------------------------------------
+  // ---- Startup ----
 
   #resume({ snapshot, parts, entries }: PersistedGroup): void {
     const { index } = snapshot.at;
@@ -377,7 +393,7 @@ export class StrictMember {
     this.#touch();
   }
 
-  // ---- What is done --------------------------------------------------------------------------------------------------
+  // ---- Processing the log ----
 
   #ticks(): void {
     const { outageReason } = this;
@@ -403,16 +419,16 @@ export class StrictMember {
 
   #keepStore(store: StrictStore): void {
     store.tick().catch((error: unknown) => this.#fail(error));
-    // What it had before is of no use when it has the log of the others.
+    // The old files are obsolete once this member has the log of the other members.
     if (store.hasUnsure && this.isReady) store.dropUnsure();
   }
 
-  /** What has come together in this turn goes to the leader. */
+  /** Sends the batches and reads collected in this turn to the leader. */
   #tellLeader(raft: Raft): void {
     const { leader } = raft;
     if (leader !== this.#leader.id) {
       this.#leader.changed(raft, this.#now(), () => {
-        // What the last one was sent may be in no log.
+        // Requests sent to the previous leader may be lost.
         this.#requests.sendAgain();
         this.#reads.askAgain();
         this.#scriptEntries.leaderChanged();
@@ -420,7 +436,7 @@ export class StrictMember {
     }
     if (leader === undefined) return;
     this.#reads.ask(raft);
-    // What has not been sent can still be refused with BUSY.
+    // Hold batches back during a long script, so that they can still be refused with BUSY.
     if (this.#scriptEntries.longEntry !== undefined) return;
     const { machine, runtime } = this.#parts;
     if (runtime.nextTurn !== undefined && this.#requests.scheduler.lingers(runtime)) {
@@ -433,7 +449,7 @@ export class StrictMember {
       if (batch === undefined) return;
       if (leader !== raft.id) this.own.sendTo(leader, { type: "propose", batch });
       else if (!this.#writer.append(raft, batch)) {
-        // The next turn tries again.
+        // Retry in the next turn.
         this.#requests.notTaken();
         return;
       }
@@ -481,7 +497,10 @@ export class StrictMember {
     }
   }
 
-  /** Names an entry that would fail again at every start. Throws unless it can replay without it. */
+  /**
+   * Records an entry that would fail again at every start. Throws, unless the log can be replayed
+   * without the entry.
+   */
   #entryFailed(entry: Entry, error: unknown): void {
     const { machine, store, traps } = this.#parts;
     const isEndless = error instanceof RingletError && error.code === "STRICT_ENDLESS_SCRIPT";
@@ -514,13 +533,13 @@ export class StrictMember {
   }
 
   #repaired(snapshot: Snapshot): void {
-    // The log behind it may be gone by now.
+    // The entries after this snapshot may have been compacted in the meantime.
     if (snapshot.at.index < this.#raft()!.log.start.index) return void this.#stream.repair();
     this.#host!.repair(snapshot, () => this.#install(snapshot));
     this.#parts.log.warn("The strict databases of this node are a copy of another member's now.");
   }
 
-  /** The state that has come takes the place of the one here. */
+  /** Replaces the local state with the state that has arrived for a snapshot. */
   #install(snapshot: Snapshot): void {
     const { machine, log } = this.#parts;
     this.#scriptEntries.reset();
@@ -532,19 +551,25 @@ export class StrictMember {
     this.#requests.restored((session, number) => machine.isDone(session, number));
   }
 
-  // ---- Means ---------------------------------------------------------------------------------------------------------
+  // ---- Helpers ----
 
   #raft(): Raft | undefined {
     return this.own.raft;
   }
 
-  /** What was told to the member is done, and what was sent leaves, at the end of the turn; at once where it is no member yet. */
+  /**
+   * Schedules Raft processing and a flush of the links for the end of the turn. Flushes immediately
+   * if this node is not a member.
+   */
   #touch(): void {
     if (this.#isClosed || this.#host === undefined) this.#parts.links.flush();
     else this.#host.touch();
   }
 
-  /** Where its log is not that of the others, or its state may be torn, what it holds must be taken for nobody's truth. */
+  /**
+   * Runs a task, and leaves the group if it throws. The log may have diverged or the state may be
+   * half updated, so neither clients nor other members may rely on this member.
+   */
   #guard(task: () => void): void {
     try {
       task();

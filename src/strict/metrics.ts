@@ -1,4 +1,6 @@
-/** The metrics of strict databases. `group`: the group that agrees on them, of which there is one now. */
+/**
+ * The metrics of strict databases. Their `group` label is the number of the Raft group, always 0.
+ */
 import type { MetricRegistry, Sample } from "../base/metrics.ts";
 import type { DescribedGroup, DescribedGroupMember } from "../group/described-group.ts";
 
@@ -33,7 +35,7 @@ export function addStrictMetrics(
 }
 
 interface Metric<T, V> {
-  /** Left out: a gauge. */
+  /** Defaults to a gauge. */
   readonly type?: "counter";
   readonly help: string;
   readonly of: (of: T) => V;

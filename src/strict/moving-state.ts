@@ -1,6 +1,8 @@
 /**
- * The whole state on its way to a disk or another member while the log goes on: pages of the table, what has changed in it since the first one, and a head that says
- * what the state is when the last change is taken. Who reads the pages first and the changes behind them has the state of that moment.
+ * Reads the whole state, for a disk or another member, while entries continue to be applied. The
+ * result consists of table pages, the changes made since the first page, and a header that
+ * describes the state at the time of the last change. Loading all pages and then all changes gives
+ * the state at that time.
  */
 import { GrowingBytes } from "../base/growing-bytes.ts";
 import { putValuesIn } from "../store/disk/host-values.ts";
@@ -11,13 +13,16 @@ import { type PagePlace, TablePages } from "../store/replication/table-pages.ts"
 
 export interface StatePart {
   readonly kind: "page" | "change" | "head";
-  /** There until the next part is asked for. */
+  /** Valid until the next part is requested. */
   readonly bytes: Uint8Array;
 }
 
-/** Bytes of a page, unless a single record takes more: clients wait while one is read. */
+/** The size of a page, unless a single record is larger. Clients wait while a page is read. */
 const PAGE_BYTES = 32 * 1024;
-/** Bytes of pages behind which changes are gathered: few parts with much cost less than many with little. */
+/**
+ * Changes are collected after this many bytes of pages. A few large parts cost less than many
+ * small.
+ */
 const BYTES_BETWEEN = 128 * 1024;
 
 export class MovingState {
@@ -28,8 +33,9 @@ export class MovingState {
   #isWhole = true;
 
   /**
-   * `head`: of the state as it is; undefined: another one has taken its place. `closed`: called by close(); until then, there is no other one of this
-   * table. Throws OutOfMemory.
+   * `head` returns the current header, or undefined if the table has been replaced. `closed` is
+   * called by close(), and until then the table must not have another MovingState. Throws
+   * OutOfMemory.
    */
   constructor(store: EmbeddedStore, head: () => Uint8Array | undefined, closed: () => void) {
     this.#store = store;
@@ -38,7 +44,7 @@ export class MovingState {
     if (!store.changes.keep()) throw store.outOfMemory();
   }
 
-  /** Pages, and what changes meanwhile. Throws OutOfMemory. */
+  /** Yields the pages, interleaved with the changes made in the meantime. Throws OutOfMemory. */
   *parts(): Generator<StatePart, void, void> {
     const pages = new TablePages(this.#store, PAGE_BYTES);
     const pageOptions = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: PAGE_BYTES };
@@ -61,7 +67,10 @@ export class MovingState {
     }
   }
 
-  /** The last changes and the head, of the same moment; undefined: what was taken is no whole state. */
+  /**
+   * Returns the last changes and the matching header, or undefined if the parts are not a whole
+   * state.
+   */
   end(): readonly StatePart[] | undefined {
     const changes = [...this.#changes()];
     const bytes = this.#head();

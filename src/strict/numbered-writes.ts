@@ -1,21 +1,22 @@
 /**
- * Writes that clients have numbered (RINGLET ONCE), as all members remember them: one that is sent again, at whatever member, is answered as it was. Part of
- * the state, so nothing here may depend on anything else than the log.
+ * Deduplicates writes that clients have numbered with RINGLET ONCE. A write that is sent again, to
+ * any member, gets its original reply. This table is part of the replicated state, so it must
+ * depend only on the log.
  */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import { UNKNOWN } from "../base/outcome-texts.ts";
 
-/** Series that are remembered; beyond them, the one that was used least recently is forgotten. */
+/** The maximum number of series. Beyond it, the least recently used series is evicted. */
 const MAX_SERIES = 4096;
-/** Writes of a series that are remembered: more cannot be under way over one connection. */
+/** The number of writes remembered per series. One connection cannot have more in flight. */
 const MAX_WRITES = 128;
-/** Bytes of replies that are remembered of one series; the last one always is. */
+/** The maximum bytes of replies remembered per series. The last reply is always remembered. */
 const MAX_BYTES = 16 * 1024;
 
 interface Series {
   readonly replies: Map<number, Uint8Array>;
   bytes: number;
-  /** The newest write that was forgotten. */
+  /** The highest write number that has been evicted. */
   forgotten: number;
 }
 
@@ -24,10 +25,13 @@ const FORGOTTEN = new TextEncoder().encode(
 );
 
 export class NumberedWrites {
-  /** The one that was used least recently first. */
+  /** Ordered from least to most recently used. */
   readonly #series = new Map<string, Series>();
 
-  /** Goes on with the series `name`; where nobody remembers it, `fresh` begins. Returns which one it is. */
+  /**
+   * Resumes the series `name` or, if it is unknown, starts the series `fresh`. Returns the name
+   * used.
+   */
   resume(name: string, fresh: string): string {
     const found = this.#series.get(name);
     const chosen = found === undefined ? fresh : name;
@@ -35,7 +39,10 @@ export class NumberedWrites {
     return chosen;
   }
 
-  /** The reply that a write had, or why nobody knows; undefined: it was not run. */
+  /**
+   * Returns a write's original reply, or an UNKNOWN error if that has been evicted. Returns
+   * undefined if the write has not run.
+   */
   replyTo(name: string, number: number): Uint8Array | undefined {
     const series = this.#series.get(name);
     if (series === undefined) return FORGOTTEN;
@@ -43,7 +50,7 @@ export class NumberedWrites {
     return series.replies.get(number) ?? (number <= series.forgotten ? FORGOTTEN : undefined);
   }
 
-  /** A write was run. */
+  /** Records the reply of a write that has run. */
   remember(name: string, number: number, reply: Uint8Array): void {
     const series = this.#series.get(name);
     if (series === undefined) return;
@@ -67,7 +74,7 @@ export class NumberedWrites {
     return writer.done();
   }
 
-  /** Goes on with what encode() has given. */
+  /** Loads the output of encode(). */
   restore(bytes: Uint8Array): void {
     const reader = new FieldReader(bytes);
     for (let left = reader.u32(); left > 0; left--) {

@@ -1,4 +1,4 @@
-/** Makes the strict databases of a node (--strict). */
+/** Creates the strict databases of a node (--strict) and connects their components. */
 import { RingletError } from "../base/errors.ts";
 import { CommandTable } from "../engine/command-table.ts";
 import { CrossDatabaseGuard } from "../engine/cross-database-guard.ts";
@@ -31,7 +31,10 @@ import { addLogScripts, functionInLog, scriptInLog } from "./scripts.ts";
 
 export interface OpeningParts {
   readonly node: RingletNode;
-  /** Where they are kept; undefined: nowhere. `fsync`: as the node was told, and not where that was left out. */
+  /**
+   * The storage, or undefined without persistence. `fsync` is undefined unless it was set
+   * explicitly.
+   */
   readonly disk:
     | {
         readonly disk: Disk;
@@ -39,16 +42,19 @@ export interface OpeningParts {
         readonly fsync: FsyncMode | undefined;
       }
     | undefined;
-  /** A kernel with all types, for one table. */
+  /** Creates a kernel with all data types, for one table. */
   makeKernel(): KernelExports;
-  /** Loads Lua, for scripts. */
+  /** Loads the Lua modules. */
   lua(): LuaModules;
 }
 
-/** How long a member has been ready when it loads Lua, in ms: it has other things to do before. */
+/** The delay between becoming ready and loading Lua, in ms. Startup work takes priority. */
 const LUA_AFTER_MS = 2000;
 
-/** Undefined: the node has none. Throws RingletError STRICT_HAS_DATA, STRICT_BEHIND. */
+/**
+ * Returns undefined if the node has no strict databases. Throws RingletError STRICT_HAS_DATA or
+ * STRICT_BEHIND.
+ */
 export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
   const { node } = parts;
   const { settings, runtime, log, traps } = node;
@@ -135,7 +141,7 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
     member.keepHouse();
     freshness.tick();
     eviction.look();
-    // All members would load Lua for the first script, while its client waits.
+    // Preload Lua. Otherwise the first script's client would wait while every member loads it.
     const now = runtime.monotonic();
     if (luaAt === Number.POSITIVE_INFINITY && member.isReady) luaAt = now + LUA_AFTER_MS;
     if (now < luaAt) return;
@@ -145,7 +151,9 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
   return all;
 }
 
-/** Where a member keeps the log. Locks and counters rest on it, so it is always synced unless --fsync says something else. */
+/**
+ * Creates the store for the log. Locks and counters depend on it, so --fsync defaults to "always".
+ */
 function storeOf({ node, disk }: OpeningParts, alone: boolean): StrictStore | undefined {
   if (disk === undefined) return undefined;
   const { settings, runtime, log } = node;
@@ -165,7 +173,9 @@ function storeOf({ node, disk }: OpeningParts, alone: boolean): StrictStore | un
   });
 }
 
-/** What was written without --strict would be out of reach. */
+/**
+ * Throws if a strict database has keys written without --strict, which would become unreachable.
+ */
 function requireEmpty({ store }: RingletNode, databases: ReadonlySet<number>): void {
   for (const { index, size } of store.databases) {
     if (size === 0 || !databases.has(index)) continue;

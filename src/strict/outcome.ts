@@ -1,12 +1,12 @@
 /**
- * The outcome of an entry with scripts (log version 2): what each script wrote, and its reply. One
- * member runs the scripts, and the log carries the outcome to all others, in one or more parts.
+ * The encoding of the outcome of an entry with scripts (log version 2): the writes and the reply of
+ * each script. One member runs the scripts, and the log carries the outcome to all others, in one
+ * or more parts.
  *
- *   entry    u8 OUTCOMES_KIND, then parts, each after its u32 length
- *   part     u64 index, term: the entry with the scripts   u64 run, replaces   u32 number   u8 flags
- *            text runner   records up to the end
- *   record   u8 tag, then bytes after their u32 length: write commands in RESP, or the reply that
- *            ends a script
+ *     entry    u8 OUTCOMES_KIND, then parts, each preceded by its u32 length
+ *     part     u64 index, term: the entry with the scripts   u64 run, replaces   u32 number
+ *              u8 flags   text runner   records, preceded by their u32 total length
+ *     record   u8 tag, u32 length, bytes: write commands in RESP, or the reply that ends a script
  */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import type { Position } from "../raft/position.ts";
@@ -15,13 +15,16 @@ import { OUTCOMES_KIND } from "./entry.ts";
 export const PART = {
   /** The outcome is complete with this part. */
   last: 1,
-  /** The script that is running has taken so long that no member can have replied to it early. */
+  /** The running script has taken so long that no member can have replied to it early. */
   long: 2,
-  /** It has exceeded the runner's busy-reply-threshold. */
+  /** The running script has exceeded the runner's busy-reply-threshold. */
   busy: 4,
   isFunction: 8,
   hasWritten: 16,
-  /** The only part of an outcome that every run would produce. Clients may have its replies. */
+  /**
+   * The single part of an outcome that every run would produce. Clients may already have its
+   * replies.
+   */
   repeatable: 32,
 } as const;
 
@@ -29,13 +32,13 @@ export interface PartHead {
   readonly at: Position;
   /** Identifies one attempt by one member to run the scripts of the entry. Never 0. */
   readonly run: number;
-  /** The unfinished run that this one takes over from; 0: none. */
+  /** The unfinished run that this run replaces, or 0 if there is none. */
   readonly replaces: number;
-  /** Counts the parts of a run from 0. */
+  /** The sequence number of the part within its run, starting at 0. */
   readonly number: number;
   /** Bits of PART. */
   readonly flags: number;
-  /** The node that runs the scripts; "" in the last part. */
+  /** The node that runs the scripts. Empty in the last part. */
   readonly runner: string;
 }
 
@@ -47,22 +50,22 @@ export interface OutcomePart extends PartHead {
 
 /** The writes and the reply of one script in an entry. */
 export interface ScriptOutcome {
-  /** Whole commands in RESP. */
+  /** Complete commands in RESP. */
   readonly writes: Uint8Array[];
-  /** Empty if only the runner needed the reply; undefined if the script has not ended. */
+  /** Empty if only the runner needed the reply. Undefined if the script has not finished. */
   reply: Uint8Array | undefined;
 }
 
 export const RECORD = { writes: 0, reply: 1 } as const;
 
-/** The result is a view of the writer's memory. */
+/** Encodes a part. The result is a view of the writer's buffer. */
 export function encodePart(head: PartHead, records: Uint8Array, writer: FieldWriter): Uint8Array {
   const { at, run, replaces, number, flags, runner } = head;
   writer.clear().integer(at.index).integer(at.term).integer(run).integer(replaces);
   return writer.u32(number).u8(flags).text(runner).bytes(records).done();
 }
 
-/** The result has views of `bytes`. Throws RingletError MALFORMED_REQUEST. */
+/** Decodes a part. The result holds views of `bytes`. Throws RingletError MALFORMED_REQUEST. */
 export function decodePart(bytes: Uint8Array): OutcomePart {
   const reader = new FieldReader(bytes);
   return {
@@ -95,7 +98,10 @@ export function decodeOutcomes(entry: Uint8Array): OutcomePart[] {
   return parts;
 }
 
-/** The scripts in the parts of one run, in order. An unfinished script is left out until it writes. */
+/**
+ * Returns the scripts in the parts of one run, in order. An unfinished script is omitted until it
+ * has written.
+ */
 export function scriptsIn(parts: readonly Pick<OutcomePart, "records">[]): ScriptOutcome[] {
   const scripts: ScriptOutcome[] = [];
   let script: ScriptOutcome | undefined;
@@ -118,9 +124,9 @@ export function scriptsIn(parts: readonly Pick<OutcomePart, "records">[]): Scrip
 }
 
 /**
- * Returns what a member still has to apply of `agreed` after it has applied `own`, or undefined if
- * it has written something that `agreed` does not have. Only the last script of `own` may be
- * unfinished; its remaining writes are first in the result.
+ * Returns the rest of `agreed` that a member must apply after applying `own`, or undefined if `own`
+ * has a write that `agreed` does not. Only the last script of `own` may be unfinished, and its
+ * remaining writes come first in the result.
  */
 export function remainderOf(
   agreed: readonly ScriptOutcome[],
@@ -136,7 +142,10 @@ export function remainderOf(
   return [...rest, ...agreed.slice(own.length)];
 }
 
-/** The pieces of `whole` after `prefix`, however each is divided; undefined if it is no prefix. */
+/**
+ * Returns the bytes of `whole` that follow `prefix`, regardless of how either is split into pieces.
+ * Returns undefined if `prefix` is not a prefix.
+ */
 function after(
   whole: readonly Uint8Array[],
   prefix: readonly Uint8Array[],

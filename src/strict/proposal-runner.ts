@@ -1,4 +1,4 @@
-/** Runs what clients want on the state of this member, by the code that a node alone has. */
+/** Runs proposals on this member's table, using the same command code as a standalone node. */
 import type { Logger } from "../base/logger.ts";
 import { type RespWriter, tooLong } from "../codec/resp-writer.ts";
 import type { CommandRow, CommandTable } from "../engine/command-table.ts";
@@ -29,11 +29,14 @@ import { decodeTransaction, encodeReplies, type StrictTransaction } from "./tran
 import type { Waiting, Wanted } from "./waiting-lines.ts";
 import { type PlacedKey, Watches } from "./watches.ts";
 
-/** Takes the bytes of replies, which are only there until it returns. */
+/** Receives reply bytes, which are valid only during the call. */
 export type TakeReply = (bytes: Uint8Array) => void;
 
 const IGNORED: TakeReply = () => {};
-/** In log version 1, scripts by their texts are run by every member, which remembers them. */
+/**
+ * In log version 1, only EVALSHA can be replaced by its writes. Every member runs EVAL, which also
+ * caches the script.
+ */
 const BY_DIGEST = "evalsha";
 const OF_SCRIPT = { protocol: 2, noTouch: false, isRead: false } as const;
 /** Stops a feed after the command that returns it. */
@@ -54,29 +57,32 @@ export class ProposalRunner {
   readonly #client;
   readonly watches: Watches;
   readonly numbered = new NumberedWrites();
-  /** Hears of the attempts of clients that may wait. */
+  /** Called for each attempt of a blocking command. */
   onAttempt: Waiting["hear"] = () => {};
-  /** Hears of the errors that the host makes for who wants the replies. */
+  /** Called for each error reply that the host produces for a local client. */
   onError: HearError = () => {};
-  /** Whether somebody wants the replies to what runs. */
+  /** Whether a local client is waiting for the replies of the running proposal. */
   #isHeard = false;
-  /** Whether the running unit only reads, and what collects its replies if it is a transaction. */
+  /**
+   * Whether the running proposal is read-only. #collector gathers its replies if it is a
+   * transaction.
+   */
   #isRead = false;
   #collector: ReplyCollector | undefined;
-  /** What the last command would wait for. */
+  /** Set if the last command was a blocking command that found no data. */
   #missing: Missing | undefined;
-  /** Of the entry that is applied, and how many were run. */
+  /** The script handling of the current entry, and the number of its scripts that have run. */
   #scripts: EntryScripts | undefined;
   #scriptsDone = 0;
-  /** Handles the commands that run Lua, in log version 2. Undefined while they only read. */
+  /** Handles the commands that run Lua in log version 2. Undefined for a read-only proposal. */
   #run: ScriptRun | undefined;
   #sharesReplies = false;
   /** The command at which the last feed was interrupted. */
   #unfinished: { readonly name: string; readonly steps: RunSteps<Uint8Array> } | undefined;
-  /** Does what scripts have written. */
+  /** A nested runner that applies the recorded writes of scripts. */
   #within: ProposalRunner | undefined;
   #isWithin = false;
-  /** Undefined: commands that go over very much are done in one go. */
+  /** Undefined if long commands must run in a single step. */
   #slicer: Slicer | undefined;
 
   /** Throws OutOfMemory. */
@@ -101,7 +107,7 @@ export class ProposalRunner {
     };
   }
 
-  /** An entry begins, with what is known of its scripts; undefined: it is over. */
+  /** Sets the script handling at the start of an entry. Pass undefined at the end of the entry. */
   setScripts(scripts: EntryScripts | undefined): void {
     this.#scripts = scripts;
     this.#scriptsDone = 0;
@@ -110,8 +116,9 @@ export class ProposalRunner {
   }
 
   /**
-   * Runs all of a unit; `take` gets the replies, and its `ends` become theirs. Only scripts make it
-   * pause. Of the attempt of a client that may wait (BLPOP …), returns what for; undefined: nothing.
+   * Runs a whole proposal, passing its replies to `take`. `proposal.ends` is overwritten with the
+   * end offsets of the replies. The generator pauses only for scripts. Returns the wait request if
+   * the proposal is an attempt of a blocking command that found no data.
    */
   *steps(proposal: Proposal, take: TakeReply = IGNORED): RunSteps<WaitRequest | undefined> {
     const { waits } = this.#store;
@@ -122,7 +129,7 @@ export class ProposalRunner {
     this.#isHeard = take !== IGNORED;
     this.#run = proposal.isRead ? undefined : this.#scripts?.run;
     this.#sharesReplies = !this.#isHeard || transaction?.once !== undefined;
-    // Nobody is served in between.
+    // Do not serve blocked clients in the middle of a proposal.
     waits.hold(true);
     try {
       if (transaction !== undefined) yield* this.#runTransaction(proposal, transaction, take);
@@ -136,7 +143,8 @@ export class ProposalRunner {
     const missing = this.#missing as Missing | undefined;
     const waiter = transaction?.waiter;
     if (waiter !== undefined) {
-      // Who has found nothing may have noted that it asked, which is nothing for others, and would go on for ever.
+      // A failed attempt may itself have touched the key, which gives other waiters no data. Waking
+      // them would make the attempts repeat forever.
       if (missing !== undefined) waits.passOver();
       this.onAttempt(waiter, missing?.wanted);
     }
@@ -145,8 +153,8 @@ export class ProposalRunner {
   }
 
   /**
-   * Runs what changes nothing. The reply to a command that goes over very much comes later and part by part, and what is behind that command was
-   * not run.
+   * Runs a read-only proposal. A long command replies later and in parts, and the commands after it
+   * are not run.
    */
   read(proposal: Proposal, take: TakeReply, slicer: Slicer | undefined): FeedOutcome {
     this.#slicer = slicer;
@@ -158,7 +166,9 @@ export class ProposalRunner {
     }
   }
 
-  /** Those who listen hear that the keys were evicted, and of no command. */
+  /**
+   * Deletes evicted keys. Keyspace notifications report an eviction rather than the DEL command.
+   */
   *#evict(proposal: Proposal, take: TakeReply): RunSteps<void> {
     const store = this.#store;
     const { watch } = store;
@@ -201,7 +211,7 @@ export class ProposalRunner {
       yield* this.#feedAll(proposal, database, request, collector.take, collector);
       replies.push(joined(collector.end()));
     }
-    // A command that only claims its number has no reply here.
+    // A transaction that only claims its number has no commands, so its reply is empty.
     if (once !== undefined) this.numbered.remember(once.series, once.number, joined(replies));
     take(encodeReplies(replies));
   }
@@ -211,8 +221,9 @@ export class ProposalRunner {
   }
 
   /**
-   * What tells whether a key has changed meanwhile, the same on every member. Of a missing key how often it was made since somebody watches
-   * it; "" where nobody does.
+   * Returns a key's version for WATCH, which is the same on every member. For a missing key, the
+   * version holds the number of times that it was created while watched, or is "" if it is not
+   * watched.
    */
   versionOf(placed: PlacedKey): string {
     const { database, key } = placed;
@@ -223,7 +234,7 @@ export class ProposalRunner {
     return made === undefined ? "" : `made ${made}`;
   }
 
-  /** Feeds requests, and goes on after each script that interrupts the feed. */
+  /** Feeds requests to the kernel, and continues after each script that interrupts the feed. */
   *#feedAll(
     proposal: Proposal,
     database: number,
@@ -370,17 +381,17 @@ export class ProposalRunner {
       }
       result = first.value;
     }
-    // A transaction may remember its replies, also where no client waits for them.
+    // A transaction may have to remember its replies even if no local client is waiting for them.
     if (this.#isHeard || this.#collector !== undefined) reply.raw(result);
     return undefined;
   }
 
-  /** Every member remembers the script of EVAL, whether it runs it or not. */
+  /** Caches the script of an EVAL. Every member does so, whether or not it runs the script. */
   #remember(args: Arguments): void {
     try {
       this.#lua?.load(args, 1);
     } catch (error) {
-      // The runner meets the same error again, and replies with it.
+      // The runner will hit the same error and reply with it.
       if (!(error instanceof CommandError)) throw error;
     }
   }
@@ -408,7 +419,7 @@ export class ProposalRunner {
     return this.#within.#client.database;
   }
 
-  /** Bytes that the reply of the running command may have. */
+  /** The maximum size of the running command's reply, in bytes. */
   get #leftBytes(): number {
     return this.#collector?.leftBytes ?? this.#store.replyLimitBytes;
   }
@@ -429,11 +440,14 @@ export class ProposalRunner {
     replyNothing(reply, waitRequest);
   }
 
-  /** Log version 1: does what the next script has written, where that is known; whether it is. */
+  /**
+   * Log version 1: applies the leader's recorded writes of the next script. Returns false if the
+   * script must run instead.
+   */
   #hasWritten(): boolean {
     const { lua } = this.#lua ?? {};
     const writes = this.#scripts?.told?.[this.#scriptsDone];
-    // Who listens to commands hears those of scripts, too.
+    // Keyspace notifications need to see the script's own commands.
     if (writes === undefined || lua === undefined || this.#store.watch !== undefined) {
       lua?.forgetWrites();
       return false;
@@ -464,13 +478,13 @@ function* catching(steps: Steps, fail: (error: unknown) => void): Steps {
   }
 }
 
-/** Steps whose first pause has already been taken from them. */
+/** Resumes a generator whose first pause has already been consumed. */
 function* continued<Result>(first: Pause, steps: RunSteps<Result>): RunSteps<Result> {
   yield first;
   return yield* steps;
 }
 
-/** One behind the other; the only one as it is. */
+/** Concatenates byte arrays. A single array is returned without copying. */
 export function joined(parts: readonly Uint8Array[]): Uint8Array {
   if (parts.length === 1) return parts[0]!;
   const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));

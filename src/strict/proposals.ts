@@ -1,4 +1,7 @@
-/** Runs what clients of this member want of strict databases: reads here, where this member leads, and all else by the log. */
+/**
+ * Routes the requests of this member's clients. Reads run on the local table where that is safe,
+ * and everything else goes through the Raft log.
+ */
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { SessionClient } from "../engine/client.ts";
@@ -15,10 +18,10 @@ import { type Asker, Replies } from "./replies.ts";
 import { NeedsLog } from "./script-time-limit.ts";
 import type { LongRead, ProposalTaker } from "./strict-driver.ts";
 
-/** What came of a unit. */
+/** The result of a proposal. */
 export interface Done {
   readonly replies: Uint8Array;
-  /** What its command would wait for: it has found nothing. */
+  /** Set if the command is a blocking command that found no data. */
   readonly waitRequest: WaitRequest | undefined;
 }
 
@@ -26,23 +29,23 @@ export interface ProposalsParts {
   readonly member: StrictMember;
   readonly machine: StrictMachine;
   readonly settings: Settings;
-  /** Lets others come in between while a read goes over very much; left out: they wait. */
+  /** Used to yield to other clients during a long read. If omitted, a long read blocks them. */
   readonly runtime?: Pick<Runtime, "after" | "monotonic" | "nextTurn">;
 }
 
 const LIMITS = ["maxBulkBytes", "maxMemoryBytes", "ceilingBytes", "requestTimeoutMs"] as const;
-/** How old the time of the log may be for reads of databases with keys that expire, in ms. */
+/** The maximum age of the log's time for a local read that depends on the time, in ms. */
 const FRESH_MS = 5;
 const TEXT = new TextEncoder();
 
 export class Proposals implements ProposalTaker {
   readonly #parts: ProposalsParts;
-  /** Of the last read here, and what is still to come of it. */
+  /** The replies of the last local read. #long is set if its last reply is still being produced. */
   readonly #replies = new Replies();
   #long: LongRead | undefined;
-  /** For the table that was read last. */
+  /** The slicer of the table that was read last. */
   #slicer: { readonly store: EmbeddedStore; readonly slicer: Slicer } | undefined;
-  /** Settings that are needed for every chunk. */
+  /** Cached copies of the settings that are read for every chunk of input. */
   readonly #limits: Record<(typeof LIMITS)[number], number>;
 
   constructor(parts: ProposalsParts) {
@@ -66,7 +69,7 @@ export class Proposals implements ProposalTaker {
     return this.#limits.maxBulkBytes;
   }
 
-  /** Whether there is memory for a write of so many bytes. */
+  /** Returns true if there is enough free memory for a write of this size. */
   hasRoom(bytes: number): boolean {
     const { store } = this.#parts.machine;
     if (store === undefined) return true;
@@ -78,7 +81,10 @@ export class Proposals implements ProposalTaker {
     return used <= most || this.#isEvicted(store, bytes, used - most);
   }
 
-  /** Whether the leader evicts keys for a write: until then, all that waits for the log may come on top. */
+  /**
+   * Returns true if the leader will evict keys to fit a write. Until it does, memory use may exceed
+   * the limit by as much as may be waiting for the log.
+   */
   #isEvicted(store: EmbeddedStore, bytes: number, over: number): boolean {
     const { settings } = this.#parts;
     if (bytes > this.#limits.maxMemoryBytes || over > settings.get("groupMaxWaitingBytes"))
@@ -115,7 +121,10 @@ export class Proposals implements ProposalTaker {
     return refusal !== undefined;
   }
 
-  /** The reply to each of `count` requests that has failed, which counts as so many errors. Throws any other error than StrictError. */
+  /**
+   * Returns `count` copies of the error reply, and counts each as an error. Rethrows any error that
+   * is not a StrictError.
+   */
   errorReplies(error: unknown, count: number): Uint8Array {
     if (!(error instanceof StrictError)) throw error;
     const replies = TEXT.encode(`-${error.message.replace(/[\r\n]/g, " ")}\r\n`.repeat(count));
@@ -129,7 +138,10 @@ export class Proposals implements ProposalTaker {
     return long ?? true;
   }
 
-  /** Runs a unit of one request: its reply, or a promise of it. What goes wrong is the reply. */
+  /**
+   * Runs a proposal with one request, and returns its reply or a promise of it. Failures are
+   * returned as error replies.
+   */
   perform(proposal: Proposal): Uint8Array | Promise<Uint8Array> {
     try {
       return this.#perform(proposal);
@@ -151,7 +163,7 @@ export class Proposals implements ProposalTaker {
     return later.catch((error: unknown) => this.errorReplies(error, 1));
   }
 
-  /** Has the log run a unit. Rejects with StrictError. */
+  /** Runs a proposal through the log. Rejects with StrictError. */
   propose(proposal: Proposal): Promise<Done> {
     const { member } = this.#parts;
     const { outageReason } = member;
@@ -167,7 +179,10 @@ export class Proposals implements ProposalTaker {
     });
   }
 
-  /** Resolves when this member is as new as anything that was answered before. Rejects with StrictError. */
+  /**
+   * Resolves when this member has applied every write acknowledged before the call. Rejects with
+   * StrictError.
+   */
   async catchUp(): Promise<void> {
     const { member } = this.#parts;
     try {
@@ -177,12 +192,16 @@ export class Proposals implements ProposalTaker {
     }
   }
 
-  /** The replies to what changes nothing, until the next read; undefined: this member does not lead, and others must be heard first. */
+  /**
+   * Runs a read under the leader's lease. The replies are valid until the next read. Returns
+   * undefined if this member has no lease and must request a read index first.
+   */
   #readNow(proposal: Proposal, slicer?: Slicer): Uint8Array | undefined {
     const { member } = this.#parts;
     if (!member.wasNewest) return undefined;
     const replies = this.#read(proposal, slicer);
-    // This process may have stood still in between, and another one may have led. What is still to come is of this moment, too.
+    // Check the lease again: the process may have paused, and another member may have become
+    // leader. The remaining parts of a long read also reflect this moment.
     if (member.wasNewest) return replies;
     this.#long?.later.then((write) => write.rest?.abandon());
     return undefined;
@@ -196,7 +215,7 @@ export class Proposals implements ProposalTaker {
   }
 
   async #readLater(proposal: Proposal): Promise<Uint8Array> {
-    // The bytes of a socket are there in this turn only.
+    // The socket's buffer is valid only during this turn.
     const kept = { ...proposal, bytes: proposal.bytes.slice() };
     const { member } = this.#parts;
     await this.catchUp();
@@ -220,7 +239,9 @@ export class Proposals implements ProposalTaker {
     return this.#replies.all;
   }
 
-  /** The time of the table stays that of the log. */
+  /**
+   * Returns a slicer for the current table. The slicer leaves the table's time at the log's time.
+   */
   #slicerNow(): Slicer | undefined {
     const { machine, runtime } = this.#parts;
     const { store } = machine;
@@ -237,14 +258,17 @@ export class Proposals implements ProposalTaker {
     return this.#slicer.slicer;
   }
 
-  /** Whether a unit is answered by what this member has, however old. */
+  /** Returns true if a proposal is served from the local state, however stale that is. */
   #isLocal({ isRead, reads }: Proposal): boolean {
     const { machine, member } = this.#parts;
     if (!isRead || reads !== "here" || !machine.isSettled) return false;
     return machine.store !== undefined && member.hasState && member.checks?.isWrong !== true;
   }
 
-  /** Whether a unit can be read from the state of a member; if it depends on the time, that of the log must be new enough. */
+  /**
+   * Returns true if a proposal can be read from a member's state without a log entry. If the result
+   * depends on the time, the log's time must be recent.
+   */
   #needsNoLog({ database, isRead, reads, readsClock }: Proposal): boolean {
     const { member, machine } = this.#parts;
     if (!isRead || reads === "logged" || machine.store === undefined) return false;
@@ -252,13 +276,15 @@ export class Proposals implements ProposalTaker {
   }
 }
 
-/** Returns the unit for the log if `error` says that its script needs that. Throws any other. */
+/**
+ * Returns the proposal marked as a logged read if `error` is NeedsLog. Rethrows any other error.
+ */
 function throughLog(proposal: Proposal, error: unknown): Proposal {
   if (error instanceof NeedsLog) return { ...proposal, reads: "logged" };
   throw error;
 }
 
-/** Requests of a client that came together. */
+/** Delivers the result of `count` pipelined requests to their client. */
 class ClientAsker implements Asker {
   readonly #proposals: Proposals;
   readonly #client: SessionClient;

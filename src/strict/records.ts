@@ -1,9 +1,9 @@
-/** Records of a snapshot, which every member applies when they come in the log. */
+/** The internal command that imports the records of a snapshot file through the Raft log. */
 import { frameHead } from "../link/frame.ts";
 import { type Command, NO_KEYS } from "../store/commands/command.ts";
 import { applyFrame } from "../store/replication/apply.ts";
 
-/** No client can name it. */
+/** Clients cannot call a command with this name. */
 export const TAKE_RECORDS = "snapshot|take";
 
 export const takeRecords: Command = {
@@ -18,7 +18,7 @@ export const takeRecords: Command = {
   run({ store, args, reply }) {
     const frames = args.bytes(1);
     let [applied, refused] = [0, 0];
-    // Whoever takes a snapshot in wants what is in it, however long ago a key was deleted since.
+    // An import must restore its records, no matter how long ago a key was deleted.
     store.kernel.trustRecords(1);
     try {
       for (let at = 0; at < frames.length; ) {

@@ -1,12 +1,18 @@
-/** What an operator must know before a member of strict databases decides alone (RINGLET GROUP RECOVER strict). */
+/**
+ * Implements RINGLET GROUP RECOVER strict, which makes this member the only voter after a permanent
+ * loss of quorum. The operator must confirm the possible data loss first.
+ */
 
 import type { GroupView } from "../engine/group-view.ts";
 import { CommandError } from "../store/commands/command.ts";
 
-/** What says in the command that writes may be lost. */
+/** The argument with which the operator accepts that writes may be lost. */
 const ACCEPTS_LOSS = "accept-data-loss";
 
-/** Lets this member decide alone, if `word` accepts what may be lost. Throws CommandError, which says that, and changes nothing. */
+/**
+ * Makes this member the only voter if `word` accepts the data loss. Otherwise changes nothing, and
+ * throws a CommandError that explains what may be lost.
+ */
 export function recoverStrict(group: GroupView, word: string | undefined): void {
   const { status, leader } = group;
   if (leader !== undefined || status === undefined) {

@@ -1,35 +1,44 @@
-/** The replies to the units of one batch, one behind the other in memory that is used again, until all of it is done. */
+/**
+ * Collects the replies to the proposals of one batch in a reused buffer, until the whole batch has
+ * been applied.
+ */
 import { GrowingBytes } from "../base/growing-bytes.ts";
 import type { WaitRequest } from "../store/waits/wait-request.ts";
 import type { StrictError } from "./error.ts";
 
-/** Who wants a unit done. It is told once of what came of it. */
+/** The sender of a proposal. Either answer() or fail() is called, exactly once. */
 export interface Asker {
-  /** Whether the unit changes anything. */
+  /** Whether the proposal may change data. */
   readonly writes: boolean;
-  /** `replies`: there until this returns. `wish`: what the unit would wait for, since it has found nothing. */
+  /**
+   * `replies` is valid only during the call. `waitRequest` is set if a blocking command found no
+   * data.
+   */
   answer(replies: Uint8Array, waitRequest: WaitRequest | undefined): void;
   fail(error: StrictError): void;
 }
 
 const FIRST_BYTES = 64 * 1024;
-/** Memory that is kept for the next batch. */
+/** The largest buffer that is retained for the next batch. */
 const MOST_KEPT_BYTES = 4 * 1024 * 1024;
 
 export class Replies {
   #kept = new GrowingBytes(FIRST_BYTES);
-  /** Where those of each unit end. */
+  /** The end offset of each proposal's replies. */
   #ends: number[] = [];
-  /** By the places of some units: what it would wait for, and what its replies do. */
+  /** By proposal index: its wait request, and the promise that delays its replies. */
   readonly #waits = new Map<
     number,
     { readonly waitRequest: WaitRequest | undefined; readonly held: Promise<unknown> | undefined }
   >();
 
-  /** Takes bytes of the unit that runs, which are only there until this returns. */
+  /** Appends reply bytes of the running proposal. The bytes are copied. */
   readonly take = (bytes: Uint8Array): void => this.#kept.add(bytes);
 
-  /** A unit is done. `held`: its replies leave when that has resolved. `ends`: it stands for several, whose replies end there in its own. */
+  /**
+   * Ends the replies of a proposal. They are not sent before `held` resolves. For joined proposals,
+   * `ends` has the end offset of each one's replies, relative to the first.
+   */
   end(
     waitRequest: WaitRequest | undefined,
     held?: Promise<unknown>,
@@ -45,12 +54,12 @@ export class Replies {
       this.#waits.set(index, { waitRequest, held });
   }
 
-  /** All bytes, there until the next clear(). */
+  /** All reply bytes, valid until the next clear(). */
   get all(): Uint8Array {
     return this.#kept.taken;
   }
 
-  /** Tells who wanted the units, one after the other. */
+  /** Passes each proposal's replies to its sender, in order. */
   tell(askers: readonly Asker[]): void {
     let from = 0;
     for (let index = 0; index < askers.length; index++) {

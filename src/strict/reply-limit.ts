@@ -1,6 +1,6 @@
 /**
- * The limit on replies in strict databases. Members may have different limits, so a limit may decide
- * what the client receives, but never what a command does to the state.
+ * The reply size limit in strict databases. Members may have different limits, so a limit may
+ * affect what the client receives, but never what a command does to the state.
  */
 import { fromLatin1 } from "../base/latin1.ts";
 import type { CommandRow } from "../engine/command-table.ts";
@@ -11,16 +11,18 @@ import { replyTooLong } from "../store/reply.ts";
 const DRAWS_MANY: ReadonlySet<string> = new Set(["hrandfield", "srandmember", "zrandmember"]);
 
 /**
- * Returns true if a command may stop at the limit. Any other runs to its end at every member. SORT
- * has a long reply only if it stores nothing.
+ * Returns true if a command may be aborted at the limit. Any other command runs to completion on
+ * every member. SORT has a long reply only if it stores nothing.
  */
 export const mayStopEarly = ({ reads, facts, fullName }: CommandRow): boolean =>
   fullName === "sort" || (reads && !runsScripts(facts) && !DRAWS_MANY.has(fullName));
 
-/** Collects the replies of a transaction. A reply that takes them over the limit becomes an error. */
+/**
+ * Collects the replies of a transaction. A reply that takes them over the limit becomes an error.
+ */
 export class ReplyCollector {
   readonly limitBytes: number;
-  /** Bytes that the reply of the next command may have. */
+  /** The maximum size of the next command's reply, in bytes. */
   leftBytes: number;
   #parts: Uint8Array[] = [];
   #bytes = 0;
@@ -30,7 +32,7 @@ export class ReplyCollector {
     this.leftBytes = limitBytes;
   }
 
-  /** Takes a part of the current reply. */
+  /** Appends a part of the current reply. */
   readonly take = (part: Uint8Array): void => {
     this.#bytes += part.length;
     if (this.#bytes <= this.leftBytes) this.#parts.push(part.slice());

@@ -1,12 +1,18 @@
-/** Where the replies of each client end, when one feed() runs the commands of several. assembly/kernel/context.ts says what marks are. */
+/**
+ * Finds where each client's replies end when one feed() runs the commands of several clients.
+ * assembly/kernel/context.ts describes the marks that the kernel uses for this.
+ */
 import { CONTEXT } from "../store/kernel/kernel.ts";
 
-/** Clients in one feed(), at most. */
+/** The maximum number of clients in one feed(). */
 export const MOST_ENDS = 1024;
 
-/** `context`: its place in `words`. `ends`: where the requests of each client end in the input. */
+/**
+ * Sets the marks before a feed. `context` is the index of the kernel context in `words`, and `ends`
+ * has the input offset at which each client's requests end.
+ */
 export function setMarks(words: Uint32Array, context: number, ends: readonly number[]): void {
-  // The last client needs none.
+  // The last client needs no mark.
   const count = ends.length - 1;
   const first = context + CONTEXT.marks + count - 1;
   for (let index = 0; index < count; index++) words[first - index] = ends[count]! - ends[index]!;
@@ -14,12 +20,15 @@ export function setMarks(words: Uint32Array, context: number, ends: readonly num
   words[context + CONTEXT.taken] = 0;
 }
 
-/** Counts a reply that was taken between two feeds of the same input. */
+/** Accounts for a reply that was produced between two feeds of the same input. */
 export function countTaken(words: Uint32Array, context: number, bytes: number): void {
   words[context + CONTEXT.taken]! += bytes;
 }
 
-/** After the feed: in the place of `ends` comes where the replies of each client end. No mark is left. */
+/**
+ * After a feed, overwrites `ends` with the end offset of each client's replies and clears the
+ * marks.
+ */
 export function takeMarks(words: Uint32Array, context: number, ends: number[]): void {
   const count = ends.length - 1;
   const first = context + CONTEXT.marks + count - 1;

@@ -1,17 +1,20 @@
-/** What a request begins with, up to its first argument: the count of arguments, and the name. The next request often begins the same. */
+/**
+ * Caches the head of a request: its argument count and command name. Consecutive requests often
+ * have the same head, which then need not be parsed again.
+ */
 
-/** Bytes of a head whose name has nine letters. The shortest one has 11. */
+/** The size of a head with a nine-letter command name. The shortest head has 11 bytes. */
 const MAX_BYTES = 20;
 
 export class RequestHead<Command> {
-  /** Bytes of it; 0: none is kept. */
+  /** The size of the cached head in bytes, or 0 if nothing is cached. */
   length = 0;
   argc = 0;
   command: Command | undefined;
-  /** Its bytes, four at a time: the first eight, and the last twelve, or all where there are fewer. */
+  /** The head as 32-bit words: its first 8 bytes and its last 12, or all bytes if it has fewer. */
   readonly #words = new Int32Array(5);
 
-  /** Keeps the head that lies at `at`, unless it is long. */
+  /** Caches the head at offset `at`, unless it is longer than MAX_BYTES. */
   keep(view: DataView, at: number, length: number, argc: number, command: Command): void {
     if (length > MAX_BYTES) return;
     const words = this.#words;
@@ -26,7 +29,10 @@ export class RequestHead<Command> {
     this.command = command;
   }
 
-  /** Whether it lies at `at`, where there are so many bytes as it has. A loop over them is slower. */
+  /**
+   * Returns true if the cached head is at offset `at`, where `length` bytes must be readable.
+   * Comparing words is faster than a loop over the bytes.
+   */
   isAt(view: DataView, at: number): boolean {
     const words = this.#words;
     const end = at + this.length;

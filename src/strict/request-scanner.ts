@@ -1,32 +1,33 @@
 /**
- * Finds out how far the requests of a chunk can go into the log, or to a read, as they are: whole commands on keys, each an array of bulk
- * strings or a plain line. It looks at the lengths and the names alone. All else is left to the way on which each command is looked at.
+ * Finds the leading requests of an input chunk that can be proposed or read without dispatch. These
+ * are complete commands on keys, sent as arrays of bulk strings or as simple inline commands. The
+ * scanner examines only lengths and command names, and leaves all other requests to the dispatcher.
  */
 import { fromLatin1 } from "../base/latin1.ts";
 import { inlineRequest } from "./inline-request.ts";
 import { RequestHead } from "./request-head.ts";
 
-/** What is known of a command that goes as it is. */
+/** A command that can skip dispatch, as a node of a hash chain. */
 interface Known extends Omit<PlainCommand, "name"> {
-  /** In lower case. */
+  /** The name in lower case. */
   readonly name: Uint8Array;
   readonly next: Known | undefined;
 }
 
 const [STAR, DOLLAR, CR, LF, ZERO] = [42, 36, 13, 10, 48];
 const CR_LF = CR | (LF << 8);
-/** Bytes of an empty one. */
+/** The encoded size of an empty bulk string. */
 const SHORTEST_ARGUMENT = 6;
 const LOWER = 0x20;
-/** Digits of a length that is looked at. */
+/** The maximum number of digits in a length. */
 const MAX_DIGITS = 9;
-/** Arguments of one command. */
+/** The maximum number of arguments of a command. */
 const MAX_ARGUMENTS = 1024 * 1024;
 
 export interface PlainCommand {
   readonly name: string;
   readonly writes: boolean;
-  /** See Unit. */
+  /** See Proposal.readsClock. */
   readonly readsClock: boolean;
   readonly runsLua: boolean;
   /** See RequestScanner.tally(). */
@@ -35,24 +36,32 @@ export interface PlainCommand {
 
 export class RequestScanner {
   readonly #known = new Map<number, Known>();
-  /** Of the last scan: where the first command begins that cannot go with the others, how many can, and whether one of them writes, or reads the clock. */
+  /**
+   * The results of the last scan: the offset after the accepted commands, their number, and whether
+   * any of them writes, reads the clock or runs Lua.
+   */
   end = 0;
   count = 0;
   writes = false;
   readsClock = false;
   runsLua = false;
-  /** Of the last scan: the command of each run of equal ones, and how many came before it. */
+  /**
+   * For each run of identical commands in the last scan: the command, and the count before the run.
+   */
   readonly #runs: Known[] = [];
   readonly #before: number[] = [];
   #runCount = 0;
-  /** Where the number ends that was read last. */
+  /** The offset after the line of the last number parsed. */
   #at = 0;
-  /** What was scanned last, and its memory: chunks of sockets all lie in the same, and those of one length are one view. */
+  /**
+   * The last input and its buffer, cached to avoid creating views. All socket chunks share one
+   * buffer, and chunks of equal length share one view.
+   */
   #bytes: Uint8Array | undefined;
   #offset = 0;
   #buffer: ArrayBufferLike = new ArrayBuffer(0);
   #view = new DataView(this.#buffer);
-  /** Of the last command, whoever has sent it. */
+  /** The head of the last command, from any client. */
   readonly #head = new RequestHead<Known>();
 
   constructor(commands: Iterable<PlainCommand>) {
@@ -70,7 +79,10 @@ export class RequestScanner {
     }
   }
 
-  /** `maxBulkBytes`: longest argument, which is 99 or more. */
+  /**
+   * Scans the requests from offset `from`. `maxBulkBytes` limits arguments, and must be at least
+   * 99.
+   */
   scan(bytes: Uint8Array, from: number, maxBulkBytes: number): void {
     if (bytes !== this.#bytes) {
       const { buffer } = bytes;
@@ -135,7 +147,7 @@ export class RequestScanner {
     this.#runCount = runs;
   }
 
-  /** Counts the commands of the last scan as called. */
+  /** Adds the commands of the last scan to their call counters. */
   tally(): void {
     for (let run = this.#runCount - 1, end = this.count; run >= 0; run--) {
       const before = this.#before[run]!;
@@ -144,7 +156,10 @@ export class RequestScanner {
     }
   }
 
-  /** Where the next argument begins, -1 where this one is not whole, or none; #at is where its bytes do. */
+  /**
+   * Returns the offset of the next argument, or -1 if this argument is incomplete or invalid. Sets
+   * #at to the start of the argument's data.
+   */
   #endOfArgument(bytes: Uint8Array, from: number, maxBulkBytes: number): number {
     const length = this.#number(bytes, from, DOLLAR);
     if (length < 0 || length > maxBulkBytes) return -1;
@@ -152,7 +167,9 @@ export class RequestScanner {
     return end <= bytes.length && bytes[end - 2] === CR && bytes[end - 1] === LF ? end : -1;
   }
 
-  /** The number behind `sign`, -1 for what is none; #at is behind its line. */
+  /**
+   * Parses the number that follows `sign`, or returns -1. Sets #at to the start of the next line.
+   */
   #number(bytes: Uint8Array, from: number, sign: number): number {
     if (bytes[from] !== sign) return -1;
     let value = 0;
@@ -163,7 +180,7 @@ export class RequestScanner {
       value = value * 10 + digit;
     }
     if (at === from + 1 || bytes[at] !== CR || bytes[at + 1] !== LF) return -1;
-    // The kernel takes no 0 in front.
+    // The kernel rejects leading zeros.
     if (bytes[from + 1] === ZERO && at !== from + 2) return -1;
     this.#at = at + 2;
     return value;
@@ -182,7 +199,7 @@ export class RequestScanner {
   }
 }
 
-/** Bytes of an argument whose length has one digit or two, with all that is around it; 0 for any other. */
+/** Returns the encoded size of an argument whose length has one or two digits, and otherwise 0. */
 function shortArgumentBytes(view: DataView, at: number): number {
   const head = view.getInt32(at, true);
   const first = ((head >> 8) & 0xff) - ZERO;

@@ -1,6 +1,7 @@
 /**
- * What the clients of this member want done by the log: batches with numbers, so that each is done once however often it is
- * sent. Every member runs the log, so the replies are found here when the batch is applied, and nobody sends them.
+ * Batches the proposals of this member's clients and tracks them until they are applied. Batches
+ * are numbered, so each is applied once however often it is sent. Every member applies the log, so
+ * the replies are produced locally and need not be sent between members.
  */
 import type { Runtime } from "../base/runtime.ts";
 import type { LogIndex } from "../raft/position.ts";
@@ -14,20 +15,20 @@ interface Sealed {
   readonly number: number;
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly askers: readonly Asker[];
-  /** When it is given up, in ms of Runtime.monotonic(). */
+  /** The time at which the batch times out, in ms of Runtime.monotonic(). */
   readonly deadline: number;
   wasSent: boolean;
 }
 
-/** Bytes of units in a batch, unless one unit is longer. */
+/** The maximum size of a batch, unless a single proposal is larger. */
 const MAX_BATCH_BYTES = 256 * 1024;
-/** Bytes of units from which on a batch waits for no other one. */
+/** A batch of this size is sent without waiting for earlier batches. */
 const FULL_BYTES = 64 * 1024;
-/** After how long without a batch being done all are sent again, in ms. */
+/** All pending batches are sent again after this many ms without progress. */
 const RESEND_MS = 1000;
 
 export interface RequestLimits {
-  /** Bytes that may wait for the log, unless it is one unit. */
+  /** The maximum bytes waiting for the log. A single larger proposal is still accepted. */
   readonly maxWaitingBytes: number;
 }
 
@@ -40,44 +41,55 @@ export class StrictRequests implements RepliesWanted {
   readonly scheduler = new BatchScheduler(
     () => this.#waiting.size === 0 && this.#askers.length !== 0 && this.#writer.length < FULL_BYTES,
   );
-  /** Of the batch that is open. */
+  /** The senders of the proposals in the open batch. */
   #askers: Asker[] = [];
   #deadline = 0;
-  /** By their numbers, in their order. */
+  /** The pending batches by number, oldest first. */
   readonly #waiting = new Map<number, Sealed>();
   #waitingBytes = 0;
   #nextNumber = 1;
-  /** The first one that waits, or else the next one. */
+  /** The number of the oldest pending batch, or #nextNumber if none is pending. */
   #floor = 1;
-  /** The next one that is to be sent. */
+  /** The number of the next batch to send. */
   #toSend = 1;
-  /** What was applied when the first one was sent of those that wait; undefined: none was. */
+  /**
+   * The applied index when the first of the pending batches was sent. Undefined if none was sent.
+   */
   #since: LogIndex | undefined;
   #progressAt = 0;
 
-  /** `random`: eight random bytes each time. */
+  /** `random` must return eight new random bytes on each call. */
   constructor(limits: RequestLimits, random: () => Uint8Array) {
     this.#limits = limits;
     this.#random = random;
     this.#session = this.#newSession();
   }
 
-  /** Whether anything waits for the log. */
+  /** Whether no proposal is waiting for the log. */
   get isEmpty(): boolean {
     return this.#waiting.size === 0 && this.#askers.length === 0;
   }
 
-  /** Whether there is a batch that shall leave now: while one is under way, more comes together. So a lone client waits for nobody, and many cost less. */
+  /**
+   * Whether a batch should be sent now. While one batch is in flight the next one fills, so a
+   * single client never waits for others, and many clients share the cost of a batch.
+   */
   get isReady(): boolean {
     return this.#isReady(false);
   }
 
-  /** Whether the open batch has half of a crowd since the last unit, and shall leave before the turn is over. */
+  /**
+   * Whether the last proposal brought the open batch to its target size, so that it should be sent
+   * before the end of the turn.
+   */
   get becomesDue(): boolean {
     return this.#askers.length === this.scheduler.targetSize && this.#isDue();
   }
 
-  /** A crowd has two batches under way: members agree on one half while the other half gets its replies. */
+  /**
+   * With many clients, two batches are in flight: one half commits while the other gets its
+   * replies.
+   */
   #isDue(): boolean {
     const half = this.scheduler.targetSize;
     return half !== 0 && this.#askers.length >= half && this.#toSend - this.#floor < 2;
@@ -89,7 +101,10 @@ export class StrictRequests implements RepliesWanted {
     return this.scheduler.isBusy ? this.#isDue() : isAgreed;
   }
 
-  /** Has a unit done, and tells `asker`; why not, where that is clear at once. */
+  /**
+   * Adds a proposal to the open batch, and later notifies `asker` of the result. Returns an error
+   * instead if too much is already waiting.
+   */
   add(
     proposal: Proposal,
     asker: Asker,
@@ -100,7 +115,7 @@ export class StrictRequests implements RepliesWanted {
     if (this.isEmpty) {
       this.#waitingBytes = 0;
       this.#progressAt = clock.monotonic();
-      // Nothing is at stake: a session that has been forgotten meanwhile begins again.
+      // No batch is pending, so it is safe to restart a session that the group has evicted.
       this.#since = undefined;
     } else if (this.#waitingBytes + length > this.#limits.maxWaitingBytes) {
       return notRun("too much waits for the strict databases already (--group-max-waiting)");
@@ -115,8 +130,9 @@ export class StrictRequests implements RepliesWanted {
   }
 
   /**
-   * The next batch for the leader, which may change it, and copies it before it returns; undefined: all were sent. `applied`: the last index that
-   * is applied here. `isAgreed`: what was sent is committed, and no more under way.
+   * Returns the next batch for the leader, or undefined if none is due. The caller may modify the
+   * batch, and must copy it immediately. `applied` is the local applied index. `isAgreed` is true
+   * if all batches sent so far are committed.
    */
   next(applied: LogIndex, isAgreed = false): Uint8Array | undefined {
     if (!this.#isReady(isAgreed)) return undefined;
@@ -133,12 +149,12 @@ export class StrictRequests implements RepliesWanted {
     return bytes;
   }
 
-  /** The leader has no room for the last one now: it is the next one again. */
+  /** Requeues the last batch, because the leader cannot accept it now. */
   notTaken(): void {
     this.#toSend--;
   }
 
-  /** What was sent may be lost. */
+  /** Requeues all pending batches, because they may have been lost. */
   sendAgain(): void {
     this.#toSend = this.#floor;
   }
@@ -149,7 +165,7 @@ export class StrictRequests implements RepliesWanted {
     return this.#replies;
   }
 
-  /** An entry was applied here. */
+  /** Handles an applied entry, and delivers the replies if it is a batch of this member. */
   applied({ batch, turn }: Applied, now: number): void {
     if (batch?.session !== this.#session) return;
     this.#progressAt = now;
@@ -169,7 +185,10 @@ export class StrictRequests implements RepliesWanted {
     }
   }
 
-  /** This member has another state now. `isDone`: whether that has a batch in it. */
+  /**
+   * Called after the state has been replaced. `isDone` tests whether the new state includes a
+   * batch.
+   */
   restored(isDone: (session: bigint, number: number) => boolean): void {
     for (const number of [...this.#waiting.keys()]) {
       if (!isDone(this.#session, number)) continue;
@@ -178,10 +197,13 @@ export class StrictRequests implements RepliesWanted {
     this.sendAgain();
   }
 
-  /** Gives up what has waited too long, and sends again what was not done for a while. `why`: what the group lacks. */
+  /**
+   * Fails batches that have timed out, and resends the rest if there has been no progress for
+   * RESEND_MS. `why` returns the reason for the error reply.
+   */
   tick(now: number, why: () => string): void {
     this.scheduler.tick();
-    // Where nobody is known to lead, no batch is sealed to be sent.
+    // Without a leader, next() is not called, so the open batch must be sealed here to time out.
     if (this.#askers.length !== 0 && this.#deadline <= now) this.#seal();
     for (const [number, { deadline, wasSent }] of this.#waiting) {
       if (deadline > now) break;
@@ -192,7 +214,9 @@ export class StrictRequests implements RepliesWanted {
     this.sendAgain();
   }
 
-  /** Tells all clients that a script holds them up, except those of the batch that has the script. */
+  /**
+   * Fails all pending batches because a script is busy, except for the batch that runs the script.
+   */
   refuseAll(error: StrictError, running: BatchPlace): void {
     this.#seal();
     for (const [number, { wasSent }] of this.#waiting) {
@@ -203,7 +227,7 @@ export class StrictRequests implements RepliesWanted {
     }
   }
 
-  /** Nothing will be done soon: gives up everything. */
+  /** Fails all pending batches, because none can be committed soon. */
   giveUpAll(why: string): void {
     this.#seal();
     for (const [number, { wasSent }] of this.#waiting) this.#giveUp(number, wasSent, why);
@@ -217,7 +241,7 @@ export class StrictRequests implements RepliesWanted {
   #seal(): void {
     if (this.#askers.length === 0) return;
     const number = this.#nextNumber++;
-    // It is placed when it is sent.
+    // next() fills in the session and the numbers when it sends the batch.
     const bytes = this.#writer.seal();
     const askers = this.#askers;
     const deadline = this.#deadline;
@@ -243,7 +267,10 @@ export class StrictRequests implements RepliesWanted {
     return batch.askers;
   }
 
-  /** The group has forgotten the session: of what was sent in it nobody knows whether it was done. */
+  /**
+   * Starts a new session after the group has evicted the old session. The result of the batches
+   * that were already sent is unknown.
+   */
   #beginAnew(): void {
     const all = [...this.#waiting.values()];
     const [sent, rest] = [true, false].map((was) => all.filter(({ wasSent }) => wasSent === was));

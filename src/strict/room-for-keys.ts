@@ -1,14 +1,15 @@
 /**
- * Makes the index of an empty table as deep as that of a state that comes into it. Such a state comes in the order of its hashes, which are the
- * same on all members. In a small index, thousands of keys that follow each other would all look for room at the same place.
+ * Presizes the index of an empty table for a state that is about to be loaded. The keys arrive in
+ * hash order, and hashes are the same on all members. In a small index, thousands of consecutive
+ * keys would collide at the same place.
  */
 import { DATABASE_MASK, FRAME, FRAME_BYTES } from "../link/frame.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 
-/** Keys that a part of the index takes before it splits by itself (assembly/kernel/table/table-grow.ts). */
+/** The number of keys at which an index segment splits (assembly/kernel/table/table-grow.ts). */
 const PART_KEYS = 7168;
 
-/** `counts`: how many keys come into each database, about. Where memory lacks, the index stays smaller. */
+/** `counts` has the approximate number of keys per database. Stops early if memory runs out. */
 export function makeRoomFor({ types }: EmbeddedStore, counts: readonly number[]): void {
   for (const [database, count] of counts.entries()) {
     for (let parts = 1; parts * PART_KEYS < count; parts *= 2) {
@@ -19,7 +20,7 @@ export function makeRoomFor({ types }: EmbeddedStore, counts: readonly number[])
   }
 }
 
-/** How many records there are of each database in frames as a disk has them. */
+/** Counts the records of each database in frames of the disk format. */
 export function keysIn(parts: readonly Uint8Array[]): readonly number[] {
   const counts: number[] = [];
   for (const part of parts) {

@@ -1,9 +1,9 @@
 /**
- * Applies the entries that have scripts (log version 2), and decides which member runs them.
+ * Applies the entries that contain scripts (log version 2), and decides which member runs them.
  *
- *   entry N is committed ──> the leader runs its scripts ──> outcome entries ──> all others apply N
+ *     entry N commits ──> the leader runs its scripts ──> outcome entries ──> the others apply N
  *
- * Members also exchange packets on a channel of their own, each beginning with a u8 of PACKET.
+ * Members also exchange packets on a separate channel. Each packet starts with a u8 from PACKET.
  */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import { nodeOf } from "../group/member-id.ts";
@@ -34,38 +34,42 @@ export type CommandEntry = Extract<Entry, { readonly kind: "command" }>;
 export interface EntriesOwner {
   raft(): Raft | undefined;
   readonly wanted: RepliesWanted;
-  /** There is something to apply or to send. */
+  /** Schedules processing, because there is something to apply or to send. */
   touch(): void;
-  /** The other members shall hear at once what is committed. */
+  /** Announces the commit index to the other members without delay. */
   hurry(): void;
   guard(task: () => void): void;
-  /** The table has writes that the agreed outcome of an entry does not have. */
+  /** Reports that the table has writes that are not in the committed outcome of an entry. */
   diverged(index: LogIndex): void;
 }
 
 const PACKET = {
   /** Complete outcomes of repeatable scripts, which a member may apply before they are logged. */
   early: 0,
-  /** u64 index, run, u32 the script's position in the entry: asks the runner to abort it. */
+  /** Asks the runner to abort a script: u64 index, run, u32 position of the script in the entry. */
   kill: 1,
-  /** u64 index, run: the sender was the runner, and has been restarted since. */
+  /** Reports that the sender was the runner and has restarted since: u64 index, run. */
   dropped: 2,
-  /** An entry of outcomes for the leader's log. */
+  /** An entry of outcomes for the leader to append. */
   submit: OUTCOMES_KIND,
 } as const;
 
-/** Outcomes of repeatable scripts are logged with the next tick, or when this much has gathered. */
+/** Outcomes of repeatable scripts are logged on the next tick, or once they reach this size. */
 const LAZY_BYTES = 128 * 1024;
 /** The pause between two slices of a long script, in ms. */
 export const REST_MS = 1;
-/** Early outcomes that a member stores at most. A member that lags further waits for the log. */
+/** The maximum number of early outcomes stored. A member that lags further waits for the log. */
 const MAX_EARLY = 1024;
 const MAX_EARLY_BYTES = 16 * 1024 * 1024;
-/** How long the runner of an unfinished outcome may be disconnected before it is replaced, in ms. */
+/**
+ * How long the runner of an unfinished outcome may be disconnected before it is replaced, in ms.
+ */
 const DISCONNECTED_MS = 1000;
-/** How much longer than a script may block it a connected runner may be silent, in ms. */
+/** How long a connected runner may be silent, beyond the time that a script may block it, in ms. */
 const SILENT_MS = 5000;
-/** How often SCRIPT KILL looks whether the script has ended, and how long it waits for that, in ms. */
+/**
+ * The polling interval and the timeout with which SCRIPT KILL waits for the script to stop, in ms.
+ */
 const KILL_LOOK_MS = 10;
 const KILL_WAIT_MS = 10_000;
 
@@ -78,14 +82,14 @@ export class ScriptEntries {
   readonly #logged = new Map<LogIndex, LoggedOutcome>();
   readonly #early = new Map<LogIndex, OutcomePart>();
   #earlyBytes = 0;
-  /** Per follower: the commit index that it was sent, and up to where it was sent early outcomes. */
+  /** For each follower: the commit index sent to it, and the last index of its early outcomes. */
   readonly #told = new Map<NodeId, { committed: LogIndex; early: LogIndex }>();
   /** The next entry to apply, while it is unfinished or has no outcome. */
   #next: CommandEntry | undefined;
   #run: { readonly run: ScriptRun; readonly steps: RunSteps<Applied> } | undefined;
-  /** Nothing is applied before the event loop has turned. */
+  /** Whether applying is paused to let the event loop run. */
   #isResting = false;
-  /** The term of the last committed entry that it has seen. */
+  /** The term of the last entry passed to committed(). */
   #seenTerm: Term = 0;
   /** The term in which this member, as leader, has appended another member's part for an entry. */
   readonly #forwarded = new Map<LogIndex, Term>();
@@ -109,9 +113,12 @@ export class ScriptEntries {
     links.onPacket(this.#channel, (_from, packet) => owner.guard(() => this.#received(packet)));
   }
 
-  // ---- The log ---------------------------------------------------------------------------------
+  // ---- The log ----
 
-  /** Must see each entry when it is committed: an outcome comes after the entry that needs it. */
+  /**
+   * Must be called for each entry as soon as it is committed, because an outcome follows the entry
+   * that needs it.
+   */
   committed(entry: Entry): void {
     this.#seenTerm = entry.term;
     if (entry.kind !== "command" || entry.command[0] !== OUTCOMES_KIND) return;
@@ -140,7 +147,9 @@ export class ScriptEntries {
     });
   }
 
-  /** Applies an entry with scripts as far as possible. Undefined: it has to be called again later. */
+  /**
+   * Applies an entry with scripts as far as possible. Returns undefined if it must be called again.
+   */
   apply(entry: CommandEntry): Applied | undefined {
     this.#next = entry;
     if (this.#isResting) return undefined;
@@ -159,13 +168,15 @@ export class ScriptEntries {
     this.#forget(entry.index);
     if (isResumed) {
       this.#owner.hurry();
-      // Reads and copies of the state get their turn before the next entry may be unfinished.
+      // Let reads and state copies run before the next entry can unsettle the machine again.
       if (this.#parts.machine.wake()) this.#rest();
     } else if (run.id !== 0) this.#announce(entry.index);
     return step.value;
   }
 
-  /** Another state takes the place of the table, and the committed entries after it follow again. */
+  /**
+   * Discards all progress, because the state is being replaced and later entries will be replayed.
+   */
   reset(): void {
     this.#run?.steps.return(undefined as never);
     this.#run = undefined;
@@ -192,7 +203,10 @@ export class ScriptEntries {
     return { run, steps: machine.steps(entry.command, entry.index, this.#owner.wanted, { run }) };
   }
 
-  /** Whether this member leads, and no other member's outcome is in the log or on its way. */
+  /**
+   * Returns true if this member is the leader and no other member's run is still alive or on its
+   * way into the log.
+   */
   #mayRun({ index }: Position): boolean {
     const raft = this.#owner.raft();
     if (raft?.role !== "leader" || this.#seenTerm !== raft.term) return false;
@@ -210,7 +224,7 @@ export class ScriptEntries {
     const logged = this.#logged.get(index);
     const { unlogged } = this.#parts.machine;
     if (logged?.isComplete === true) {
-      // The log may have got the outcome while this member applied an early one in several slices.
+      // The outcome may have been committed while this member applied an early outcome in slices.
       const used = unlogged.of(index);
       if (used !== undefined) {
         if (used.number === 0 && !isSame(logged, used)) this.#owner.diverged(index);
@@ -231,9 +245,9 @@ export class ScriptEntries {
     });
   }
 
-  // ---- Other members ---------------------------------------------------------------------------
+  // ---- Other members ----
 
-  /** To be called before a message is sent: early outcomes go ahead of the news of their commit. */
+  /** Must be called before a message is sent, so that early outcomes precede the commit index. */
   beforeSending(message: Message): void {
     if (message.type !== "append" && message.type !== "heartbeat") return;
     const told = this.#told.get(message.to) ?? { committed: 0, early: 0 };
@@ -242,7 +256,9 @@ export class ScriptEntries {
     this.#sendEarly(message.to, told);
   }
 
-  /** This member has run repeatable scripts, and has not waited for the log. */
+  /**
+   * Sends the outcome of repeatable scripts that this member has run without waiting for the log.
+   */
   #announce(index: LogIndex): void {
     for (const [id, told] of this.#told) if (told.committed >= index) this.#sendEarly(id, told);
     if (this.#parts.machine.unlogged.freshBytes >= LAZY_BYTES) this.#submit();
@@ -279,12 +295,12 @@ export class ScriptEntries {
       this.#send(nodeOf(leader), packet.integer(logged.latest.run).done());
       return;
     }
-    // A leader cannot take an entry over that it has applied in part.
+    // A leader cannot take over an entry that it has partly applied.
     const isStuck = run.hasLost && !logged!.isComplete && this.#mayRun(next);
     if (run.isDiverged || isStuck) this.#owner.diverged(next.index);
   }
 
-  /** Gives the leader the parts that the log lacks. */
+  /** Sends the leader the parts that are not in the log yet. */
   #submit(): void {
     const raft = this.#owner.raft();
     const leader = raft?.leader;
@@ -342,9 +358,9 @@ export class ScriptEntries {
     this.#earlyBytes += part.bytes.length;
   }
 
-  // ---- Long scripts ----------------------------------------------------------------------------
+  // ---- Long scripts ----
 
-  /** The entry whose long script holds everything up; undefined if there is none. */
+  /** The entry whose long script is blocking the log, if any. */
   get longEntry(): CommandEntry | undefined {
     const next = this.#next;
     if (next === undefined) return undefined;
@@ -359,13 +375,16 @@ export class ScriptEntries {
     return logged?.latest === undefined || logged.isComplete ? undefined : logged;
   }
 
-  /** The error for clients while a script exceeds busy-reply-threshold; undefined if none does. */
+  /** The error for clients while a script exceeds busy-reply-threshold. Undefined otherwise. */
   get busyText(): string | undefined {
     const running = this.#running;
     return running?.has(PART.busy) === true ? busyText(running) : undefined;
   }
 
-  /** SCRIPT KILL and FUNCTION KILL. Resolves when the script has ended. Rejects with StrictError. */
+  /**
+   * Runs SCRIPT KILL or FUNCTION KILL. Resolves when the script has stopped. Rejects with
+   * StrictError.
+   */
   async kill(isFunction: boolean): Promise<void> {
     const { runtime } = this.#parts;
     const running = this.#running;
@@ -388,7 +407,7 @@ export class ScriptEntries {
   }
 }
 
-/** Whether a complete outcome has the same writes as one that was applied. */
+/** Returns true if a complete outcome has the same writes as the outcome that was applied. */
 const isSame = (logged: LoggedOutcome, used: OutcomePart): boolean =>
   remainderOf(scriptsIn(logged.parts), scriptsIn([used]))?.length === 0;
 

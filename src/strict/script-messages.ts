@@ -1,14 +1,16 @@
 /**
- * Up to where clients of this member have heard what scripts publish. Such messages come with the log, others over links between members: a client
- * that answers one may have its answer at another member before that has run the script. There it waits.
+ * Ensures that a message published by a script is delivered before any client's response to it.
+ * Script messages travel in the Raft log, while other messages travel over the links between
+ * members. A response can therefore reach a member that has not applied the script yet, and is held
+ * back there until it has.
  */
 import type { Runtime } from "../base/runtime.ts";
 import type { OwnMessages } from "../ring/messages/message-links.ts";
 import type { StrictMachine } from "./machine.ts";
 
-/** Between two looks at the log, in ms. */
+/** The interval at which the applied index is polled, in ms. */
 const LOOK_MS = 1;
-/** How long messages wait at most, in ms: without a majority, clients go on talking. */
+/** The maximum delay of a message in ms, so that pub/sub keeps working without a quorum. */
 const LONGEST_MS = 1000;
 
 export class ScriptMessages implements OwnMessages {
@@ -24,7 +26,7 @@ export class ScriptMessages implements OwnMessages {
     this.#runtime = runtime;
   }
 
-  /** The entry that is being applied has a message. */
+  /** Records that the entry being applied has published a message. */
   note(): void {
     this.#told = this.#machine.index + 1;
   }

@@ -1,7 +1,8 @@
 /**
- * The scripts of one entry, on one member (log version 2). The member either runs them and records
- * their outcome, or applies the outcome that another member has recorded. A runner whose outcome
- * loses against another one changes over, if what it has written so far is part of the winner.
+ * Handles the scripts of one entry on one member (log version 2). The member either runs the
+ * scripts and records their outcome, or applies the outcome that another member has recorded. A
+ * runner whose outcome loses to another run switches to the winner, provided that its own writes so
+ * far are a prefix of the winner's.
  */
 import { Copies } from "../base/copies.ts";
 import { FieldWriter } from "../base/fields.ts";
@@ -24,14 +25,16 @@ import {
 import { blockedTooLong, MS_PER_CHECK, maxBlockingMs } from "./script-time-limit.ts";
 import type { LogScripts, ScriptRecorder, Verdict } from "./scripts.ts";
 
-/** A command that runs Lua, as the unit runner hands it over. */
+/** A command that runs Lua, as ProposalRunner passes it to a ScriptRun. */
 export interface LuaCommand {
   readonly isFunction: boolean;
   readonly protocol: 2 | 3;
   readonly database: number;
-  /** Whether other members need the reply: their client has sent it, or the state remembers it. */
+  /** Whether other members need the reply, because their client sent it or the state stores it. */
   readonly sharesReply: boolean;
-  /** Runs the command, and returns the remaining steps if it was suspended. Errors are replies. */
+  /**
+   * Runs the command, and returns the remaining steps if it was suspended. Errors become replies.
+   */
   execute(reply: RespWriter): Steps | undefined;
   /** Applies recorded writes, starting in `database`. Returns the database selected at the end. */
   write(commands: Uint8Array, database: number): number;
@@ -41,19 +44,19 @@ export interface LuaCommand {
 export interface RunContext {
   /** The name of this node. */
   readonly self: string;
-  /** In ms of Runtime.monotonic(). */
+  /** Returns the time in ms of Runtime.monotonic(). */
   now(): number;
-  /** busy-reply-threshold; 0: clients never get BUSY. */
+  /** Returns busy-reply-threshold. If it is 0, clients never get BUSY. */
   thresholdMs(): number;
   ceilingBytes(): number;
   /** Returns the parts of an entry's outcome that are in the committed log. */
   loggedOf(at: Position): LoggedOutcome | undefined;
-  /** Has a part put into the log. */
+  /** Submits a part to the log. */
   submit(part: OutcomePart): void;
   readonly buffers: RunBuffers;
 }
 
-/** Memory that one run after the other uses. */
+/** Buffers that successive runs reuse. */
 export class RunBuffers {
   records = new FieldWriter();
   part = new FieldWriter();
@@ -61,7 +64,9 @@ export class RunBuffers {
   readonly copies = new Copies();
 }
 
-/** Why a run has stopped for now: to let the event loop turn, or until the log has more. */
+/**
+ * The reason for a pause: "rest" yields to the event loop, and "wait" waits for more of the log.
+ */
 export type Pause = "rest" | "wait";
 export type RunSteps<Result> = Generator<Pause, Result, void>;
 
@@ -69,18 +74,20 @@ export type RunSteps<Result> = Generator<Pause, Result, void>;
 const SLICE_MS = 20;
 /** How often the runner reports to the log while a script writes little, in ms. */
 const REPORT_MS = 100;
-/** See PART.long, in ms. */
+/** The time after which a running script is reported with PART.long, in ms. */
 const LONG_MS = 500;
-/** Records from this size on are submitted as a part. */
+/** Records are submitted as a part once they reach this size. */
 const PART_BYTES = 256 * 1024;
-/** A script waits while more than this is submitted and not committed. */
+/** A script pauses while more than this many submitted bytes are uncommitted. */
 const MAX_UNCOMMITTED_BYTES = 8 * 1024 * 1024;
-/** Every member holds the writes of an entry in its log until the outcome is complete. */
+/** The limit on the writes of an entry, which every member holds until the outcome is complete. */
 const MAX_WRITTEN_BYTES = 512 * 1024 * 1024;
-/** A script is aborted after this time in ms, or after so many thresholds if that is longer. */
+/**
+ * A script is aborted after this many ms, or after this many times busy-reply-threshold if longer.
+ */
 const MAX_SCRIPT_MS = 120_000;
 const MAX_SCRIPT_THRESHOLDS = 12;
-/** Random numbers of an entry start from its index, and this much higher after each script. */
+/** The random seed of an entry starts at its index, and grows by this step after each script. */
 const SEED_STEP = 2n ** 32n;
 
 const NOTHING = new Uint8Array(0);
@@ -94,19 +101,24 @@ const replyOf = ({ reply }: ScriptOutcome): Uint8Array =>
 
 export class ScriptRun implements ScriptRecorder {
   readonly at: Position;
-  /** 0 if this member only applies an outcome. */
+  /** The ID of this run, or 0 if this member only applies an outcome. */
   readonly id: number;
-  /** The table has writes that the agreed outcome does not have. The run never ends then. */
+  /**
+   * Whether the table has writes that are not in the committed outcome. The run then never
+   * finishes.
+   */
   isDiverged = false;
-  /** Whether it has been suspended, or has applied an outcome in several slices. */
+  /** Whether the run has been suspended, or has applied an outcome in several slices. */
   isLong = false;
   readonly #context: RunContext;
   readonly #store: EmbeddedStore;
   readonly #replaces: number;
   readonly #abandoned: ReadonlySet<number> | undefined;
-  /** The scripts that are still to be applied, the next one last; undefined while it runs them. */
+  /**
+   * The scripts still to be applied, in reverse order. Undefined while this member is the runner.
+   */
   #agreed: ScriptOutcome[] | undefined;
-  /** The parts that it has recorded, and how many of them are known to be committed. */
+  /** The parts recorded so far, and the number of them that are known to be committed. */
   readonly #parts: OutcomePart[] = [];
   #committed = 0;
   #writtenBytes = 0;
@@ -115,7 +127,7 @@ export class ScriptRun implements ScriptRecorder {
   #sliceAt: number;
   #checks = 0;
   #seed: bigint;
-  /** How many scripts have begun, and the state of the last one. */
+  /** The number of scripts started, followed by the state of the latest script. */
   #count = 0;
   #startedAt = 0;
   #usedAtStart: number | undefined;
@@ -123,7 +135,9 @@ export class ScriptRun implements ScriptRecorder {
   #hasWritten = false;
   #isKilled = false;
 
-  /** `source`: the complete outcome to apply, or the id under which this member runs the scripts. */
+  /**
+   * `source` is the complete outcome to apply, or the ID under which this member runs the scripts.
+   */
   constructor(
     context: RunContext,
     store: EmbeddedStore,
@@ -153,7 +167,7 @@ export class ScriptRun implements ScriptRecorder {
     return run !== this.#replaces || logged!.isComplete;
   }
 
-  /** Aborts the script that is running, unless it has written. */
+  /** Aborts the script at position `script` if it is running and has not written. */
   kill(script: number): void {
     if (script === this.#count - 1) this.#isKilled = true;
   }
@@ -176,9 +190,9 @@ export class ScriptRun implements ScriptRecorder {
     return this.#endScript(this.#recordReply(command));
   }
 
-  /** Returns the reply, after a pause if the slice is used up. */
+  /** Returns the reply, after a pause if the time slice is used up. */
   #endScript(reply: Uint8Array): Uint8Array | RunSteps<Uint8Array> {
-    // The runner has drawn random numbers that the others have not.
+    // Reseed, because the runner has drawn random numbers that the other members have not.
     this.#seed = BigInt.asUintN(64, this.#seed + SEED_STEP);
     this.#store.types!.randomSeed(this.#seed);
     return this.now() - this.#sliceAt < SLICE_MS ? reply : this.#restBefore(reply);
@@ -211,9 +225,9 @@ export class ScriptRun implements ScriptRecorder {
     if (this.#agreed!.length !== 0) yield* this.#diverge();
   }
 
-  // ---- Running ---------------------------------------------------------------------------------
+  // ---- Running ----
 
-  /** Starts a script. Returns its remaining steps if it was suspended, and is still recorded. */
+  /** Starts a script. If it is suspended, returns its remaining steps and keeps recording. */
   #start(command: LuaCommand, position: number): Steps | undefined {
     const scripts = this.#scripts;
     const { reply } = this.#context.buffers;
@@ -332,7 +346,7 @@ export class ScriptRun implements ScriptRecorder {
     this.#context.submit(part);
   }
 
-  /** Replaces committed parts by the log's own, so that they are in memory only once. */
+  /** Replaces committed parts with the log's copies, so that they are in memory only once. */
   #noteCommitted(): void {
     const logged = this.#context.loggedOf(this.at);
     if (logged?.latest?.run !== this.id) return;
@@ -352,7 +366,7 @@ export class ScriptRun implements ScriptRecorder {
     return uncommitted.reduce((sum, { bytes }) => sum + bytes.length, 0) > MAX_UNCOMMITTED_BYTES;
   }
 
-  // ---- ScriptRecorder --------------------------------------------------------------------------
+  // ---- ScriptRecorder ----
 
   now(): number {
     return this.#context.now();
@@ -403,9 +417,9 @@ export class ScriptRun implements ScriptRecorder {
     this.#isRepeatable = false;
   }
 
-  // ---- Applying --------------------------------------------------------------------------------
+  // ---- Applying ----
 
-  /** Waits for the winner's outcome, and goes on with what this member has not written of it. */
+  /** Waits for the winning outcome, and switches to applying the writes that this member lacks. */
   *#changeOver(): RunSteps<void> {
     const { loggedOf, buffers } = this.#context;
     const own = scriptsIn([...this.#parts, { records: buffers.records.done().slice() }]);
@@ -419,7 +433,7 @@ export class ScriptRun implements ScriptRecorder {
   *#apply(command: LuaCommand, first: number): RunSteps<Uint8Array> {
     if (this.#agreed === undefined) yield* this.#changeOver();
     const script = this.#agreed!.pop();
-    // The runner has met other scripts in the entry, so its state was another one before.
+    // The runner found different scripts in the entry, so the states had already diverged.
     if (script === undefined) yield* this.#diverge();
     let database = first;
     for (const [index, commands] of script!.writes.entries()) {

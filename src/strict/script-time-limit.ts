@@ -1,32 +1,34 @@
 /**
- * Bounds the scripts that cannot be suspended: read-only scripts that this member runs by itself,
- * and scripts in entries of log version 1.
+ * Limits the run time of scripts that cannot be suspended: read-only scripts that run locally, and
+ * scripts in entries of log version 1.
  */
 import { RingletError } from "../base/errors.ts";
 import type { ScriptControl, Verdict } from "./scripts.ts";
 
 /** How long a read-only script may block this member before it is sent through the log, in ms. */
 const LOCAL_MS = 50;
-/** The least time that a script gets where it cannot be suspended, in ms. */
+/** The minimum time limit for a script that cannot be suspended, in ms. */
 const MIN_BLOCKING_MS = 2000;
-/** The same in an entry of log version 1, and how many times busy-reply-threshold it gets there. */
+/**
+ * The minimum time limit in an entry of log version 1, and its multiple of busy-reply-threshold.
+ */
 const MIN_ENTRY_MS = 30_000;
 const ENTRY_THRESHOLDS = 6;
-/** Lua checks at most once per ms. Counting the checks bounds a script where the clock stands still. */
+/** Lua checks at most once per ms. Counting checks limits a script even if the clock is frozen. */
 export const MS_PER_CHECK = 1;
 
-/** How long a script may run without being suspended, in ms. */
+/** Returns how long a script may run without being suspended, in ms. */
 export const maxBlockingMs = (thresholdMs: number): number =>
   Math.max(MIN_BLOCKING_MS, thresholdMs);
 
 export const blockedTooLong = (ms: number, where: string): string =>
   `ERR the script was aborted after ${ms} ms ${where}, where it cannot be suspended; what it had written stays`;
 
-/** A read-only script takes too long to run outside the log. Nothing was changed. */
+/** Thrown when a read-only script takes too long to run outside the log. Nothing has changed. */
 export class NeedsLog extends Error {}
 
 export class ScriptTimeLimit implements ScriptControl {
-  /** Both are replaced by the member. */
+  /** StrictMember replaces both of these functions. */
   now = (): number => 0;
   thresholdMs = (): number => 0;
   /** Whether a script has been aborted since begin(). */
@@ -35,7 +37,10 @@ export class ScriptTimeLimit implements ScriptControl {
   #checks = 0;
   #startedAt = 0;
 
-  /** "local": a read that can be sent through the log instead. "read": one that cannot. */
+  /**
+   * Starts timing. "local" is a read that can be retried through the log, "read" is a read that
+   * cannot, and "entry" is a write in the log.
+   */
   begin(kind: "local" | "read" | "entry"): void {
     this.#kind = kind;
     this.#checks = 0;

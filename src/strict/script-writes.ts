@@ -1,6 +1,8 @@
 /**
- * What scripts write, in log version 1. A leader notes it of each entry that it applies, and tells the others together with the news that the entry is committed. They do
- * these writes in the place of the script, which takes much less time. Who has not heard of them, or wants the replies, runs the script.
+ * Replicates the writes of scripts in log version 1. The leader records the writes of each entry
+ * that it applies, and sends them to the followers with the commit index. Followers apply the
+ * writes instead of running the script, which is much faster. A member runs the script itself if it
+ * has not received the writes or needs the replies.
  */
 import { Copies } from "../base/copies.ts";
 import type { OwnMember } from "../group/own-member.ts";
@@ -11,29 +13,37 @@ import type { ScriptRun } from "./script-run.ts";
 
 type Writes = WrittenEntry["scripts"];
 
-/** What a member that applies an entry does about its scripts. */
+/** Specifies how a member handles the scripts of the entry that it is applying. */
 export interface EntryScripts {
-  /** Log version 1: what the leader has told of them; undefined: nothing. */
+  /** Log version 1: the writes that the leader has sent, if any. */
   readonly told?: Writes | undefined;
-  /** Log version 1: where it is noted what they write; undefined: nobody asks. */
+  /** Log version 1: collects the writes of each script. Undefined if they need not be recorded. */
   readonly noted?: (Uint8Array | undefined)[] | undefined;
-  /** Log version 2: runs them, or applies their outcome. */
+  /** Log version 2: runs the scripts, or applies their outcome. */
   readonly run?: ScriptRun;
 }
 
-/** Entries that are remembered at most, and bytes of their writes: who lags behind further runs the scripts. */
+/**
+ * Limits on the number of cached entries and their size. A member that lags further runs the
+ * scripts.
+ */
 const MOST_ENTRIES = 256;
 const MOST_BYTES = 8 * 1024 * 1024;
 
 export class ScriptWrites {
-  /** What this member has noted as a leader, and what it was told, each with the oldest first. */
+  /**
+   * The writes that this member has recorded as leader, and those that it has received, oldest
+   * first.
+   */
   readonly #noted = new Remembered();
   readonly #heard = new Remembered();
   readonly #copies = new Copies();
-  /** Up to where each member was told of commits. */
+  /** The last commit index sent to each member. */
   readonly #toldTo = new Map<NodeId, LogIndex>();
 
-  /** Has an entry applied. `leads`: others want to know of its scripts. */
+  /**
+   * Calls `apply` with the script handling for an entry. With `leads`, records the scripts' writes.
+   */
   around<Result>(
     { index, term }: Position,
     leads: boolean,
@@ -47,7 +57,7 @@ export class ScriptWrites {
     return result;
   }
 
-  /** Sends a message; what its receiver has to know before it hears of commits goes first. */
+  /** Sends a message, preceded by the script writes of the entries whose commit it announces. */
   send(own: Pick<OwnMember, "sendTo" | "sendMessage">, message: Message): void {
     if (message.type === "append") {
       const news = this.#newsFor(message.to, message.committed);
@@ -63,7 +73,7 @@ export class ScriptWrites {
     return this.#noted.between(before, committed);
   }
 
-  /** The leader has told what the scripts of an entry have written. The bytes need not stay. */
+  /** Stores a copy of the script writes that the leader has sent for an entry. */
   heard({ at, scripts }: WrittenEntry): void {
     this.#heard.add({ at, scripts: scripts.map((one) => one && this.#copies.of(one)) });
   }
@@ -86,7 +96,7 @@ class Remembered {
     return this.#entries.filter(({ at }) => at.index > after && at.index <= to);
   }
 
-  /** What is known of an entry; all before it is forgotten. */
+  /** Removes and returns the writes of an entry, and discards those of all earlier entries. */
   take(index: LogIndex, term: number): Writes | undefined {
     let scripts: Writes | undefined;
     while (this.#entries.length !== 0 && this.#entries[0]!.at.index <= index) {

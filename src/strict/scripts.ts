@@ -1,7 +1,8 @@
 /**
- * Lua for the table of strict databases. From log version 2 on, one member runs a script and records
- * its effects for the others (script-run.ts). In version 1 every member runs it, and a number of
- * instructions ends it. The time is that of the log in both, and random numbers follow from it.
+ * Lua scripting for the table of the strict databases. From log version 2 on, one member runs a
+ * script and records its effects for the others (script-run.ts). In version 1 every member runs the
+ * script, under an instruction limit. In both versions the time and the random numbers derive from
+ * the log.
  */
 import { fromLatin1 } from "../base/latin1.ts";
 import { LOG_VERSION } from "../base/log-version.ts";
@@ -37,17 +38,21 @@ import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { requireLogVersion } from "./command-version.ts";
 import { isRepeatable, LISTS_HASH } from "./lua-commands.ts";
 
-/** Instructions of a script in log version 1: about a second. The same on all members. */
+/** The instruction limit of a script in log version 1, about a second. The same on all members. */
 const MAX_INSTRUCTIONS = 50_000_000;
-/** Bytes that scripts may use together, the same on all members. */
+/** The memory limit of all scripts together, in bytes. The same on all members. */
 const MAX_BYTES = 256 * 1024 * 1024;
 
-/** The one command whose writes depend on random numbers. */
+/** The only command whose writes depend on random numbers. */
 const DRAWING_WRITE = "spop";
-/** In the first byte of a collection that is a tree: see assembly/kernel/collections/shape.ts. */
+/**
+ * The flag in a collection's first byte that marks a tree (assembly/kernel/collections/shape.ts).
+ */
 const LARGE = 0x80;
 
-/** Has the clients of this member hear a message that a script publishes: every member tells its own. */
+/**
+ * Delivers a message that a script has published. Each member delivers it to its own subscribers.
+ */
 export type TellMessage = (
   kind: "channel" | "shard",
   channel: Uint8Array,
@@ -58,28 +63,28 @@ export type Verdict = ReturnType<NonNullable<LogSupervisor["check"]>>;
 
 /** Decides how long a script may run. */
 export interface ScriptControl {
-  /** In ms of Runtime.monotonic(). */
+  /** Returns the time in ms of Runtime.monotonic(). */
   now(): number;
   check(canSuspend: boolean): Verdict;
 }
 
 /** Records the effects of a script for the other members. */
 export interface ScriptRecorder extends ScriptControl {
-  /** Takes write commands in RESP. */
+  /** Records write commands in RESP. */
   wrote(commands: Uint8Array): void;
-  /** Takes an effect that is no write to keys, as a command that LogScripts.applyEffect() knows. */
+  /** Records an effect other than a write to keys, as a command for LogScripts.applyEffect(). */
   note(command: Uint8Array): void;
-  /** The script has observed something that another member might see differently. */
+  /** Reports that the script has observed something that another member might see differently. */
   unrepeatable(): void;
 }
 
-/** Passes Lua's questions and reports on to whoever controls the running script. */
+/** Forwards Lua's callbacks to the recorder or the time limit of the running script. */
 class Supervisor implements LogSupervisor {
   readonly #store: EmbeddedStore;
-  /** For scripts that are not recorded. */
+  /** The time limit for scripts that are not being recorded. */
   limit: ScriptControl | undefined;
   recorder: ScriptRecorder | undefined;
-  /** Has Lua hand over the writes that it has gathered. */
+  /** Makes Lua pass on the writes that it has buffered. */
   flushWrites = (): void => {};
 
   constructor(store: EmbeddedStore) {
@@ -133,7 +138,7 @@ export class LogScripts extends Scripts {
       ofLog: supervisor,
       monotonic: () => supervisor.limit?.now() ?? store.now,
       busyAfterMs: () => 0,
-      // ScriptRun decides when a suspended script goes on.
+      // ScriptRun decides when a suspended script resumes.
       nextTurn: () => Promise.resolve(),
     });
     supervisor.flushWrites = () => this.lua.flushWrites();
@@ -153,7 +158,7 @@ export class LogScripts extends Scripts {
     this.supervisor.recorder = undefined;
   }
 
-  /** Applies a recorded effect that is no write to keys. Returns false for any other command. */
+  /** Applies a recorded effect other than a write to keys. Returns false for any other command. */
   applyEffect(args: Arguments, connection: Pick<ScriptConnection, "database">): boolean {
     const name = args.word(0);
     if (name === "select") connection.database = selectedBy(args);
@@ -169,7 +174,7 @@ export class LogScripts extends Scripts {
   }
 }
 
-/** Has a table run scripts that come in a log. */
+/** Enables a table to run the scripts in log entries. */
 export function addLogScripts(
   store: EmbeddedStore,
   log: Logger,
@@ -185,7 +190,10 @@ export function addLogScripts(
 const tellOf = (tell: TellMessage, name: "publish" | "spublish", args: Arguments): void =>
   tell(name === "publish" ? "channel" : "shard", args.view(1), args.view(2));
 
-/** SCRIPT as every member runs it, so that each of them knows what any has loaded. Its arguments were looked at before. */
+/**
+ * SCRIPT as it runs from the log, so that every member knows the scripts loaded on any member. The
+ * arguments have already been validated.
+ */
 export const scriptInLog: Command = {
   name: "script",
   arity: -2,
@@ -201,7 +209,7 @@ export const scriptInLog: Command = {
   },
 };
 
-/** The same of FUNCTION. */
+/** FUNCTION as it runs from the log. See scriptInLog. */
 export const functionInLog: Command = {
   ...scriptInLog,
   name: "function",
@@ -217,13 +225,13 @@ export const functionInLog: Command = {
   },
 };
 
-/** Their subcommands that the log has, by their full names. */
+/** The full names of the SCRIPT and FUNCTION subcommands that go through the log. */
 export const SCRIPTS_IN_LOG: ReadonlySet<string> = new Set([
   ...Object.keys(SCRIPT_ACTIONS).map((name) => `script|${name}`),
   ...Object.keys(FUNCTION_ACTIONS).map((name) => `function|${name}`),
 ]);
 
-/** Subcommands of either that change nothing. */
+/** The read-only subcommands of SCRIPT and FUNCTION. */
 export const SCRIPT_READS: ReadonlySet<string> = new Set(["exists", "show", ...FUNCTION_READS]);
 
 class LogCommands implements ScriptHost {
@@ -249,7 +257,9 @@ class LogCommands implements ScriptHost {
     return this.#table.findFrom(args, 0);
   }
 
-  /** Who may not use all keys may send no scripts: StrictKeyspace.check(). */
+  /**
+   * Permissions need no check here: StrictKeyspace.admit() refuses scripts from restricted clients.
+   */
   refusal(
     _client: unknown,
     { fullName, facts }: CommandRow,
@@ -259,7 +269,7 @@ class LogCommands implements ScriptHost {
     const supervisor = this.#supervisor;
     const isSmallHash = LISTS_HASH.has(fullName) && !this.#isLarge(database, args);
     if (!isSmallHash && !isRepeatable(fullName, facts)) supervisor.unrepeatable();
-    // The other members draw the same elements, whatever the script has drawn before.
+    // Record the random state, so that the other members pop the same elements as the script.
     if (fullName === DRAWING_WRITE) {
       supervisor.note("seed", fromLatin1(String(this.#store.types!.randomState())));
     }
@@ -304,7 +314,7 @@ class LogCommands implements ScriptHost {
     } else if (fullName === "publish" || fullName === "spublish") {
       tellOf(this.#tell, fullName, args);
       this.#supervisor.note(fullName, args.view(1), args.view(2));
-      // How many listen is not the same everywhere.
+      // The number of subscribers differs between members, so the reply is always 0.
       reply.integer(0);
     } else if (fullName === "ping" && args.length === 1) reply.simple("PONG");
     else reply.bulk(args.view(1));

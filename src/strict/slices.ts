@@ -1,9 +1,17 @@
-/** Gives work on the whole state short slices of time, one in each turn of the event loop, so that clients come in between. */
+/**
+ * Divides work on the whole state into short time slices, one per turn of the event loop, so that
+ * clients are served in between.
+ */
 import type { Runtime } from "../base/runtime.ts";
 
-/** How long a slice is, in ms, unless a piece takes longer: clients shall have at least half of a turn that is full. */
+/**
+ * The length of a slice in ms, unless one piece of work takes longer. This leaves clients at least
+ * half of a busy turn.
+ */
 const SLICE_MS = 1;
-/** Pieces of a slice at most: there are runtimes whose clock stands still within a turn. */
+/**
+ * The maximum pieces of work per slice. In some runtimes the clock does not advance within a turn.
+ */
 const MAX_PIECES = 16;
 
 export type SlicesRuntime = Pick<Runtime, "after" | "monotonic" | "nextTurn">;
@@ -17,18 +25,18 @@ export class Slices {
     this.#runtime = runtime;
   }
 
-  /** A slice begins. */
+  /** Starts a slice. */
   begin(): void {
     this.#until = this.#runtime.monotonic() + SLICE_MS;
     this.#pieces = 0;
   }
 
-  /** Whether the slice is over; to be asked behind each piece. */
+  /** Returns true if the slice is used up. Call it after each piece of work. */
   isOver(): boolean {
     return ++this.#pieces >= MAX_PIECES || this.#runtime.monotonic() >= this.#until;
   }
 
-  /** Calls `task` in the next turn, or after `restMs`, which leave time to other processes, too. */
+  /** Calls `task` in the next turn, or after `restMs` to leave time for other processes as well. */
   goOn(task: () => void, restMs = 0): void {
     const runtime = this.#runtime;
     if (restMs > 0 || runtime.nextTurn === undefined) runtime.after(restMs, task);

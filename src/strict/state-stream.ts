@@ -1,10 +1,15 @@
 /**
- * The whole state on its way to a member that lacks what is gone from the log. The member that gives it goes on with the log, and with its clients:
- * see MovingState. Followers are asked before the leader, which has more to do.
+ * Copies the whole state to a member that needs entries that have been compacted. The source keeps
+ * applying the log and serving its clients (see MovingState). Followers are asked before the
+ * leader, which is busier.
  *
- *   receiver ── list ──> source ── listed: what it begins with ──> receiver ── fetch: so many have come ──> source ── part ──> receiver
+ *     receiver ── list ───> source   requests a state
+ *     receiver <─ listed ── source   the metadata needed before the first page
+ *     receiver <─ part ──── source   repeated, within a window
+ *     receiver ── fetch ──> source   acknowledges the number of parts received
  *
- * A part is a u8, its kind (KINDS), and its bytes. The last one says what all of it stands for, and the term of the source.
+ * A part is a u8 kind (KINDS) followed by its bytes. The last part holds the snapshot metadata and
+ * the source's term.
  */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import { GrowingBytes } from "../base/growing-bytes.ts";
@@ -25,29 +30,40 @@ import type { StateTaker } from "./state-taker.ts";
 export interface StreamParts {
   readonly machine: StrictMachine;
   readonly runtime: SlicesRuntime;
-  /** Runs what may end the membership by an error. */
+  /** Runs a task. If the task throws, this member leaves the group. */
   guard(task: () => void): void;
-  /** Copies the bytes of the packet before it returns. */
+  /** Sends a packet, copying its bytes before it returns. */
   send(to: string, packet: Packet): void;
-  /** Other members that are there, those first who are to be asked first. */
+  /** Returns the other connected members, in the order in which they should be asked. */
   peers(): readonly string[];
-  /** What the state here stands for, undefined where another one is about to take its place; and the term of this member. */
+  /**
+   * Returns this member's term and the position of its state. The position is undefined if the
+   * state is about to be replaced.
+   */
   log(): { readonly position: Snapshot | undefined; readonly term: Term };
-  /** A state is here as a whole: this message can be told to the member. */
+  /** Called when a whole state has arrived, with the message to pass to the Raft member. */
   arrived(message: SnapshotMessage): void;
-  /** The same after repair(). */
+  /** Called when the state requested by repair() has arrived. */
   repaired(snapshot: Snapshot): void;
 }
 
-/** Parts that are under way at most: on a busy machine an answer takes long, and the next parts shall not wait for it. */
+/**
+ * The maximum number of parts in flight. It is large because a busy machine acknowledges slowly.
+ */
 const WINDOW = 128;
-/** After how many parts the source is told that they have come. Those of the first release have no more than eight under way. */
+/**
+ * The receiver acknowledges every this many parts. The first release has a window of only eight.
+ */
 const TOLD_AFTER = 4;
-/** For how long nothing may come before the other side is given up, in ms: a machine may be slow. */
+/**
+ * The transfer is abandoned after this many ms of silence. It is long because machines can be slow.
+ */
 const SILENT_MS = 10_000;
-/** When a member asks again where nobody can give a state now, in ms. */
+/** The delay before asking again when no member can provide a state, in ms. */
 const AGAIN_MS = 1000;
-/** For how long a member waits for another one than the leader to be there, in ms: links open one after the other. */
+/**
+ * How long to wait for a source other than the leader to connect, in ms. Links open one at a time.
+ */
 const TIMEOUT_MS = 500;
 const KINDS = ["page", "change", "head", "end"] as const;
 
@@ -57,28 +73,28 @@ interface Giving {
   readonly state: MovingState;
   readonly parts: Iterator<StatePart, void>;
   readonly pace: CopyPace;
-  /** The one that is being sent. */
+  /** The buffer of the part being sent. */
   readonly part: GrowingBytes;
   sent: number;
   taken: number;
   heardAt: number;
-  /** It goes on in the next turn. */
+  /** Whether sending is paused until a later turn. */
   isResting: boolean;
   isOver: boolean;
 }
 
 interface Taking {
-  /** Undefined: the state here is wrong. */
+  /** The leader's snapshot offer. Undefined if the copy repairs a wrong state. */
   message: SnapshotMessage | undefined;
   from: string;
-  /** Members that were asked already. */
+  /** The members that have already been asked. */
   readonly asked: Set<string>;
-  /** What the source calls the state. */
+  /** The position by which the source identifies this transfer. */
   at: Position | undefined;
   taker: StateTaker | undefined;
   taken: number;
   heardAt: number;
-  /** All parts are here, and some are still to be taken in. */
+  /** Whether all parts have arrived. Some changes may still have to be applied. */
   isComplete: boolean;
 }
 
@@ -89,7 +105,7 @@ export class StateStream implements States {
   #taking: Taking | undefined;
   #arrived: { readonly snapshot: Snapshot; readonly taker: StateTaker } | undefined;
   readonly #askedForRepair = new Set<string>();
-  /** States that were taken over since the start. */
+  /** The number of states installed since startup. */
   taken = 0;
 
   constructor(parts: StreamParts) {
@@ -97,12 +113,15 @@ export class StateStream implements States {
     this.#slices = new Slices(parts.runtime);
   }
 
-  /** Whether a state is on its way here: until it has come, this member knows of no leader, and none may be missing. */
+  /**
+   * Whether a state is being received. Until it has arrived, this member knows of no leader,
+   * although the group may have one.
+   */
   get isTaking(): boolean {
     return this.#taking !== undefined;
   }
 
-  /** The leader says that this member needs a state. */
+  /** Handles the leader's message that this member needs a snapshot. */
   offered(_from: string, message: SnapshotMessage): void {
     const { snapshot } = message;
     const arrived = this.#arrived;
@@ -117,14 +136,17 @@ export class StateStream implements States {
     this.#ask(message, new Set());
   }
 
-  /** The state here is wrong: takes that of another member, and of the next one each time. False: one is on its way already. */
+  /**
+   * Starts replacing a wrong state with another member's, trying the next member on each call.
+   * Returns false if a transfer is already in progress.
+   */
   repair(): boolean {
     if (this.#taking !== undefined) return false;
     this.#ask(undefined, this.#askedForRepair);
     return true;
   }
 
-  /** Puts the state that has come for a snapshot in the place of the one here. */
+  /** Replaces the local state with the state that has arrived for a snapshot. */
   install({ at }: Snapshot): void {
     if (this.#arrived?.snapshot.at.index !== at.index) throw new Error("no such state");
     this.#arrived.taker.finish(at.index);
@@ -164,7 +186,7 @@ export class StateStream implements States {
     if (now - taking.heardAt > SILENT_MS) this.#askNext(taking);
   }
 
-  // ---- Giving --------------------------------------------------------------------------------------------------------
+  // ---- Sending ----
 
   #give(to: string, wanted: Position): void {
     const { machine, log, send } = this.#parts;
@@ -202,7 +224,7 @@ export class StateStream implements States {
       this.#slices.begin();
       while (!giving.isOver && giving.sent < giving.taken + WINDOW) {
         const next = giving.parts.next();
-        // The last part has to stand for a whole entry.
+        // The last part must not be taken in the middle of an entry.
         const mustWait = next.done === true && !machine.isSettled;
         if (next.done !== true) this.#sendPart(giving, next.value.kind, next.value.bytes);
         else if (!mustWait) this.#giveLast(giving);
@@ -232,7 +254,7 @@ export class StateStream implements States {
       writeSnapshot(writer, snapshot);
       this.#sendPart(giving, "end", writer.integer(term).done());
     }
-    // The rest is under way, and nothing of it is read here any more.
+    // All parts have been sent, so the table can be released.
     this.#endGiving();
   }
 
@@ -244,7 +266,9 @@ export class StateStream implements States {
     this.#parts.send(to, { type: "part", at, part: giving.sent++, bytes: part.taken });
   }
 
-  /** Where memory lacks for it, another member is asked. */
+  /**
+   * Runs `give`. If memory runs out, cancels the transfer so that the receiver asks another member.
+   */
   #unlessOutOfMemory(to: string, at: Position, give: () => void): void {
     try {
       give();
@@ -264,7 +288,7 @@ export class StateStream implements States {
     giving.state.close();
   }
 
-  // ---- Taking --------------------------------------------------------------------------------------------------------
+  // ---- Receiving ----
 
   #ask(message: SnapshotMessage | undefined, asked: Set<string>): void {
     const there = this.#peersFor(message);
@@ -294,7 +318,10 @@ export class StateStream implements States {
     this.#parts.send(from, { type: "list", at: message?.snapshot.at ?? START });
   }
 
-  /** The leader is the last one, also while this member has not heard yet who leads. */
+  /**
+   * Returns the possible sources. The sender of the offer comes last, even if this member has not
+   * yet recognized it as the leader.
+   */
   #peersFor(message: SnapshotMessage | undefined): readonly string[] {
     const there = this.#parts.peers();
     const leader = message && nodeOf(message.from);
@@ -339,12 +366,15 @@ export class StateStream implements States {
     taking.isComplete = true;
     const reader = new FieldReader(bytes);
     const snapshot = readSnapshot(reader);
-    // Earlier releases do not tell their term.
+    // Earlier releases do not send their term.
     const term = reader.isAtEnd ? snapshot.at.term : reader.integer();
     this.#takeChanges(taking, taker, snapshot, term);
   }
 
-  /** What has changed on the way may be much: in one go, the others would take this member for dead, and it would begin anew. */
+  /**
+   * Applies the changes made during the transfer, in slices. There can be so many that a single
+   * step would make the other members consider this member dead, and the transfer would restart.
+   */
   #takeChanges(taking: Taking, taker: StateTaker, snapshot: Snapshot, term: Term): void {
     this.#slices.begin();
     while (taker.takeChange()) {
@@ -353,7 +383,8 @@ export class StateStream implements States {
       this.#slices.goOn(() => this.#parts.guard(goOn));
       return;
     }
-    // A later leader may have committed what the one who has offered it lacks. That one would count this member for entries of its own.
+    // A later leader may have committed entries that the offering leader does not have. The
+    // offering leader would then wrongly count this member as holding its own entries.
     if (taking.message !== undefined && term > taking.message.term) {
       this.#askNext(taking);
       return;
@@ -369,10 +400,10 @@ export class StateStream implements States {
   }
 }
 
-/** What is asked while a better source than the leader may come. */
+/** The placeholder source while waiting for a member other than the leader to connect. */
 const NOBODY = "";
 
-/** Whether there is another member than the leader and this one. */
+/** Returns true if the group has a member other than the leader and this member. */
 function hasThird({ snapshot, from, to }: SnapshotMessage): boolean {
   const two = [from, to].map(nodeOf);
   return membersOf(snapshot.configuration).some((id) => !two.includes(nodeOf(id)));

@@ -1,4 +1,4 @@
-/** How a state that lies on a disk, or comes from another member, gets into a table. */
+/** Loads a state from disk or from another member into a table. */
 import type { LogIndex } from "../raft/position.ts";
 import { loadWithoutCeiling } from "../store/disk/ceiling.ts";
 import { EntryTaker } from "../store/disk/entry-taker.ts";
@@ -7,19 +7,21 @@ import type { StatePart } from "./moving-state.ts";
 
 const PAGE_BYTES = 65536;
 
-/** Takes a state in, part by part. */
+/** Loads a state one part at a time. */
 export interface StateTaker {
   take(part: Uint8Array): void;
-  /** The same of a MovingState, with what `beginning` says first. */
+  /** Starts loading a MovingState. `beginning` is the source's StrictMachine.beginning. */
   begin(beginning: Uint8Array): void;
   takeMoving(part: StatePart): void;
-  /** Takes in one part of what has changed on the way, behind all pages; false: there is no more, and finish() comes next. */
+  /**
+   * Applies one part of the changes, after all pages. Returns false when finish() should be called.
+   */
   takeChange(): boolean;
-  /** All parts were taken: they are the state at an index. */
+  /** Installs the loaded state as the state at `index`. */
   finish(index: LogIndex): void;
 }
 
-/** Takes in frames as a disk has them. Throws OutOfMemory. */
+/** Loads frames in the disk format. Throws OutOfMemory. */
 export function takeFrames(store: EmbeddedStore, frames: Uint8Array): void {
   loadWithoutCeiling(store.kernel, () => loadFrames(store, frames));
 }

@@ -1,6 +1,7 @@
 /**
- * Stands in front of a door's feeder: requests on strict databases go to the log, or to a read, as they are, all of a chunk together. What has
- * another way, such as the commands of the session, goes to the feeder behind.
+ * The fast path for strict databases, which wraps a listener's KernelDriver. The plain commands of
+ * an input chunk become one proposal, without being dispatched. All other requests, such as
+ * connection commands, go to the wrapped driver.
  */
 
 import type { Client, RequestDriver, SessionClient } from "../engine/client.ts";
@@ -9,24 +10,24 @@ import type { Proposal } from "./entry.ts";
 import { joined } from "./proposal-runner.ts";
 import type { RequestScanner } from "./request-scanner.ts";
 
-/** What takes the units. */
+/** Runs the proposals that a StrictDriver creates. */
 export interface ProposalTaker {
-  /** Longest argument. */
+  /** The maximum length of an argument. */
   readonly maxBulkBytes: number;
-  /** Whether there is memory for a write of so many bytes. */
+  /** Returns true if there is enough free memory for a write of this size. */
   hasRoom(bytes: number): boolean;
-  /** Runs a unit of `count` requests; false: the client waits for its answer. */
+  /** Runs a proposal of `count` requests. Returns false if the client must wait for the replies. */
   serve(client: SessionClient, proposal: Proposal, count: number): boolean | LongRead;
 }
 
-/** The last reply is still to come, and what is behind its request was not run. */
+/** A read whose last reply is still being produced. The requests after it have not run. */
 export interface LongRead {
-  /** Bytes of the unit that are done with. */
+  /** The number of bytes of the proposal that were consumed. */
   readonly consumed: number;
   readonly later: LaterReply;
 }
 
-/** Whose units they are. */
+/** The client settings that a proposal carries. */
 export type ProposalClient = Pick<Client, "database" | "protocol" | "noTouch" | "reads">;
 
 export const proposalOf = (
@@ -77,7 +78,7 @@ export class StrictDriver implements RequestDriver {
 
   feed(client: SessionClient, parts: readonly Uint8Array[], total: number): FeedOutcome {
     const { session } = client;
-    // What is to be refused with MOVED has its own way, command by command.
+    // Commands that may be redirected with MOVED must be dispatched one by one.
     const { isMoved } = session;
     if (!session.isPlainAndStrict || (isMoved && session.reads !== "here")) {
       return this.#behind.feed(client, parts, total);
@@ -98,7 +99,7 @@ export class StrictDriver implements RequestDriver {
         scanner.runsLua,
       );
       const served = databases.serve(client, proposal, count);
-      // What is behind a long read comes again.
+      // The requests after a long read will be fed again, so do not count them now.
       if (typeof served === "object") {
         scanner.scan(proposal.bytes.subarray(0, served.consumed), 0, databases.maxBulkBytes);
       }

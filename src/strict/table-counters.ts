@@ -1,4 +1,4 @@
-/** What strict databases add to the figures of a node, in INFO and the metrics. */
+/** The counters that strict databases add to those of the node, for INFO and the metrics. */
 import { KERNEL_COMMANDS } from "../base/generated/commands.ts";
 import type { AddedCounters } from "../engine/counters.ts";
 import { Counter } from "../engine/counters.ts";
@@ -7,14 +7,17 @@ import type { COUNTER } from "../store/kernel/kernel.ts";
 
 type Name = keyof typeof COUNTER;
 
-/** A table that was copied from another member begins to count at zero, and these go on. */
+/**
+ * Cumulative counters. They are carried over when the table is replaced by a copy, which starts at
+ * 0.
+ */
 const COUNTS: readonly Name[] = [
   ...(["hits", "misses", "expired", "expiredFields", "evicted", "moved", "changes"] as const),
   ...(["plainErrors", "wrongTypeErrors", "outOfMemoryErrors"] as const),
 ];
 const SIZES: readonly Name[] = ["usedBytes", "indexBytes", "segments", "tablePages"];
 
-/** Hears of an error reply from its "-" on, and of the command that has failed, where one has run. */
+/** Receives an error reply including its leading "-", and the name of the command if one ran. */
 export type HearError = (line: Uint8Array, command?: string) => void;
 
 export class TableCounters implements AddedCounters {
@@ -23,14 +26,14 @@ export class TableCounters implements AddedCounters {
   #onError: (line: Uint8Array) => void = () => {};
   #store: EmbeddedStore | undefined;
   readonly #before = new Map<Name, number>();
-  /** Failures since the last reset, less those that the kernel of the table has counted ever. */
+  /** Failures since the last reset, minus the lifetime count of the table's kernel. */
   readonly #failed = new Map<string, number>();
 
   constructor(awaited: AddedCounters["awaited"]) {
     this.awaited = awaited;
   }
 
-  /** What counts the calls of a command from now on. */
+  /** Creates and registers the call counter of a command. */
   counterFor(command: string): Counter {
     const counter = new Counter();
     this.calls.set(command, counter);
@@ -41,7 +44,7 @@ export class TableCounters implements AddedCounters {
     this.#onError = listener;
   }
 
-  /** A client of this member gets an error that the kernel has not made. */
+  /** Counts an error reply to a local client that the kernel did not produce. */
   readonly countError: HearError = (line, command) => {
     if (command !== undefined) this.#failed.set(command, (this.#failed.get(command) ?? 0) + 1);
     this.#onError(line);
@@ -63,14 +66,14 @@ export class TableCounters implements AddedCounters {
       this.#failed.set(command, -this.#failedInKernel(command));
   }
 
-  /** A table takes the place of the one before. */
+  /** Switches to a new table, carrying the counts over. */
   moveTo(store: EmbeddedStore): void {
     for (const name of COUNTS) this.#before.set(name, this.of(name));
     for (const command of KERNEL_COMMANDS) this.#failed.set(command, this.failedOf(command));
     this.#store = store;
   }
 
-  /** 0 for what strict databases add nothing to. */
+  /** Returns a counter's value, or 0 for a counter to which strict databases do not contribute. */
   of(name: Name): number {
     if (!COUNTS.includes(name) && !SIZES.includes(name)) return 0;
     return (this.#before.get(name) ?? 0) + (this.#store?.counter(name) ?? 0);

@@ -1,14 +1,18 @@
 /**
- * A transaction in the log, with all that belongs to it:
+ * The encoding of a transaction in the Raft log. Each of the four lists starts with a u32 count.
  *
- *   watched    keys that must be as they were: u32 how many, each u8 database, key, version
- *   commands   u32 how many, each u8 database, request
- *   watch      missing keys that a client watches from now on, and release: those that one does no more: u32 how many, each u8 database, key
+ *     watched    keys that must be unchanged: u8 database, key, version
+ *     commands   u8 database, request
+ *     watch      missing keys that a client starts watching: u8 database, key
+ *     release    missing keys that a client stops watching: u8 database, key
+ *     extra      absent, or a u8 tag:
+ *                0: nothing
+ *                1: the number and series of a write that runs at most once
+ *                2: the series to resume, and the series to start if that one is unknown
+ *                3: the number and member of a client with a blocking command
  *
- *   once       u8 0: nothing; 1: number and series of a write, which is run if it was not before; 2: two names, of a series that a client
- *              knows and of one that begins if nobody remembers that; 3: number and member of a client whose command may wait
- *
- * What it comes to: a byte, 0 where a key has changed and nothing was run, and a list: the reply to each command, or, for `watch`, versions.
+ * The result is a 0 byte if a watched key has changed and nothing ran. Otherwise it is a 1 byte and
+ * a list: the reply to each command or, for `watch`, the versions of the keys.
  */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import type { NumberedWrite } from "../engine/client.ts";
@@ -24,7 +28,7 @@ export interface StrictTransaction {
   /** See NumberedWrites. */
   readonly once?: NumberedWrite | undefined;
   readonly resume?: { readonly name: string; readonly fresh: string } | undefined;
-  /** See WaitingLines. Members that do not know of it run the command all the same. */
+  /** See WaitingLines. Members that do not know this field still run the command. */
   readonly waiter?: WaiterId | undefined;
 }
 
@@ -79,7 +83,7 @@ export function decodeTransaction(bytes: Uint8Array): StrictTransaction {
   }
 }
 
-/** Undefined: a key has changed. */
+/** Encodes the result of a transaction. Undefined means that a watched key has changed. */
 export function encodeReplies(replies: readonly Uint8Array[] | undefined): Uint8Array {
   if (replies === undefined) return Uint8Array.of(0);
   return new FieldWriter().u8(1).list(replies).done();

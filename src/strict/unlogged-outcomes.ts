@@ -1,42 +1,42 @@
 /**
- * Parts of outcomes that this member has applied, or is recording, and has not yet seen in the
- * committed log. The member submits them until it does, so an outcome outlives the leader that
- * produced it. They are part of a copied state for the same reason.
+ * Holds the outcome parts that this member has applied or is recording, but has not yet seen in the
+ * committed log. The member resubmits them until it sees them, so an outcome outlives the leader
+ * that produced it. For the same reason they are included in a copied state.
  */
 import type { LogIndex } from "../raft/position.ts";
 import { decodePart, type OutcomePart } from "./outcome.ts";
 
 interface Unlogged {
   readonly part: OutcomePart;
-  /** When it was last submitted, in ms of Runtime.monotonic(). */
+  /** The time of the last submission, in ms of Runtime.monotonic(). */
   submittedAt: number;
 }
 
 /** How long a part may stay out of the committed log before it is submitted again, in ms. */
 const RESUBMIT_MS = 1000;
-/** Bytes of parts in one entry, unless a single part is longer. */
+/** The maximum bytes of parts in one entry, unless a single part is larger. */
 const ENTRY_BYTES = 256 * 1024;
 const NEVER = Number.NEGATIVE_INFINITY;
 
 export class UnloggedOutcomes {
-  /** In the order of the log. */
+  /** The parts in log order. */
   #all: Unlogged[] = [];
   /** Bytes of the parts that this member has recorded since it last submitted any. */
   freshBytes = 0;
 
-  /** `submittedAt`: left out if no member has submitted the part yet. */
+  /** Adds a part. Omit `submittedAt` if no member has submitted the part yet. */
   add(part: OutcomePart, submittedAt = NEVER): void {
     this.#all.push({ part, submittedAt });
     if (submittedAt === NEVER) this.freshBytes += part.bytes.length;
   }
 
-  /** The first part that it has for an entry. */
+  /** Returns the first part held for an entry. */
   of(index: LogIndex): OutcomePart | undefined {
     const found = this.#all.find(({ part }) => part.at.index >= index)?.part;
     return found?.at.index === index ? found : undefined;
   }
 
-  /** The parts of the entries after `after`, up to `last`. */
+  /** Returns the parts of the entries in (after, last]. */
   between(after: LogIndex, last: LogIndex): OutcomePart[] {
     const first = this.#all.findLastIndex(({ part }) => part.at.index <= after) + 1;
     const parts = this.#all.slice(first).map(({ part }) => part);
@@ -53,7 +53,7 @@ export class UnloggedOutcomes {
     for (const one of this.#all) one.submittedAt = NEVER;
   }
 
-  /** Hands what is due to `submit`, entry by entry, until that returns false. */
+  /** Passes the parts that are due to `submit`, one entry at a time, until it returns false. */
   submit(now: number, submit: (parts: readonly OutcomePart[]) => boolean): void {
     this.freshBytes = 0;
     const due = this.#all.filter(({ submittedAt }) => now - submittedAt >= RESUBMIT_MS);
@@ -67,7 +67,7 @@ export class UnloggedOutcomes {
     }
   }
 
-  /** For the state as of the entry `last`. */
+  /** Returns the encoded parts that belong in a copy of the state at index `last`. */
   encode(last: LogIndex): Uint8Array[] {
     return this.between(0, last).map(({ bytes }) => bytes);
   }

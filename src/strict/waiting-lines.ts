@@ -1,10 +1,12 @@
 /**
- * Whose turn it is among the clients of all members that wait at keys (BLPOP …). Every member applies every attempt, so all see the same lines.
- * A member has its client try again only when that one is first, and there is something for it. Who has written that gets its reply afterwards, so
- * that its next command does not come in between.
+ * Orders the blocked clients (BLPOP and similar commands) of all members in one queue, or "line",
+ * per key. Every member applies every attempt, so all members see the same lines. A member retries
+ * its client's command only when the client is first in line and data is available. The writer of
+ * that data gets its reply afterwards, so that its next command cannot come in between.
  *
- * The lines are no part of the state: they decide when a command goes into the log, and never what it does there. So nothing is taken for a client
- * whose member has died. The others wait a moment for it, and go on.
+ * The lines are not part of the replicated state. They decide when a command enters the log, and
+ * never what it does there. No element is therefore popped for a client whose member has died: the
+ * other members wait briefly for that client and then skip it.
  */
 import { latin1 } from "../base/latin1.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
@@ -16,35 +18,42 @@ import type { AwaitedCounts } from "../store/waits/key-waits.ts";
 import type { AwaitedType } from "../store/waits/wait-request.ts";
 import { AttemptWindow } from "./attempt-window.ts";
 
-/** A client that waits: at which member, in this life of it, and which one there. */
+/**
+ * Identifies a blocked client: the current process of its member, and a number within that process.
+ */
 export interface WaiterId {
   readonly member: string;
   readonly number: number;
 }
 
-/** What an attempt has not found. */
+/** The data that an attempt did not find. */
 export interface Wanted {
   readonly database: number;
   readonly keys: readonly Uint8Array[];
   readonly type: AwaitedType;
-  /** See WaitRequest. */
+  /** See WaitRequest.group. */
   readonly group: string | undefined;
 }
 
-/** What hears of those who wait while entries are applied. */
+/** Observes blocked clients while entries are applied. */
 export interface Waiting {
-  /** An attempt was applied. `wanted` undefined: the client waits no more. */
+  /**
+   * Called when an attempt has been applied. `wanted` is undefined if the client no longer waits.
+   */
   hear(id: WaiterId, wanted: Wanted | undefined): void;
-  /** Resolves when those have had their turn for whom something was written since forgetWrites() or the last call; undefined: there are none. */
+  /**
+   * Resolves when the clients unblocked by the writes since forgetWrites() or the last call have
+   * had their turn. Returns undefined if there are no such clients.
+   */
   whenServed(): Promise<unknown> | undefined;
   forgetWrites(): void;
 }
 
 export interface LinesParts {
-  /** A name that no other member has, and this one has never had. */
+  /** A name that is unique across all members and restarts. */
   readonly self: string;
   readonly runtime: Pick<Runtime, "after" | "monotonic">;
-  /** Other members shall hear at once of what is applied here, if this one leads. */
+  /** On the leader, announces the applied entries to the other members without delay. */
   hurry(): void;
 }
 
@@ -53,9 +62,9 @@ export interface LinesParts {
  * shows the other members that the clients still wait, and it detects a lost majority.
  */
 export const RETRY_MS = 5000;
-/** How many clients of a member do so each time, in rotation. */
+/** The number of clients per member that repeat their attempts each time, in rotation. */
 export const RETRIED_CLIENTS = 32;
-/** How long a member may let the turn of its client pass, in ms. */
+/** How long a member may take to use its client's turn before it is skipped, in ms. */
 export const TURN_MS = 250;
 /** A client of another member is forgotten when it has missed this many rotations. */
 const MISSED_ROTATIONS = 3;
@@ -66,17 +75,17 @@ interface Waiter extends WaiterId {
   expiresAt: number;
 }
 
-/** Those who take from each other at a key: what one of them has not found, none would. */
+/** The clients that compete for the data at one key. If one of them finds nothing, so would all. */
 interface Line extends Omit<Wanted, "keys"> {
   readonly name: string;
   readonly key: Uint8Array;
   readonly waiters: Set<Waiter>;
   readonly unwatch: () => void;
-  /** The key was written since the last attempt that has found nothing. */
+  /** Whether the key has been written since the last attempt that found nothing. */
   hasNews: boolean;
-  /** The client of another member whose turn it is. */
+  /** Set while it is the turn of another member's client. */
   turn: { readonly waiter: Waiter; readonly timer: Timer } | undefined;
-  /** Writers whose replies leave when it has been the turn of all up to `last`. */
+  /** Writers whose replies are held until all waiters up to `last` have had their turn. */
   writers: { readonly last: Waiter; readonly goOn: () => void }[];
 }
 
@@ -87,16 +96,18 @@ export class WaitingLines implements Waiting {
   readonly #hurry: () => void;
   #store: EmbeddedStore | undefined;
   readonly #lines = new Map<string, Line>();
-  /** By member and number. */
+  /** All waiters, by member and number. */
   readonly #waiters = new Map<string, Map<number, Waiter>>();
-  /** The waiters of this member that have not been called since their last attempt, oldest first. */
+  /**
+   * The waiters of this member that have not been called since their last attempt, oldest first.
+   */
   readonly #resting = new Set<Waiter>();
   /** Runs while this member has blocked clients. */
   #retryTimer: Timer | undefined;
   #lastExpiryAt = Number.NEGATIVE_INFINITY;
-  /** What has each client of this member try again, by its number. */
+  /** The callback that makes each local client retry, by waiter number. */
   readonly #calls = new Map<number, () => void>();
-  /** See whenServed(). */
+  /** The lines whose keys were recently written. See whenServed(). */
   readonly #written = new Set<Line>();
   #hasHadTurn = false;
   #lastNumber = 0;
@@ -107,7 +118,7 @@ export class WaitingLines implements Waiting {
     this.#hurry = hurry;
   }
 
-  /** Of the clients of this member. */
+  /** The number of keys on which local clients are blocked. */
   get counts(): AwaitedCounts {
     const own = [...(this.#waiters.get(this.#self)?.values() ?? [])];
     const lines = [...new Set(own.flatMap((waiter) => waiter.lines))];
@@ -117,13 +128,13 @@ export class WaitingLines implements Waiting {
     return { keys: keysOf(lines), withRemoval: keysOf(ofGroups) };
   }
 
-  /** A client of this member may have to wait: `call` has it try again. */
+  /** Registers a local client that may have to block. `call` makes the client retry. */
   enter(call: () => void): WaiterId {
     this.#calls.set(++this.#lastNumber, call);
     return { member: this.#self, number: this.#lastNumber };
   }
 
-  /** A client of this member tries no more. Whether the others still have it in a line. */
+  /** Unregisters a local client. Returns true if the other members still have it in a line. */
   leave(id: WaiterId): boolean {
     this.#calls.delete(id.number);
     if (this.#calls.size === 0) {
@@ -136,12 +147,12 @@ export class WaitingLines implements Waiting {
     return waiter.lines.every(isShared);
   }
 
-  /** Makes all blocked clients of this member try again. */
+  /** Makes all blocked clients of this member retry. */
   callAll(): void {
     for (const waiter of this.#resting) this.#call(waiter);
   }
 
-  /** The keys are those of another table from now on, in which anything may have happened. */
+  /** Switches to a new table. Any key may have changed, so all local clients retry. */
   moveTo(store: EmbeddedStore): void {
     for (const line of [...this.#lines.values()]) this.#close(line);
     this.#waiters.clear();
@@ -152,14 +163,15 @@ export class WaitingLines implements Waiting {
 
   hear(id: WaiterId, wanted: Wanted | undefined): void {
     const isOwn = id.member === this.#self;
-    // Not only when the reply arrives: a reply can wait for other clients, which need places too.
+    // Release the slot now rather than at the reply, which may wait for clients that need slots
+    // too.
     if (isOwn) this.window.release(id.number);
     const known = this.#find(id);
-    // A writer at another member may wait for this.
+    // A writer on another member may be waiting for this attempt.
     if (known?.lines.some((line) => line.hasNews && isShared(line))) this.#hurry();
     if (wanted === undefined) {
       if (known === undefined) return;
-      // It has had its turn, and need not wait for those behind it.
+      // This client has had its turn, so its reply need not wait for the clients after it.
       this.#hasHadTurn = true;
       this.#remove([known]);
       return;
@@ -265,13 +277,13 @@ export class WaitingLines implements Waiting {
     return line;
   }
 
-  /** Calls the clients of this member that are first in a line, as many as can be served. */
+  /** Makes the local clients at the front of a line retry, as many as there is data for. */
   #look(line: Line): void {
     let left = this.#servedAt(line);
     this.#releaseWriters(line, left === 0);
     const [first] = line.waiters;
     this.#giveTurn(line, left === 0 || first!.member === this.#self ? undefined : first);
-    // The next ones are called when those are through: each of them would else look at all the others again.
+    // Wait until the clients already called have finished, or each would rescan all the others.
     if (!this.#resting.has(first!)) return;
     for (const waiter of line.waiters) {
       if (left-- === 0 || waiter.member !== this.#self) return;
@@ -279,7 +291,7 @@ export class WaitingLines implements Waiting {
     }
   }
 
-  /** Returns how many clients of a line may get a reply now. */
+  /** Returns the number of clients in a line that can get a reply now. */
   #servedAt({ database, key, type, group, hasNews }: Line): number {
     if (!hasNews) return 0;
     const store = this.#store!;
@@ -317,7 +329,10 @@ export class WaitingLines implements Waiting {
     });
   }
 
-  /** A member has let its turn pass. If it is still there, its clients line up again with their next attempts. */
+  /**
+   * Skips all clients of a member that has missed its turn. If the member is alive, its clients
+   * rejoin the lines with their next attempts.
+   */
   #passOver(member: string): void {
     this.#remove([...this.#waiters.get(member)!.values()]);
   }
@@ -352,7 +367,7 @@ export class WaitingLines implements Waiting {
   }
 }
 
-/** The last one of the first `count`. */
+/** Returns the last of the first `count` waiters. */
 function lastOf(waiters: ReadonlySet<Waiter>, count: number): Waiter | undefined {
   let last: Waiter | undefined;
   let left = count;
@@ -363,6 +378,8 @@ function lastOf(waiters: ReadonlySet<Waiter>, count: number): Waiter | undefined
   return last;
 }
 
-/** Who reads a stream without a group takes nothing from anybody, and has a line of its own. */
+/**
+ * Returns false for a stream reader without a group, which consumes nothing and gets its own line.
+ */
 const isShared = ({ type, group }: Pick<Wanted, "type" | "group">): boolean =>
   type !== "stream" || group !== undefined;

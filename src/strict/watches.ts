@@ -1,6 +1,7 @@
 /**
- * Missing keys that clients of any member watch (WATCH): every member counts how often each is made, so that a transaction hears of one that was
- * made and is gone again. Part of the state.
+ * Tracks missing keys that clients of any member WATCH. Every member counts how often each key is
+ * created, so that a transaction detects a key that was created and deleted again. The counts are
+ * part of the replicated state.
  */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import { fromLatin1, latin1 } from "../base/latin1.ts";
@@ -13,21 +14,26 @@ export interface PlacedKey {
 
 interface Watch {
   clients: number;
-  /** How often it was made before this member got the state. */
+  /** The number of times that the key was created before this member loaded the state. */
   madeBefore: number;
-  /** Time of the log when a client began to watch it last. */
+  /** The log's time at the latest WATCH of the key. */
   since: number;
 }
 
-/** How long a key is watched at most: a member that has ended lets go of nothing. Transactions after that are told that it has changed. */
+/**
+ * The maximum lifetime of a watch, needed because a member that has stopped never releases its
+ * keys. A transaction whose watch has expired fails as if the key had changed.
+ */
 const MAX_MS = 3_600_000;
-/** How many there are until old ones are looked for. */
+/** Expired watches are removed only once there are this many watches. */
 const MANY = 1024;
 
 export class Watches {
   readonly #store: EmbeddedStore;
   readonly #watched = new Map<string, Watch>();
-  /** No watch is older than this time, so most calls of begin() need not look for expired watches. */
+  /**
+   * No watch is older than this time, so most calls of begin() need not look for expired watches.
+   */
   #oldest = Number.POSITIVE_INFINITY;
 
   constructor(store: EmbeddedStore) {
@@ -55,7 +61,7 @@ export class Watches {
     if (watch !== undefined && --watch.clients === 0) this.#forget(name);
   }
 
-  /** How often a key was made since somebody watches it; undefined: nobody does. */
+  /** Returns how often a key has been created while watched, or undefined if it is not watched. */
   madeOf(placed: PlacedKey): number | undefined {
     const name = nameOf(placed);
     const watch = this.#watched.get(name);
@@ -71,7 +77,7 @@ export class Watches {
     return writer.done();
   }
 
-  /** Goes on with what encode() has given. */
+  /** Loads the output of encode(). */
   restore(bytes: Uint8Array): void {
     const reader = new FieldReader(bytes);
     for (let left = reader.u32(); left > 0; left--) {
@@ -97,7 +103,7 @@ export class Watches {
     this.#made(name, -1);
   }
 
-  /** See hostWatch() of the kernel. */
+  /** See the kernel's hostWatch(). */
   #made(name: string, by: -1 | 0 | 1): number {
     const colon = name.indexOf(":");
     const { pointer, length } = this.#store.place(fromLatin1(name.slice(colon + 1)));

@@ -1,13 +1,13 @@
 /**
- * Compares this member's data with that of the others, slice by slice.
+ * Compares this member's data with that of the other members, one slice at a time.
  *
- * The leader hashes a slice and sends the digest to all members, together with its last applied
- * entry. Every member hashes the same slice when it has applied that entry, and voters send their
- * digests to all members, too. Each member then decides for itself whether its data is wrong.
+ * The leader hashes a slice and sends the digest to all members, together with its applied index.
+ * Every member hashes the same slice when it has applied that entry, and voters also send their
+ * digests to all members. Each member then decides for itself whether its data is wrong.
  *
- * Comparisons are not in the log. They cost no disk writes, and a restart does not repeat them.
+ * Comparisons are not log entries, so they cost no disk writes and are not replayed at a restart.
  *
- *   report   text leader   f64 term, number, index   slice (slice.ts)   u64 digest
+ *     report   text leader   u64 term, number, index   slice (slice.ts)   u64 digest
  */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { isVoter, membersOf, votersOf } from "../../raft/configuration.ts";
@@ -35,7 +35,7 @@ export interface ComparisonsParts {
 interface Subject {
   readonly leader: NodeId;
   readonly term: Term;
-  /** Counts the leader's comparisons. */
+  /** The leader's sequence number for this comparison. */
   readonly number: number;
   readonly index: LogIndex;
   readonly slice: Slice;
@@ -48,7 +48,7 @@ interface Comparison extends Subject {
 
 /** How long a member waits for missing voters before it decides without a majority, in ms. */
 const TIMEOUT_MS = 15_000;
-/** Open comparisons at most. The scans start fewer than that within the timeout. */
+/** The maximum number of open comparisons. The scans start fewer than this within the timeout. */
 const MAX_OPEN = 8192;
 
 export class Comparisons {
@@ -57,16 +57,18 @@ export class Comparisons {
   readonly #open = new Map<string, Comparison>();
   /** The open comparisons whose entry is not applied here yet, oldest first. */
   #ahead: Comparison[] = [];
-  /** The newest comparison so far. Reports about older ones that are not open come too late. */
+  /**
+   * The newest comparison so far. Reports about older comparisons that are not open are ignored.
+   */
   #newest = { term: -1, number: 0 };
-  /** Slices that were found equal to the majority's. */
+  /** The number of slices that matched the majority's. */
   matches = 0;
 
   constructor(parts: ComparisonsParts) {
     this.#parts = parts;
   }
 
-  /** Starts a comparison of the data as it is now. Only the leader calls this. */
+  /** Starts a comparison of the current data. Only the leader calls this. */
   start(slice: Slice): void {
     const { raft, machine } = this.#parts;
     const number = this.#newest.number + 1;
@@ -74,7 +76,7 @@ export class Comparisons {
     this.applied();
   }
 
-  /** Takes a voter's report. Throws RingletError MALFORMED_REQUEST. */
+  /** Handles a voter's report. Throws RingletError MALFORMED_REQUEST. */
   received(from: NodeId, report: Uint8Array): void {
     const reader = new FieldReader(report);
     const subject: Subject = {
@@ -90,7 +92,7 @@ export class Comparisons {
     this.#decide(comparison, false);
   }
 
-  /** Hashes the slices that are due. To be called whenever the data is that after a whole entry. */
+  /** Hashes the slices that are due. Call it whenever an entry has been applied completely. */
   applied(): void {
     const { machine } = this.#parts;
     if (!machine.isSettled) return;
@@ -112,7 +114,7 @@ export class Comparisons {
     }
   }
 
-  /** Forgets the open comparisons, because the data that they are about is replaced. */
+  /** Discards the open comparisons, because the data is being replaced. */
   clear(): void {
     this.#open.clear();
     this.#ahead = [];
@@ -134,7 +136,7 @@ export class Comparisons {
   #hash(comparison: Comparison): void {
     const { machine, raft, send } = this.#parts;
     const { leader, term, number, index, slice } = comparison;
-    // The machine's digest covers the stamps that it has made, which later writes depend on.
+    // The machine's digest covers the stamps that it has generated, on which later writes depend.
     const digest = digestOf(machine.store!, slice) ^ BigInt(machine.of.digest);
     comparison.digests.set(raft.id, digest);
     if (raft.id === leader || isVoter(raft.configuration, raft.id)) {

@@ -1,6 +1,7 @@
 /**
- * Keeps the data of this member equal to that of the others. Runs the scans while this member
- * leads, and replaces its data with a copy when a comparison finds it wrong.
+ * Detects and repairs differences between this member's data and that of the other members. Runs
+ * the scans while this member is the leader, and copies another member's state when a comparison
+ * finds the local data wrong.
  */
 import { LOG_VERSION } from "../../base/log-version.ts";
 import { nodeOf } from "../../group/member-id.ts";
@@ -15,11 +16,11 @@ import { databaseOf } from "./slice.ts";
 export interface DataChecksParts
   extends Pick<MemberParts, "fullName" | "links" | "log" | "machine" | "runtime"> {
   readonly raft: Raft;
-  /** The other members that are connected. */
+  /** Returns the other members that are connected. */
   peers(): readonly NodeId[];
-  /** Starts copying the state of another member. Returns false if a copy is already under way. */
+  /** Starts copying the state of another member. Returns false if a copy is already in progress. */
   copyState(): boolean;
-  /** Runs a task whose errors end the membership. */
+  /** Runs a task. If the task throws, this member leaves the group. */
   guard(task: () => void): void;
 }
 
@@ -29,12 +30,12 @@ const ADVICE = "Check its memory, and report it with the logs of all members.";
 export class DataChecks {
   readonly #parts: DataChecksParts;
   readonly #comparisons: Comparisons;
-  /** Undefined unless this member leads. */
+  /** Undefined unless this member is the leader. */
   #scans: Scans | undefined;
-  /** The members with the right data, while the data here is known to be wrong. */
+  /** The members with correct data. Set only while the local data is known to be wrong. */
   #right: readonly NodeId[] | undefined;
   #isClosed = false;
-  /** How often the data here was found wrong. */
+  /** The number of times that the local data was found to be wrong. */
   differences = 0;
 
   constructor(parts: DataChecksParts) {
@@ -54,29 +55,32 @@ export class DataChecks {
     links.onPacket(channel, (from, report) => guard(() => this.#received(from, report)));
   }
 
-  /** Whether the data here is known to be wrong, so that no client may use it. */
+  /** Whether the local data is known to be wrong, in which case no client may use it. */
   get isWrong(): boolean {
     return this.#right !== undefined;
   }
 
-  /** Slices that were found equal to the majority's. */
+  /** The number of slices that matched the majority's. */
   get matches(): number {
     return this.#comparisons.matches;
   }
 
-  /** How long the last full scan took, in ms. Undefined unless this member leads and has made one. */
+  /**
+   * The duration of the last full scan in ms. Undefined unless this leader has completed a scan.
+   */
   get fullScanMs(): number | undefined {
     return this.#scans?.fullScanMs;
   }
 
-  /** Whether this member may copy the state of a node. */
+  /** Returns true if this member may copy the state of `node`. */
   mayCopyFrom(node: string): boolean {
     return this.#right?.some((id) => nodeOf(id) === node) ?? true;
   }
 
   /**
-   * To be called after each entry. `stampsDiffer` says that the digest of stamps in the entry was not
-   * this member's. That digest cannot tell who is right, so it only counts at log version 1.
+   * Must be called after each entry. `stampsDiffer` is true if the stamp digest in the entry
+   * differs from this member's. That digest cannot show which member is right, so it is used only
+   * in log version 1.
    */
   applied(index: LogIndex, stampsDiffer: boolean): void {
     this.#comparisons.applied();
@@ -88,7 +92,7 @@ export class DataChecks {
     });
   }
 
-  /** To be called when this member has applied other writes of scripts than the log has agreed on. */
+  /** Called when this member has applied script writes that differ from the committed outcome. */
   scriptsDiffer(index: LogIndex): void {
     const { peers, log } = this.#parts;
     if (this.isWrong || peers().length === 0) return;
@@ -100,7 +104,7 @@ export class DataChecks {
     );
   }
 
-  /** To be called when another member's state has replaced the one here. */
+  /** Called when another member's state has replaced the local state. */
   replaced(): void {
     this.#right = undefined;
     this.#comparisons.clear();
@@ -133,7 +137,7 @@ export class DataChecks {
     this.#stopScans();
   }
 
-  /** Members of log version 1 do not compare contents. */
+  /** Contents are compared only from log version 2 on. */
   get #comparesContents(): boolean {
     return this.#parts.machine.logVersion > LOG_VERSION.initial;
   }
@@ -171,7 +175,7 @@ export class DataChecks {
     if (this.#right === undefined) return;
     const { raft, peers, copyState } = this.#parts;
     const sources = peers().filter((id) => this.mayCopyFrom(nodeOf(id)));
-    // The next scan finds the difference again, and compares with the members that are left.
+    // Without a source, give up. The next scan compares with the remaining members.
     if (sources.length === 0) this.#right = undefined;
     else if (raft.role !== "leader") copyState();
     else if (!raft.isHandingOver) {

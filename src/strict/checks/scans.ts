@@ -1,9 +1,9 @@
 /**
  * Decides which slice of the data the members compare next, and when. Only the leader scans.
  *
- * The full scan covers every value and uses little processor time, so it can take minutes. In that
- * case a scan of recent writes runs beside it. That scan leaves out old values and rests less, so
- * that a difference which a log entry has caused is found within a minute.
+ * The full scan covers every value and uses little CPU time, so it can take minutes. In that case a
+ * scan of recent writes runs alongside it. The second scan skips old values and pauses less, so
+ * that a difference caused by a log entry is found within a minute.
  */
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import type { StrictMachine } from "../machine.ts";
@@ -12,30 +12,32 @@ import { LAST_POSITION, planSlice, type Slice } from "./slice.ts";
 export interface ScansParts {
   readonly machine: StrictMachine;
   readonly runtime: Pick<Runtime, "after" | "monotonic">;
-  /** Whether this member may start a comparison now. */
+  /** Returns true if this member may start a comparison now. */
   mayCompare(): boolean;
   compare(slice: Slice): void;
-  /** Runs a task whose errors end the membership. */
+  /** Runs a task. If the task throws, this member leaves the group. */
   guard(task: () => void): void;
 }
 
 interface Pace {
-  /** The rest after a slice, as a multiple of the time that the slice took. */
+  /** The pause after a slice, as a multiple of the time that the slice took. */
   readonly restFactor: number;
 }
 
-/** Rests keep a slice at 1.25% of a core, which leaves room below 2% for timers and packets. */
+/** The full scan uses 1.25% of a core, which stays below 2% with timers and packets included. */
 const FULL: Pace = { restFactor: 80 };
 const RECENT: Pace = { restFactor: 5 };
 /** The shortest time between the starts of two passes of a scan, in ms. */
 const PERIOD_MS = 10_000;
 /** How long a write may wait until a scan starts that covers it, in ms. */
 const MAX_UNCHECKED_MS = 25_000;
-/** The work of one slice, in bytes. Clients wait while it is hashed, for about a millisecond. */
+/** The work per slice, in bytes. Hashing this much blocks clients for about a millisecond. */
 const SLICE_WORK = 1536 * 1024;
-/** A slice counts as at least this many ms: in some runtimes the clock stands still within a turn. */
+/**
+ * The minimum measured slice time in ms. In some runtimes the clock does not advance within a turn.
+ */
 const MIN_SLICE_MS = 0.5;
-/** A slice counts as at most this many ms: the process may have been paused in the middle of it. */
+/** The maximum measured slice time in ms. The process may have been paused during the slice. */
 const MAX_SLICE_MS = 250;
 /** How far back a new leader looks for writes that the previous leader may not have compared. */
 const TAKEOVER_MS = 120_000;
@@ -55,9 +57,9 @@ export class Scans {
   readonly #parts: ScansParts;
   readonly #timers = new Map<Pace, Timer>();
   #isStopped = false;
-  /** The newest pass that was completed. All writes before its start are compared. */
+  /** The latest completed pass. All writes made before its start have been compared. */
   #completed: Pass | undefined;
-  /** How long the last full scan took, in ms. Undefined: this leader has not completed one. */
+  /** The duration of the last full scan in ms. Undefined until this leader has completed a scan. */
   fullScanMs: number | undefined;
 
   /** Starts scanning. */
@@ -106,7 +108,7 @@ export class Scans {
     this.#after(Math.max(restMs, pass.startedAt + PERIOD_MS - now), pace, undefined);
   }
 
-  /** Whether there may be writes that have waited too long for the full scan. */
+  /** Returns true if some writes may have waited too long for the full scan. */
   #hasOldWrites(now: number): boolean {
     if (this.#completed === undefined) return true;
     const { index, startedAt } = this.#completed;
@@ -116,7 +118,7 @@ export class Scans {
   #newPass(pace: Pace, startedAt: number): Pass {
     const { index, store } = this.#parts.machine;
     const stamp = BigInt.asUintN(64, store!.kernel.lastStampSeen());
-    // A stamp has 16 bits of a counter after its milliseconds.
+    // A stamp consists of milliseconds followed by a 16-bit counter.
     const takeover = BigInt(Math.max(0, Math.floor(store!.now - TAKEOVER_MS))) << 16n;
     const since = pace === FULL ? 0n : (this.#completed?.stamp ?? takeover);
     return { startedAt, since, stamp, index, next: 0n };

@@ -11,7 +11,10 @@ import { DATABASES } from "../../store/kernel/kernel.ts";
 export interface Slice {
   readonly first: bigint;
   readonly last: bigint;
-  /** Values with a lower stamp are left out. Their keys' hashes, expiries and stamps still count. */
+  /**
+   * Values with a lower stamp are skipped. Their key hashes, expiry times and stamps are still
+   * hashed.
+   */
   readonly since: bigint;
 }
 
@@ -31,7 +34,7 @@ export function planSlice(store: EmbeddedStore, first: bigint, since: bigint, wo
   }
 }
 
-/** Returns 64 bits that are equal on members with equal data in a slice. */
+/** Returns a 64-bit digest that is equal on all members with the same data in the slice. */
 export function digestOf(store: EmbeddedStore, { first, last, since }: Slice): bigint {
   // The first slice of a full scan covers the function libraries, too.
   let digest = first === 0n && since === 0n ? digestOfLibraries(store) : 0n;

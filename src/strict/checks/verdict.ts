@@ -1,17 +1,19 @@
-/** Decides from the members' digests of one slice whose data is right. */
+/** Decides which members have correct data, given their digests of one slice. */
 import { type Configuration, isAgreed } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/position.ts";
 
 export interface Verdict {
-  /** The members whose data counts as right. */
+  /** The members whose data is considered correct. */
   readonly right: readonly NodeId[];
-  /** False: no majority of the voters has matching digests, so the leader's data counts. */
+  /**
+   * False if no majority of the voters has matching digests, in which case the leader's data wins.
+   */
   readonly hasMajority: boolean;
 }
 
 /**
- * Returns undefined while more digests could change the outcome.
- * `isFinal` says that no more digests will arrive.
+ * Returns the verdict, or undefined while more digests could change it. `isFinal` is true if no
+ * more digests will arrive.
  */
 export function verdictOf(
   digests: ReadonlyMap<NodeId, bigint>,

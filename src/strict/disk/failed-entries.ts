@@ -1,7 +1,8 @@
 /**
- * Entries that this member could not apply: an endless script of log version 1, or a command that
- * made the kernel trap. Replaying the log would meet such an entry at every start, so an empty file
- * names it. A start with --accept-data-loss turns that into a lasting order to skip the entry.
+ * Records entries that this member could not apply: an endless script of log version 1, or a
+ * command that made the kernel trap. Replaying the log would hit such an entry at every start, so
+ * an empty marker file names it. Starting with --accept-data-loss renames the marker, and the entry
+ * is skipped from then on.
  */
 import type { Position } from "../../raft/position.ts";
 import type { Disk } from "../../store/disk/disk.ts";
@@ -20,7 +21,9 @@ export class FailedEntries {
     this.#disk = disk;
   }
 
-  /** To be called at the start. */
+  /**
+   * Reads the marker files at startup. With `acceptsLoss`, failed entries become skipped entries.
+   */
   load(acceptsLoss: boolean): void {
     for (const name of this.#disk.names()) {
       if (name.startsWith(SKIPPED)) this.#skipped.add(name.slice(SKIPPED.length));
@@ -39,13 +42,13 @@ export class FailedEntries {
     return this.#skipped.size !== 0 && this.#skipped.has(suffixOf(entry));
   }
 
-  /** An entry that failed earlier has been applied after all, so it must never be skipped. */
+  /** Removes the marker of an entry that has now been applied, so that it is never skipped. */
   applied(entry: Position): void {
     if (this.#failed.size === 0 || !this.#failed.delete(suffixOf(entry))) return;
     this.#disk.remove(FAILED + suffixOf(entry));
   }
 
-  /** Throws RingletError DISK_FULL, DISK_FAILED. */
+  /** Creates the marker of a failed entry. Throws RingletError DISK_FULL or DISK_FAILED. */
   note(entry: Position): void {
     const name = FAILED + suffixOf(entry);
     if (!this.#disk.names().includes(name)) this.#disk.create(name).close();

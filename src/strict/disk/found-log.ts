@@ -1,4 +1,4 @@
-/** What the files of a member say when its node starts. Nothing is changed. */
+/** Reads and validates a member's log and state files at startup, without modifying them. */
 import type { FieldReader, FieldWriter } from "../../base/fields.ts";
 import type { PersistedGroup } from "../../group/group-store.ts";
 import {
@@ -16,24 +16,27 @@ import { damaged } from "../../store/disk/damage.ts";
 import type { Disk } from "../../store/disk/disk.ts";
 import { RECORD, RecordReader, type StrictFile, strictFiles } from "./records.ts";
 
-/** What a log begins with. */
+/** The first record of a log file. */
 export interface LogBegin {
   readonly id: NodeId;
-  /** As the group began. */
+  /** The configuration with which the group was founded. */
   readonly founders: Configuration;
-  /** Where the first log of this member begins. */
+  /** The position at which this member's first log file starts. */
   readonly base: Snapshot;
   readonly state: HardState;
-  /** Disk.power as it was. */
+  /** The value of Disk.power when the file was started. A change indicates a power loss. */
   readonly power: string | undefined;
-  /** Nothing leaves the member before it is synced. */
+  /** Whether every write is synced before the member acknowledges it. */
   readonly isSafe: boolean;
-  /** The log before this one, and how much of it counts; 0: there is none. */
+  /**
+   * The number of the previous log file, or 0 if there is none. `before` is its valid length in
+   * bytes.
+   */
   readonly previous: number;
   readonly before: number;
 }
 
-/** How long a log was at last; number 0: nothing is expected. */
+/** The last recorded length of the current log file. If `number` is 0, no log file is expected. */
 export interface NotedLog {
   readonly number: number;
   readonly written: number;
@@ -41,11 +44,11 @@ export interface NotedLog {
 }
 
 export interface FoundLog extends PersistedGroup, Pick<LogBegin, "base"> {
-  /** The logs that count, with the last entry that was ever in each. */
+  /** The log files in use, each with the highest index ever written to it. */
   readonly logs: readonly { readonly number: number; readonly last: LogIndex }[];
-  /** How much of the last one counts. */
+  /** The valid length of the last log file, in bytes. */
   readonly length: number;
-  /** Entries may be missing that this member has acknowledged. */
+  /** Whether entries that this member has acknowledged may be missing. */
   readonly mayLack: boolean;
 }
 
@@ -82,8 +85,9 @@ function readBegin(fields: FieldReader): LogBegin {
 }
 
 /**
- * Undefined: there is none. `isLenient`: the log ends before what cannot be read. Throws DataDamage where something is missing, or not as it was
- * written, and RingletError DISK_FAILED.
+ * Reads the log and the state. Returns undefined if the member has none. With `isLenient`, the log
+ * is cut before the first unreadable record.
+ * Throws DataDamage if data is missing or corrupt, and RingletError DISK_FAILED.
  */
 export function readLog(
   disk: Disk,
@@ -156,7 +160,10 @@ class LogFiles {
     };
   }
 
-  /** Logs with what they begin with. The last ones may have only been created when the node ended. */
+  /**
+   * Reads the first record of each log file. The last files may lack that record if the node
+   * stopped just after creating them.
+   */
   #begun(files: readonly StrictFile[]): readonly BegunLog[] {
     const logs: BegunLog[] = [];
     let unused: StrictFile | undefined;
@@ -175,7 +182,7 @@ class LogFiles {
     return logs;
   }
 
-  /** Takes the entries of a log; `end`: how much of it counts, where that is known. */
+  /** Reads the entries of a log file. `end` is the valid length of the file, if known. */
   #readEntries(log: BegunLog, end?: number): { length: number; index: LogIndex } {
     const { bytes, begin } = log;
     if (end !== undefined && end > bytes.length) throw this.#damage(`${log.name} is too short`);
@@ -211,7 +218,7 @@ class LogFiles {
     this.#entries.push(entry);
   }
 
-  /** What cannot be read must have been under way when the process or the power ended. */
+  /** Throws unless the unreadable tail can be a torn write from a crash or a power loss. */
   #requireTorn(log: BegunLog, reader: RecordReader, isComplete: boolean): void {
     const hadPower = this.#hadPower(log);
     const isTorn = reader.at >= this.#requiredOf(log, hadPower) && (!hadPower || reader.isCutOff);
@@ -220,7 +227,7 @@ class LogFiles {
     }
   }
 
-  /** How many bytes of a log there must be. */
+  /** Returns the minimum number of bytes that a log file must have. */
   #requiredOf({ number }: StrictFile, hadPower: boolean): number {
     const noted = this.#noted;
     if (noted?.number !== number) return 0;

@@ -1,21 +1,26 @@
-/** States on their way to a disk. */
+/** The interface through which StrictStore reads a state while writing it to disk. */
 import type { PersistedState } from "../../group/group-store.ts";
 import type { Snapshot } from "../../raft/entry.ts";
 import type { LogIndex } from "../../raft/position.ts";
 import type { StatePart } from "../moving-state.ts";
 
-/** A state that may go on while it is written. */
+/** A state that may keep changing while it is written. */
 export interface GoingState {
-  /** What it stands for comes behind this entry, or is it. */
+  /** The finished state covers the log at least up to this index. */
   readonly from: LogIndex;
   readonly parts: Iterable<StatePart>;
-  /** What to wait for before end() may be called, and before asking again; undefined: nothing. */
+  /**
+   * Returns a promise to await before calling delay() again, or undefined if end() may be called.
+   */
   delay?(): Promise<void> | undefined;
-  /** Its last parts, and what it stands for with them; undefined: it is not wanted any more. */
+  /**
+   * Returns the last parts and the snapshot that the state covers, or undefined to cancel the
+   * write.
+   */
   end(): { readonly parts: readonly StatePart[]; readonly snapshot: Snapshot } | undefined;
 }
 
-/** A state that stands still while it is written. */
+/** Wraps a state that does not change while it is written. */
 export function standing({ snapshot, parts }: PersistedState): GoingState {
   function* all(): Generator<StatePart> {
     for (const bytes of parts) yield { kind: "page", bytes };

@@ -1,10 +1,13 @@
-/** How long the log of a member is, noted beside it: so a file that was emptied or cut off is not taken for the truth. */
+/**
+ * Records the length of a member's log outside the log file, so that a file that was emptied or
+ * truncated is detected.
+ */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { AREA, type Persistence } from "../../store/persistence.ts";
 import { isSound, sealed } from "../../store/sealed.ts";
 import type { NotedLog } from "./found-log.ts";
 
-/** Behind what groups keep of themselves. */
+/** The key suffix of the record. It is above the suffixes that GroupStore uses. */
 const KIND = 0x10;
 
 export class NotedLogs {
@@ -18,7 +21,7 @@ export class NotedLogs {
     this.#key = Uint8Array.of(AREA.groups, name.length, ...name, KIND);
   }
 
-  /** Undefined: nothing was noted, or not as it is. */
+  /** Returns undefined if the record is missing or corrupt. */
   async read(): Promise<NotedLog | undefined> {
     const value = await this.#persistence.get(this.#key);
     if (value === undefined || !isSound(this.#key, value)) return undefined;
@@ -26,7 +29,7 @@ export class NotedLogs {
     return { number: fields.integer(), written: fields.integer(), synced: fields.integer() };
   }
 
-  /** It is no harm where a loss of power undoes that. */
+  /** Records the length without syncing. Losing this write in a power loss is harmless. */
   async write({ number, written, synced }: NotedLog): Promise<void> {
     const text = `${number} ${written} ${synced}`;
     if (text === this.#noted) return;

@@ -1,10 +1,11 @@
 /**
- * The files in which a member keeps the strict databases:
+ * The format of the files in which a member stores the strict databases.
  *
- *   strict-log-N     what was to be kept, in its order; a new one begins with each start and each state
- *   strict-state-N   the whole state, from when strict-log-N began; the log goes on behind it
+ *     strict-log-N     Raft state and entries; a new file starts at each restart and snapshot
+ *     strict-state-N   a snapshot, begun together with strict-log-N; the log continues after it
  *
- * Each begins with HEAD. Then come records: u32 length of the body, u32 its CRC-32, and the body: u8 what it is (RECORD), and its fields.
+ * Each file starts with HEAD, followed by records. A record is the u32 length of its body, the u32
+ * CRC-32 of its body, and the body: a u8 type (RECORD) and the fields of that type.
  */
 import { crc32 } from "../../base/crc32.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
@@ -13,21 +14,23 @@ import { fromLatin1, latin1 } from "../../base/latin1.ts";
 export const HEAD = fromLatin1("ringlet strict 1\n");
 
 export const RECORD = {
-  /** Of a log, the first one: see LogBegin. */
+  /** The first record of a log file. See LogBegin. */
   begin: 1,
-  /** Term, vote and commit index, and entries, which take the place of everything from the first one's index on. */
+  /**
+   * Term, vote, commit index and entries. The entries replace the log from their first index on.
+   */
   write: 2,
-  /** u8: whether nothing leaves the member from here on before it is synced. */
+  /** A u8 that says whether later writes are synced before the member acknowledges them. */
   mode: 3,
-  /** Everything was synced, and the member ended. Of a state: u32 how many parts it has. */
+  /** In a log file, marks a clean shutdown. In a state file, holds the u32 number of parts. */
   end: 4,
-  /** Of a state: what it stands for, and the number of the oldest log that counts behind it. */
+  /** In a state file: the snapshot metadata, and the number of the oldest log file still needed. */
   state: 5,
-  /** Of a state: its head is the first one, unless that has a record of its own. */
+  /** In a state file: one part. The first part is the header, unless there is a `head` record. */
   part: 6,
-  /** Of a state: what has changed since its first part, to be read behind all parts. */
+  /** In a state file: changes made while the file was written. They are loaded after all parts. */
   change: 7,
-  /** Of a state that went on while it was written: its head. */
+  /** In a state file: the header of a state that kept changing while it was written. */
   head: 8,
 } as const;
 
@@ -42,13 +45,13 @@ export interface StrictFile {
 export const strictName = (kind: StrictFile["kind"], number: number): string =>
   `strict-${kind}-${String(number).padStart(8, "0")}`;
 
-/** Behind the name of a state that is being written. */
+/** The suffix of a state file that is still being written. */
 export const DRAFT_END = ".new";
 
 export const isDraft = (name: string): boolean =>
   name.startsWith("strict-state-") && name.endsWith(DRAFT_END);
 
-/** Those of the names that are such files, the oldest first. */
+/** Returns the log and state files among `names`, oldest first. */
 export function strictFiles(names: readonly string[]): StrictFile[] {
   const files: StrictFile[] = [];
   for (const name of names) {
@@ -59,16 +62,16 @@ export function strictFiles(names: readonly string[]): StrictFile[] {
   return files.sort((one, other) => one.number - other.number);
 }
 
-/** Makes one record at a time, in the same memory. */
+/** Encodes one record at a time in a reused buffer. */
 export class RecordWriter {
   readonly #fields = new FieldWriter();
 
-  /** Where the fields of a record go. */
+  /** Starts a record and returns the writer for its fields. */
   begin(type: number): FieldWriter {
     return this.#fields.clear().u32(0).u32(0).u8(type);
   }
 
-  /** The record, until the next one begins. */
+  /** Returns the encoded record, which is valid until the next begin(). */
   done(): Uint8Array {
     const bytes = this.#fields.done();
     const view = new DataView(bytes.buffer, bytes.byteOffset);
@@ -80,7 +83,7 @@ export class RecordWriter {
 
 export interface FoundRecord {
   readonly type: number;
-  /** What they give are views of the file's bytes. */
+  /** Byte fields that are read from it are views of the file's buffer. */
   readonly fields: FieldReader;
 }
 
@@ -90,7 +93,7 @@ export class RecordReader {
   readonly #end: number;
   #at = HEAD.length;
 
-  /** `end`: how much of the file counts. */
+  /** `end` is the valid length of the file. */
   constructor(bytes: Uint8Array, end = bytes.length) {
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -101,7 +104,7 @@ export class RecordReader {
     return latin1(this.#bytes.subarray(0, HEAD.length)) === latin1(HEAD);
   }
 
-  /** Where the next record begins. */
+  /** The offset of the next record. */
   get at(): number {
     return this.#at;
   }
@@ -110,12 +113,12 @@ export class RecordReader {
     return this.#at === this.#end;
   }
 
-  /** Whether the file ends before the next record does, as that says: so it is when a process ends while it writes. */
+  /** Whether the next record extends past the end of the file, as after a crash during a write. */
   get isCutOff(): boolean {
     return this.#stop > this.#end;
   }
 
-  /** Undefined: there is no whole one. */
+  /** Returns the next record, or undefined if it is missing, incomplete or corrupt. */
   next(): FoundRecord | undefined {
     const stop = this.#stop;
     const start = this.#at + RECORD_HEAD_BYTES;

@@ -1,6 +1,7 @@
 /**
- * Keeps the log and the state of a member on the disk of its node: see records.ts. Term and vote are always synced before anybody hears of them,
- * entries as --fsync says.
+ * Persists a member's Raft log and snapshots in the files that records.ts describes. The term and
+ * the vote are always synced before any message depends on them. Entries are synced according to
+ * --fsync.
  */
 import type { Logger } from "../../base/logger.ts";
 import { GroupStore, type PersistedGroup, type PersistedState } from "../../group/group-store.ts";
@@ -32,23 +33,29 @@ import {
 
 export interface StrictStoreParts {
   readonly disk: Disk;
-  /** Where it is noted how long the log is; earlier releases have kept all of it there. */
+  /** Stores the recorded length of the log. Earlier releases stored the whole log here. */
   readonly persistence: Persistence;
   readonly fullName: string;
   readonly runtime: SlicesRuntime;
   readonly log: Logger;
   readonly fsync: () => FsyncMode;
-  /** Whether no other member may have the log. */
+  /** Whether this node is the only founder, so that no other member may have the log. */
   readonly isAlone: boolean;
-  /** Whether the node shall go on with what is there, though something may be missing. */
+  /** Whether to continue with the data on disk even if some may be missing (--accept-data-loss). */
   readonly acceptsLoss: boolean;
 }
 
-/** Between two syncs of "everysec", in ms. */
+/** The sync interval of "everysec", in ms. */
 const SYNC_MS = 1000;
-/** Bytes of a state between two syncs: the log is synced meanwhile, and would wait for all that is not on the disk yet. */
+/**
+ * A state file is synced after this many bytes. The log is synced concurrently, and its syncs would
+ * otherwise wait for all unsynced data of the state file.
+ */
 const STATE_SYNC_BYTES = 4 * 1024 * 1024;
-/** Behind the name of a file of a member that may have lost entries, until it has the log of the others. */
+/**
+ * The suffix of files that may lack acknowledged entries. They remain until the member has received
+ * the log from the other members.
+ */
 const UNSURE_END = ".unsure";
 
 export class StrictStore implements MemberStore {
@@ -59,11 +66,15 @@ export class StrictStore implements MemberStore {
   #who: { id: NodeId; founders: Configuration; base: Snapshot } | undefined;
   #state: HardState = { term: START.term, vote: undefined, committed: START.index };
   #log: ChangesFile | undefined;
-  /** The last entry that was ever in it, and in those before it. */
+  /**
+   * The highest index ever written to the current log file. #older has the same for earlier files.
+   */
   #last: LogIndex = 0;
   #older: { readonly number: number; readonly last: LogIndex }[] = [];
   #isSafe = true;
-  /** What waits for the next log while the one before is synced, and until when. */
+  /**
+   * Records buffered while the previous log file is synced. #turned resolves once they are written.
+   */
   #held: Uint8Array[] | undefined;
   #turned: Promise<void> | undefined;
   #syncAt = 0;
@@ -75,15 +86,16 @@ export class StrictStore implements MemberStore {
     this.#noted = new NotedLogs(parts.persistence, parts.fullName);
   }
 
-  // ---- At the start --------------------------------------------------------------------------------------------------
+  // ---- Startup ----
 
   /**
-   * Undefined: this node is no member yet, or none any more, because it may have lost what it had acknowledged. Throws DataDamage, and RingletError
-   * DISK_FAILED, DISK_FULL.
+   * Loads the persisted log and state. Returns undefined if this node is not a member yet, or must
+   * rejoin as a new member because it may have lost acknowledged entries.
+   * Throws DataDamage, or RingletError DISK_FAILED or DISK_FULL.
    */
   async load(): Promise<PersistedGroup | undefined> {
     const { disk, log, isAlone, acceptsLoss } = this.#parts;
-    // The node ended while it wrote a state.
+    // Remove state files that were still being written when the node stopped.
     for (const name of disk.names()) if (isDraft(name)) disk.remove(name);
     this.failedEntries.load(acceptsLoss);
     if (acceptsLoss) await this.#takeBack();
@@ -107,7 +119,7 @@ export class StrictStore implements MemberStore {
     return found;
   }
 
-  /** What can be read of damaged files; undefined: nothing. */
+  /** Loads the readable part of damaged files. Returns undefined if nothing can be recovered. */
   async salvage(): Promise<PersistedGroup | undefined> {
     try {
       const found = readLog(this.#parts.disk, await this.#noted.read(), true);
@@ -126,7 +138,10 @@ export class StrictStore implements MemberStore {
     await this.#noted.clear();
   }
 
-  /** Keeps who this member is. `state`: where its log begins; the state there is empty. */
+  /**
+   * Persists this member's identity and starts its log. `state`, if given, is an empty state whose
+   * snapshot says where the log starts.
+   */
   async begin(id: NodeId, founders: Configuration, state?: PersistedState): Promise<void> {
     const base = state?.snapshot ?? { at: START, configuration: founders };
     this.#who = { id, founders, base };
@@ -140,7 +155,7 @@ export class StrictStore implements MemberStore {
     this.#state = state;
     this.#older = [...logs];
     const { disk } = this.#parts;
-    // Those that count no more, and such as had only been created.
+    // Remove obsolete log files, and files that were created but never used.
     const rest = strictFiles(disk.names()).filter(
       ({ kind, number }) => kind === "log" && !logs.some((log) => log.number === number),
     );
@@ -148,13 +163,13 @@ export class StrictStore implements MemberStore {
     await this.#beginLog(length);
   }
 
-  /** What earlier releases have kept moves into files. */
+  /** Migrates a log that an earlier release stored in Persistence to log and state files. */
   async #loadEarlier(): Promise<PersistedGroup | undefined> {
     const { persistence, fullName, log } = this.#parts;
     const earlier = new GroupStore(persistence, fullName);
     if (await earlier.isStray()) return undefined;
     const persisted = (await earlier.load())!;
-    // The node may have ended before all of it was there.
+    // An earlier migration may have been interrupted, so start over.
     const { disk } = this.#parts;
     for (const { name } of strictFiles(disk.names())) disk.remove(name);
     const { id, founders, state, snapshot, parts, entries } = persisted;
@@ -171,15 +186,17 @@ export class StrictStore implements MemberStore {
     return persisted;
   }
 
-  // ---- Members that may have lost entries ----------------------------------------------------------------------------
+  // ---- Members that may have lost entries ----
 
-  /** Whether what this member had lies aside: the group may not begin without it. */
+  /**
+   * Whether this member has set its old files aside. If so, it must not help to found a new group.
+   */
   get hasUnsure(): boolean {
     this.#hasUnsure ??= this.#parts.disk.names().some((name) => name.endsWith(UNSURE_END));
     return this.#hasUnsure;
   }
 
-  /** This member has the log of the others. */
+  /** Deletes the files that were set aside, once this member has the log of the other members. */
   dropUnsure(): void {
     const { disk } = this.#parts;
     this.#hasUnsure = false;
@@ -196,7 +213,7 @@ export class StrictStore implements MemberStore {
 
   async #takeBack(): Promise<void> {
     if (!this.hasUnsure) return;
-    // What this member has had since then was never enough to answer anybody.
+    // Nothing written since the files were set aside was ever enough to answer a client.
     await this.forget();
     const { disk } = this.#parts;
     for (const name of disk.names()) {
@@ -206,9 +223,12 @@ export class StrictStore implements MemberStore {
     await disk.syncNames();
   }
 
-  // ---- While the member runs -----------------------------------------------------------------------------------------
+  // ---- Normal operation ----
 
-  /** Writes what the member wants kept; whether sync() is to be awaited before anybody hears of it. Throws RingletError DISK_FULL, DISK_FAILED. */
+  /**
+   * Writes Raft state and entries. Returns true if the caller must await sync() before it
+   * acknowledges them. Throws RingletError DISK_FULL or DISK_FAILED.
+   */
   append({ state, entries }: Persist): boolean {
     const log = this.#log!;
     const isSafe = this.#parts.fsync() === "always";
@@ -232,13 +252,16 @@ export class StrictStore implements MemberStore {
     return isSafe || isHeld || isNewMode || term !== state.term || vote !== state.vote;
   }
 
-  /** Resolves when all that was written outlives a loss of power. Rejects with RingletError DISK_FAILED. */
+  /**
+   * Resolves when all writes so far would survive a power loss. Rejects with RingletError
+   * DISK_FAILED.
+   */
   async sync(): Promise<void> {
     await this.#turned;
     await this.#log!.sync();
   }
 
-  /** To be called several times a second. Rejects with RingletError DISK_FAILED. */
+  /** Must be called several times per second. Rejects with RingletError DISK_FAILED. */
   async tick(): Promise<void> {
     const { runtime, fsync } = this.#parts;
     const now = runtime.monotonic();
@@ -248,12 +271,15 @@ export class StrictStore implements MemberStore {
     await this.#noteLength();
   }
 
-  /** Keeps the state in the place of the entries before it; resolves to what it stands for, or to undefined: nothing has come of it. */
+  /**
+   * Writes a snapshot and deletes the log files that it covers. Resolves to the snapshot's
+   * metadata, or to undefined if the write was cancelled.
+   */
   compact(state: GoingState): Promise<Snapshot | undefined> {
     return this.#writeState(state, false);
   }
 
-  /** The same with a state of another member, in the place of the whole log. */
+  /** Writes a snapshot received from another member, which replaces the whole log. */
   async replace(persist: Persist, state: PersistedState): Promise<void> {
     this.#state = persist.state;
     await this.#writeState(standing(state), true);
@@ -261,7 +287,7 @@ export class StrictStore implements MemberStore {
     await this.sync();
   }
 
-  /** Ends in good order: nothing is missing, whatever --fsync says. */
+  /** Syncs the log and marks a clean shutdown, so that nothing is lost in any --fsync mode. */
   async close(): Promise<void> {
     const log = this.#log;
     if (log === undefined) return;
@@ -278,7 +304,7 @@ export class StrictStore implements MemberStore {
     return this.#noted.write({ number, written, synced });
   }
 
-  /** `before`: how much counts of the log before this one. */
+  /** Starts a new log file. `before` is the valid length of the previous file. */
   async #beginLog(before = 0): Promise<void> {
     const { disk } = this.#parts;
     const number = (strictFiles(disk.names()).at(-1)?.number ?? 0) + 1;
@@ -290,7 +316,7 @@ export class StrictStore implements MemberStore {
     await this.#noteLength();
   }
 
-  /** What is written goes to another file from now on, which has its HEAD. */
+  /** Makes `file`, which already contains HEAD, the current log file. */
   #enter(number: number, file: DiskFile, before: number): void {
     this.#isSafe = this.#parts.fsync() === "always";
     const [previous = 0] = this.#older.slice(-1).map((log) => log.number);
@@ -304,7 +330,10 @@ export class StrictStore implements MemberStore {
     this.#last = 0;
   }
 
-  /** Goes on in another file, when the one before is synced: only the last one may end with half a record. */
+  /**
+   * Switches to a new log file after syncing the current one. Only the last file may end in a torn
+   * record.
+   */
   async #turnOver(): Promise<void> {
     const { disk } = this.#parts;
     const old = this.#log!;
@@ -314,7 +343,8 @@ export class StrictStore implements MemberStore {
     await file.sync();
     await disk.syncNames();
     await old.sync();
-    // Under load something has come meanwhile, each time. So what comes now waits for the new one.
+    // Under load there are always new writes during a sync, so buffer further writes for the new
+    // file.
     this.#held = [];
     this.#older.push({ number: old.number, last: this.#last });
     this.#last = 0;
@@ -330,7 +360,7 @@ export class StrictStore implements MemberStore {
     await this.#turned;
   }
 
-  /** `isNew`: none of the log before counts behind it. */
+  /** Writes a state file. With `isNew`, all earlier log files become obsolete. */
   async #writeState(state: GoingState, isNew: boolean): Promise<Snapshot | undefined> {
     const { disk, runtime } = this.#parts;
     await this.#turnOver();
