@@ -1,4 +1,7 @@
-/** What calls of collections are told besides their values. One that there is not is refused, so that none counts for nothing. */
+/**
+ * Validates the options of collection methods. Unknown options are rejected, so that no option is
+ * silently ignored.
+ */
 import {
   type OptionReader,
   type OptionTable,
@@ -18,7 +21,7 @@ const signal: OptionReader<AbortSignal> = (value, at) => {
   throw wrongOption(at, "an AbortSignal", value);
 };
 
-/** Judged by who uses it. */
+/** Accepts any value. The code that uses the option validates it. */
 const anything: OptionReader<unknown> = (value) => value;
 
 export const WAIT = { signal } as const;
@@ -28,12 +31,12 @@ export const FOLLOW = { ...WAIT, from: anything } as const;
 export const SUBSCRIBE = { ...WAIT, immediate: truth } as const;
 export const EXPECT = { ...WAIT, expect: anything } as const;
 
-/** Reads them. Throws BadOptionError for one that is not in the table, or cannot be what was given. */
+/** Parses `given`. Throws BadOptionError if an option is not in `table` or has an invalid value. */
 export function optionsOf<Table extends OptionTable>(
   table: Table,
   given: unknown,
 ): ReadOptions<Table> {
-  // Array.prototype.map() calls a method with the place of each value.
+  // A method that is passed to Array.prototype.map() receives the element's index as its options.
   if (typeof given === "number") return {};
   try {
     return readOptions(table, given);
@@ -43,7 +46,7 @@ export function optionsOf<Table extends OptionTable>(
   }
 }
 
-/** Of a definition. */
+/** The options that every define function accepts. */
 export const DEFINITION = Object.fromEntries(
   ["name", "type", "group", "maxEntryBytes", "codec", "schema", "strict"].map((name) => [
     name,

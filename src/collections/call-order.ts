@@ -1,14 +1,22 @@
-/** Starts things in the order in which they were asked for, though some have to wait for what they need. */
+// Preserves the order of writes when some of them wait for an asynchronous schema.
+
+/**
+ * Starts operations in the order of their calls, even if some of them must wait for their input.
+ */
 export class CallOrder {
-  /** Settles when all that was asked for has been started; undefined where it has. */
+  /** Settles when all queued operations have started. Undefined if the queue is empty. */
   #last: Promise<void> | undefined;
 
-  /** Calls `start` with what `needed` is: at once where nothing is waited for. */
+  /**
+   * Calls `start` with the resolved value of `needed`. The call is synchronous if there is nothing
+   * to wait for.
+   */
   run<T, R>(needed: T | Promise<T>, start: (needed: T) => Promise<R>): Promise<R> {
     if (!(needed instanceof Promise) && this.#last === undefined) return start(needed);
-    // Whoever rejects before its turn is heard when its turn comes.
+    // Avoid an unhandled rejection. An early rejection is reported when the operation's turn comes.
     if (needed instanceof Promise) needed.catch(() => {});
-    // In an object, so that what was started is not waited for.
+    // The result is wrapped in an object, so that the queue does not wait for the operation to
+    // finish.
     const started = this.#start(this.#last, needed, start);
     const settle = () => {
       if (this.#last === last) this.#last = undefined;

@@ -1,4 +1,4 @@
-/** One value, the same on every node. */
+/** Cell: a collection that holds a single value and replicates it to every node. */
 import type { WaitOptions } from "../group/hosted.ts";
 import type { Version } from "../group/version.ts";
 import type { Changed, ChangesOptions, ReadOptions, SubscribeOptions } from "./collection.ts";
@@ -24,9 +24,17 @@ import { Reset } from "./reset.ts";
 import type { StandardSchema } from "./standard-schema.ts";
 import { type MaybePromise, ValueFormat } from "./value-format.ts";
 
+/**
+ * Defines a Cell whose value type is inferred from `schema`. Throws BAD_COLLECTION if `name`,
+ * `type` or `maxEntryBytes` is invalid.
+ */
 export function defineCell<S extends StandardSchema>(
   options: CollectionOptions & WithSchema<S>,
 ): Definition<CellWriter<OutputOf<S>, InputOf<S>>, CellReader<OutputOf<S>>>;
+/**
+ * Defines a Cell: a single replicated value. Throws BAD_COLLECTION if `name`, `type` or
+ * `maxEntryBytes` is invalid.
+ */
 export function defineCell<T = unknown>(
   options: CollectionOptions & ValueOptions<T, T>,
 ): Definition<CellWriter<T>, CellReader<T>>;
@@ -43,45 +51,63 @@ export function defineCell<T, In>(
   });
 }
 
-/** A value of a cell; undefined where it holds none. */
+/** The state of a cell. `value` is undefined if the cell is empty. */
 export interface CellState<T> {
   readonly value: T | undefined;
-  /** A version at which it was so. */
+  /** A version at which the cell had this value. */
   readonly version: Version;
 }
 
+/** A change of a cell, as yielded by changes(). */
 export type CellChange<T> =
   | { readonly type: "set"; readonly value: T; readonly version: Version }
   | { readonly type: "clear"; readonly value: undefined; readonly version: Version }
-  /** What changed before is not remembered any more; `state`: the value that there was, undefined for none. */
+  /**
+   * Replaces changes that are no longer in the history. `state` is the value of the cell, or
+   * undefined if it was empty.
+   */
   | Reset<T | undefined>;
 
+/** A read-only handle on a cell. */
 export class CellReader<T> extends ValueCollection<T | undefined, T> {
-  /** What this node has; undefined where there is nothing. An object of its own each time. */
+  /**
+   * The value in this node's local copy, or undefined if the cell is empty. Each access returns a
+   * new object.
+   */
   get value(): T | undefined {
     return this.valueAt(KEY);
   }
 
+  /** True if this node's local copy holds a value. */
   get isSet(): boolean {
     return this.machine.get(KEY) !== undefined;
   }
 
+  /** Returns the value. Use `consistency: "linearizable"` to see all acknowledged writes. */
   async read(options: ReadOptions = {}): Promise<T | undefined> {
     await this.readable(options);
     return this.value;
   }
 
-  /** What there is, and what it becomes; values that are replaced before they are asked for are passed over. */
+  /**
+   * Yields the current state, then each later state. A consumer that is slower than the writers
+   * skips intermediate values.
+   */
   [Symbol.asyncIterator](): AsyncGenerator<CellState<T>, void> {
     return this.states();
   }
 
-  /** The same, until `signal` ends it with an AbortError. */
+  /**
+   * Yields the same states as iterating over the cell. Throws AbortError when `signal` is aborted.
+   */
   states(options: WaitOptions = {}): AsyncGenerator<CellState<T>, void> {
     return this.latest(() => ({ value: this.value, version: this.version }), options);
   }
 
-  /** Every change, in order, behind the version `from` or from now on; a `reset` where too many lie between. */
+  /**
+   * Yields every change in order, starting after the version `from` (default: now). Yields a
+   * `reset` with the whole state in place of changes that are no longer in the history.
+   */
   changes(options: ChangesOptions = {}): AsyncGenerator<CellChange<T>, void> {
     return this.#changes(this.follow(options, () => this.machine.get(KEY)));
   }
@@ -97,7 +123,7 @@ export class CellReader<T> extends ValueCollection<T | undefined, T> {
     }
   }
 
-  /** Calls `listener` when the value has changed, until the function is called that this returns. */
+  /** Calls `listener` after the value has changed. Returns a function that unsubscribes. */
   subscribe(
     listener: (value: T | undefined, version: Version) => void,
     options: SubscribeOptions = {},
@@ -110,18 +136,25 @@ export class CellReader<T> extends ValueCollection<T | undefined, T> {
   }
 }
 
-/** What changes it resolves when it is done here, too. */
+/**
+ * A cell that can be modified. A write resolves once it is committed and applied on this node, and
+ * rejects with a CollectionError whose `outcome` says whether it may have taken effect.
+ */
 export class CellWriter<T, In = T> extends CellReader<T> {
+  /** Sets the value. */
   set(value: In, options: WaitOptions = {}): Promise<Changed> {
     return this.setAt(KEY, value, value, options);
   }
 
-  /** Sets the value, and returns what was there. */
+  /** Sets the value and returns the previous value. */
   replace(value: In, options: WaitOptions = {}): Promise<Replaced<T>> {
     return this.replaceAt(KEY, value, value, options);
   }
 
-  /** Puts `next` in the place of a value that equals `expected`; undefined stands for no value. */
+  /**
+   * Atomically sets the value to `next` if the current value equals `expected`. In both arguments,
+   * undefined means an empty cell.
+   */
   compareAndSet(
     expected: T | undefined,
     next: In | undefined,
@@ -130,7 +163,10 @@ export class CellWriter<T, In = T> extends CellReader<T> {
     return this.swapAt(KEY, expected, next, [expected, next], options);
   }
 
-  /** Makes a new value of the one that is there, undefined for none. `change` is called again where somebody else was faster. */
+  /**
+   * Atomically replaces the value with the result of `change`. Undefined means an empty cell. If
+   * another write happens in between, `change` is called again with the newer value.
+   */
   update(
     change: (current: T | undefined) => MaybePromise<In | undefined>,
     options: WaitOptions = {},
@@ -138,11 +174,12 @@ export class CellWriter<T, In = T> extends CellReader<T> {
     return this.updateAt(KEY, change, options);
   }
 
+  /** Removes the value. */
   async clear(options: WaitOptions = {}): Promise<Changed> {
     const { version } = await this.run("clear", undefined, options, () => ({ type: "clear" }));
     return { version };
   }
 }
 
-/** The machine has this key, and no other. */
+/** The only key that a cell uses in its keyed state machine. */
 const KEY = new Uint8Array(0);

@@ -1,19 +1,33 @@
-/** What the methods of collections reject with. */
+/**
+ * The errors that collections throw. Each has a stable `code` and says whether a write took effect.
+ */
 import { RingletError } from "../base/errors.ts";
 import type { GroupError } from "../group/error.ts";
 import { describeIssue, type SchemaIssue } from "./standard-schema.ts";
 
-/** "none": nothing was changed, and nothing will be. "unknown": it may have been done, or may be later, but never more than once. */
+/**
+ * The effect of a failed write.
+ *
+ * - "none": nothing was changed, and nothing will be.
+ * - "unknown": the write may have been applied or may be applied later, but at most once.
+ */
 export type Outcome = "none" | "unknown";
 
 export interface CollectionErrorOptions extends ErrorOptions {
-  /** What the method was given: its argument, or an array of them where there are several. undefined where it takes none. */
+  /**
+   * The argument of the failed call, an array if there were several, or undefined if there were
+   * none.
+   */
   readonly value?: unknown;
 }
 
+/** The base class of all collection errors. Check `outcome` before you retry a write. */
 export abstract class CollectionError extends RingletError {
   readonly outcome: Outcome;
-  /** What the method was given, to be tried again or kept: its argument, or an array of them where there are several. */
+  /**
+   * The argument of the failed call, or an array if there were several. Use it to retry or save the
+   * write.
+   */
   readonly value: unknown;
 
   constructor(code: string, message: string, outcome: Outcome, options: CollectionErrorOptions) {
@@ -23,7 +37,7 @@ export abstract class CollectionError extends RingletError {
   }
 }
 
-/** The group has no leader that this node can reach. COLLECTION_OFFLINE */
+/** COLLECTION_OFFLINE: this node cannot reach a leader of the group. */
 export class OfflineError extends CollectionError {
   constructor(options: CollectionErrorOptions = {}) {
     super(
@@ -35,7 +49,7 @@ export class OfflineError extends CollectionError {
   }
 }
 
-/** Too much of this node waits already. COLLECTION_BUSY */
+/** COLLECTION_BUSY: too many writes from this node are already pending. */
 export class BusyError extends CollectionError {
   constructor(options: CollectionErrorOptions = {}) {
     super(
@@ -47,7 +61,7 @@ export class BusyError extends CollectionError {
   }
 }
 
-/** The group has as many collections as it may. COLLECTION_TOO_MANY */
+/** COLLECTION_TOO_MANY: the group has reached its maximum number of collections. */
 export class TooManyError extends CollectionError {
   constructor(options: CollectionErrorOptions = {}) {
     super(
@@ -59,7 +73,10 @@ export class TooManyError extends CollectionError {
   }
 }
 
-/** The leader was lost with the answer. COLLECTION_OUTCOME_UNKNOWN */
+/**
+ * COLLECTION_OUTCOME_UNKNOWN: the write was sent, but its result did not arrive, for example
+ * because the leader failed.
+ */
 export class UnknownOutcomeError extends CollectionError {
   constructor(options: CollectionErrorOptions = {}) {
     super(
@@ -71,7 +88,7 @@ export class UnknownOutcomeError extends CollectionError {
   }
 }
 
-/** The value has no bytes in the collection's codec. COLLECTION_ENCODING */
+/** COLLECTION_ENCODING: the collection's codec cannot encode the value. */
 export class EncodingError extends CollectionError {
   constructor(codec: string, options: CollectionErrorOptions & { readonly cause: unknown }) {
     const wrong = options.cause instanceof Error ? options.cause.message : String(options.cause);
@@ -84,7 +101,7 @@ export class EncodingError extends CollectionError {
   }
 }
 
-/** What is held cannot be read: it is the bytes that `value` is. COLLECTION_DECODING */
+/** COLLECTION_DECODING: the codec cannot decode a stored value. `value` holds the stored bytes. */
 export class DecodingError extends CollectionError {
   constructor(codec: string, options: CollectionErrorOptions) {
     super(
@@ -96,7 +113,7 @@ export class DecodingError extends CollectionError {
   }
 }
 
-/** The schema refuses the value. COLLECTION_VALIDATION */
+/** COLLECTION_VALIDATION: the schema rejected the value. `issues` lists the reasons. */
 export class ValidationError extends CollectionError {
   readonly issues: readonly SchemaIssue[];
 
@@ -111,7 +128,7 @@ export class ValidationError extends CollectionError {
   }
 }
 
-/** What can be no place in a list. COLLECTION_BAD_INDEX */
+/** COLLECTION_BAD_INDEX: a list index is not a non-negative integer. */
 export class BadIndexError extends CollectionError {
   constructor(index: unknown, options: CollectionErrorOptions) {
     super(
@@ -123,7 +140,7 @@ export class BadIndexError extends CollectionError {
   }
 }
 
-/** What can be no version of a collection. COLLECTION_BAD_VERSION */
+/** COLLECTION_BAD_VERSION: the `from` option of changes() is not a valid version. */
 export class BadVersionError extends CollectionError {
   constructor(version: unknown) {
     super(
@@ -135,16 +152,19 @@ export class BadVersionError extends CollectionError {
   }
 }
 
-/** What a call was told besides its values is unknown, or cannot be. COLLECTION_BAD_OPTION */
+/** COLLECTION_BAD_OPTION: an option is unknown or has an invalid value. */
 export class BadOptionError extends CollectionError {
   constructor(cause: Error) {
     super("COLLECTION_BAD_OPTION", `${cause.message}. Nothing was changed.`, "none", { cause });
   }
 }
 
-/** COLLECTION_TOO_LARGE */
+/** COLLECTION_TOO_LARGE: the write exceeds the size limit of the collection or of its group. */
 export class TooLargeError extends CollectionError {
-  /** `limit`: what sets `maxBytes`, the collection or its group; `size`: undefined where only a member knows it. */
+  /**
+   * `limit` says whose limit was exceeded. `size` is undefined if only the member that rejected the
+   * write knows the sizes.
+   */
   constructor(
     limit: "collection" | "group",
     size: { readonly bytes: number; readonly maxBytes: number } | undefined,
@@ -168,14 +188,14 @@ export class TooLargeError extends CollectionError {
   }
 }
 
-/** This node cannot use the group that the collection is in; the message says why. COLLECTION_GROUP */
+/** COLLECTION_GROUP: this node cannot use the collection's group. The message gives the reason. */
 export class GroupUnusableError extends CollectionError {
   constructor(options: CollectionErrorOptions & { readonly cause: GroupError }) {
     super("COLLECTION_GROUP", `${options.cause.message}.`, "none", options);
   }
 }
 
-/** The collection, or its node, was closed. COLLECTION_CLOSED */
+/** COLLECTION_CLOSED: the collection or its node was closed. */
 export class ClosedError extends CollectionError {
   constructor(outcome: Outcome, options: CollectionErrorOptions = {}) {
     const fate = outcome === "none" ? "nothing was changed" : "the change may have been made";
@@ -188,7 +208,7 @@ export class ClosedError extends CollectionError {
   }
 }
 
-/** A reader was told to write, which its type does not allow. COLLECTION_READ_ONLY */
+/** COLLECTION_READ_ONLY: a write was attempted on a collection that was opened with reader(). */
 export class ReadOnlyError extends CollectionError {
   constructor(options: CollectionErrorOptions = {}) {
     super(
@@ -200,7 +220,10 @@ export class ReadOnlyError extends CollectionError {
   }
 }
 
-/** There is a collection of that name, and it is another one. COLLECTION_TYPE_MISMATCH */
+/**
+ * COLLECTION_TYPE_MISMATCH: a collection with this name exists, but with a different kind, type or
+ * codec.
+ */
 export class TypeMismatchError extends CollectionError {
   constructor(name: string, options: CollectionErrorOptions) {
     super(
@@ -212,7 +235,7 @@ export class TypeMismatchError extends CollectionError {
   }
 }
 
-/** The members did not understand the change. COLLECTION_UNSUPPORTED */
+/** COLLECTION_UNSUPPORTED: the members of the group do not support this operation. */
 export class UnsupportedError extends CollectionError {
   constructor(options: CollectionErrorOptions = {}) {
     super(
@@ -224,9 +247,9 @@ export class UnsupportedError extends CollectionError {
   }
 }
 
-/** The signal ended the waiting; its reason is the `cause`. COLLECTION_ABORTED */
+/** COLLECTION_ABORTED: the call was aborted by its signal. `cause` is the signal's reason. */
 export class AbortError extends CollectionError {
-  /** `hindrance`: what was missing, where that is known. */
+  /** `unavailableReason` explains why the group was unavailable, if that is known. */
   constructor(outcome: Outcome, options: CollectionErrorOptions, unavailableReason?: string) {
     const fate =
       outcome === "none"
@@ -237,7 +260,7 @@ export class AbortError extends CollectionError {
   }
 }
 
-/** What a group says, as what it means for who uses the collection of that name. */
+/** Translates a GroupError into the error that users of the collection `name` receive. */
 export function collectionErrorOf(error: GroupError, name: string, value?: unknown): Error {
   const options = { value, cause: error };
   switch (error.code) {

@@ -1,4 +1,7 @@
-/** What all collections have in common: a machine of a group, events, waiting, and changes that are made in their order. */
+/**
+ * The base class of all collections. It connects a collection to its state machine, emits events,
+ * and proposes writes in the order of their calls.
+ */
 import { GroupError } from "../group/error.ts";
 import type { Done, Hosted, HostedEvent, WaitOptions } from "../group/hosted.ts";
 import type { Machine } from "../group/machine.ts";
@@ -18,31 +21,35 @@ import type { MaybePromise } from "./value-format.ts";
 import { Waits } from "./waits.ts";
 import { When } from "./when.ts";
 
-/** `C`: a change, as the machine remembers it. */
+/** The state machine of a collection. `C` is the type of a change in its history. */
 export interface CollectionMachine<C = unknown> extends Machine {
-  /** Index of the command that changed something last. */
+  /** The log index of the last command that changed the state. */
   readonly changedAt: LogIndex;
-  /** What has changed behind `version`, undefined where that is not remembered any more. */
+  /** Returns the changes after `version`, or undefined if the history no longer has all of them. */
   changesSince(version: Version): readonly Commit<C>[] | undefined;
 }
 
 type ChangeOf<M> = M extends CollectionMachine<infer C> ? C : never;
 
-/** What everything that changes a collection resolves with. */
+/** The result of every write to a collection. */
 export interface Changed {
   /**
-   * Version of this change in the group's log, another one for each: a number that grows. Whoever has reached it sees the change, and
-   * changes() goes on behind it. Where several changes are made at once, it is not always a whole number.
+   * The position of this change in the group's log. Versions increase, and each change has its own.
+   * A node that has reached this version sees the change, and `changes({ from: version })` resumes
+   * after it. A version can be fractional if several changes were committed together.
    */
   readonly version: Version;
 }
 
 export interface ChangesOptions extends WaitOptions {
-  /** Begins behind this version; 0: with the first change. Default: with what changes from now on. */
+  /**
+   * Starts after this version. Use 0 to start with the first change. By default, only future
+   * changes are yielded.
+   */
   readonly from?: Version | undefined;
 }
 
-/** A machine that was opened, and what for. */
+/** An open state machine, and the options that it was opened with. */
 export interface Opened<M extends CollectionMachine> {
   readonly name: string;
   readonly hosted: Hosted<M>;
@@ -51,41 +58,53 @@ export interface Opened<M extends CollectionMachine> {
   readonly groupId: string;
 }
 
-/** `local`: as this node has it. `linearizable`: with all that was answered anywhere before the call; needs the group's leader. */
+/**
+ * The consistency of a read.
+ *
+ * - `local` reads this node's copy, which may be stale.
+ * - `linearizable` sees every write that was acknowledged on any node before the call. It requires
+ *   the group to have a leader.
+ */
 export type ReadConsistency = "local" | "linearizable";
 
 export interface ReadOptions extends WaitOptions {
-  /** Default: local. */
+  /** The consistency of the read. Default: "local". */
   readonly consistency?: ReadConsistency | undefined;
 }
 
 export interface SubscribeOptions {
-  /** Ends the subscription. */
+  /** Unsubscribes when aborted. */
   readonly signal?: AbortSignal | undefined;
-  /** Whether the listener is called at once, too, with what there is. */
+  /** If true, the listener is also called immediately with the current state. Default: false. */
   readonly immediate?: boolean | undefined;
 }
 
 export type CollectionEvent = "online" | "offline" | "change" | "closed";
 
-/** By its type alone, so that programs compile without the types of browsers, which have the class. */
+/**
+ * EventTarget with only its interface type, so that applications compile without the DOM types,
+ * which declare the class.
+ */
 const Events: new () => EventTarget = EventTarget;
 
 /**
- * Events: `online`, `offline`, `change` (of the content; several changes may be one event) and `closed`.
- * `V`: what `when.is()` looks at.
+ * The base class of all collections. `V` is the type of the value that `when.is()` tests.
+ *
+ * A collection emits the events `online`, `offline`, `change` and `closed`. One `change` event can
+ * cover several changes of the contents.
  */
 export abstract class Collection<M extends CollectionMachine, V> extends Events {
   readonly name: string;
-  /** Names the group that agrees on it: the same on all nodes. */
+  /** The id of the Raft group that replicates this collection. It is the same on all nodes. */
   readonly groupId: string;
+  /** Waits for conditions, as in `await collection.when.online()`. */
   readonly when: When<V>;
   readonly #opened: Opened<M>;
   readonly #order = new CallOrder();
   readonly #waits = new Waits();
   readonly #unwatch: () => void;
   #isClosed = false;
-  /** What the last `change` was about. */
+  /** The machine's `changedAt` at the time of the last `change` event. */
   #told: LogIndex;
 
   constructor(opened: Opened<M>) {
@@ -98,19 +117,22 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
     this.#unwatch = opened.hosted.watch((event) => this.#onEvent(event));
   }
 
-  /** What `when.is()` looks at. */
+  /** Returns the value that `when.is()` tests. */
   protected abstract watched(): V;
 
   protected get machine(): M {
     return this.#opened.hosted.machine;
   }
 
-  /** How far this node is in the log of the group, which other collections may share. */
+  /**
+   * The last version that this node has applied. Writes to other collections in the same group also
+   * advance it.
+   */
   get version(): Version {
     return this.#opened.hosted.version;
   }
 
-  /** Whether the group has a leader, and this node what that one had when it was heard of. */
+  /** True if the group has a leader and this node has completed its initial catch-up. */
   get isOnline(): boolean {
     return !this.#isClosed && this.#opened.hosted.isOnline;
   }
@@ -124,8 +146,9 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
   }
 
   /**
-   * Resolves when this node has all that was answered anywhere before this call: what is read then is linearizable. Rejects with
-   * OfflineError, ClosedError, AbortError.
+   * Waits until this node has applied every write that was acknowledged on any node before the
+   * call. A local read after that is linearizable. Rejects with OfflineError, ClosedError or
+   * AbortError.
    */
   async catchUp(options: WaitOptions = {}): Promise<void> {
     optionsOf(WAIT, options);
@@ -133,13 +156,16 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
     await this.#ask(undefined, "none", options, () => this.#opened.hosted.catchUp(options));
   }
 
-  /** Has this node be as far as a read is to see. */
+  /** Waits until the local copy is recent enough for the requested consistency. */
   protected async readable(options: ReadOptions): Promise<void> {
     const { consistency, signal } = optionsOf(READ, options);
     if (consistency === "linearizable") await this.catchUp({ signal });
   }
 
-  /** Nothing is heard of it any more, and it takes no changes. What the group holds stays. */
+  /**
+   * Closes this handle: it emits no further events and accepts no writes. The data stays in the
+   * group.
+   */
   async close(): Promise<void> {
     this.#close();
   }
@@ -148,7 +174,10 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
     return this.close();
   }
 
-  /** Has the members do a command, behind those of earlier calls. `given`: what errors get as their `value`. */
+  /**
+   * Proposes a command, ordered after the commands of earlier calls. `given` becomes the `value` of
+   * any error.
+   */
   protected async propose(
     given: unknown,
     options: WaitOptions,
@@ -173,7 +202,10 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
     if (signal?.aborted) throw new AbortError("none", { value: given, cause: signal.reason });
   }
 
-  /** What `read` returns now and whenever the content has changed: the latest, if that was often. Ends when the collection is closed. */
+  /**
+   * Yields the result of `read` now and after each change, skipping states if the consumer is slow.
+   * Ends when the collection is closed.
+   */
   protected async *latest<R>(read: () => R, options: WaitOptions = {}): AsyncGenerator<R, void> {
     optionsOf(WAIT, options);
     for (;;) {
@@ -184,7 +216,10 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
     }
   }
 
-  /** Every change, in order; `freeze`: all that there is at its call, for who cannot be told each. Ends when the collection is closed. */
+  /**
+   * Yields every change in order until the collection is closed. `freeze` takes a snapshot of the
+   * contents, which replaces changes that are no longer in the history.
+   */
   protected follow<S>(
     options: ChangesOptions,
     freeze: () => S,
@@ -225,7 +260,7 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
     return () => this.removeEventListener("change", call);
   }
 
-  /** Waits for what a group does, and says what its refusal means. */
+  /** Runs an operation on the group and translates its errors into collection errors. */
   async #ask<R>(
     given: unknown,
     outcome: "none" | "unknown",

@@ -1,6 +1,7 @@
 /// <reference path="../runtime/platform-types.ts" preserve="true" />
 /**
- * Values that all nodes of a cluster agree on, by consensus. `ringlet/collections`.
+ * The entry point of `ringlet/collections`: typed data structures that are replicated to the nodes
+ * of a cluster with Raft.
  *
  * ```ts
  * const config = defineCell<{ retries: number }>({ name: "config", type: "config@1" });

@@ -1,4 +1,6 @@
-/** A collection by its name, and how a node opens it. */
+/**
+ * Collection definitions: the options that identify a collection, and how it is opened on a node.
+ */
 import { RingletError } from "../base/errors.ts";
 import { readOptions } from "../base/options/options.ts";
 import { type GroupChoice, GroupDefinition } from "../group/definition.ts";
@@ -13,39 +15,53 @@ import { AbortError, collectionErrorOf, UnsupportedError } from "./collection-er
 import type { FrontName } from "./front.ts";
 import type { StandardSchema } from "./standard-schema.ts";
 
-/** What collections need of a node: the group that holds them. */
+/** A node or client on which collections can be opened. `group` is the default group. */
 export interface CollectionHost {
   readonly group: MachineHost;
-  /** Any other group. */
+  /** Returns a group by name or by its options. */
   groupOf?(choice: GroupChoice): MachineHost;
 }
 
+/** The options that identify a collection and limit its writes. */
 export interface CollectionOptions {
-  /** All who open a collection of that name on one group share it. */
+  /**
+   * The name of the collection. All applications that open this name in the same group share the
+   * data.
+   */
   readonly name: string;
-  /** What its values are, in a name of yours with a version: "config@1". Who opens it with another type is refused. */
+  /**
+   * A name and version that you choose for the type of the values, such as "config@1". Opening the
+   * collection with a different type fails with TypeMismatchError.
+   */
   readonly type: string;
   /**
-   * The group that agrees on it: a name, or a name with members and settings, the same wherever the collection is opened. Each group has a
-   * log and elections of its own. Default: the group that all collections share which name none.
+   * The Raft group that replicates the collection: a name, or a name with members and settings. It
+   * must be the same wherever the collection is opened. Each group has its own log and leader.
+   * Default: the group "default".
    */
   readonly group?: GroupChoice | undefined;
-  /** Longest change in bytes, DEFAULT_MAX_ENTRY_BYTES if not given; groups have a limit of their own. */
+  /**
+   * The maximum size of one write, in bytes. Default: 1 MiB. The group's own limit also applies.
+   */
   readonly maxEntryBytes?: number | undefined;
 }
 
 export const DEFAULT_MAX_ENTRY_BYTES = 1024 * 1024;
 
+/** The options that control how values are validated and encoded. */
 export interface ValueOptions<In, Out> {
-  /** How values become bytes. Default: msgpack(). */
+  /** The codec that encodes values. Default: msgpack(), or ordered() for a Set. */
   readonly codec?: Codec<Out> | undefined;
-  /** Judges what is written, on the node that writes it. */
+  /** A Standard Schema that validates each value on the node that writes it. */
   readonly schema?: StandardSchema<In, Out> | undefined;
-  /** Has the schema judge what is read, too; it must answer at once. Default: false. */
+  /**
+   * If true, the schema also validates values when they are read. This requires a synchronous
+   * schema. Default: false.
+   */
   readonly strict?: boolean | undefined;
 }
 
-/** Of the same options, with the types of a schema. */
+/** ValueOptions whose types are inferred from a schema. */
 export interface WithSchema<S extends StandardSchema> {
   readonly schema: S;
   readonly codec?: Codec<OutputOf<S>> | undefined;
@@ -56,29 +72,37 @@ export type InputOf<S extends StandardSchema> = NonNullable<S["~standard"]["type
 export type OutputOf<S extends StandardSchema> = NonNullable<S["~standard"]["types"]>["output"];
 
 export interface OpenOptions extends WaitOptions {
-  /** Whether to return before the group has a leader, if this node has the collection already. Default: false. */
+  /**
+   * If true, opening does not wait for a leader when this node already has the collection. Default:
+   * false.
+   */
   readonly mayBeOffline?: boolean | undefined;
 }
 
 /**
- * `writer` and `reader` resolve when the collection is here and online. They reject with TypeMismatchError, OfflineError, ClosedError,
- * AbortError.
+ * The definition of a collection, which opens it on a node. `writer` and `reader` resolve when the
+ * collection is available on that node and online. They reject with TypeMismatchError,
+ * OfflineError, ClosedError or AbortError.
  */
 export interface Definition<Writer extends Reader, Reader> {
   readonly name: string;
-  /** Names the group that agrees on it: the same wherever the group has the same name, members and settings. */
+  /**
+   * The id of the collection's Raft group. Groups with the same name, members and settings have the
+   * same id.
+   */
   readonly groupId: string;
+  /** Opens the collection for reading and writing, and creates it if it does not exist. */
   writer(node: CollectionHost, options?: OpenOptions): Promise<Writer>;
-  /** The same collection without what changes it. */
+  /** Opens the collection read-only. */
   reader(node: CollectionHost, options?: OpenOptions): Promise<Reader>;
 }
 
-/** What a kind of collection adds to its options. */
+/** The parts of a definition that depend on the kind of collection. */
 export interface Front<M extends CollectionMachine, Writer> {
-  /** Collections of one name and different fronts are different ones. */
+  /** The kind of collection. It is part of the identity, so a Cell cannot be opened as a Map. */
   readonly front: FrontName;
   readonly machine: MachineKind<M>;
-  /** Ids of codecs, and whatever else has to agree. */
+  /** The ids of the codecs, and anything else that must match between users of the collection. */
   readonly codecs: readonly string[];
   readonly make: (opened: Opened<M>) => Writer;
 }

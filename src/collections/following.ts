@@ -1,6 +1,7 @@
 /**
- * Changes of a collection, one by one: each once, from a place on. Where what lies behind a place is not remembered, or the place is of a log
- * that is gone, the follower gets all that there is instead.
+ * Implements changes(): yields each change of a collection exactly once, starting after a given
+ * version. If the history no longer reaches back to that version, or the version belongs to a log
+ * that was lost, the consumer receives the whole state instead.
  */
 import type { WaitOptions } from "../group/hosted.ts";
 import { type Commit, changesBehind, type Version } from "../group/version.ts";
@@ -9,27 +10,30 @@ import { BadVersionError, BusyError, ClosedError, OfflineError } from "./collect
 
 export type ChangeOrReset<C, S> =
   | { readonly version: Version; readonly change: C }
-  /** What was there at `version`, in place of all changes up to it. */
+  /** The whole state at `version`, which replaces all changes up to that version. */
   | { readonly version: Version; readonly change: undefined; readonly state: S };
 
-/** A collection as those who follow it see it. */
+/** The view of a collection that follow() needs. */
 export interface Followed<C, S> {
-  /** Index of the command that changed something last. */
+  /** The log index of the last command that changed the collection. */
   readonly changedAt: LogIndex;
-  /** How far this node is in the log. */
+  /** The last log index that this node has applied. */
   readonly version: LogIndex;
   readonly isOnline: boolean;
-  /** Undefined where not all of it is remembered. */
+  /** Returns undefined if the history no longer has all of the changes. */
   changesSince(place: Version): readonly Commit<C>[] | undefined;
-  /** Which changes are told. */
+  /** Returns true if the change should be yielded. */
   isWanted(change: C): boolean;
-  /** All that there is now, whatever is changed later. */
+  /** Returns a snapshot of the contents that later writes do not affect. */
   freeze(): S;
   until(isMet: () => boolean, options: WaitOptions): Promise<"met" | "closed">;
   catchUp(options: WaitOptions): Promise<void>;
 }
 
-/** What was kept as a text is taken, and null for a place that was never kept. Throws BadVersionError for what can be no place. */
+/**
+ * Parses the `from` option. It also accepts a version that was stored as a string, and null (as 0)
+ * for a version that was never stored. Throws BadVersionError if `from` is not a valid version.
+ */
 export function versionFrom(from: unknown): Version {
   const isText = typeof from === "string" && from.trim() !== "";
   const isKept = isText || from === null || ["number", "bigint"].includes(typeof from);
@@ -38,14 +42,17 @@ export function versionFrom(from: unknown): Version {
   throw new BadVersionError(from);
 }
 
-/** Ends when the collection is closed. */
+/** Yields the changes after `from` until the collection is closed. */
 export async function* follow<C, S>(
   followed: Followed<C, S>,
   from: Version,
   options: WaitOptions,
 ): AsyncGenerator<ChangeOrReset<C, S>, void> {
   let seen = from;
-  /** Index of the entry whose changes were told last: a state that is older is of another log. */
+  /**
+   * The index of the last entry whose changes were yielded. An older state must come from a
+   * different log.
+   */
   let toldIndex = 0;
   let isKnown = from <= followed.version;
   if (!isKnown) {
@@ -64,7 +71,7 @@ export async function* follow<C, S>(
       continue;
     }
     yield* changesBehind(seen, commits, followed.isWanted);
-    // Whole entries: what is left of them was not wanted.
+    // Advance by whole entries. Their remaining changes were filtered out.
     toldIndex = commits.at(-1)?.version ?? toldIndex;
     seen = Math.max(seen, toldIndex);
     const hasNews = () => followed.changedAt > seen || followed.changedAt < toldIndex;
@@ -72,7 +79,10 @@ export async function* follow<C, S>(
   }
 }
 
-/** Whether the log comes to a place that this node has not reached; "never": the group has told how far it is, and that is not there. */
+/**
+ * Waits until this node reaches the version `place`. Returns "never" if the node has caught up with
+ * the leader and the log ends before that version.
+ */
 async function reaches<C, S>(
   followed: Followed<C, S>,
   place: Version,

@@ -1,11 +1,14 @@
-/** What programs know a machine of a group as. */
+/** The kinds of collection. Each kind is a "front": a typed API on top of a state machine. */
 import type { MachineIdentity } from "../group/machine.ts";
 
 const FRONTS = ["cell", "once", "map", "set", "list"] as const;
 
 export type FrontName = (typeof FRONTS)[number];
 
-/** What kind of collection a machine is: one of FRONTS, or the kind of the machine where a program has opened that by itself. */
+/**
+ * Returns the kind of collection that a state machine backs, or the machine's own kind if an
+ * application opened the machine directly.
+ */
 export function frontOf({ kind, type }: MachineIdentity): string {
   return FRONTS.find((front) => type.startsWith(`${front} `)) ?? kind;
 }

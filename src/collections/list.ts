@@ -1,4 +1,4 @@
-/** Values one after the other. */
+/** List: a replicated sequence of values that are addressed by index. */
 
 import { areEqualBytes } from "../base/compare-bytes.ts";
 import type { WaitOptions } from "../group/hosted.ts";
@@ -36,9 +36,17 @@ import type { FrozenSequence } from "./sequence.ts";
 import type { StandardSchema } from "./standard-schema.ts";
 import { andThen, type MaybePromise, ValueFormat } from "./value-format.ts";
 
+/**
+ * Defines a List whose value type is inferred from `schema`. Throws BAD_COLLECTION if `name`,
+ * `type` or `maxEntryBytes` is invalid.
+ */
 export function defineList<S extends StandardSchema>(
   options: CollectionOptions & WithSchema<S>,
 ): Definition<ListWriter<OutputOf<S>, InputOf<S>>, ListReader<OutputOf<S>>>;
+/**
+ * Defines a List: a replicated sequence of values. Throws BAD_COLLECTION if `name`, `type` or
+ * `maxEntryBytes` is invalid.
+ */
 export function defineList<T = unknown>(
   options: CollectionOptions & ValueOptions<T, T>,
 ): Definition<ListWriter<T>, ListReader<T>>;
@@ -55,8 +63,9 @@ export function defineList<T, In>(
   });
 }
 
+/** A change of a list, as yielded by changes(). */
 export type ListChange<T> =
-  /** From `index` on, `removed` values went away, and `inserted` came in their place. */
+  /** At `index`, `removed` values were removed and the values in `inserted` were inserted. */
   | {
       readonly type: "splice";
       readonly index: number;
@@ -64,35 +73,40 @@ export type ListChange<T> =
       readonly inserted: readonly T[];
       readonly version: Version;
     }
-  /** What changed before is not remembered any more; `state`: the list that there was. */
+  /** Replaces changes that are no longer in the history. `state` is the whole list. */
   | Reset<ReadonlyListView<T>>;
 
-/** What `when.is()` looks at. */
+/** A read-only view of a list, as passed to `when.is()` and provided by a `reset`. */
 export interface ReadonlyListView<T> extends Iterable<T> {
   readonly length: number;
   at(index: number): T | undefined;
 }
 
+/** A read-only handle on a list. */
 export class ListReader<T> extends Collection<ListMachine, ReadonlyListView<T>> {
   protected readonly format: ValueFormat<unknown, T>;
 
-  /** By defineList() only. */
+  /** Use defineList() instead of calling this constructor. */
   constructor(opened: Opened<ListMachine>, format: ValueFormat<unknown, T>) {
     super(opened);
     this.format = format;
   }
 
+  /** The number of values in this node's local copy. */
   get length(): number {
     return this.machine.size;
   }
 
-  /** What this node has there; from the end where `index` is negative; undefined beyond both. */
+  /**
+   * Returns the value at `index` in this node's local copy, or undefined if the index is out of
+   * range. A negative index counts from the end.
+   */
   at(index: number): T | undefined {
     const value = this.machine.at(index < 0 ? this.length + index : index);
     return value === undefined ? undefined : this.format.read(value);
   }
 
-  /** Where the first value is that equals `value`, -1 where none does. */
+  /** Returns the index of the first value that equals `value`, or -1 if there is none. */
   indexOf(value: T): number {
     const wanted = this.format.encode(value, value);
     let index = 0;
@@ -103,7 +117,7 @@ export class ListReader<T> extends Collection<ListMachine, ReadonlyListView<T>> 
     return -1;
   }
 
-  /** All that there is when this is called, whatever changes meanwhile. */
+  /** Iterates over a snapshot of the list. Later writes do not affect the iteration. */
   values(): IterableIterator<T> {
     return this.#read(this.machine.values());
   }
@@ -112,12 +126,15 @@ export class ListReader<T> extends Collection<ListMachine, ReadonlyListView<T>> 
     return this.values();
   }
 
-  /** Every change, in order, behind the version `from` or from now on; a `reset` where too many lie between. */
+  /**
+   * Yields every change in order, starting after the version `from` (default: now). Yields a
+   * `reset` with the whole state in place of changes that are no longer in the history.
+   */
   changes(options: ChangesOptions = {}): AsyncGenerator<ListChange<T>, void> {
     return this.#changes(this.follow(options, () => this.machine.values()));
   }
 
-  /** Calls `listener` when something has changed, until the function is called that this returns. */
+  /** Calls `listener` after the list has changed. Returns a function that unsubscribes. */
   subscribe(listener: (version: Version) => void, options: SubscribeOptions = {}): () => void {
     return this.onChange(() => listener(this.version), options);
   }
@@ -154,18 +171,26 @@ export class ListReader<T> extends Collection<ListMachine, ReadonlyListView<T>> 
 }
 
 export interface ExpectOptions<T> extends WaitOptions {
-  /** Does it only where this value is there: the list may have changed since it was read. */
+  /**
+   * Applies the write only if the value at the index equals this value. Use it to guard against
+   * changes since the list was read.
+   */
   readonly expect?: T | undefined;
 }
 
-/** What changes it resolves when it is done here, too. An index that is beyond the end when its turn comes changes nothing, and says so. */
+/**
+ * A list that can be modified. A write resolves once it is committed and applied on this node, and
+ * rejects with a CollectionError whose `outcome` says whether it may have taken effect.
+ *
+ * If an index is out of range when the write is applied, nothing changes and the result says so.
+ */
 export class ListWriter<T, In = T> extends ListReader<T> {
-  /** Appends a value; `length`: of the list then. */
+  /** Appends a value and returns the new length. */
   push(value: In, options: WaitOptions = {}): Promise<Changed & { readonly length: number }> {
     return this.#insert("last", [value], value, options);
   }
 
-  /** Appends all values at once. */
+  /** Atomically appends all values and returns the new length. */
   async pushAll(
     values: Iterable<In>,
     options: WaitOptions = {},
@@ -175,12 +200,12 @@ export class ListWriter<T, In = T> extends ListReader<T> {
     return this.#insert("last", given, given, options);
   }
 
-  /** Puts a value in front of all others. */
+  /** Prepends a value and returns the new length. */
   unshift(value: In, options: WaitOptions = {}): Promise<Changed & { readonly length: number }> {
     return this.#insert("first", [value], value, options);
   }
 
-  /** Puts a value in front of the one at `index`, or behind the last. */
+  /** Inserts a value before the value at `index`. An index equal to the length appends. */
   async insert(
     index: number,
     value: In,
@@ -192,7 +217,10 @@ export class ListWriter<T, In = T> extends ListReader<T> {
     return { version, inserted: length > 0 };
   }
 
-  /** `previous`: what was there, also where that is not what was expected. */
+  /**
+   * Replaces the value at `index`. `previous` is the value that was found there, even if it did not
+   * match `expect`.
+   */
   async replace(
     index: number,
     value: In,
@@ -210,17 +238,20 @@ export class ListWriter<T, In = T> extends ListReader<T> {
     return this.format.answered({ version, replaced: answer.isDone }, "previous", answer.value);
   }
 
-  /** Removes the last value and returns it. */
+  /** Removes and returns the last value, or undefined if the list is empty. */
   pop(options: WaitOptions = {}): Promise<Changed & { readonly value: T | undefined }> {
     return this.#take("last", options);
   }
 
-  /** Removes the first value and returns it. */
+  /** Removes and returns the first value, or undefined if the list is empty. */
   shift(options: WaitOptions = {}): Promise<Changed & { readonly value: T | undefined }> {
     return this.#take("first", options);
   }
 
-  /** `value`: what was there, also where that is not what was expected. */
+  /**
+   * Removes the value at `index`. `value` is the value that was found there, even if it did not
+   * match `expect`.
+   */
   async remove(
     index: number,
     options: ExpectOptions<T> = {},
@@ -229,6 +260,7 @@ export class ListWriter<T, In = T> extends ListReader<T> {
     return this.format.answered({ version, removed: answer.isDone }, "value", answer.value);
   }
 
+  /** Exchanges the values at two indexes. `swapped` is false if either index is out of range. */
   async swap(
     index: number,
     other: number,
@@ -243,7 +275,7 @@ export class ListWriter<T, In = T> extends ListReader<T> {
     return { version, swapped: answer.count > 0 };
   }
 
-  /** Removes what is behind the first `length` values; `removed`: how many that were. */
+  /** Shortens the list to at most `length` values and returns the number removed. */
   async truncate(
     length: number,
     options: WaitOptions = {},
@@ -256,6 +288,7 @@ export class ListWriter<T, In = T> extends ListReader<T> {
     return { version, removed: answer.count };
   }
 
+  /** Removes all values and returns the number removed. */
   clear(options: WaitOptions = {}): Promise<Changed & { readonly removed: number }> {
     return this.truncate(0, options);
   }

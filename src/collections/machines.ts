@@ -1,8 +1,10 @@
+// The kinds of state machine that collections use.
+
 import type { MachineKind } from "../group/machine.ts";
 import { keyedMachines } from "./keyed/machine.ts";
 import { listMachines } from "./list/machine.ts";
 
-/** What every member of a group has to be able to make, for programs to have collections there. */
+/** Returns the machine kinds that every member of a group must support to host collections. */
 export function collectionMachines(): readonly MachineKind[] {
   return [keyedMachines(), listMachines()];
 }

@@ -1,4 +1,4 @@
-/** Values by key, in the order of the keys' bytes. */
+/** Map: a replicated key-value collection, sorted by the encoded keys. */
 import type { WaitOptions } from "../group/hosted.ts";
 import type { Version } from "../group/version.ts";
 import type { Codec } from "./codec/codec.ts";
@@ -34,13 +34,24 @@ import type { StandardSchema } from "./standard-schema.ts";
 import { andThen, type MaybePromise, ValueFormat } from "./value-format.ts";
 
 export interface KeyOptions<K> {
-  /** How keys become bytes: equal bytes are one key, and their order is that of the map. Default: ordered(). */
+  /**
+   * The codec that encodes keys. Keys with equal bytes are the same key, and the bytes determine
+   * the order of the map. Default: ordered().
+   */
   readonly keyCodec?: Codec<K> | undefined;
 }
 
+/**
+ * Defines a Map whose value type is inferred from `schema`. Throws BAD_COLLECTION if `name`, `type`
+ * or `maxEntryBytes` is invalid.
+ */
 export function defineMap<K, S extends StandardSchema>(
   options: CollectionOptions & KeyOptions<K> & WithSchema<S>,
 ): Definition<MapWriter<K, OutputOf<S>, InputOf<S>>, MapReader<K, OutputOf<S>>>;
+/**
+ * Defines a Map: replicated values by key, sorted by key. Throws BAD_COLLECTION if `name`, `type`
+ * or `maxEntryBytes` is invalid.
+ */
 export function defineMap<K = string, T = unknown>(
   options: CollectionOptions & KeyOptions<K> & ValueOptions<T, T>,
 ): Definition<MapWriter<K, T>, MapReader<K, T>>;
@@ -60,10 +71,11 @@ export function defineMap<K, T, In>(
 }
 
 export interface MapChangesOptions<K> extends ChangesOptions {
-  /** Only keys that begin with this one, as bytes. */
+  /** Yields only changes of keys that start with this prefix. The encoded bytes are compared. */
   readonly prefix?: K | undefined;
 }
 
+/** A change of a map, as yielded by changes(). */
 export type MapChange<K, T> =
   | { readonly type: "set"; readonly key: K; readonly value: T; readonly version: Version }
   | {
@@ -72,13 +84,17 @@ export type MapChange<K, T> =
       readonly value: undefined;
       readonly version: Version;
     }
-  /** What changed before is not remembered any more; `state`: the map that there was, with a `prefix` only the keys that begin so. */
+  /**
+   * Replaces changes that are no longer in the history. `state` is the whole map, or only the
+   * matching keys if `prefix` was given.
+   */
   | Reset<ReadonlyMapView<K, T>>;
 
+/** A read-only handle on a map. */
 export class MapReader<K, T> extends ValueCollection<ReadonlyMapView<K, T>, T> {
   protected readonly keyFormat: ValueFormat<K, K>;
 
-  /** By defineMap() only. */
+  /** Use defineMap() instead of calling this constructor. */
   constructor(
     opened: Opened<KeyedMachine>,
     keys: ValueFormat<K, K>,
@@ -88,33 +104,44 @@ export class MapReader<K, T> extends ValueCollection<ReadonlyMapView<K, T>, T> {
     this.keyFormat = keys;
   }
 
+  /** The number of entries in this node's local copy. */
   get size(): number {
     return this.machine.size;
   }
 
-  /** What this node has. */
+  /**
+   * Returns the value of `key` in this node's local copy, or undefined if the key does not exist.
+   */
   get(key: K): T | undefined {
     return this.valueAt(this.keyFormat.encode(key, key));
   }
 
+  /** Returns true if this node's local copy contains `key`. */
   has(key: K): boolean {
     return this.machine.get(this.keyFormat.encode(key, key)) !== undefined;
   }
 
+  /**
+   * Returns the value of `key`. Use `consistency: "linearizable"` to see all acknowledged writes.
+   */
   async read(key: K, options: ReadOptions = {}): Promise<T | undefined> {
     await this.readable(options);
     return this.get(key);
   }
 
-  /** All that there is when this is called, in the order of the keys, whatever changes meanwhile. */
+  /**
+   * Iterates over a snapshot of the entries in key order. Later writes do not affect the iteration.
+   */
   entries(): IterableIterator<[K, T]> {
     return this.#each((key, value) => [this.keyFormat.read(key), this.format.read(value)]);
   }
 
+  /** Iterates over a snapshot of the keys in sorted order. */
   keys(): IterableIterator<K> {
     return this.#each((key) => this.keyFormat.read(key));
   }
 
+  /** Iterates over a snapshot of the values in key order. */
   values(): IterableIterator<T> {
     return this.#each((_, value) => this.format.read(value));
   }
@@ -123,7 +150,10 @@ export class MapReader<K, T> extends ValueCollection<ReadonlyMapView<K, T>, T> {
     return this.entries();
   }
 
-  /** Every change, in order, behind the version `from` or from now on; a `reset` where too many lie between. */
+  /**
+   * Yields every change in order, starting after the version `from` (default: now). Yields a
+   * `reset` with the whole state in place of changes that are no longer in the history.
+   */
   changes({
     prefix,
     ...options
@@ -133,7 +163,7 @@ export class MapReader<K, T> extends ValueCollection<ReadonlyMapView<K, T>, T> {
     return this.#changes(this.follow(options, freeze, ({ key }) => beginsWith(key, begin)));
   }
 
-  /** Calls `listener` when something has changed, until the function is called that this returns. */
+  /** Calls `listener` after the map has changed. Returns a function that unsubscribes. */
   subscribe(listener: (version: Version) => void, options: SubscribeOptions = {}): () => void {
     return this.onChange(() => listener(this.version), options);
   }
@@ -174,22 +204,29 @@ export class MapReader<K, T> extends ValueCollection<ReadonlyMapView<K, T>, T> {
   }
 }
 
-/** What `when.is()` looks at. */
+/** A read-only view of a map, as passed to `when.is()` and provided by a `reset`. */
 export interface ReadonlyMapView<K, T> extends Iterable<[K, T]> {
   readonly size: number;
   get(key: K): T | undefined;
   has(key: K): boolean;
 }
 
-/** What changes it resolves when it is done here, too; what changes several keys does so at once. */
+/**
+ * A map that can be modified. A write resolves once it is committed and applied on this node, and
+ * rejects with a CollectionError whose `outcome` says whether it may have taken effect. Writes to
+ * several keys are atomic.
+ */
 export class MapWriter<K, T, In = T> extends MapReader<K, T> {
-  /** Sets the value of a key, and returns what was there. */
+  /** Sets the value of a key and returns the previous value. */
   async set(key: K, value: In, options: WaitOptions = {}): Promise<Replaced<T>> {
     const given = [key, value];
     return this.replaceAt(this.keyFormat.encode(key, given), value, given, options);
   }
 
-  /** Later ones of one key win. `added`: how many keys were not there. */
+  /**
+   * Atomically sets several entries and returns the number of new keys. If a key appears more than
+   * once, the last entry wins.
+   */
   async setAll(
     entries: Iterable<readonly [K, In]>,
     options: WaitOptions = {},
@@ -210,6 +247,7 @@ export class MapWriter<K, T, In = T> extends MapReader<K, T> {
     return { version, added: answer.count };
   }
 
+  /** Deletes a key. `existed` is false if the key did not exist. */
   async delete(
     key: K,
     options: WaitOptions = {},
@@ -221,7 +259,7 @@ export class MapWriter<K, T, In = T> extends MapReader<K, T> {
     return { version, existed: answer.count === 1 };
   }
 
-  /** `deleted`: how many of the keys were there. */
+  /** Atomically deletes several keys and returns the number of keys that existed. */
   async deleteAll(
     keys: Iterable<K>,
     options: WaitOptions = {},
@@ -235,6 +273,7 @@ export class MapWriter<K, T, In = T> extends MapReader<K, T> {
     return { version, deleted: answer.count };
   }
 
+  /** Deletes all entries and returns the number deleted. */
   async clear(options: WaitOptions = {}): Promise<Changed & { readonly deleted: number }> {
     const { version, answer } = await this.run("clear", undefined, options, () => ({
       type: "clear",
@@ -242,7 +281,10 @@ export class MapWriter<K, T, In = T> extends MapReader<K, T> {
     return { version, deleted: answer.count };
   }
 
-  /** Puts `next` in the place of a value that equals `expected`; undefined stands for no value. */
+  /**
+   * Atomically sets `key` to `next` if its current value equals `expected`. In both arguments,
+   * undefined means that the key does not exist.
+   */
   async compareAndSet(
     key: K,
     expected: T | undefined,
@@ -253,7 +295,10 @@ export class MapWriter<K, T, In = T> extends MapReader<K, T> {
     return this.swapAt(this.keyFormat.encode(key, given), expected, next, given, options);
   }
 
-  /** Makes a new value of the one that is there, undefined for none. `change` is called again where somebody else was faster. */
+  /**
+   * Atomically replaces the value of `key` with the result of `change`. Undefined means that the
+   * key does not exist. If another write to the key happens in between, `change` is called again.
+   */
   async update(
     key: K,
     change: (current: T | undefined) => MaybePromise<In | undefined>,
@@ -267,5 +312,5 @@ export function* eachOf<T, R>(items: Iterable<T>, read: (item: T) => R): Generat
   for (const item of items) yield read(item);
 }
 
-/** All keys begin with it. */
+/** The empty prefix, which matches all keys. */
 const NOTHING = new Uint8Array(0);

@@ -1,4 +1,4 @@
-/** One value that the first writer decides, for good. */
+/** Once: a write-once register. The first write wins, and the value never changes afterwards. */
 import type { WaitOptions } from "../group/hosted.ts";
 import type { Changed, ReadOptions } from "./collection.ts";
 import {
@@ -16,9 +16,17 @@ import { ValueCollection } from "./keyed/value-collection.ts";
 import type { StandardSchema } from "./standard-schema.ts";
 import { andThen, ValueFormat } from "./value-format.ts";
 
+/**
+ * Defines a Once whose value type is inferred from `schema`. Throws BAD_COLLECTION if `name`,
+ * `type` or `maxEntryBytes` is invalid.
+ */
 export function defineOnce<S extends StandardSchema>(
   options: CollectionOptions & WithSchema<S>,
 ): Definition<OnceWriter<OutputOf<S>, InputOf<S>>, OnceReader<OutputOf<S>>>;
+/**
+ * Defines a Once: a replicated value that can be set only once. Throws BAD_COLLECTION if `name`,
+ * `type` or `maxEntryBytes` is invalid.
+ */
 export function defineOnce<T = unknown>(
   options: CollectionOptions & ValueOptions<T, T>,
 ): Definition<OnceWriter<T>, OnceReader<T>>;
@@ -35,21 +43,27 @@ export function defineOnce<T, In>(
   });
 }
 
+/** A read-only handle on a Once. */
 export class OnceReader<T> extends ValueCollection<T | undefined, T> {
-  /** What this node has; undefined as long as it knows of nothing. */
+  /** The value in this node's local copy, or undefined if this node has not seen a value yet. */
   get current(): T | undefined {
     return this.valueAt(KEY);
   }
 
+  /** True if this node's local copy holds a value. */
   get isSet(): boolean {
     return this.machine.get(KEY) !== undefined;
   }
 
-  /** Waits until there is a value. */
+  /** Waits until the value is set, and returns it. Rejects with AbortError or ClosedError. */
   async value(options: WaitOptions = {}): Promise<T> {
     return (await this.when.is(() => this.isSet, options)) as T;
   }
 
+  /**
+   * Returns the value, or undefined if it is not set. Use `consistency: "linearizable"` to see all
+   * acknowledged writes.
+   */
   async read(options: ReadOptions = {}): Promise<T | undefined> {
     await this.readable(options);
     return this.current;
@@ -60,13 +74,15 @@ export class OnceReader<T> extends ValueCollection<T | undefined, T> {
   }
 }
 
+/** The result of setting a Once. */
 export interface Won extends Changed {
-  /** Whether this value is the one that stays. */
+  /** True if this call set the value, and false if the value was already set. */
   readonly won: boolean;
 }
 
+/** A Once that can be set. A write resolves once it is committed and applied on this node. */
 export class OnceWriter<T, In = T> extends OnceReader<T> {
-  /** Sets the value where there is none yet. */
+  /** Sets the value unless it is already set. */
   async set(value: In, options: WaitOptions = {}): Promise<Won> {
     const { version, answer } = await this.run("add", value, options, () =>
       andThen(this.format.write(value, value), (written) => ({
@@ -78,5 +94,5 @@ export class OnceWriter<T, In = T> extends OnceReader<T> {
   }
 }
 
-/** The machine has this key, and no other. */
+/** The only key that a Once uses in its keyed state machine. */
 const KEY = new Uint8Array(0);

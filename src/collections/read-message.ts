@@ -1,8 +1,11 @@
-/** Commands and answers of machines: fields that come from anybody. */
+/** Parses the commands and answers of state machines, which are untrusted input. */
 import { RingletError } from "../base/errors.ts";
 import { FieldReader } from "../base/fields.ts";
 
-/** What `read` makes of all the bytes, undefined where they are nothing that it knows. */
+/**
+ * Parses `bytes` with `read`. Returns undefined if the message is unknown, truncated or has
+ * trailing bytes.
+ */
 export function readMessage<R>(
   bytes: Uint8Array,
   read: (fields: FieldReader) => R | undefined,

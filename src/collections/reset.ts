@@ -1,11 +1,14 @@
-/** What a follower is told in place of changes that are not remembered. */
+/** The event that changes() yields in place of changes that are no longer in the history. */
 import type { Version } from "../group/version.ts";
 
+/**
+ * Provides the whole state of a collection in place of changes that are no longer in the history.
+ */
 export class Reset<S> {
   readonly type = "reset";
   readonly key: undefined;
   readonly value: undefined;
-  /** The next changes lie behind this one. */
+  /** The version of `state`. The next changes come after this version. */
   readonly version: Version;
   readonly #read: () => S;
 
@@ -14,7 +17,10 @@ export class Reset<S> {
     this.#read = read;
   }
 
-  /** All that was there at `version`, whatever has changed since: a follower that takes it for what it had misses nothing. */
+  /**
+   * The whole contents at `version`, unaffected by later writes. A consumer that replaces its own
+   * copy with this state misses no change.
+   */
   get state(): S {
     return this.#read();
   }

@@ -1,11 +1,13 @@
+// The copy-on-write B-tree in which the state machines store their items.
+
 /**
- * Items in an order, as a B-tree that knows how many items lie below each node: finding, inserting and removing at any place take
- * O(log n), and so does searching where the items are sorted. `freeze()` takes O(1): nodes belong to who made them, and writing copies
- * those of others.
+ * An ordered sequence, stored as a B-tree in which each node counts the items below it. Lookup,
+ * insertion and removal at any index take O(log n), as does searching a sorted sequence. `freeze()`
+ * takes O(1): each node has an owner, and a write copies the nodes of earlier owners.
  */
 export class Sequence<T> {
   #root: Node<T>;
-  /** Nodes with this owner are written in place; all others may be seen by a frozen sequence. */
+  /** Nodes with this owner are modified in place. Any other node may be shared with a snapshot. */
   #owner: Owner = {};
 
   constructor() {
@@ -16,23 +18,26 @@ export class Sequence<T> {
     return this.#root.size;
   }
 
-  /** The item at a place, undefined beyond both ends. */
+  /** Returns the item at `index`, or undefined if the index is out of range. */
   at(index: number): T | undefined {
     return itemAt(this.#root, index);
   }
 
-  /** Where the first item lies for which `isBefore` is false; it must be true for all before that one, and false from there on. */
+  /**
+   * Returns the index of the first item for which `isBefore` is false. `isBefore` must be true for
+   * all earlier items and false for all later items.
+   */
   search(isBefore: (item: T) => boolean): number {
     return search(this.#root, isBefore);
   }
 
-  /** As it is now, whatever is written later. */
+  /** Returns a snapshot that later writes do not affect. */
   freeze(): FrozenSequence<T> {
     this.#owner = {};
     return new FrozenSequence(this.#root);
   }
 
-  /** `index`: from 0 to `size`. */
+  /** Inserts an item at `index`, which ranges from 0 to `size`. */
   insert(index: number, item: T): void {
     assertIndex(index, this.size);
     const root = this.#own(this.#root);
@@ -77,7 +82,7 @@ export class Sequence<T> {
     node.firsts[place.index] = firstOf(child);
   }
 
-  /** Inserts below a node of our own; what it has no room for comes back as its next neighbour. */
+  /** Inserts below an owned node. If the node overflows, returns its new right sibling. */
   #insert(node: Node<T>, index: number, item: T): Node<T> | undefined {
     node.size++;
     if (node.children === undefined) {
@@ -103,7 +108,7 @@ export class Sequence<T> {
     return split;
   }
 
-  /** Takes what is from `place` on into a node of its own. */
+  /** Moves the items or children from `place` onwards into a new node. */
   #cut(node: Node<T>, place: number): Node<T> {
     if (node.children === undefined) {
       const items = node.items.splice(place);
@@ -128,7 +133,7 @@ export class Sequence<T> {
     return removed;
   }
 
-  /** Makes one node of two neighbours, or two of equal width where one would be too wide. */
+  /** Merges two siblings, and splits the result evenly if it is too wide. */
   #join({ children, firsts }: Branch<T>, at: number): void {
     const left = this.#own(children[at]!);
     const right = children[at + 1]!;
@@ -146,11 +151,11 @@ export class Sequence<T> {
   }
 }
 
-/** What a sequence was at some moment. */
+/** An immutable snapshot of a Sequence. */
 export class FrozenSequence<T> implements Iterable<T> {
   readonly #root: Node<T>;
 
-  /** By Sequence.freeze() only. */
+  /** Only Sequence.freeze() calls this constructor. */
   constructor(root: Node<T>) {
     this.#root = root;
   }
@@ -171,15 +176,18 @@ export class FrozenSequence<T> implements Iterable<T> {
     return this.from(0);
   }
 
-  /** The items from a place on. */
+  /** Iterates over the items, starting at `index`. */
   *from(index: number): Generator<T, void> {
     yield* itemsFrom(this.#root, index);
   }
 }
 
-/** Most children of a branch and most items of a leaf. Copying one of them is what a write after a `freeze()` costs. */
+/**
+ * The maximum number of children in a branch or items in a leaf. It bounds the cost of copying a
+ * node on the first write after `freeze()`.
+ */
 const MAX_WIDTH = 32;
-/** A node that has fewer is joined with a neighbour. */
+/** A narrower node is merged with a sibling. */
 const MIN_WIDTH = 8;
 
 type Owner = object;
@@ -194,11 +202,11 @@ interface Leaf<T> {
 
 interface Branch<T> {
   readonly owner: Owner;
-  /** Items in all the leaves below. */
+  /** The total number of items in the leaves below this branch. */
   size: number;
   readonly items?: undefined;
   readonly children: Node<T>[];
-  /** The first item of each child, so that searching looks at no more than one node of each level. */
+  /** The first item of each child, so that a search visits only one node per level. */
   readonly firsts: T[];
 }
 
@@ -217,7 +225,10 @@ function firstOf<T>(node: Node<T>): T {
   return node.children === undefined ? node.items[0]! : node.firsts[0]!;
 }
 
-/** The child that has the item at `index`, or behind whose last item it would be, and how many items lie before that child. */
+/**
+ * Returns the child that contains `index` (the last child if `index` is past the end), and the
+ * number of items before that child.
+ */
 function childAt<T>(
   children: readonly Node<T>[],
   index: number,
@@ -247,7 +258,7 @@ function search<T>(root: Node<T>, isBefore: (item: T) => boolean): number {
   let before = 0;
   while (node.children !== undefined) {
     const { children, firsts } = node;
-    // The last child whose first item is before what is searched has the border, or ends at it.
+    // The boundary is inside or at the end of the last child whose first item precedes the target.
     const at = Math.max(0, partition(firsts, isBefore) - 1);
     for (let i = 0; i < at; i++) before += children[i]!.size;
     node = children[at]!;
@@ -255,7 +266,10 @@ function search<T>(root: Node<T>, isBefore: (item: T) => boolean): number {
   return before + partition(node.items, isBefore);
 }
 
-/** Where the first item is for which `isBefore` is false, else behind the last. */
+/**
+ * Returns the index of the first item for which `isBefore` is false, or the length if there is
+ * none.
+ */
 function partition<T>(items: readonly T[], isBefore: (item: T) => boolean): number {
   let low = 0;
   let high = items.length;

@@ -1,4 +1,4 @@
-/** Values of which each is there once, in the order of their bytes. */
+/** Set: a replicated collection of unique values, sorted by their encoded bytes. */
 import type { WaitOptions } from "../group/hosted.ts";
 import type { Version } from "../group/version.ts";
 import { ordered } from "./codec/ordered.ts";
@@ -26,10 +26,17 @@ import { Reset } from "./reset.ts";
 import type { StandardSchema } from "./standard-schema.ts";
 import { andThen, ValueFormat } from "./value-format.ts";
 
-/** `codec`: ordered() if not given. */
+/**
+ * Defines a Set whose value type is inferred from `schema`. The default codec is ordered(). Throws
+ * BAD_COLLECTION if `name`, `type` or `maxEntryBytes` is invalid.
+ */
 export function defineSet<S extends StandardSchema>(
   options: CollectionOptions & WithSchema<S>,
 ): Definition<SetWriter<OutputOf<S>, InputOf<S>>, SetReader<OutputOf<S>>>;
+/**
+ * Defines a Set: replicated unique values in sorted order. The default codec is ordered(). Throws
+ * BAD_COLLECTION if `name`, `type` or `maxEntryBytes` is invalid.
+ */
 export function defineSet<T = string>(
   options: CollectionOptions & ValueOptions<T, T>,
 ): Definition<SetWriter<T>, SetReader<T>>;
@@ -46,42 +53,53 @@ export function defineSet<T, In>(
   });
 }
 
+/** A change of a set, as yielded by changes(). */
 export type SetChange<T> =
   | { readonly type: "add"; readonly value: T; readonly version: Version }
   | { readonly type: "delete"; readonly value: T; readonly version: Version }
-  /** What changed before is not remembered any more; `state`: the set that there was. */
+  /** Replaces changes that are no longer in the history. `state` is the whole set. */
   | Reset<ReadonlySetLike<T> & Iterable<T>>;
 
-/** What another set has to have for `isSubsetOf`: a Set, a Map, or a collection of ours. */
+/**
+ * The interface that `isSubsetOf` needs. JavaScript's Set and Map implement it, as do Ringlet's.
+ */
 export interface ReadonlySetLike<T> {
   readonly size: number;
   has(value: T): boolean;
 }
 
+/** A read-only handle on a set. */
 export class SetReader<T> extends KeyedCollection<ReadonlySetLike<T> & Iterable<T>> {
   protected readonly format: ValueFormat<unknown, T>;
 
-  /** By defineSet() only. */
+  /** Use defineSet() instead of calling this constructor. */
   constructor(opened: Opened<KeyedMachine>, format: ValueFormat<unknown, T>) {
     super(opened);
     this.format = format;
   }
 
+  /** The number of values in this node's local copy. */
   get size(): number {
     return this.machine.size;
   }
 
-  /** Whether this node has it. */
+  /** Returns true if this node's local copy contains `value`. */
   has(value: T): boolean {
     return this.machine.get(this.format.encode(value, value)) !== undefined;
   }
 
+  /**
+   * Returns true if the set contains `value`. Use `consistency: "linearizable"` to see all
+   * acknowledged writes.
+   */
   async read(value: T, options: ReadOptions = {}): Promise<boolean> {
     await this.readable(options);
     return this.has(value);
   }
 
-  /** All that there is when this is called, in order, whatever changes meanwhile. */
+  /**
+   * Iterates over a snapshot of the set in sorted order. Later writes do not affect the iteration.
+   */
   values(): IterableIterator<T> {
     return this.#values(this.machine.entries());
   }
@@ -90,19 +108,23 @@ export class SetReader<T> extends KeyedCollection<ReadonlySetLike<T> & Iterable<
     return this.values();
   }
 
+  /** Returns true if `other` contains every value of this node's local copy. */
   isSubsetOf(other: ReadonlySetLike<T>): boolean {
     if (this.size > other.size) return false;
     for (const value of this) if (!other.has(value)) return false;
     return true;
   }
 
-  /** Every change, in order, behind the version `from` or from now on; a `reset` where too many lie between. */
+  /**
+   * Yields every change in order, starting after the version `from` (default: now). Yields a
+   * `reset` with the whole state in place of changes that are no longer in the history.
+   */
   changes(options: ChangesOptions = {}): AsyncGenerator<SetChange<T>, void> {
     const freeze = () => new FrozenEntries(this.machine.entries(), NOTHING);
     return this.#changes(this.follow(options, freeze));
   }
 
-  /** Calls `listener` when something has changed, until the function is called that this returns. */
+  /** Calls `listener` after the set has changed. Returns a function that unsubscribes. */
   subscribe(listener: (version: Version) => void, options: SubscribeOptions = {}): () => void {
     return this.onChange(() => listener(this.version), options);
   }
@@ -138,15 +160,19 @@ export class SetReader<T> extends KeyedCollection<ReadonlySetLike<T> & Iterable<
   }
 }
 
-/** What changes it resolves when it is done here, too; what changes several values does so at once. */
+/**
+ * A set that can be modified. A write resolves once it is committed and applied on this node, and
+ * rejects with a CollectionError whose `outcome` says whether it may have taken effect. Writes of
+ * several values are atomic.
+ */
 export class SetWriter<T, In = T> extends SetReader<T> {
-  /** `added`: whether it was not there. */
+  /** Adds a value. `added` is false if the set already contained it. */
   async add(value: In, options: WaitOptions = {}): Promise<Changed & { readonly added: boolean }> {
     const { version, count } = await this.#add([value], value, options);
     return { version, added: count === 1 };
   }
 
-  /** `added`: how many were not there. */
+  /** Atomically adds several values and returns the number of new values. */
   async addAll(
     values: Iterable<In>,
     options: WaitOptions = {},
@@ -157,6 +183,7 @@ export class SetWriter<T, In = T> extends SetReader<T> {
     return { version, added: count };
   }
 
+  /** Deletes a value. `existed` is false if the set did not contain it. */
   async delete(
     value: T,
     options: WaitOptions = {},
@@ -165,7 +192,7 @@ export class SetWriter<T, In = T> extends SetReader<T> {
     return { version, existed: count === 1 };
   }
 
-  /** `deleted`: how many were there. */
+  /** Atomically deletes several values and returns the number of values that existed. */
   async deleteAll(
     values: Iterable<T>,
     options: WaitOptions = {},
@@ -176,6 +203,7 @@ export class SetWriter<T, In = T> extends SetReader<T> {
     return { version, deleted: count };
   }
 
+  /** Deletes all values and returns the number deleted. */
   async clear(options: WaitOptions = {}): Promise<Changed & { readonly deleted: number }> {
     const { version, answer } = await this.run("clear", undefined, options, () => ({
       type: "clear",
@@ -210,5 +238,5 @@ export class SetWriter<T, In = T> extends SetReader<T> {
   }
 }
 
-/** Values of a set are the keys of its machine. */
+/** A set stores its values as the keys of the state machine, each with this empty value. */
 const NOTHING = new Uint8Array(0);

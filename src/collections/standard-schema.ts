@@ -1,5 +1,8 @@
+// The Standard Schema types, which let collections validate values with any schema library.
+
 /**
- * What a schema of any library looks like that follows Standard Schema, version 1 (standardschema.dev): Zod, Valibot, ArkType and others.
+ * A schema that implements version 1 of Standard Schema (standardschema.dev), such as a Zod,
+ * Valibot or ArkType schema.
  */
 export interface StandardSchema<Input = unknown, Output = Input> {
   readonly "~standard": {
@@ -19,7 +22,7 @@ export interface SchemaIssue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
-/** An issue as one line: its place, if it has one, and what is wrong. */
+/** Formats an issue as one line: its path, if it has one, and its message. */
 export function describeIssue({ message, path = [] }: SchemaIssue): string {
   const place = path.map((part) => String(typeof part === "object" ? part.key : part)).join(".");
   return place === "" ? message : `${place}: ${message}`;

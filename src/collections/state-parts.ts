@@ -1,9 +1,11 @@
 /**
- * The state of a collection's machine, in parts that equal machines have equal.
+ * Serializes the state of a collection's machine into snapshot parts. Equal machines produce
+ * identical parts.
  *
- *     part   integer: index of the command that changed the state last · u32: number of items · items
+ *     part   integer: index of the last command that changed the state · u32 count · items
  *
- * A part ends in front of the item with which it would be longer than MAX_STATE_PART_BYTES. A machine that nothing has changed has none.
+ * A part ends before the item that would make it longer than MAX_STATE_PART_BYTES. A machine that
+ * has never changed has no parts.
  */
 import { RingletError } from "../base/errors.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
@@ -39,7 +41,10 @@ function partOf(changedAt: LogIndex, items: readonly Uint8Array[]): Uint8Array {
   return concat([new FieldWriter().integer(changedAt).u32(items.length).done(), ...items]);
 }
 
-/** Has `take` read each item; it returns what is wrong with one that cannot be there. Returns the index that stands in front. */
+/**
+ * Calls `take` to read each item. `take` returns a description of the problem if the item is
+ * invalid. Returns the log index from the header of the parts.
+ */
 export function readState(
   state: Iterable<Uint8Array>,
   take: (from: FieldReader, changedAt: LogIndex) => string | undefined,

@@ -1,11 +1,13 @@
-/** Values on their way into a collection and out of it: schema, then codec. */
+/**
+ * Validates and encodes values that are written to a collection, and decodes values that are read.
+ */
 import type { Codec } from "./codec/codec.ts";
 import { DecodingError, EncodingError, ValidationError } from "./collection-error.ts";
 import type { SchemaResult, StandardSchema } from "./standard-schema.ts";
 
 export type MaybePromise<T> = T | Promise<T>;
 
-/** Calls `use` at once where there is nothing to wait for. */
+/** Calls `use` with the resolved value. The call is synchronous unless `value` is a promise. */
 export function andThen<T, R>(value: MaybePromise<T>, use: (value: T) => R): MaybePromise<R> {
   return value instanceof Promise ? value.then(use) : use(value);
 }
@@ -13,11 +15,14 @@ export function andThen<T, R>(value: MaybePromise<T>, use: (value: T) => R): May
 export interface ValueFormatOptions<In, Out> {
   readonly codec: Codec<Out>;
   readonly schema?: StandardSchema<In, Out> | undefined;
-  /** Whether the schema judges what is read, too. */
+  /** If true, the schema also validates values when they are read. */
   readonly strict?: boolean | undefined;
 }
 
-/** `given`, in all methods: what the caller's error gets as its `value`. */
+/**
+ * Applies a collection's schema and codec. In all methods, `given` becomes the `value` of any
+ * error.
+ */
 export class ValueFormat<In, Out> {
   readonly #options: ValueFormatOptions<In, Out>;
 
@@ -25,7 +30,7 @@ export class ValueFormat<In, Out> {
     this.#options = options;
   }
 
-  /** What is to be written: a promise where the schema is one that takes its time. */
+  /** Validates and encodes a value. Returns a promise if the schema is asynchronous. */
   write(value: In, given: unknown): MaybePromise<Uint8Array> {
     const { schema } = this.#options;
     if (schema === undefined) return this.encode(value as unknown as Out, given);
@@ -39,7 +44,10 @@ export class ValueFormat<In, Out> {
     return written.every(isReady) ? (written as Uint8Array[]) : Promise.all(written);
   }
 
-  /** What is compared with what is held: it has been through the schema. */
+  /**
+   * Encodes a value without validating it. Values that are compared with stored values have already
+   * passed through the schema.
+   */
   encode(value: Out, given: unknown): Uint8Array {
     const { codec } = this.#options;
     try {
@@ -50,8 +58,9 @@ export class ValueFormat<In, Out> {
   }
 
   /**
-   * `result` with one more value, read from bytes, of what was there when something was done. Where they cannot be read, who looks at it
-   * gets the DecodingError: the change has been made all the same.
+   * Adds the property `name` to the result of a write, with the value decoded from `bytes`. If
+   * decoding fails, the DecodingError is thrown only when the property is read, because the write
+   * itself has succeeded.
    */
   answered<R extends object, N extends string>(
     result: R,

@@ -1,4 +1,4 @@
-/** Those who wait until something is true of a collection. */
+/** Tracks the callers that wait for a condition on a collection. */
 import type { WaitOptions } from "../group/hosted.ts";
 import { AbortError } from "./collection-error.ts";
 
@@ -6,7 +6,10 @@ export class Waits {
   readonly #waiting = new Set<() => void>();
   #isClosed = false;
 
-  /** Resolves as soon as `isMet`, or with "closed". Rejects with AbortError. */
+  /**
+   * Resolves with "met" as soon as `isMet` returns true, or with "closed" if the collection closes
+   * first. Rejects with AbortError.
+   */
   until(isMet: () => boolean, { signal }: WaitOptions = {}): Promise<"met" | "closed"> {
     return new Promise((resolve, reject) => {
       const end = () => {
@@ -35,7 +38,7 @@ export class Waits {
     });
   }
 
-  /** To be called whenever something may have changed. */
+  /** Evaluates all conditions again. Call it whenever something may have changed. */
   check(): void {
     for (const check of [...this.#waiting]) check();
   }

@@ -1,16 +1,20 @@
-/** Waiting for a collection. All methods reject with AbortError and ClosedError. */
+/** Implements `collection.when`, which waits for a collection to reach a given state. */
 import type { WaitOptions } from "../group/hosted.ts";
 import type { Version } from "../group/version.ts";
 import { optionsOf, WAIT } from "./call-options.ts";
 import { ClosedError } from "./collection-error.ts";
 import type { Waits } from "./waits.ts";
 
-/** Of a collection, as it is now. */
+/** The current status of a collection. */
 export interface Progress {
   readonly isOnline: boolean;
   readonly version: Version;
 }
 
+/**
+ * Waits for conditions on a collection. All methods reject with AbortError if their signal is
+ * aborted, and with ClosedError if the collection is closed.
+ */
 export class When<V> {
   readonly #waits: Waits;
   readonly #progress: Progress;
@@ -22,21 +26,25 @@ export class When<V> {
     this.#watched = watched;
   }
 
-  /** The group has a leader, and this node what that one had when it was heard of. */
+  /** Waits until the group has a leader and this node has completed its initial catch-up. */
   online(options: WaitOptions = {}): Promise<void> {
     return this.#until(() => this.#progress.isOnline, options);
   }
 
+  /** Waits until the collection is offline, which happens when this node loses the leader. */
   offline(options: WaitOptions = {}): Promise<void> {
     return this.#until(() => !this.#progress.isOnline, options);
   }
 
-  /** What is read here includes the change of that version, and all before it. */
+  /** Waits until local reads include the change with this version and all earlier changes. */
   reaches(version: Version, options: WaitOptions = {}): Promise<void> {
     return this.#until(() => this.#progress.version >= version, options);
   }
 
-  /** Resolves with what `isWanted` has accepted. It is asked again after each change; what lies between two of them may be passed over. */
+  /**
+   * Waits until `isWanted` accepts the contents, and returns them. The predicate runs again after
+   * each change, but may skip intermediate states.
+   */
   async is(isWanted: (current: V) => unknown, options: WaitOptions = {}): Promise<V> {
     let current = this.#watched();
     await this.#until(() => Boolean(isWanted((current = this.#watched()))), options);

@@ -1,4 +1,8 @@
-/** Why a node closes the connection of a client, and how a WebSocket says it: code (RFC 6455, 7.4, and IANA's registry) and text. */
+// The reasons for which a node closes a client connection.
+
+/**
+ * The WebSocket close code (RFC 6455 section 7.4, and the IANA registry) and text for each reason.
+ */
 export const CLOSINGS = {
   done: { code: 1000, text: "" },
   stopping: { code: 1001, text: "the node is shutting down" },

@@ -1,70 +1,90 @@
+// The interfaces for byte streams and listeners that every transport implements.
+
 import type { ClosingReason } from "./closing.ts";
 
 /**
- * A duplex stream of bytes: what a transport gives for a dialled or accepted connection. TCP, WebSocket and the simulated
- * network all look like this.
+ * A duplex byte stream for an outgoing or accepted connection. TCP, WebSocket and the simulated
+ * network all implement it.
  */
 export interface ByteStream {
-  /** Where the other side is, "host:port" or what the transport has. */
+  /** The peer's address: "host:port", or the transport's closest equivalent. */
   readonly remoteAddress: string;
-  /** Where this side is. */
+  /** The address of this end of the connection. */
   readonly localAddress: string;
-  /** Whether what is sent is encrypted on its way by the transport; left out: it is not. */
+  /** True if the transport encrypts the traffic. Default: false. */
   readonly isEncrypted?: boolean;
-  /** Bytes written that the transport has not handed to the network yet. */
+  /** The number of written bytes that the transport has not yet passed to the network. */
   readonly bufferedBytes: number;
-  /** Bytes that have come and cannot be delivered before more does; left out: none. */
+  /** The number of received bytes that cannot be delivered until more data arrives. Default: 0. */
   readonly heldBytes?: number;
   /**
    * Checks whether the peer is still connected, and closes the stream if it is not. Only transports
    * that are not notified of a disconnect have it. Never rejects.
    */
   readonly probePeer?: (() => Promise<boolean>) | undefined;
-  /** Says who hears of what happens; the stream begins to read. Call it once, in the turn that delivered the stream. */
+  /**
+   * Sets the handler and starts reading. Call it once, in the event loop turn that delivered the
+   * stream.
+   */
   start(handler: StreamHandler): void;
-  /** Sends bytes. They are the caller's again when this returns: a transport that cannot send them at once copies them. */
+  /**
+   * Sends bytes. The caller may reuse the buffer after the call, so a transport that cannot send
+   * immediately must copy it.
+   */
   write(bytes: Uint8Array): void;
-  /** Stops reading until resume(). What has arrived already may still be delivered. */
+  /** Stops reading until resume(). Data that has already arrived may still be delivered. */
   pause(): void;
   resume(): void;
-  /** Says why this side is about to close; left out where the transport cannot tell the other side. The first reason counts. */
+  /**
+   * Sets the reason that the peer receives when the stream closes. Only the first reason is used.
+   * Omitted if the transport cannot send a reason.
+   */
   explain?(why: ClosingReason): void;
   /**
-   * Sends what is buffered, then closes. What still comes is delivered until the other side ends too, at most for `graceMs` (a few
-   * seconds, unless said otherwise) after all has left.
+   * Sends the buffered data, then closes the stream. Incoming data is still delivered until the
+   * peer closes too, for at most `graceMs` (by default a few seconds) after all data was sent.
    */
   end(graceMs?: number): void;
-  /** Closes now; what is buffered is lost. */
+  /** Closes the stream immediately and discards buffered data. */
   destroy(): void;
 }
 
-/** Who hears of a stream. No call comes before start() or after closed(). */
+/** Receives the events of a stream. No method is called before start() or after closed(). */
 export interface StreamHandler {
-  /** Bytes came. They are there until this returns: what is to be kept must be copied. */
+  /**
+   * Called with received bytes. They are valid only during the call, so copy any that are needed
+   * later.
+   */
   received(bytes: Uint8Array): void;
-  /** The other side sends nothing more. */
+  /** Called when the peer has finished sending. */
   ended(): void;
-  /** All that was buffered has been handed to the network. */
+  /** Called when all buffered data has been passed to the network. */
   drained(): void;
-  /** The stream is gone; `error` where it did not end as it should. Called once. */
+  /** Called once when the stream has closed. `error` is set if it closed abnormally. */
   closed(error?: Error): void;
 }
 
-/** A place that streams come in at. */
+/** A listening socket that accepts streams. */
 export interface Listener {
-  /** Where it listens, with the port that was chosen when 0 was asked for. */
+  /** The bound address. If port 0 was requested, `port` is the port that was assigned. */
   readonly host: string;
   readonly port: number;
-  /** Takes no more streams; those that are open go on. */
+  /** Stops accepting streams. Open streams are not affected. */
   close(): Promise<void>;
 }
 
-/** A connection that came in and that the transport made no stream of: the other side is not trusted, or does not speak as it must. */
+/**
+ * An incoming connection that the transport rejected, because the peer is not trusted or violated
+ * the protocol.
+ */
 export interface RefusedStream {
-  /** Where the other side is. */
+  /** The peer's address. */
   readonly remoteAddress: string;
-  /** What is wrong with it, as the end of a sentence. */
+  /** The reason for the rejection, worded as the end of a sentence. */
   readonly reason: string;
-  /** Where it can be told so, once; it is to be ended then. Left out: it has been told, or cannot be. */
+  /**
+   * A stream on which one error message can be sent. The recipient must then end it. Omitted if the
+   * peer was already notified or cannot be.
+   */
   readonly stream?: ByteStream;
 }

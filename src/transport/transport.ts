@@ -1,19 +1,24 @@
+// The Transport interface, through which a node opens and accepts connections.
+
 import type { ByteStream, Listener, RefusedStream } from "./stream.ts";
 
-/** Where a node listens for its peers. */
+/** The address at which a node listens for its peers. */
 export interface PeerAddress {
   readonly host: string;
   readonly port: number;
 }
 
-/** Dials and listens: TCP in production, the simulated network on tests. */
+/** Opens and accepts connections. Production uses TCP, and tests can use the simulated network. */
 export interface Transport {
   /**
-   * Opens a stream to an address. Resolves when it is connected and not started yet; rejects with a RingletError
-   * (DIAL_REFUSED, DIAL_TIMEOUT, DIAL_FAILED, DIAL_UNTRUSTED).
+   * Connects to an address and resolves with a stream that has not been started yet. Rejects with
+   * DIAL_REFUSED, DIAL_TIMEOUT, DIAL_FAILED or DIAL_UNTRUSTED.
    */
   dial(address: PeerAddress, timeoutMs: number): Promise<ByteStream>;
-  /** Takes streams in at an address (port 0: any that is free). `refused` hears of connections that become none. */
+  /**
+   * Listens at an address. Port 0 selects a free port. `refused` is called for connections that the
+   * transport rejects.
+   */
   listen(
     address: PeerAddress,
     accept: (stream: ByteStream) => void,

@@ -1,30 +1,38 @@
 /**
- * A WebSocket as a byte stream: its binary messages, one behind the other, are the bytes, and where one ends says nothing. The same on
- * every runtime; what differs is how a message leaves.
+ * Adapts a WebSocket to a ByteStream. The stream is the concatenation of the binary messages, and
+ * message boundaries have no meaning. Each runtime supplies only a MessageSocket.
  */
 import { CLOSINGS, type ClosingReason } from "./closing.ts";
 import type { ByteStream, StreamHandler } from "./stream.ts";
 
-/** What a runtime's WebSocket can do. */
+/** The operations that a runtime's WebSocket must provide. */
 export interface MessageSocket {
-  /** Bytes of messages that have not been handed to the network. */
+  /** The number of message bytes that have not yet been passed to the network. */
   readonly bufferedBytes: number;
-  /** Bytes of a message that has come in part; left out where a runtime does not say. */
+  /** The size of a partially received message. Omitted if the runtime does not report it. */
   readonly heldBytes?: number;
-  /** Sends a binary message, which stays as it is. Where it has to wait for the network, `sent` is called when it has left. */
+  /**
+   * Sends a binary message, which is not modified afterwards. If the message has to be buffered,
+   * `sent` is called once it has been sent.
+   */
   send(message: Uint8Array<ArrayBuffer>, sent: () => void): void;
-  /** Stops reading; a runtime that cannot goes on. */
+  /** Stops reading. Does nothing if the runtime cannot pause. */
   pause(): void;
   resume(): void;
-  /** Closes behind what is buffered; after `graceMs` at once, if it is said. */
+  /**
+   * Closes the socket after sending the buffered data. If `graceMs` is given, forces the close
+   * after that time.
+   */
   close(code: number, reason: string, graceMs?: number): void;
-  /** Closes now. */
+  /** Closes the socket immediately. */
   terminate(): void;
 }
 
-/** Longest message that is sent: more bytes go as several, so that any receiver takes them. */
+/**
+ * The maximum size of a sent message. Larger writes are split, so that every receiver accepts them.
+ */
 export const MESSAGE_BYTES = 64 * 1024;
-/** How long a WebSocket that is closed at once may take to hear why, in ms. */
+/** How long destroy() waits for the close reason to reach the peer, in ms. */
 const EXPLAIN_MS = 1000;
 
 export class WebSocketStream implements ByteStream {
@@ -34,11 +42,13 @@ export class WebSocketStream implements ByteStream {
   readonly #socket: MessageSocket;
   #handler: StreamHandler | undefined;
   #isClosed = false;
-  /** Why this side closes it, where that was said. */
+  /** The reason for closing, if explain() was called. */
   #why: ClosingReason | undefined;
-  /** Nothing more is taken from the other side, which only hears why. */
+  /**
+   * True after destroy(). Incoming messages are ignored, and only the close reason is still sent.
+   */
   #isDestroyed = false;
-  /** Bytes waited for the network when something was written last. */
+  /** True if data was still buffered after the last write. */
   #isFull = false;
 
   constructor(
@@ -100,9 +110,9 @@ export class WebSocketStream implements ByteStream {
     this.#socket.close(code, text, graceMs);
   }
 
-  // ---- what the runtime tells -----------------------------------------------------------------------------------------
+  // ---- Events from the runtime ----
 
-  /** A message has come; undefined: one of text, which closes the stream. */
+  /** Handles a received message. Undefined stands for a text message, which closes the stream. */
   received(message: Uint8Array | undefined): void {
     if (this.#isClosed || this.#isDestroyed) return;
     if (message !== undefined) {
@@ -113,7 +123,7 @@ export class WebSocketStream implements ByteStream {
     this.destroy();
   }
 
-  /** The WebSocket is gone. */
+  /** Called when the WebSocket has closed. */
   closed(error?: Error): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

@@ -1,17 +1,26 @@
-/** Walks through values of which nothing gets lost on the way: what comes back is equal to what was given, on every member. */
+/**
+ * Converts values to a canonical form for the codecs. It accepts only values that survive a round
+ * trip, so every member decodes exactly the value that was written.
+ */
 import { assertWellFormed, kindOf } from "./codec.ts";
 
-/** What a format makes of the parts of a value. */
+/** The format-specific steps of the conversion. */
 export interface CanonicalForm {
-  /** Of anything but texts, booleans, null, arrays and plain objects: what is written for it. Throws a TypeError where there is nothing. */
+  /**
+   * Converts any value other than a string, boolean, null, array or plain object. Throws a
+   * TypeError if the format cannot represent the value.
+   */
   other(value: unknown): unknown;
-  /** Of an object, its keys in the order of their UTF-16 code units. */
+  /** Converts an object. The entries are sorted by the UTF-16 code units of their keys. */
   object(entries: readonly (readonly [string, unknown])[]): unknown;
 }
 
 /**
- * Equal values have one form: keys are sorted, properties that are undefined are left out. Refused, by a TypeError that says where, is what
- * would not come back: functions, symbols, undefined elsewhere, gaps in arrays, instances of classes, Map and Set, what contains itself.
+ * Returns the canonical form of `value`: keys are sorted, and undefined properties are omitted.
+ *
+ * Throws a TypeError with the path of any part that would not survive a round trip: functions,
+ * symbols, undefined outside of properties, holes in arrays, class instances, Map, Set and circular
+ * references.
  */
 export function canonical(value: unknown, form: CanonicalForm): unknown {
   return walk(value, form, "", []);
@@ -49,7 +58,7 @@ function entriesOf(
   return keys.sort().map((key) => {
     const place = `${path}.${key}`;
     at(place, () => assertWellFormed(key));
-    // Decoders rename it, since as a property it would be the object's prototype.
+    // Decoders rename this key, because assigning it would set the object's prototype.
     if (key === "__proto__") throw new TypeError(`${placeOf(place)} has a name that is refused`);
     return [key, walk(value[key], form, place, around)] as const;
   });
@@ -58,11 +67,11 @@ function entriesOf(
 function isPlainObject(value: unknown): value is Readonly<Record<string, unknown>> {
   if (typeof value !== "object" || value === null) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
-  // Objects of another realm are plain, too.
+  // This test also accepts plain objects from another realm.
   return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
-/** Puts the place in front of what a TypeError says. */
+/** Calls `encode`, and prefixes the message of any TypeError with `path`. */
 function at<R>(path: string, encode: () => R): R {
   try {
     return encode();

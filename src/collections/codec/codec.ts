@@ -1,14 +1,28 @@
-/** How values become the bytes that a group replicates, and that are compared: equal values have equal bytes. */
+// The Codec interface, and the codecs for bytes, strings and integers.
+
+/**
+ * Converts values to and from the bytes that a group replicates. Values are compared by their
+ * bytes, so equal values must have equal encodings.
+ */
 export interface Codec<T> {
-  /** With its version, "msgpack/1": members that have the same one read and write the same bytes. */
+  /**
+   * The name and version of the format, such as "msgpack/1". Codecs with the same id must read and
+   * write the same bytes.
+   */
   readonly id: string;
-  /** In an array that nobody writes to any more. Throws a TypeError that says what is wrong with a value that has no bytes. */
+  /**
+   * Encodes a value into an array that is never modified afterwards. Throws a TypeError with the
+   * reason if the value cannot be encoded.
+   */
   encode(value: T): Uint8Array;
-  /** A value that is the caller's own. Throws for bytes that `encode` did not make. */
+  /**
+   * Decodes bytes into a new value that the caller owns. Throws if `encode` did not produce the
+   * bytes.
+   */
   decode(bytes: Uint8Array): T;
 }
 
-/** The bytes themselves. */
+/** Returns a codec that stores a Uint8Array unchanged. */
 export function bytes(): Codec<Uint8Array> {
   return {
     id: "bytes/1",
@@ -20,7 +34,7 @@ export function bytes(): Codec<Uint8Array> {
   };
 }
 
-/** Text, in the order of its code points. */
+/** Returns a codec that stores strings as UTF-8. Encoded strings sort by code point. */
 export function utf8(): Codec<string> {
   const encoder = new TextEncoder();
   const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -35,7 +49,10 @@ export function utf8(): Codec<string> {
   };
 }
 
-/** Integers that a number holds exactly, in their order: an i64, big-endian, with its sign turned round. */
+/**
+ * Returns a codec for safe integers. An integer is stored as a big-endian i64 with its sign bit
+ * flipped, so encoded integers sort numerically.
+ */
 export function int(): Codec<number> {
   const signBit = 1n << 63n;
   return {
@@ -60,12 +77,15 @@ export function int(): Codec<number> {
   };
 }
 
-/** Half of a surrogate pair has no bytes in UTF-8, and would come back as another character. */
+/**
+ * Throws a TypeError if `text` has an unpaired surrogate, which UTF-8 cannot represent and which
+ * would be decoded as a different character.
+ */
 export function assertWellFormed(text: string): void {
   if (/\p{Surrogate}/u.test(text)) throw new TypeError("its text has half of a surrogate pair");
 }
 
-/** What a value is, for messages. */
+/** Describes the type of a value for error messages. */
 export function kindOf(value: unknown): string {
   if (value === null) return "null";
   if (typeof value !== "object")

@@ -1,8 +1,11 @@
-/** JSON with sorted keys and nothing between: for values that other programs shall read. */
+/** The JSON codec, for values that other software must be able to read. */
 import { type CanonicalForm, canonical, refuse } from "./canonical.ts";
 import type { Codec } from "./codec.ts";
 
-/** For null, booleans, finite numbers, texts, and arrays and plain objects of them. */
+/**
+ * Returns a codec that stores values as JSON, with sorted keys and no whitespace. It supports null,
+ * booleans, finite numbers, strings, and arrays and plain objects of these types.
+ */
 export function json<T = unknown>(): Codec<T> {
   const encoder = new TextEncoder();
   const decoder = new TextDecoder("utf-8", { fatal: true });

@@ -1,11 +1,12 @@
 /**
- * Keys whose bytes lie in the order of their values: numbers by size, then bigints by size, texts by code points, bytes, and all else.
+ * An order-preserving codec for keys. Each encoding starts with a one-byte type tag:
  *
- *     1 number   float64, big-endian; where it is negative with all bits turned round, else with its sign turned round
- *     2 bigint   u16: 0x8000 plus the number of its bytes, then these, big-endian; where it is negative with all bits turned round
- *     3 text     UTF-8
- *     4 bytes    as they are
- *     5 others   msgpack/1
+ *     1 number   big-endian float64; all bits inverted if negative, else only the sign bit
+ *     2 bigint   u16 (0x8000 + byte count), then the big-endian magnitude;
+ *                all bits inverted if negative
+ *     3 string   UTF-8
+ *     4 bytes    unchanged
+ *     5 other    msgpack/1
  */
 import { concat } from "../../codec/concat.ts";
 import { type Codec, utf8 } from "./codec.ts";
@@ -17,7 +18,12 @@ const TEXT = 3;
 const BYTES = 4;
 const OTHER = 5;
 
-/** Keys of a Map and members of a Set. What texts or bytes begin with, their encoded form begins with, too. */
+/**
+ * Returns the default codec for Map keys and Set values. Numbers sort first, then bigints (both
+ * numerically), then strings (by code point), bytes, and all other values.
+ *
+ * The encoding preserves prefixes of strings and bytes, so keys can be filtered by prefix.
+ */
 export function ordered<K = unknown>(): Codec<K> {
   const text = utf8();
   const others = msgpack();
@@ -57,7 +63,7 @@ function tagged(tag: number, body: Uint8Array): Uint8Array {
 function numberBytes(value: number): Uint8Array {
   if (Number.isNaN(value)) throw new TypeError("NaN cannot be a key: it equals nothing");
   const encoded = new Uint8Array(8);
-  // -0 equals 0.
+  // Encode -0 as 0, because they are the same key.
   new DataView(encoded.buffer).setFloat64(0, value === 0 ? 0 : value);
   return value < 0 ? inverted(encoded) : withSignTurned(encoded);
 }

@@ -1,4 +1,4 @@
-/** What the fronts of a keyed machine have in common. */
+/** The base class of the collections that use the keyed state machine: Cell, Once, Map and Set. */
 import type { WaitOptions } from "../../group/hosted.ts";
 import { type Changed, Collection } from "../collection.ts";
 import { UnsupportedError } from "../collection-error.ts";
@@ -22,7 +22,7 @@ type AnswerTo<T extends CommandType> = KeyedAnswer & {
 };
 
 export abstract class KeyedCollection<V> extends Collection<KeyedMachine, V> {
-  /** `given`: what errors get as their `value`. */
+  /** Proposes a command and decodes its result. `given` becomes the `value` of any error. */
   protected async run<T extends CommandType>(
     type: T,
     given: unknown,

@@ -1,17 +1,18 @@
 /**
- * What can be asked of a keyed machine, and what it answers.
+ * The binary format of the keyed state machine's commands and answers.
  *
- *     command   u8: which; then
- *       1 SET       u32: number of entries · key, value of each   answer: u32, number of keys that were not there
- *       2 ADD       the same                                      the same; keys that are there keep what they have
- *       3 REPLACE   key · value                                   answer: optional held, what was there
- *       4 SWAP      key · expected · optional value               answer: u8 1 where it was as expected; else 0 and optional held, what is there
- *       5 DELETE    list of keys                                  answer: u32, number of keys that were there
- *       6 CLEAR                                                   answer: u32, number of keys that were there
- *     expected  u8 0: nothing · 1, value · 2, integer: the version of what is there
- *     optional  u8 0: nothing · 1, what it is
- *     held      integer: version · value
- *     answer    u8 0: not understood, nothing was changed · 1, then as above
+ *     command   u8 opcode, then:                          answer:
+ *       1 SET       u32 count · key and value of each     u32 number of new keys
+ *       2 ADD       as SET; existing keys are unchanged   u32 number of new keys
+ *       3 REPLACE   key · value                           optional held: the previous value
+ *       4 SWAP      key · expected · optional value       u8 1 if swapped; otherwise u8 0 and
+ *                                                         optional held: the current value
+ *       5 DELETE    list of keys                          u32 number of deleted keys
+ *       6 CLEAR                                           u32 number of deleted keys
+ *     expected  u8 0: no value | 1, value | 2, integer: version of the current value
+ *     optional  u8 0: absent | 1, then the item
+ *     held      integer version · value
+ *     answer    u8 0: not understood, nothing was changed | 1, then as above
  */
 import { type FieldReader, FieldWriter } from "../../base/fields.ts";
 import type { LogIndex } from "../../raft/position.ts";
@@ -24,7 +25,7 @@ export type KeyedCommand =
       readonly type: "swap";
       readonly key: Uint8Array;
       readonly expected: Expected;
-      /** undefined: the key goes away. */
+      /** The new value, or undefined to delete the key. */
       readonly next: Uint8Array | undefined;
     }
   | { readonly type: "delete"; readonly keys: readonly Uint8Array[] }
@@ -32,13 +33,13 @@ export type KeyedCommand =
 
 export type KeyAndValue = readonly [key: Uint8Array, value: Uint8Array];
 
-/** What has to be there for a swap. */
+/** The condition that the current value must meet for a swap to succeed. */
 export type Expected =
   | { readonly type: "nothing" }
   | { readonly type: "value"; readonly value: Uint8Array }
   | { readonly type: "version"; readonly version: LogIndex };
 
-/** A value, and the index of the command that has put it there. */
+/** A stored value, and the log index of the command that wrote it. */
 export interface Held {
   readonly value: Uint8Array;
   readonly version: LogIndex;
@@ -50,10 +51,10 @@ const REPLACE = 3;
 const SWAP = 4;
 const DELETE = 5;
 const CLEAR = 6;
-/** By their numbers. */
+/** Command names, indexed by opcode. */
 const NAMES = ["unknown", "set", "add", "replace", "swap", "delete", "clear"];
 
-/** What a command does, in a word. */
+/** Returns the name of a command, for metrics. */
 export const nameOfKeyedCommand = (bytes: Uint8Array): string => NAMES[bytes[0] ?? 0] ?? "unknown";
 
 export function encodeKeyedCommand(command: KeyedCommand): Uint8Array {
@@ -81,7 +82,7 @@ export function encodeKeyedCommand(command: KeyedCommand): Uint8Array {
   return to.done();
 }
 
-/** undefined for bytes that are no command. */
+/** Returns undefined if the bytes are not a valid command. */
 export function decodeKeyedCommand(bytes: Uint8Array): KeyedCommand | undefined {
   return readMessage(bytes, readCommand);
 }
@@ -130,7 +131,7 @@ function writeOptional<T>(to: FieldWriter, value: T | undefined, write: (value: 
   if (value !== undefined) write(value);
 }
 
-/** undefined where there is neither something nor nothing. */
+/** Returns undefined if the presence flag is invalid. */
 function readOptional<T>(
   from: FieldReader,
   read: () => T,
@@ -141,14 +142,14 @@ function readOptional<T>(
 }
 
 export type KeyedAnswer =
-  /** To set, add, delete and clear. */
+  /** The answer to set, add, delete and clear. */
   | { readonly type: "count"; readonly count: number }
-  /** To replace: what was there. */
+  /** The answer to replace. */
   | { readonly type: "replaced"; readonly previous: Held | undefined }
-  /** To swap: `actual` is what is there where it was not as expected. */
+  /** The answers to swap. If the condition failed, `actual` is the current value. */
   | { readonly type: "swapped" }
   | { readonly type: "unexpected"; readonly actual: Held | undefined }
-  /** To what is no command. */
+  /** The answer to an invalid command. */
   | { readonly type: "not-understood" };
 
 export function encodeKeyedAnswer(answer: KeyedAnswer): Uint8Array {
@@ -162,7 +163,10 @@ export function encodeKeyedAnswer(answer: KeyedAnswer): Uint8Array {
   return to.done();
 }
 
-/** `type`: of the command that was answered. Whatever is no answer to it is "not-understood". */
+/**
+ * Decodes the answer to a command of the given `type`. Returns "not-understood" for an invalid
+ * answer.
+ */
 export function decodeKeyedAnswer(type: KeyedCommand["type"], bytes: Uint8Array): KeyedAnswer {
   const answer = readMessage(bytes, (from): KeyedAnswer | undefined => {
     const readHeld = () => ({ version: from.integer(), value: from.bytes() });

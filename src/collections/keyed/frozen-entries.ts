@@ -1,4 +1,4 @@
-/** What a keyed machine held at some moment under the keys that begin alike. */
+/** An immutable snapshot of the entries of a keyed state machine whose keys share a prefix. */
 import { areEqualBytes, compareBytes } from "../../base/compare-bytes.ts";
 import type { FrozenSequence } from "../sequence.ts";
 import type { KeyedEntry } from "./machine.ts";
@@ -8,7 +8,7 @@ export class FrozenEntries implements Iterable<KeyedEntry> {
   readonly #from: number;
   readonly #to: number;
 
-  /** `begin`: what the keys begin with; no bytes for all. */
+  /** `begin` is the key prefix. An empty prefix selects all entries. */
   constructor(all: FrozenSequence<KeyedEntry>, begin: Uint8Array) {
     this.#all = all;
     this.#from = all.search(({ key }) => compareBytes(key, begin) < 0);

@@ -1,4 +1,6 @@
-/** Values by key, in the order of the keys' bytes: the machine behind Cell, Once, Map and Set. */
+/**
+ * The state machine of Cell, Once, Map and Set. It stores values by key, sorted by the key's bytes.
+ */
 
 import { areEqualBytes, compareBytes } from "../../base/compare-bytes.ts";
 import { FieldWriter } from "../../base/fields.ts";
@@ -25,11 +27,14 @@ export interface KeyedEntry extends Held {
 
 export interface KeyedChange {
   readonly key: Uint8Array;
-  /** undefined: it went away. */
+  /** The new value, or undefined if the key was deleted. */
   readonly value: Uint8Array | undefined;
 }
 
-/** `history`: how much of what has changed each machine remembers on this node; members may differ in it. */
+/**
+ * Returns the keyed machine kind. `history` limits each machine's change history. The history is
+ * local, so members may use different limits.
+ */
 export function keyedMachines(history: HistoryLimits = HISTORY_LIMITS): MachineKind<KeyedMachine> {
   return {
     name: "keyed/1",
@@ -45,7 +50,7 @@ export class KeyedMachine implements Machine {
   #changes = 0;
   #steps = 0;
 
-  /** By keyedMachines() only. */
+  /** Only keyedMachines() calls this constructor. */
   constructor(state: Iterable<Uint8Array>, history: HistoryLimits, after: LogIndex = 0) {
     let last: Uint8Array | undefined;
     this.#changedAt = readState(state, (from, changedAt) => {
@@ -59,7 +64,7 @@ export class KeyedMachine implements Machine {
       this.#entries.insert(this.#entries.size, entry);
       return undefined;
     });
-    // Where it was changed, all that lies before that is known to be in it.
+    // If the machine has ever changed, the state is known to include everything before that change.
     const beginning = this.#changedAt === 0 ? after : 0;
     this.#history = new History(this.#changedAt, history, bytesOfChange, beginning);
   }
@@ -68,7 +73,7 @@ export class KeyedMachine implements Machine {
     return this.#entries.size;
   }
 
-  /** Index of the command that changed something last, 0 where none has. */
+  /** The log index of the last command that changed the state, or 0 if there is none. */
   get changedAt(): LogIndex {
     return this.#changedAt;
   }
@@ -86,12 +91,12 @@ export class KeyedMachine implements Machine {
     return entry !== undefined && areEqualBytes(entry.key, key) ? entry : undefined;
   }
 
-  /** All entries as they are now, whatever is done later. */
+  /** Returns a snapshot of all entries that later commands do not affect. */
   entries(): FrozenSequence<KeyedEntry> {
     return this.#entries.freeze();
   }
 
-  /** What has changed behind `version`, undefined where that is not remembered any more. */
+  /** Returns the changes after `version`, or undefined if the history no longer has all of them. */
   changesSince(version: Version): readonly Commit<KeyedChange>[] | undefined {
     return this.#history.since(version);
   }
@@ -134,7 +139,7 @@ export class KeyedMachine implements Machine {
     }
   }
 
-  /** Returns how many of the keys were not there. */
+  /** Sets the entries and returns the number of new keys. */
   #set(entries: readonly KeyAndValue[], version: LogIndex): number {
     const before = this.size;
     const written: KeyedEntry[] = [];
@@ -200,7 +205,7 @@ export class KeyedMachine implements Machine {
   }
 }
 
-/** Of bytes of its own: a command is a part of something larger, that its owner may use again. */
+/** Copies the bytes, because a command is a view into a larger buffer that its owner may reuse. */
 function entryOf(key: Uint8Array, value: Uint8Array, version: LogIndex): KeyedEntry {
   return { key: key.slice(), value: value.slice(), version };
 }

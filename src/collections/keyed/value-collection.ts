@@ -1,4 +1,4 @@
-/** What the fronts have in common that keep values: Cell, Once and Map. */
+/** The base class of the collections that store a value under a key: Cell, Once and Map. */
 import type { WaitOptions } from "../../group/hosted.ts";
 import type { Changed, Opened } from "../collection.ts";
 import { andThen, type MaybePromise, type ValueFormat } from "../value-format.ts";
@@ -6,19 +6,22 @@ import { KeyedCollection } from "./collection.ts";
 import type { Expected, Held } from "./command.ts";
 import type { KeyedEntry, KeyedMachine } from "./machine.ts";
 
+/** The result of a write that returns the previous value. */
 export interface Replaced<T> extends Changed {
-  /** What was there, undefined where there was nothing. */
+  /** The previous value, or undefined if there was none. */
   readonly previous: T | undefined;
 }
 
+/** The result of compareAndSet(). `swapped` is false if the value was not the expected one. */
 export interface Swapped<T> extends Changed {
   readonly swapped: boolean;
-  /** What is there now, undefined where there is nothing. */
+  /** The value after the operation, or undefined if there is none. */
   readonly actual: T | undefined;
 }
 
+/** The result of update(). */
 export interface Updated<T> extends Changed {
-  /** What is there now, undefined where there is nothing. */
+  /** The value after the update, or undefined if there is none. */
   readonly value: T | undefined;
 }
 
@@ -76,7 +79,7 @@ export abstract class ValueCollection<V, T> extends KeyedCollection<V> {
     return this.format.answered({ version, swapped }, "actual", actual?.value);
   }
 
-  /** Calls `change` until nobody else has written between its reading and its writing. */
+  /** Reads, calls `change` and writes the result. Retries if another write happened in between. */
   protected async updateAt(
     key: Uint8Array,
     change: (current: T | undefined) => MaybePromise<unknown>,
@@ -122,7 +125,10 @@ export abstract class ValueCollection<V, T> extends KeyedCollection<V> {
 
 type Written = Pick<Held, "value">;
 
-/** Safer than its value: one that has gone and come back is another one. */
+/**
+ * Expects the entry's version instead of its value. This detects a value that was changed and then
+ * restored (the ABA problem).
+ */
 function versionOf(entry: KeyedEntry | undefined): Expected {
   return entry === undefined ? { type: "nothing" } : { type: "version", version: entry.version };
 }

@@ -1,17 +1,17 @@
 /**
- * What can be asked of a list machine, and what it answers.
+ * The binary format of the list state machine's commands and answers.
  *
- *     command   u8: which; then
- *       1 INSERT     place · list of values            answer: count, the length of the list then; 0 where there is no such place
- *       2 REPLACE    place · value · optional value    answer: found
- *       3 REMOVE     place · optional value            answer: found
- *       4 SWAP       place · place                     answer: count, 2 or 0 values were moved
- *       5 TRUNCATE   integer: length                   answer: count, of values that went away
- *     place     u8 0: in front, the first · 1: behind, the last · 2, integer: index
- *     optional  u8 0: nothing · 1, value: what has to be there
+ *     command   u8 opcode, then:                    answer:
+ *       1 INSERT     place · list of values         count: new length, or 0 if out of range
+ *       2 REPLACE    place · value · optional       found
+ *       3 REMOVE     place · optional               found
+ *       4 SWAP       place · place                  count: values moved, 2 or 0
+ *       5 TRUNCATE   integer length                 count: values removed
+ *     place     u8 0: first | 1: last | 2, integer index
+ *     optional  u8 0: no condition | 1, the expected value
  *     count     integer
- *     found     u8: 1 if it was done · u8 0: nothing was there · 1, value: what was there
- *     answer    u8 0: not understood, nothing was changed · 1, then as above
+ *     found     u8 1 if applied · (u8 0: no value there | 1, the value found)
+ *     answer    u8 0: not understood, nothing was changed | 1, then as above
  */
 import { type FieldReader, FieldWriter } from "../../base/fields.ts";
 import { readMessage } from "../read-message.ts";
@@ -35,10 +35,10 @@ const REPLACE = 2;
 const REMOVE = 3;
 const SWAP = 4;
 const TRUNCATE = 5;
-/** By their numbers. */
+/** Command names, indexed by opcode. */
 const NAMES = ["unknown", "insert", "replace", "remove", "swap", "truncate"];
 
-/** What a command does, in a word. */
+/** Returns the name of a command, for metrics. */
 export const nameOfListCommand = (bytes: Uint8Array): string => NAMES[bytes[0] ?? 0] ?? "unknown";
 
 export function encodeListCommand(command: ListCommand): Uint8Array {
@@ -64,7 +64,7 @@ export function encodeListCommand(command: ListCommand): Uint8Array {
   return to.done();
 }
 
-/** undefined for bytes that are no command. */
+/** Returns undefined if the bytes are not a valid command. */
 export function decodeListCommand(bytes: Uint8Array): ListCommand | undefined {
   return readMessage(bytes, readCommand);
 }
@@ -112,7 +112,7 @@ function writeOptional(to: FieldWriter, value: Uint8Array | undefined): void {
   else to.u8(1).bytes(value);
 }
 
-/** undefined where there is neither a value nor none. */
+/** Returns undefined if the presence flag is invalid. */
 function readOptional(from: FieldReader): { readonly value: Uint8Array | undefined } | undefined {
   const which = from.u8();
   if (which === 0) return { value: undefined };
@@ -120,15 +120,15 @@ function readOptional(from: FieldReader): { readonly value: Uint8Array | undefin
 }
 
 export type ListAnswer =
-  /** To insert, swap and truncate. */
+  /** The answer to insert, swap and truncate. */
   | { readonly type: "count"; readonly count: number }
-  /** To replace and remove: what was there, undefined where nothing was. */
+  /** The answer to replace and remove. `value` is the value found at the index, if any. */
   | {
       readonly type: "found";
       readonly isDone: boolean;
       readonly value: Uint8Array | undefined;
     }
-  /** To what is no command. */
+  /** The answer to an invalid command. */
   | { readonly type: "not-understood" };
 
 export function encodeListAnswer(answer: ListAnswer): Uint8Array {
@@ -140,7 +140,10 @@ export function encodeListAnswer(answer: ListAnswer): Uint8Array {
   return to.done();
 }
 
-/** `type`: of the command that was answered. Whatever is no answer to it is "not-understood". */
+/**
+ * Decodes the answer to a command of the given `type`. Returns "not-understood" for an invalid
+ * answer.
+ */
 export function decodeListAnswer(type: ListCommand["type"], bytes: Uint8Array): ListAnswer {
   const answer = readMessage(bytes, (from): ListAnswer | undefined => {
     if (from.u8() !== 1) return undefined;

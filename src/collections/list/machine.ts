@@ -1,4 +1,4 @@
-/** Values one after the other: the machine behind List. */
+/** The state machine of List. It stores a sequence of encoded values. */
 
 import { areEqualBytes } from "../../base/compare-bytes.ts";
 import { FieldWriter } from "../../base/fields.ts";
@@ -17,14 +17,17 @@ import {
   type Place,
 } from "./command.ts";
 
-/** From `index` on, `removed` values went away, and `inserted` came in their place. */
+/** A change of a list: at `index`, `removed` values were replaced by the values in `inserted`. */
 export interface ListSplice {
   readonly index: number;
   readonly removed: number;
   readonly inserted: readonly Uint8Array[];
 }
 
-/** `history`: how much of what has changed each machine remembers on this node; members may differ in it. */
+/**
+ * Returns the list machine kind. `history` limits each machine's change history. The history is
+ * local, so members may use different limits.
+ */
 export function listMachines(history: HistoryLimits = HISTORY_LIMITS): MachineKind<ListMachine> {
   return {
     name: "list/1",
@@ -40,13 +43,13 @@ export class ListMachine implements Machine {
   #changes = 0;
   #steps = 0;
 
-  /** By listMachines() only. */
+  /** Only listMachines() calls this constructor. */
   constructor(state: Iterable<Uint8Array>, history: HistoryLimits, after: LogIndex = 0) {
     this.#changedAt = readState(state, (from) => {
       this.#values.insert(this.#values.size, from.bytes().slice());
       return undefined;
     });
-    // Where it was changed, all that lies before that is known to be in it.
+    // If the machine has ever changed, the state is known to include everything before that change.
     const beginning = this.#changedAt === 0 ? after : 0;
     this.#history = new History(this.#changedAt, history, bytesOfSplice, beginning);
   }
@@ -55,7 +58,7 @@ export class ListMachine implements Machine {
     return this.#values.size;
   }
 
-  /** Index of the command that changed something last, 0 where none has. */
+  /** The log index of the last command that changed the state, or 0 if there is none. */
   get changedAt(): LogIndex {
     return this.#changedAt;
   }
@@ -72,12 +75,12 @@ export class ListMachine implements Machine {
     return this.#values.at(index);
   }
 
-  /** All values as they are now, whatever is done later. */
+  /** Returns a snapshot of all values that later commands do not affect. */
   values(): FrozenSequence<Uint8Array> {
     return this.#values.freeze();
   }
 
-  /** What has changed behind `version`, undefined where that is not remembered any more. */
+  /** Returns the changes after `version`, or undefined if the history no longer has all of them. */
   changesSince(version: Version): readonly Commit<ListSplice>[] | undefined {
     return this.#history.since(version);
   }
@@ -99,7 +102,7 @@ export class ListMachine implements Machine {
     switch (command.type) {
       case "insert": {
         const at = command.at === "last" ? this.size : this.#indexOf(command.at);
-        // In front of nothing is a place, too.
+        // The position after the last value is also valid.
         if (at > this.size) return { type: "count", count: 0 };
         this.#insert(at, command.values, version);
         return { type: "count", count: this.size };
@@ -122,13 +125,13 @@ export class ListMachine implements Machine {
 
   #insert(index: number, values: readonly Uint8Array[], version: LogIndex): void {
     if (values.length === 0) return;
-    // Of bytes of its own: a command is a part of something larger, that its owner may use again.
+    // Copy the bytes, because a command is a view into a larger buffer that its owner may reuse.
     const inserted = values.map((value) => value.slice());
     for (const [offset, value] of inserted.entries()) this.#values.insert(index + offset, value);
     this.#note(version, { index, removed: 0, inserted });
   }
 
-  /** Puts `values`, one or none, in the place of a value. */
+  /** Replaces one value with `values`, which has one element, or none for a removal. */
   #change(
     { at, expected }: { readonly at: Place; readonly expected: Uint8Array | undefined },
     values: readonly Uint8Array[],
