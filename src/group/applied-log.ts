@@ -1,4 +1,7 @@
-/** What the log of a group has come to on this node: the state of its machines, and the last entry that is applied. */
+/**
+ * Tracks the result of applying a group's Raft log on this node: the state machines and the index
+ * of the last applied entry.
+ */
 import type { Logger } from "../base/logger.ts";
 import type { Entry, Snapshot } from "../raft/entry.ts";
 import { type LogIndex, type Position, START } from "../raft/position.ts";
@@ -10,7 +13,7 @@ export interface AppliedLogParts {
   readonly name: string;
   readonly kinds: readonly MachineKind[];
   readonly log: Logger;
-  /** Where states for other members are, and those that came from them. */
+  /** Serves snapshots to other members, and holds the snapshots received from them. */
   readonly transfer: Pick<StateTransfer, "offer" | "partsOf">;
 }
 
@@ -18,7 +21,7 @@ export class AppliedLog {
   readonly #parts: AppliedLogParts;
   #state: GroupState;
   #version: LogIndex = START.index;
-  /** The entry behind which the group begins again without its former state; see Standstill. */
+  /** The log index after which the group restarts with an empty state. See Standstill. */
   #emptyAfter: LogIndex | undefined;
 
   constructor(parts: AppliedLogParts) {
@@ -30,30 +33,33 @@ export class AppliedLog {
     return this.#state;
   }
 
-  /** The last entry that is applied. */
+  /** The index of the last applied entry. */
   get version(): LogIndex {
     return this.#version;
   }
 
-  /** The state of a group in which nothing was done yet. */
+  /** The snapshot parts of a group that has applied no commands. */
   get emptyState(): readonly Uint8Array[] {
     return [...new GroupState(this.#parts.kinds).parts()];
   }
 
-  /** Goes on with a state that was kept; no parts: nothing was done up to there. */
+  /** Restores a persisted snapshot. If `parts` is empty, no command was applied up to `at`. */
   resume(at: Position, parts: readonly Uint8Array[]): void {
     if (parts.length > 0) this.#take(at, parts, undefined);
     this.#version = at.index;
   }
 
-  /** Does what an entry says; undefined: it has no command. */
+  /** Applies an entry. Returns undefined if it is not a command entry. */
   apply(entry: Entry): Applied | undefined {
     this.#version = entry.index;
     if (entry.kind !== "command") return undefined;
     return this.#state.apply(entry.command, entry.index);
   }
 
-  /** No member has the log any more: the group begins again, empty, behind this entry. */
+  /**
+   * Records that every member has lost the log, so the group restarts empty after the index
+   * `after`.
+   */
   beginEmpty(after: LogIndex): void {
     this.#emptyAfter = after;
   }
@@ -63,7 +69,7 @@ export class AppliedLog {
     return this.#parts.transfer.partsOf(snapshot);
   }
 
-  /** Replaces the state by a newer one that came from another member. */
+  /** Replaces the state with a newer snapshot from another member. */
   install(snapshot: Snapshot): void {
     const { at } = snapshot;
     this.#take(at, this.partsOf(snapshot), this.#state.counts);

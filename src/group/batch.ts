@@ -1,30 +1,38 @@
 /**
- * Commands of one node, in the order in which it made them: what an entry of the log consists of.
+ * The format of a batch, which is the payload of one Raft log entry. A batch holds commands from
+ * one node, in the order in which they were proposed.
  *
- *   0 u64 session   8 u64 since   16 u64 floor   24 u64 number of the first command   then for each: u32 machine, its bytes
+ *   0 u64 session   8 u64 since   16 u64 floor   24 u64 sequence number of the first command
+ *   then for each command: u32 machine, command bytes
  */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import type { LogIndex } from "../raft/position.ts";
 
 export interface Batch {
-  /** Who numbers the commands: another one for each run of a node. */
+  /** The session in which the commands are numbered. A node starts a new session on every start. */
   readonly session: bigint;
-  /** The last entry that had been applied at the node when it sent the first of the commands that it waits for. */
+  /** The node's last applied index at the time when it sent the first of its pending commands. */
   readonly since: LogIndex;
-  /** The node waits for no command below: those that were not done will not be missed. */
+  /**
+   * The lowest sequence number that the node still waits for. Lower numbers that were never applied
+   * can be skipped.
+   */
   readonly floor: number;
-  /** Number of the first command in the session, from 1 on; the others follow it. */
+  /**
+   * The sequence number of the first command. Numbers start at 1 and are consecutive within a
+   * batch.
+   */
   readonly first: number;
   readonly commands: readonly BatchedCommand[];
 }
 
 export interface BatchedCommand {
-  /** Number of the machine; DIRECTORY: that of the group. */
+  /** The number of the target state machine. DIRECTORY addresses the group itself. */
   readonly machine: number;
   readonly command: Uint8Array;
 }
 
-/** Bytes of the commands in a batch, unless it is one that is longer. */
+/** The maximum total size of the commands in a batch. A single command may be larger. */
 export const MAX_BATCH_BYTES = 64 * 1024;
 
 export function encodeBatch({ session, since, floor, first, commands }: Batch): Uint8Array {
@@ -33,7 +41,7 @@ export function encodeBatch({ session, since, floor, first, commands }: Batch): 
   return writer.done();
 }
 
-/** Throws RingletError MALFORMED_REQUEST. */
+/** Throws MALFORMED_REQUEST if the bytes are not a valid batch. */
 export function decodeBatch(bytes: Uint8Array): Batch {
   const reader = new FieldReader(bytes);
   const session = reader.u64();

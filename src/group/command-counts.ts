@@ -1,7 +1,10 @@
-/** What the machines of a group have done on this node, for its metrics; no part of what members agree on. */
+// Counts the commands that a group's state machines have applied on this node. The counters feed
+// metrics and are not replicated.
+
+/** The counters for one kind of command. */
 
 export interface CommandCount {
-  /** Commands that changed the machine, and those that found nothing to change. */
+  /** The number of commands that changed the machine. `unchanged` counts the others. */
   changed: number;
   unchanged: number;
 }
@@ -9,7 +12,10 @@ export interface CommandCount {
 export class CommandCounts {
   readonly #machines = new Map<string, Map<string, CommandCount>>();
 
-  /** Those of a machine, by MachineKind.nameOf() them. They outlive the machine where another state takes its place. */
+  /**
+   * Returns a machine's counters, keyed by MachineKind.nameOf(). They survive when a snapshot
+   * replaces the machine.
+   */
   of(machine: string): Map<string, CommandCount> {
     let counts = this.#machines.get(machine);
     if (counts === undefined) {

@@ -1,48 +1,57 @@
 /**
- * What makes every command be done once, however often it is in the log (Ongaro's dissertation, 6.3). Part of the state that members
- * agree on. The commands of a session are done in the order of their numbers: behind one that got lost, all are passed over until the
- * node sends them again.
+ * Ensures that each command is applied once, even if it appears in the log several times (Ongaro's
+ * dissertation, section 6.3). The table is part of the replicated state.
+ *
+ * The commands of a session are applied in the order of their sequence numbers. If one is lost, all
+ * later commands are skipped until the node resends them.
  */
 import { type FieldReader, FieldWriter } from "../base/fields.ts";
 import type { LogIndex } from "../raft/position.ts";
 
 interface DedupEntry {
-  /** Number of the next command. */
+  /** The sequence number of the next command to apply. */
   next: number;
-  /** Answers that the node may not have seen, the oldest first; the last one is that of the command before `next`. */
+  /**
+   * The answers that the node may not have seen yet, oldest first. The last one belongs to command
+   * `next - 1`.
+   */
   answers: Uint8Array[];
   usedAt: LogIndex;
 }
 
-/** What is to be done with a command. */
+/** How to handle a command. "now" means that it is the next command and must be applied. */
 export type Turn =
   | "now"
-  /** It has been done. */
+  /** The command was already applied. */
   | "done"
-  /** One before it is missing. */
+  /** An earlier command is missing. */
   | "early"
-  /** Whether it has been done is not known any more. */
+  /** The session was evicted, so it is unknown whether the command was applied. */
   | "forgotten";
 
 export class DedupTable {
   readonly #max: number;
-  /** The one that was used longest ago comes first. */
+  /** The sessions, least recently used first. */
   #sessions = new Map<bigint, DedupEntry>();
-  /** The last of them, where that is known. */
+  /** The most recently used session, if known. */
   #newest: DedupEntry | undefined;
-  /** Where the last one was used that is forgotten. */
+  /** The log index at which the most recently evicted session was last used. */
   #forgottenAt: LogIndex = 0;
 
-  /** `max`: sessions that are remembered; the same on all members. */
+  /** `max` is the number of sessions to retain. It must be the same on all members. */
   constructor(max: number) {
     this.#max = max;
   }
 
-  /** A batch of a session comes at `index`; `since`, `floor`: see Batch. False: the session may be one that is forgotten. */
+  /**
+   * Registers a batch of session `id` at log index `index`. See Batch for `since` and `floor`.
+   * Returns false if the session may have been evicted.
+   */
   meet(id: bigint, since: LogIndex, floor: number, index: LogIndex): boolean {
     let session = this.#sessions.get(id);
     if (session === undefined) {
-      // One that began before the last one was used that is forgotten may be among those.
+      // A session that started before the last use of an evicted session may itself have been
+      // evicted.
       if (since < this.#forgottenAt) return false;
       session = { next: 1, answers: [], usedAt: index };
     }
@@ -66,14 +75,17 @@ export class DedupTable {
     return number < session.next ? "done" : "early";
   }
 
-  /** The command whose turn it was is done. */
+  /** Records the answer of the session's next command. */
   done(id: bigint, answer: Uint8Array): void {
     const session = this.#sessions.get(id)!;
     session.next++;
     session.answers.push(answer);
   }
 
-  /** Of a command that was done; undefined: it was not, or its node has seen the answer. */
+  /**
+   * Returns the answer of a command. Returns undefined if the command was not applied, or if its
+   * node has already seen the answer.
+   */
   answerOf(id: bigint, number: number): Uint8Array | undefined {
     const session = this.#sessions.get(id);
     return session?.answers[number - (session.next - session.answers.length)];

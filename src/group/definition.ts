@@ -1,9 +1,10 @@
 /**
- * What makes a group the one that a program means: its name, who is in it, and the settings that it has of its own. Nodes hear of a group by
- * its *full name*, which says all of that, so each node that hears of one knows how to take part.
+ * The identity of a Raft group: its name, its members and its own settings. Nodes refer to a group
+ * by its *full name*, which encodes all three, so any node that receives a packet for a group knows
+ * how to join it.
  *
- *   default                                     a group without any of that: its full name is its name
- *   jobs\n{"readers":["dc2"],"voters":5}        one with options, in the order of their names; filled up with spaces to MIN_FULL_BYTES
+ *   default                                 without options, the full name is the name
+ *   jobs\n{"readers":["dc2"],"voters":5}    options sorted by name, padded to MIN_FULL_BYTES
  */
 import { RingletError } from "../base/errors.ts";
 import { type ReadOptions, readOptions } from "../base/options/options.ts";
@@ -12,28 +13,37 @@ import { hash64 } from "../members/hash64.ts";
 import { DEFAULT_GROUP } from "./default-group.ts";
 import { OWN_SETTING_READERS, type OwnSettings } from "./own-settings.ts";
 
-/** A group as a program describes it, the same on all nodes. */
+/** The options of a Raft group. They must be the same on all nodes. */
 export interface GroupOptions extends OwnSettings {
   readonly name: string;
   /**
-   * Who is in it: datacenters ("dc1"), racks ("dc1/rack1") or members ("dc1/rack1/0", as `ringlet group status` names them). Default: all
-   * members of the cluster.
+   * The members of the group: datacenters ("dc1"), racks ("dc1/rack1") or single members
+   * ("dc1/rack1/0", as shown by `ringlet group status`). Default: all members of the cluster.
    */
   readonly members?: string | readonly string[] | undefined;
-  /** Those of them that only read: they get the log, and never vote or lead. Default: as the setting groupReaders says. */
+  /**
+   * The members that are permanent learners: they receive the log, but never vote or become leader.
+   * Default: the setting `groupReaders`.
+   */
   readonly readers?: string | readonly string[] | undefined;
-  /** Whether members must show a ticket for the group (--group-ticket) before they hear anything of it. */
+  /**
+   * If true, a member must present a ticket (--group-ticket) before it receives any of the group's
+   * data. Default: false.
+   */
   readonly tickets?: boolean | undefined;
 }
 
-/** A group by its name, or with what it has of its own. */
+/** A group name, or a name with options. */
 export type GroupChoice = string | GroupOptions;
 
-/** Longest name of a group, in bytes of UTF-8. */
+/** The maximum length of a group name, in UTF-8 bytes. */
 const MAX_NAME_BYTES = 64;
-/** Longest full name: it begins the keys under which a group is kept. */
+/** The maximum length of a full name, which is the prefix of the group's keys on disk. */
 const MAX_FULL_BYTES = 255;
-/** Shortest full name with options: members of release 0.1 take no part in groups with names as long, which they would get wrong. */
+/**
+ * A full name with options is padded with spaces to this length. Members of release 0.1 would
+ * misinterpret the options, and they ignore groups whose names are this long.
+ */
 const MIN_FULL_BYTES = MAX_NAME_BYTES + 1;
 
 const READERS = {
@@ -47,10 +57,10 @@ const READERS = {
 export class GroupDefinition {
   readonly name: string;
   readonly options: Omit<ReadOptions<typeof READERS>, "name">;
-  /** Names it among nodes. */
+  /** The name that identifies the group between nodes. */
   readonly fullName: string;
 
-  /** Throws RingletError GROUP_BAD_NAME, and BAD_SETTING for options that cannot be. */
+  /** Throws GROUP_BAD_NAME for an invalid name, and BAD_SETTING for invalid options. */
   constructor(choice: GroupChoice = DEFAULT_GROUP) {
     const given = typeof choice === "string" ? { name: choice } : choice;
     const { name, ...options } = readOptions(READERS, given, { at: "group" });
@@ -64,7 +74,7 @@ export class GroupDefinition {
     this.fullName = fullNameOf(name, options);
   }
 
-  /** The group that a node has heard of; undefined: it can be none. */
+  /** Parses a full name from another node. Returns undefined if it is invalid. */
   static of(fullName: string): GroupDefinition | undefined {
     const [name = "", options] = fullName.split("\n");
     try {
@@ -76,14 +86,14 @@ export class GroupDefinition {
     }
   }
 
-  /** Sixteen hexadecimal digits: the same wherever the group is the same. */
+  /** A hash of the full name as 16 hexadecimal digits. Equal definitions have the same id. */
   get id(): string {
     return hash64(new TextEncoder().encode(`ringlet group 1 ${this.fullName}`))
       .toString(16)
       .padStart(16, "0");
   }
 
-  /** What it has of its own, for people; "": nothing. */
+  /** The group's options as text for messages, or "" if it has none. */
   get description(): string {
     return (this.fullName.split("\n")[1] ?? "").trimEnd();
   }

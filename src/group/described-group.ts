@@ -1,47 +1,62 @@
-/** The group of strict databases as JSON, for operators: a part of the page /ring, which `ringlet status` prints. */
+/**
+ * The JSON description of the strict databases' Raft group. It is part of the /ring endpoint, and
+ * `ringlet status` prints it.
+ */
 import type { GroupRole } from "./status.ts";
 
 export interface DescribedGroup {
-  /** All strict databases share the group 0. */
+  /** The group number. All strict databases share group 0. */
   readonly group: number;
-  /** "all", or their numbers. */
+  /** The numbers of the strict databases, or "all". */
   readonly databases: string;
-  /** Places, as the members below have them; null: nobody leads. */
+  /** The leader's `place`, as listed in `members`. Null if there is no leader. */
   readonly leader: string | null;
   readonly self: string;
   readonly term: number;
-  /** Why nothing is agreed on; empty: nothing hinders it. */
+  /** The reason why the group cannot commit. Empty if the group is available. */
   readonly waits: string;
   readonly members: readonly DescribedGroupMember[];
   readonly voters: number;
   readonly votersPresent: number;
   readonly votersNeeded: number;
-  /** Entries of the log that are known to be agreed on, and those that this member has run. */
+  /** The commit index as known to this member. `applied` is the last index that it has applied. */
   readonly committed: number;
   readonly applied: number;
-  /** What lies in the log of this member. */
+  /** The size of this member's log, in entries and in bytes. */
   readonly logEntries: number;
   readonly logBytes: number;
-  /** When the log was shortened last, because the state stands for its beginning, in ms since the epoch; null: never. */
+  /**
+   * The time of the last snapshot and log compaction, in ms since the epoch. Null if there was
+   * none.
+   */
   readonly snapshotAt: number | null;
-  /** States that this member has copied from others. */
+  /** The number of snapshots that this member has received from other members. */
   readonly copiedStates: number;
-  /** How often the data of this member was found to differ from that of the others. */
+  /**
+   * The number of times that this member's data was found to differ from the other members' data.
+   */
   readonly differences: number;
-  /** Slices of its data that were found equal to the majority's. */
+  /** The number of slices of this member's data that were found to match the majority. */
   readonly matchedSlices: number;
-  /** How long the last full comparison took, in ms; null unless this member leads and has made one. */
+  /**
+   * The duration of the last full data check, in ms. Null unless this member is the leader and has
+   * completed one.
+   */
   readonly fullScanMs: number | null;
-  /** How old reads may be that this member answers by itself; null: nobody knows. */
+  /** The maximum staleness of this member's local reads, in ms. Null if unknown. */
   readonly staleMs: number | null;
 }
 
 export interface DescribedGroupMember {
   readonly place: string;
-  /** Where other members reach it; null: it is not known. */
+  /** The address at which other members reach this member. Null if unknown. */
   readonly address: string | null;
   readonly role: GroupRole;
-  /** Entries that it lacks, and for how long it has lacked any, in s; null: unknown. Only the leader knows, and the entries only after the member has answered it. */
+  /**
+   * The member's lag in entries. `lagSeconds` is how long it has been lagging. Both are null if
+   * unknown: only the leader knows them, and it knows the entries only after the member has
+   * replied.
+   */
   readonly lacks: number | null;
   readonly lagSeconds: number | null;
 }

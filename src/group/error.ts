@@ -1,44 +1,47 @@
-/** What a group tells those whose wishes it cannot fulfil. */
+/** The error with which a Raft group rejects requests, and its codes. */
 import { RingletError } from "../base/errors.ts";
 
 export type GroupErrorCode =
-  /** No leader was found in time. */
+  /** No leader was found before the timeout. */
   | "GROUP_OFFLINE"
-  /** A leader was found, and it is not known what became of the command. */
+  /** The command was sent to a leader, but its outcome is unknown. */
   | "GROUP_OUTCOME_UNKNOWN"
-  /** The command is longer than a group takes. */
+  /** The command exceeds the group's size limit. */
   | "GROUP_TOO_LARGE"
-  /** Too many commands of this node wait already. */
+  /** Too many commands from this node are already pending. */
   | "GROUP_BUSY"
-  /** The group has as many machines as it may. */
+  /** The group has reached its maximum number of state machines. */
   | "GROUP_FULL"
-  /** There is a machine of that name, of another kind or type. */
+  /** A state machine with this name exists, but with a different kind or type. */
   | "GROUP_TYPE_MISMATCH"
-  /** No member could make a machine of that kind. */
+  /** This kind of state machine is not supported. */
   | "GROUP_UNKNOWN_KIND"
-  /** A state is none that a machine of that kind can have. */
+  /** A snapshot is not valid for this kind of state machine. */
   | "GROUP_BAD_STATE"
-  /** The group of that name has other options. */
+  /** A group with this name exists, but with different options. */
   | "GROUP_MISMATCH"
-  /** This node is not among the members of the group. */
+  /** This node is not a member of the group. */
   | "GROUP_NOT_MEMBER"
-  /** Members show tickets, and this node has none. */
+  /** The group requires tickets, and this node has none. */
   | "GROUP_NO_TICKET"
-  /** The other members do not let this node in. */
+  /** The other members refuse to admit this node. */
   | "GROUP_REFUSED"
-  /** A node that only reads is to vote or lead. */
+  /** A read-only member was asked to become a voter or the leader. */
   | "GROUP_READER"
-  /** An operator's wish would leave the group without a majority. */
+  /** The requested membership change would leave the group without a quorum. */
   | "GROUP_STANDSTILL"
-  /** The group has begun anew, with nothing of what it held. */
+  /** The group has lost its data and restarted empty. */
   | "GROUP_LOST"
   /** The node has left the group. */
   | "GROUP_CLOSED";
 
 export class GroupError extends RingletError {
-  /** "none": the command was not done, and will not be. "unknown": it may have been, or may be later; never more than once. */
+  /**
+   * "none" if the command was not applied and never will be. "unknown" if it may have been applied
+   * or may be applied later, but at most once.
+   */
   readonly outcome: "none" | "unknown";
-  /** Of a command that is too long: its bytes, and those that the group takes. */
+  /** For GROUP_TOO_LARGE, the size of the command and the group's limit. */
   readonly size: { readonly bytes: number; readonly maxBytes: number } | undefined;
 
   constructor(

@@ -1,7 +1,13 @@
 /**
- * The nodes that this one hears of in a group, and how a group begins: with voters that are named, all of them present and none in a group
- * already. The first of them by name says so, and the others take it from there; so no two groups begin, and none begins from who happens
- * to be reached. Any other member may still have the log of a group whose voters have all lost it: it is waited for, for a while.
+ * Bootstraps a group, and tracks which nodes have sent a hello for it.
+ *
+ * A group starts with a fixed list of voters, the founders. All of them must be connected, and none
+ * may belong to the group already. The founder with the lowest name announces the start, and the
+ * other nodes adopt it. This prevents two groups from starting, and a group from forming out of
+ * whichever nodes happen to be reachable.
+ *
+ * The founders also wait a limited time for the non-voting members, because one of them may still
+ * have the log of a group whose voters have all lost it.
  */
 import type { Configuration } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/position.ts";
@@ -11,32 +17,34 @@ import type { WhoNow } from "./who.ts";
 type Hello = Extract<Packet, { type: "hello" }>;
 
 export interface FoundingParts {
-  /** This node. */
+  /** The name of this node. */
   readonly self: string;
   readonly who: WhoNow;
-  /** In ms of Runtime.monotonic(). */
+  /** Returns Runtime.monotonic(), in ms. */
   now(): number;
-  /** Whether this node may be in a group that begins now; undefined: it always may. */
+  /**
+   * Returns true if this node may take part in starting a new group. If undefined, it always may.
+   */
   readonly mayBegin?: (() => boolean) | undefined;
-  /** This node says that the group begins. */
+  /** Called when this node starts the group. */
   begins(): void;
   send(to: string, packet: Packet): void;
 }
 
-/** Who asks and is no member. */
+/** The id in a hello from a node that is not a member. */
 const NOBODY = "";
-/** How long the founders wait for the other members when they are all there, in ms. */
+/** How long the founders wait for the other members once all founders are connected, in ms. */
 const OTHERS_MS = 5000;
 
 export class Founding {
   readonly #parts: FoundingParts;
-  /** What nodes have said since their links opened. */
+  /** The last hello from each node since its link opened. */
   readonly #heard = new Map<string, Hello>();
-  /** This node as a member. */
+  /** This node's member id. */
   id: NodeId;
-  /** As the group began; undefined: that is not known yet. */
+  /** The group's initial configuration. Undefined until it is known. */
   founders: Configuration | undefined;
-  /** When all founders were there for the first time, in ms of Runtime.monotonic(). */
+  /** The monotonic time at which all founders were first connected, in ms. */
   #completeAt: number | undefined;
 
   constructor(parts: FoundingParts, id: NodeId) {
@@ -44,7 +52,7 @@ export class Founding {
     this.id = id;
   }
 
-  /** The nodes that are there, as members; this one is the first. */
+  /** The member ids of the connected nodes, starting with this node. */
   get present(): readonly NodeId[] {
     return [this.id, ...[...this.#heard.values()].map(({ id }) => id)];
   }
@@ -53,7 +61,9 @@ export class Founding {
     return [this.#parts.self, ...this.#heard.keys()];
   }
 
-  /** Founders that have not been heard; and while those are all there, other members that are still waited for. */
+  /**
+   * The founders that have not sent a hello. If all of them have, the other members that have not.
+   */
   get missing(): readonly string[] {
     const { self, who } = this.#parts;
     const { founders, members } = who();
@@ -62,16 +72,19 @@ export class Founding {
     return voters.length > 0 ? voters : members.filter(isMissing);
   }
 
-  /** Says who this node is; `asks`: the other one shall, too. */
+  /** Sends a hello. If `asks` is true, the receiver replies with its own. */
   greet(to: string, asks: boolean): void {
     const { id, founders } = this;
     const isMember = founders !== undefined || this.#parts.mayBegin?.() !== false;
-    // Nobody may count on a node that must not begin; it only asks who the others are.
+    // A node that may not start a group must not be counted as a founder. It only asks for the
+    // other nodes' hellos.
     if (isMember) this.#parts.send(to, { type: "hello", id, founders, asks });
     else if (asks) this.#parts.send(to, { type: "hello", id: NOBODY, founders, asks });
   }
 
-  /** False: the node belongs to another group of the same name. */
+  /**
+   * Handles a hello. Returns false if the sender belongs to a different group with the same name.
+   */
   heard(from: string, hello: Hello): boolean {
     const { founders } = this;
     if (hello.id === NOBODY) {
@@ -87,21 +100,21 @@ export class Founding {
     return true;
   }
 
-  /** Notifies the other nodes that this one takes no part any more, although its links stay up. */
+  /** Notifies the other nodes that this node has left the group, although its links stay up. */
   leave(): void {
     const hello = { type: "hello", id: NOBODY, founders: this.founders, asks: false } as const;
     for (const name of this.#heard.keys()) this.#parts.send(name, hello);
     this.#heard.clear();
   }
 
-  /** A link is lost. Who was at its other end. */
+  /** Handles the loss of the link to a node, and returns that node's member id. */
   lost(name: string): NodeId | undefined {
     const id = this.#heard.get(name)?.id;
     this.#heard.delete(name);
     return id;
   }
 
-  /** Whether it is known now how the group began, and was not before. */
+  /** Tries to determine the initial configuration. Returns true if this call determined it. */
   decide(): boolean {
     if (this.founders !== undefined) return false;
     this.founders = this.#decided();
@@ -112,7 +125,8 @@ export class Founding {
     for (const { founders } of this.#heard.values()) if (founders !== undefined) return founders;
     const { self, who, now, mayBegin } = this.#parts;
     const { founders: expected, members, isChanging } = who();
-    // Nodes that know of the present change and such that do not might begin two groups.
+    // During a membership change, nodes that know of the change and nodes that do not could start
+    // two groups.
     if (isChanging || mayBegin?.() === false) return undefined;
     const [first] = [...expected].sort();
     if (first !== self) return undefined;

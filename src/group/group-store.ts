@@ -1,7 +1,10 @@
 /**
- * What a member keeps of a group, in the area of groups of a Persistence. Keys begin with the area and the name of the group behind its
- * length; then comes what it is, and for entries and parts their number, big-endian. Each value is sealed but those of parts, which lie there
- * as other members get them: their checksums stand behind the snapshot.
+ * Persists a member's Raft state, log and snapshot in the groups area of a Persistence.
+ *
+ * A key consists of the area, the length-prefixed group name and the record kind. Entries and
+ * snapshot parts add their number, big-endian. Every value is sealed with a checksum, except for
+ * snapshot parts. Parts are stored exactly as they are sent to other members, and their checksums
+ * are at the end of the snapshot record.
  */
 
 import { crc32 } from "../base/crc32.ts";
@@ -23,36 +26,39 @@ import {
   writeSnapshot,
 } from "./packets.ts";
 
-/** What a member finds again. */
+/** The state that a member loads at startup. */
 export interface PersistedGroup {
   readonly id: NodeId;
-  /** As the group began. */
+  /** The group's initial configuration. */
   readonly founders: Configuration;
   readonly state: HardState;
   readonly snapshot: Snapshot;
-  /** The state that the snapshot stands for; none for one at START. */
+  /** The serialized state machines of the snapshot. Empty for a snapshot at START. */
   readonly parts: readonly Uint8Array[];
-  /** Behind the snapshot. */
+  /** The log entries after the snapshot. */
   readonly entries: readonly Entry[];
 }
 
-/** A state with what it stands for. */
+/** A snapshot's metadata and its serialized state. */
 export interface PersistedState {
   readonly snapshot: Snapshot;
   readonly parts: Iterable<Uint8Array>;
 }
 
 const KEY = { identity: 1, state: 2, snapshot: 3, entry: 4, part: 5 } as const;
-/** Bytes that are written or read at a time. */
+/** The number of bytes to read or write at a time. */
 const PAGE_BYTES = 4 * 1024 * 1024;
 
 export class GroupStore {
   readonly #persistence: Persistence;
   readonly #prefix: Uint8Array;
   readonly #group: string;
-  /** Up to where the log goes. */
+  /** The index of the last persisted entry. */
   #last: LogIndex = START.index;
-  /** Parts of one state lie beside those of the next, until that is whole. */
+  /**
+   * The generation of the current snapshot's parts. They stay on disk until the next snapshot is
+   * complete.
+   */
   #generation = 0;
 
   constructor(persistence: Persistence, group: string) {
@@ -62,7 +68,7 @@ export class GroupStore {
     this.#prefix = Uint8Array.of(AREA.groups, name.length, ...name);
   }
 
-  /** The groups that are kept. */
+  /** Returns the full names of all persisted groups. */
   static async namesIn(persistence: Persistence): Promise<readonly string[]> {
     const names: string[] = [];
     for (let from = Uint8Array.of(AREA.groups); ; ) {
@@ -70,12 +76,15 @@ export class GroupStore {
       if (entry === undefined) return names;
       const end = 2 + entry.key[1]!;
       names.push(new TextDecoder().decode(entry.key.subarray(2, end)));
-      // Behind all that belongs to this one.
+      // Skip the remaining keys of this group.
       from = Uint8Array.of(...entry.key.subarray(0, end), 0xff);
     }
   }
 
-  /** Undefined: this node was never a member. Throws DataDamage where something is missing, or not as it was written. */
+  /**
+   * Loads the group. Returns undefined if this node was never a member. Throws DataDamage if a
+   * record is missing or corrupt.
+   */
   async load(): Promise<PersistedGroup | undefined> {
     const identity = await this.#get(KEY.identity);
     if (identity === undefined) {
@@ -98,8 +107,9 @@ export class GroupStore {
   }
 
   /**
-   * What can be had of a damaged group that no other node has: its log ends before the first entry that cannot be read. Undefined: not even
-   * what it begins with can; nothing is left of it then.
+   * Recovers what it can from a damaged group that no other node has, by truncating the log before
+   * the first unreadable entry. If the identity or the snapshot is unreadable too, deletes the
+   * group and returns undefined.
    */
   async salvage(): Promise<PersistedGroup | undefined> {
     try {
@@ -123,7 +133,7 @@ export class GroupStore {
     }
   }
 
-  /** `takesPart`: the log may end before an entry that is damaged. */
+  /** If `takesPart` is true, a damaged entry ends the log instead of causing an error. */
   async #loadLog(identity: Uint8Array, takesPart = false) {
     const reader = new FieldReader(identity);
     const who = { id: reader.text(), founders: readConfiguration(reader) };
@@ -133,12 +143,12 @@ export class GroupStore {
     return { ...who, ...persisted, entries, last };
   }
 
-  /** Whether something is kept of a group, and not who this node is in it. */
+  /** Returns true if the group has records on disk but no identity record. */
   async isStray(): Promise<boolean> {
     return (await this.#persistence.get(this.#keyOf(KEY.identity))) === undefined;
   }
 
-  /** Forgets that this node was a member. */
+  /** Deletes all records of the group. */
   forget(): Promise<void> {
     const [from, to] = this.#all;
     this.#last = START.index;
@@ -167,7 +177,10 @@ export class GroupStore {
     );
   }
 
-  /** Keeps who this member is, and `state` where its log does not begin at START. Nothing else may be kept before. */
+  /**
+   * Persists this member's identity, and `state` if the log does not begin at START. This must be
+   * the group's first write.
+   */
   async begin(id: NodeId, founders: Configuration, state?: PersistedState): Promise<void> {
     const writer = new FieldWriter().text(id);
     writeConfiguration(writer, founders);
@@ -181,7 +194,10 @@ export class GroupStore {
     await this.#persistence.write(changes, true);
   }
 
-  /** `state`: the one that `persist.snapshot` stands for. */
+  /**
+   * Persists the hard state and new entries. `state` holds the contents of `persist.snapshot`, if
+   * there is one.
+   */
   async persist(persist: Persist, state: PersistedState | undefined): Promise<void> {
     if (state !== undefined) this.#last = state.snapshot.at.index;
     this.#last = persist.entries.at(-1)?.index ?? this.#last;
@@ -199,7 +215,7 @@ export class GroupStore {
     await this.#persistence.write(changes, true);
   }
 
-  /** Keeps a state in place of the entries before `from`. */
+  /** Persists a snapshot and deletes the entries before `from`. */
   async compact(state: PersistedState, from: LogIndex): Promise<void> {
     const changes = await this.#writeParts(state);
     changes.push(this.#clear(KEY.entry, 0, from));
@@ -212,7 +228,7 @@ export class GroupStore {
     this.#generation = reader.u32();
     const count = reader.u32();
     const snapshot = readSnapshot(reader);
-    // A release that knew of no checksums has written none.
+    // Snapshots from older releases have no checksums.
     const sums = reader.isAtEnd ? undefined : Array.from({ length: count }, () => reader.u32());
     const parts: Uint8Array[] = [];
     for (let part = 0; part < count; part++) {
@@ -246,7 +262,10 @@ export class GroupStore {
     }
   }
 
-  /** Writes the parts of a state; what makes them the ones that count. */
+  /**
+   * Writes the parts of a snapshot, and returns the final changes that make it the current
+   * snapshot.
+   */
   async #writeParts({ snapshot, parts }: PersistedState): Promise<Change[]> {
     const before = this.#generation;
     const generation = before + 1;
@@ -298,7 +317,7 @@ export class GroupStore {
 
 const NO_VOTE = "";
 
-/** `last`: up to where the log goes. */
+/** `last` is the index of the last log entry. */
 function encodeState({ term, vote, committed }: HardState, last: LogIndex): FieldWriter {
   return new FieldWriter()
     .integer(term)
@@ -307,7 +326,10 @@ function encodeState({ term, vote, committed }: HardState, last: LogIndex): Fiel
     .integer(last);
 }
 
-/** `noted`: up to where the log should go; undefined: a release has written it that said nothing of that. */
+/**
+ * Decodes the hard state. `noted` is the expected index of the last log entry. Older releases did
+ * not write it.
+ */
 function readState(bytes: Uint8Array | undefined): HardState & { readonly noted?: LogIndex } {
   if (bytes === undefined) return { term: 0, vote: undefined, committed: 0 };
   const reader = new FieldReader(bytes);

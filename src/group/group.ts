@@ -1,7 +1,9 @@
 /**
- * A group on this node: one raft member over the links, its state, and what programs here want of it.
+ * A Raft group on this node. It combines the local Raft member, the replicated state and the
+ * requests of local applications.
  *
- *   propose() ──> OwnRequests ──> leader's Raft ──> log ──> AppliedLog of every member ──> answer, found in the own state
+ *   propose() ──> OwnRequests ──> leader's Raft ──> log ──> AppliedLog on every member
+ *                                                           └──> answer, from the local state
  */
 import { capitalised } from "../base/capitalised.ts";
 import type { Logger } from "../base/logger.ts";
@@ -33,7 +35,7 @@ import type { WhoNow } from "./who.ts";
 
 export interface GroupParts {
   readonly name: string;
-  /** Under which it is kept; its name if left out. */
+  /** The name under which the group is persisted. Default: `name`. */
   readonly fullName?: string;
   readonly links: GroupLinks;
   readonly runtime: Runtime;
@@ -41,9 +43,14 @@ export interface GroupParts {
   readonly settings: GroupSettings;
   readonly kinds: readonly MachineKind[];
   readonly who: WhoNow;
-  /** Why the other members do not let this node in; undefined: they do, as far as it knows. */
+  /**
+   * Returns the reason why the other members refuse this node, or undefined if no refusal is known.
+   */
   readonly refusal?: () => string | undefined;
-  /** Undefined: the group lives as long as a majority of its voters does. */
+  /**
+   * If undefined, the group is in memory only and survives as long as a majority of its voters
+   * does.
+   */
   readonly persistence: Persistence | undefined;
 }
 
@@ -52,12 +59,15 @@ export class Group {
   readonly #store: GroupStore | undefined;
   readonly #requests: OwnRequests;
   readonly #transfer: StateTransfer;
-  /** Looks after the votes, and has the log of the group. */
+  /** The local Raft member, which holds the log and manages the voters. */
   readonly own: OwnMember;
   readonly #applied: AppliedLog;
   readonly #news = new GroupNews();
   #host: MemberHost | undefined;
-  /** Whether it has been as new as the group once; from then on it is online while there is a leader. */
+  /**
+   * True once this node has caught up with the group. From then on, it is online whenever there is
+   * a leader.
+   */
   #hasCaughtUp = false;
   #isClosed = false;
 
@@ -121,7 +131,7 @@ export class Group {
     );
   }
 
-  /** Joins the others. Throws RingletError DISK_FAILED, and as findGroup(). */
+  /** Joins the group. Throws DISK_FAILED and the errors of findGroup(). */
   async start(): Promise<void> {
     await this.own.start();
   }
@@ -135,7 +145,7 @@ export class Group {
     await this.#host?.close();
   }
 
-  // ---- For programs --------------------------------------------------------------------------------------------------
+  // ---- API for applications ----
 
   get name(): string {
     return this.#parts.name;
@@ -145,12 +155,12 @@ export class Group {
     return this.#parts.settings;
   }
 
-  /** Why the other members do not let this node in. */
+  /** The reason why the other members refuse this node, if they do. */
   get refusal(): string | undefined {
     return this.#parts.refusal?.();
   }
 
-  /** Machines from which on this node opens no new ones. */
+  /** The number of state machines at which this node stops creating new ones. */
   get maxMachines(): number {
     return this.#parts.settings.get("groupMaxCollections");
   }
@@ -167,7 +177,10 @@ export class Group {
     return this.#news.isOnline;
   }
 
-  /** Has all members do a command. Rejects with GroupError, or the signal's reason. */
+  /**
+   * Proposes a command and resolves when it is applied on this node. Rejects with a GroupError or
+   * the signal's reason.
+   */
   propose(command: BatchedCommand, { signal }: WaitOptions = {}): Promise<Done> {
     if (this.#isClosed) return Promise.reject(closed());
     if (signal?.aborted === true) return Promise.reject(signal.reason);
@@ -176,7 +189,10 @@ export class Group {
     return unlessAborted(done, signal);
   }
 
-  /** Resolves when this node is as new as anything that was answered before. Rejects as propose() does. */
+  /**
+   * Resolves when this node has applied every command that was acknowledged before the call.
+   * Rejects like propose().
+   */
   catchUp({ signal }: WaitOptions = {}): Promise<void> {
     if (this.#isClosed) return Promise.reject(closed());
     if (signal?.aborted === true) return Promise.reject(signal.reason);
@@ -189,24 +205,33 @@ export class Group {
     return this.#news.watch(listener);
   }
 
-  // ---- For programs that reach the group through this node ------------------------------------------------------------
+  // ---- API for observers, which use the group through this node ----
 
-  /** Names this group among all that have its name: one that began anew is another one. Undefined: it has not begun. */
+  /**
+   * Distinguishes this group from an earlier or later group with the same name. Undefined if the
+   * group has not started.
+   */
   get origin(): string | undefined {
     return this.own.origin;
   }
 
-  /** Up to where the log is applied here. */
+  /** The position of the last applied entry. */
   get position(): Position {
     return { index: this.version, term: this.#raft?.log.termAt(this.version) ?? START.term };
   }
 
-  /** Whether what was applied elsewhere up to there is applied here; false also where that is not known any more. */
+  /**
+   * Returns true if this node has applied the entry at `position`. Returns false if the entry was
+   * compacted and its term can no longer be checked.
+   */
   hasApplied(position: Position): boolean {
     return position.index <= this.version && this.#raft?.log.holds(position) === true;
   }
 
-  /** Sends a batch to the leader. It may get lost: who sent it looks for it with watchBatches(), and sends it again. */
+  /**
+   * Forwards a batch to the leader. The batch may be lost, so the sender must look for it with
+   * watchBatches() and resend it.
+   */
   forward(batch: Batch): void {
     const { leader } = this.#raft ?? {};
     if (this.#isClosed || leader === undefined) return;
@@ -218,39 +243,45 @@ export class Group {
     return this.#news.watchBatches(listener);
   }
 
-  // ---- For operators -------------------------------------------------------------------------------------------------
+  // ---- API for operators ----
 
-  /** What is missing while the group decides nothing, and what can be done; undefined: it has a leader. */
+  /** The reason why the group is unavailable, with advice. Undefined if there is a leader. */
   get unavailableReason(): string | undefined {
     return this.own.unavailableReason;
   }
 
-  /** Whether this node has anything of the log. */
+  /** True if this node has any part of the log. */
   get holdsLog(): boolean {
     return this.#raft?.holdsLog === true;
   }
 
-  /** Undefined: the group has not begun, as far as this node knows. */
+  /** The group's status. Undefined if this node does not know that the group has started. */
   get status(): GroupStatus | undefined {
     return this.own.statusAt(this.version);
   }
 
-  /** Of states that went to other nodes, and came from them. */
+  /** Statistics of the snapshots that this node has sent and received. */
   get transferCounts(): Readonly<TransferCounts> {
     return this.#transfer.counts;
   }
 
-  /** Has a node vote, or not, or lead; resolves when it is so. Rejects with GroupError GROUP_OFFLINE, GROUP_OUTCOME_UNKNOWN. */
+  /**
+   * Adds or removes a voter, or transfers leadership, and resolves when the change is complete.
+   * Rejects like Operator.manage().
+   */
   manage(action: Management, node: string): Promise<void> {
     return this.own.manage(action, node);
   }
 
-  /** The voters that do not answer are lost for good: this node votes alone from now on; see Raft.recover(). */
+  /**
+   * Makes this node the only voter, after the other voters were lost permanently. See
+   * Raft.recover().
+   */
   recover(): void {
     this.own.recover();
   }
 
-  // ---- What is done --------------------------------------------------------------------------------------------------
+  // ---- Driving the Raft member ----
 
   get #raft(): Raft | undefined {
     return this.own.raft;
@@ -292,17 +323,20 @@ export class Group {
     this.#touch();
   }
 
-  /** What was told to the member is done, and what was sent leaves, at the end of the turn; at once where it is no member yet. */
+  /**
+   * Schedules the Raft member's pending work and a flush of the links for the end of the event loop
+   * turn. Flushes immediately if this node is not a member.
+   */
   #touch(): void {
     if (this.#isClosed || this.#host === undefined) this.#parts.links.flush();
     else this.#host.touch();
   }
 
-  /** At the end of a turn: what has come together for the leader goes to it. */
+  /** Sends the accumulated proposals and reads to the leader. Runs at the end of a turn. */
   #tellMember(raft: Raft): void {
     const { leader } = raft;
     if (this.#news.isNewLeader(leader)) {
-      // What the last one was sent may be in no log.
+      // Proposals that were sent to the previous leader may not be in any log.
       this.#requests.sendAgain();
       this.#news.tellLeader(leader);
     }
@@ -311,7 +345,10 @@ export class Group {
     this.#requests.tellLeader(raft, this.version, (batch) => this.#sendBatch(batch, leader));
   }
 
-  /** False: this node leads, and its log takes no more now. */
+  /**
+   * Sends a batch to the leader. Returns false if this node is the leader and its log cannot accept
+   * more entries now.
+   */
   #sendBatch(batch: Batch, leader: NodeId): boolean {
     const bytes = encodeBatch(batch);
     if (leader === this.#raft?.id) return this.#raft.propose([bytes]).outcome === "appended";
@@ -336,7 +373,10 @@ export class Group {
     this.#news.tell({ type: "replaced" });
   }
 
-  /** Where its log is not that of the others, what it holds must be taken for nobody's truth. */
+  /**
+   * Runs `task`, and leaves the group if it throws a RaftError. A log that has diverged from the
+   * other members must not be served.
+   */
   #guard(task: () => void): void {
     try {
       task();
@@ -346,7 +386,7 @@ export class Group {
     }
   }
 
-  /** Leaves the group for good, and says why in the log. */
+  /** Leaves the group permanently and logs the reason. */
   fail(error: unknown): void {
     const reason = error instanceof Error ? error.message : String(error);
     this.#parts.log.error(`${capitalised(this.own.fail(error))} (${reason}).`);

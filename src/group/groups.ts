@@ -1,6 +1,7 @@
 /**
- * The groups of a node, by name. A group begins where a program first asks for it, and on its other members when they hear of it; a node
- * that nobody asks for one sends and keeps nothing for groups.
+ * The registry of a node's Raft groups. A group starts on the node where an application first opens
+ * it, and on its other members when they receive its first packet. A node that uses no groups sends
+ * and stores nothing for them.
  */
 import { RingletError } from "../base/errors.ts";
 import { RepeatedLog } from "../link/repeated-log.ts";
@@ -20,13 +21,19 @@ import { type MemberTickets, TicketedLinks } from "./ticketed-links.ts";
 import { type GroupPlaces, requireVoters, whoIsIn, whoNow } from "./who.ts";
 
 export interface GroupsParts extends Omit<GroupParts, "name" | "fullName" | "who" | "refusal"> {
-  /** The nodes that may be in groups, as they are now; another object when they have changed. */
+  /**
+   * Returns the nodes that can currently be members of groups. Returns a new object after each
+   * change.
+   */
   readonly places: () => GroupPlaces;
-  /** Undefined: this node is in no group whose members must show tickets. */
+  /** If undefined, this node cannot join groups that require tickets. */
   readonly tickets?: MemberTickets | undefined;
 }
 
-/** Groups of one cluster: each has its own log and elections, and one holds as many machines as are wanted. */
+/**
+ * The maximum number of groups in a cluster. Each group has its own log and elections, and one
+ * group can hold many state machines.
+ */
 const MAX_GROUPS = 64;
 
 interface Begun {
@@ -35,9 +42,12 @@ interface Begun {
   readonly links: TicketedLinks | undefined;
 }
 
-/** What others see of them. */
+/** The interface of Groups that the rest of the node uses. */
 export interface GroupsOfNode extends Pick<Groups, keyof Groups> {
-  /** Where their code comes late: resolves when it is there, and has it come. Undefined: it is there. */
+  /**
+   * If the code for groups is loaded lazily, reading this property starts the load, and the promise
+   * resolves when it is complete. Undefined once the code is loaded.
+   */
   readonly coming?: Promise<unknown> | undefined;
 }
 
@@ -49,7 +59,7 @@ export class Groups {
   readonly #said: RepeatedLog;
   #isClosed = false;
 
-  /** Throws RingletError GROUP_NO_VOTERS where all members only read. */
+  /** Throws GROUP_NO_VOTERS if all members are read-only. */
   constructor(parts: GroupsParts) {
     const { links, log, places, settings } = parts;
     this.#parts = parts;
@@ -59,7 +69,10 @@ export class Groups {
     links.onUnknown((fullName) => this.#heardOf(fullName));
   }
 
-  /** Goes on in the groups that this node was in when it ended. Throws DataDamage where a node that is alone cannot. */
+  /**
+   * Resumes the groups that this node was a member of when it stopped. Throws DataDamage if a
+   * standalone node's data is damaged.
+   */
   async start(): Promise<void> {
     const { persistence } = this.#parts;
     if (persistence === undefined) return;
@@ -68,32 +81,37 @@ export class Groups {
       if (definition === undefined) continue;
       const store = new GroupStore(persistence, fullName);
       const parts = this.#partsOf(definition);
-      // Where something is left that has no member, others will say whether there is such a group.
+      // If the leftover records have no member identity, the other nodes will report whether the
+      // group exists.
       const isDoubtful = isAlone(parts) || (await store.isStray());
       const isThere = !isDoubtful || (await findGroup(store, parts)) !== undefined;
       if (isThere) this.#open(definition);
     }
   }
 
-  /** Those that have begun here. */
+  /** The groups that have started on this node. */
   get all(): ReadonlyMap<string, Group> {
     return this.#all;
   }
 
-  /** As a node knows one that has begun there; undefined: it has not. */
+  /** Returns the definition of a group, or undefined if the group has not started on this node. */
   definitionOf(name: string): GroupDefinition | undefined {
     return this.#begun.get(name)?.definition;
   }
 
   /**
-   * The machines of a group, which begins if it has not. Throws GroupError GROUP_CLOSED, GROUP_MISMATCH where the group of that name has other
-   * options, GROUP_NOT_MEMBER and GROUP_NO_TICKET, and RingletError as GroupDefinition and whoIsIn() do.
+   * Returns the state machines of a group, and starts the group if necessary. Throws GROUP_CLOSED,
+   * GROUP_NOT_MEMBER, GROUP_NO_TICKET, GROUP_MISMATCH if the group exists with different options,
+   * and the errors of GroupDefinition and requireVoters().
    */
   machinesOf(choice?: GroupChoice): MachineHost {
     return new GroupMachines(this.group(choice));
   }
 
-  /** Those who use the machines of a group through this node and are no members. Throws as machinesOf(). */
+  /**
+   * Returns the observers of a group: non-members that use its state machines through this node.
+   * Throws like machinesOf().
+   */
   observersOf(choice?: GroupChoice | GroupDefinition): Observers {
     const group = this.group(choice);
     let observers = this.#observers.get(group.name);
@@ -104,7 +122,7 @@ export class Groups {
     return observers;
   }
 
-  /** Throws as machinesOf(). */
+  /** Returns a group, and starts it if necessary. Throws like machinesOf(). */
   group(choice?: GroupChoice | GroupDefinition): Group {
     const definition = choice instanceof GroupDefinition ? choice : new GroupDefinition(choice);
     const hasStrict = () => this.#parts.settings.get("strictDatabases") !== "";
@@ -117,7 +135,10 @@ export class Groups {
     );
   }
 
-  /** See Following: what the groups of this node say when a node is to leave. */
+  /**
+   * Returns the first reason why a group cannot let the given nodes leave the cluster, ignoring the
+   * groups in `lost`. See Following.
+   */
   objectionTo({ lost, ...departure }: NodesLeaving & { readonly lost: readonly string[] }) {
     for (const [name, group] of this.#all) {
       const objection = lost.includes(name) ? undefined : group.own.objectionTo(departure);
@@ -159,7 +180,7 @@ export class Groups {
     );
   }
 
-  /** Another node has sent something of a group that this one is not in. */
+  /** Handles a packet for a group that has not started on this node. */
   #heardOf(fullName: string): void {
     const definition = GroupDefinition.of(fullName);
     if (this.#isClosed || definition === undefined) return;
@@ -191,7 +212,7 @@ export class Groups {
     return group;
   }
 
-  /** What a group is made of, without its tickets. */
+  /** Returns the dependencies of a group, without the ticket layer. */
   #partsOf(definition: GroupDefinition) {
     const { links, places, settings: common, ...rest } = this.#parts;
     const { name, fullName, options } = definition;

@@ -1,35 +1,40 @@
 /**
- * The latest changes of a machine, for those who follow them one by one. It is no part of what is replicated: a member that has taken a
- * state over from another one remembers only what came later.
+ * A bounded history of a state machine's recent changes, for consumers that follow each change. The
+ * history is not replicated, so a member that installs a snapshot knows only the changes after it.
  */
 import type { LogIndex } from "../raft/position.ts";
 import type { Commit, Version } from "./version.ts";
 
 export interface HistoryLimits {
-  /** Changes that are remembered; one command may be many. */
+  /** The maximum number of changes. One command can make many changes. */
   readonly maxChanges: number;
-  /** Bytes of keys and values in them. */
+  /** The maximum total size of the keys and values in the changes. */
   readonly maxBytes: number;
 }
 
-/** For each machine, of which a node may have thousands. */
+/** The default limits. They apply to each machine, and a node may have thousands of machines. */
 export const HISTORY_LIMITS: HistoryLimits = { maxChanges: 1000, maxBytes: 256 * 1024 };
 
-/** How many changes are told one by one of a command that has made so many: where they are too many, only that something has changed. */
+/**
+ * Returns the number of changes that consumers see for a command that made `changes` changes. A
+ * command that overflows the history counts as one.
+ */
 export const stepsIn = (changes: number): number =>
   changes > HISTORY_LIMITS.maxChanges ? 1 : changes;
 
 export class History<C> {
   readonly #limits: HistoryLimits;
   readonly #bytesOf: (change: C) => number;
-  /** From #first on; what is before is empty and goes away now and then. */
+  /**
+   * The commits, starting at index #first. Earlier slots are empty and are removed periodically.
+   */
   #commits: (Remembered<C> | undefined)[] = [];
   #first = 0;
   #changes = 0;
   #bytes = 0;
-  /** All that has changed behind this index is remembered. */
+  /** The history has all changes after this log index. */
   #after: LogIndex;
-  /** Places before this one are of another log; but 0, which is in front of every one. */
+  /** Lower versions belong to a different log, except for 0, which precedes every log. */
   readonly #beginning: LogIndex;
 
   constructor(
@@ -44,14 +49,17 @@ export class History<C> {
     this.#bytesOf = bytesOf;
   }
 
-  /** Of all that is remembered. */
+  /** The total size of the retained changes. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** `makeChanges` is called only where `count` changes can be remembered. */
+  /**
+   * Records the changes of one command. Calls `makeChanges` only if `count` changes fit in the
+   * history.
+   */
   add(version: LogIndex, count: number, makeChanges: () => readonly C[]): void {
-    // More than fits: it would go away at once, with all before it.
+    // An oversized commit is evicted immediately, together with all earlier commits.
     const changes = count > this.#limits.maxChanges ? [] : makeChanges();
     const bytes = changes.reduce((sum, change) => sum + this.#bytesOf(change), 0);
     this.#commits.push({ version, changes, count, bytes });
@@ -62,7 +70,10 @@ export class History<C> {
     }
   }
 
-  /** The entries that lie behind `version` or around it, in order, or undefined where not all of that is remembered any more. */
+  /**
+   * Returns, in order, the commits of the entries that contain or follow `version`. Returns
+   * undefined if some of them were evicted.
+   */
   since(version: Version): readonly Commit<C>[] | undefined {
     if (version < this.#after || (version > 0 && version < this.#beginning)) return undefined;
     let at = this.#commits.length;

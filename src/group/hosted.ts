@@ -1,15 +1,16 @@
-/** A machine of a group, as the programs of one node see it. */
+/** The interfaces through which applications use the state machines of a Raft group. */
 import type { LogIndex } from "../raft/position.ts";
 import type { Machine, MachineIdentity, MachineKind } from "./machine.ts";
 import type { Version } from "./version.ts";
 
-/** What a group does for those who use its machines. */
+/** Opens the state machines of a group. */
 export interface MachineHost {
-  /** What is missing while the group decides nothing, as far as this node knows. */
+  /** The reason why the group is unavailable, if this node knows of one. */
   readonly unavailableReason?: string | undefined;
   /**
-   * The machine of that name, which is made where there is none. Resolves when this node has it, at once after the first time. Rejects
-   * with GroupError GROUP_TYPE_MISMATCH where the machine of that name is another one, GROUP_UNKNOWN_KIND, GROUP_CLOSED, or the signal's
+   * Opens the state machine with this name, and creates it if it does not exist. Resolves when this
+   * node has the machine, which is immediate after the first time. Rejects with GROUP_TYPE_MISMATCH
+   * if the name has a different kind or type, GROUP_UNKNOWN_KIND, GROUP_CLOSED, or the signal's
    * reason.
    */
   open<M extends Machine>(
@@ -20,39 +21,49 @@ export interface MachineHost {
 }
 
 export interface Hosted<M extends Machine> {
-  /** As all commands up to `version` have made it. Another object after a state was taken over from another member. */
+  /** The state after all commands up to `version`. Installing a snapshot replaces this object. */
   readonly machine: M;
-  /** Index of the last entry of the group's log that was applied here. */
+  /** The index of the last log entry that this node has applied. */
   readonly version: LogIndex;
-  /** Whether the group has a leader, and this node what that one had committed when it was heard of. */
+  /** True if the group has a leader and this node has completed its initial catch-up. */
   readonly isOnline: boolean;
   /**
-   * Has a command done by all members, once, behind those that were proposed here before. Resolves when it is done here, at `version`.
-   * Rejects with GroupError: its `outcome` says whether it may still be done.
+   * Proposes a command, which every member applies once, after the commands proposed earlier on
+   * this node. Resolves when this node has applied it. Rejects with a GroupError, whose `outcome`
+   * says whether the command may still be applied.
    */
   propose(command: Uint8Array, options?: WaitOptions): Promise<Done>;
-  /** Resolves when the machine is here as new as anything that was answered anywhere before this call. */
+  /**
+   * Resolves when the local machine includes every command that was acknowledged on any node before
+   * the call.
+   */
   catchUp(options?: WaitOptions): Promise<void>;
-  /** Calls `listener` for everything that happens to it, until the function is called that this returns. */
+  /** Calls `listener` for each event. Returns a function that unsubscribes. */
   watch(listener: (event: HostedEvent) => void): () => void;
 }
 
 export interface Done {
-  /** Where the command lies: behind all that it has changed, and in front of what others changed later. */
+  /**
+   * The version of the command. It includes all of the command's changes and precedes all later
+   * changes.
+   */
   readonly version: Version;
   readonly answer: Uint8Array;
 }
 
 export type HostedEvent =
-  /** Commands were done, of this machine or others of its group: `version` is a later one. */
+  /**
+   * Commands were applied to this machine or to another machine in its group, and `version` has
+   * advanced.
+   */
   | { readonly type: "applied" }
-  /** `machine` is another object now. */
+  /** A snapshot was installed, and `machine` is a new object. */
   | { readonly type: "replaced" }
   | { readonly type: "online" }
   | { readonly type: "offline" }
   | { readonly type: "closed" };
 
 export interface WaitOptions {
-  /** Ends the waiting; a command that was proposed may still be done. */
+  /** Aborts the wait. A command that was already proposed may still be applied. */
   readonly signal?: AbortSignal | undefined;
 }

@@ -1,7 +1,8 @@
 /**
- * What a leader does about the members by itself: every node that is there gets the log, and one that comes back without its log takes the
- * place that it had. Where nodes join and leave the cluster, the leader also finds others to vote for those that go: see voters.ts. All else
- * about voters is up to an operator.
+ * The membership changes that a leader makes automatically. Every connected node becomes a learner,
+ * and a voter that returns without its log regains its vote after catching up. When nodes join or
+ * leave the cluster, the leader also replaces departing voters (see voters.ts). All other changes
+ * of voters are left to the operator.
  */
 import { type Configuration, type Membership, membersOf } from "../raft/configuration.ts";
 import type { LogIndex, NodeId } from "../raft/position.ts";
@@ -9,7 +10,10 @@ import { nodeOf } from "./member-id.ts";
 import { isNear, type Present, withVotersThatStay } from "./voters.ts";
 import type { GroupWho } from "./who.ts";
 
-/** Who shall be the members instead; undefined: nothing is to be changed. `present`: nodes that are reached, the leader first. */
+/**
+ * Returns the next membership, or undefined if no change is needed. `present` lists the connected
+ * nodes, starting with the leader.
+ */
 export function membershipFor(
   configuration: Configuration,
   present: readonly Present[],
@@ -25,7 +29,7 @@ export function membershipFor(
     else if (isNear(one, last) && voters.some(isFormer)) {
       voters = [...voters.filter((other) => !isFormer(other)), id];
       learners = learners.filter((other) => other !== id);
-      // One at a time: two that lack what is committed must not decide together.
+      // Promote one voter at a time. Two voters that lack committed entries must not form a quorum.
       break;
     }
   }

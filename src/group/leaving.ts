@@ -1,4 +1,4 @@
-/** What a group has to say when nodes are to leave the cluster. */
+/** Checks whether a Raft group can tolerate nodes leaving the cluster. */
 import { majority, votersOf } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/position.ts";
 import type { Raft } from "../raft/raft.ts";
@@ -7,7 +7,7 @@ import { commandNameOf } from "./unavailable-reason.ts";
 import { haveMajority, nextVoters } from "./voters.ts";
 import type { GroupWho } from "./who.ts";
 
-/** Nodes that leave together, and those that join in the same change, by name. */
+/** The names of the nodes that leave and join in one membership change. */
 export interface NodesLeaving {
   readonly goes: readonly string[];
   readonly comes: readonly string[];
@@ -16,14 +16,17 @@ export interface NodesLeaving {
 export interface LeavingView {
   readonly name: string;
   readonly raft: Raft;
-  /** Nodes that are there, as members. */
+  /** The member ids of the connected nodes. */
   readonly present: readonly NodeId[];
   readonly who: GroupWho;
-  /** What is missing while nobody leads. */
+  /** The reason why the group has no leader, if it has none. */
   readonly unavailableReason: string | undefined;
 }
 
-/** Whether a node votes, or may still: a change of the voters that is not over may yet be undone. */
+/**
+ * Returns true if the node is a voter, or could be one again because an uncommitted configuration
+ * change may be rolled back.
+ */
 export function countsOn({ configuration, log }: Raft, node: string): boolean {
   return (
     log.configurationIndex > log.committed ||
@@ -31,7 +34,10 @@ export function countsOn({ configuration, log }: Raft, node: string): boolean {
   );
 }
 
-/** Why nodes cannot leave, with what would be lost; undefined: others can vote in their place, or are enough without them. */
+/**
+ * Returns the reason why the nodes cannot leave, including what would be lost. Returns undefined if
+ * other members can replace them as voters, or if enough voters remain.
+ */
 export function objectionTo(
   { goes, comes }: NodesLeaving,
   { name, raft, present, who, unavailableReason }: LeavingView,

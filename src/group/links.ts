@@ -1,34 +1,48 @@
+// The network interface that Raft groups use.
+
 import type { FieldWriter } from "../base/fields.ts";
 
-/** Writes a packet behind what a writer has. */
+/** Appends a packet to a writer. */
 export type WritePacket<Packet> = (writer: FieldWriter, packet: Packet) => void;
 
-/** What a group needs of the network: other nodes by name, one link to each, and packets that arrive in order or not at all. */
+/**
+ * Connects a group to other nodes by name, with one link per node. Packets arrive in order or not
+ * at all.
+ */
 export interface GroupLinks {
-  /** This node among them. */
+  /** The name of this node. */
   readonly self: string;
-  /** All nodes that may be in the group, whether they run or not; this one too. */
+  /** All nodes that can be members of the group, running or not, including this node. */
   readonly members: readonly string[];
-  /** The other nodes that are reached now. */
+  /** The other nodes that are currently connected. */
   readonly up: readonly string[];
-  /** A hash that no other bytes have, whoever makes them; the same on all nodes. */
+  /** Returns a collision-resistant hash that is the same on all nodes. */
   hash(bytes: Uint8Array): Uint8Array;
-  /** Sends a packet of a group, with flush() at the latest; where there is no link, it is lost. Its bytes are the caller's again when this returns. */
+  /**
+   * Queues a packet, which is sent by the next flush() at the latest. The packet is dropped if the
+   * link is down. The caller may reuse the buffer after the call.
+   */
   send(to: string, group: string, packet: Uint8Array): void;
-  /** As send(), for a packet that is written where it leaves from; left out: there is no such place. */
+  /**
+   * Like send(), but encodes the packet directly into the link's output buffer. Omitted if there is
+   * no such buffer.
+   */
   readonly write?:
     | (<Packet>(to: string, group: string, packet: Packet, write: WritePacket<Packet>) => void)
     | undefined;
-  /** Everything that was sent leaves. */
+  /** Sends all queued packets. */
   flush(): void;
-  /** Gives the packets of a group to `listener`. `isBrief`: it needs each until it returns; left out: it may keep them. */
+  /**
+   * Sets the listener for a group's packets. If `isBrief` is true, a packet is valid only during
+   * the call. Otherwise the listener may retain it.
+   */
   onPacket(
     group: string,
     listener: (from: string, packet: Uint8Array) => void,
     isBrief?: boolean,
   ): void;
-  /** Tells of the groups whose packets nobody takes. */
+  /** Sets the listener that is called when a packet arrives for a group without a listener. */
   onUnknown(listener: (group: string) => void): void;
-  /** Tells of each link that opens, and that is lost with what was under way on it. */
+  /** Calls `listener` when a link goes up or down. Packets in flight are lost when it goes down. */
   onLink(listener: (name: string, isUp: boolean) => void): void;
 }

@@ -1,20 +1,23 @@
 /**
- * Finds out which members have no leader, and which of them has the newest log: recovery there loses
- * the least. A member without a leader reports where its log ends in a pre-vote request, which
- * changes no state and which every release understands. A member that has a leader stays silent.
+ * Finds out which members have no leader, and which of them has the newest log: recovery there
+ * loses the least. A member without a leader reports where its log ends in a pre-vote request,
+ * which changes no state and which every release understands. A member that has a leader stays
+ * silent.
  */
 import type { Message } from "../raft/message.ts";
 import { isAtLeast, type NodeId, type Position, START } from "../raft/position.ts";
 import type { Raft } from "../raft/raft.ts";
 import { nodeOf } from "./member-id.ts";
 
-/** How often a member reports where its log ends, in ms. */
+/** How often a member reports the end of its log, in ms. */
 const REPORT_MS = 1000;
 /** How long a report is valid, in ms. */
 const VALID_MS = 3 * REPORT_MS;
 
 interface Report {
-  /** Undefined: the member has no log, or none that is newer than the log of this member. */
+  /**
+   * The end of the member's log. Undefined if it has no log, or none newer than this member's log.
+   */
   readonly end: Position | undefined;
   readonly at: number;
 }
@@ -28,7 +31,9 @@ export class LogHolders {
     this.#send = send;
   }
 
-  /** To be called every tick while nobody leads. `present`: the nodes that are there, as members. */
+  /**
+   * Call on every tick while there is no leader. `present` lists the ids of the connected members.
+   */
   tick({ id, term, log }: Raft, present: readonly NodeId[], now: number): void {
     for (const [member, { at }] of this.#reports) {
       if (now - at > VALID_MS) this.#reports.delete(member);
@@ -44,7 +49,7 @@ export class LogHolders {
     this.#reports.clear();
   }
 
-  /** A member says something to this one, or to the member that this node was. */
+  /** Handles an election message that is addressed to this node's current or former member id. */
   heard(message: Message, at: number): void {
     const { from } = message;
     if (message.type === "ask-vote") {
@@ -56,12 +61,12 @@ export class LogHolders {
     }
   }
 
-  /** Returns true if all other members that are there have reported that they have no leader. */
+  /** Returns true if all other connected members have reported that they have no leader. */
   isConfirmed({ id }: Raft, present: readonly NodeId[]): boolean {
     return present.every((member) => member === id || this.#reports.has(member));
   }
 
-  /** Returns the names of the members that are there and have a log, the newest log first. */
+  /** Returns the names of the connected members that have a log, the newest log first. */
   among({ id, log, holdsLog }: Raft, present: readonly NodeId[]): readonly string[] {
     const own = holdsLog ? log.last : undefined;
     return present
@@ -70,7 +75,7 @@ export class LogHolders {
         return end === undefined ? [] : [{ name: nodeOf(member), end }];
       })
       .sort((one, other) => {
-        // Of equal ones, all members name the same.
+        // Break ties by name, so that all members recommend the same node.
         if (!isAtLeast(one.end, other.end)) return 1;
         return isAtLeast(other.end, one.end) && other.name < one.name ? 1 : -1;
       })

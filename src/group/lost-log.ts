@@ -1,6 +1,7 @@
 /**
- * A group whose log is lost: the voters have come back without it, so nobody can lead any more, and no other member has any of it. Nothing can
- * be saved then, and the group begins anew. That nobody has it is not guessed: each member says so with its vote (see Raft.beginAnew()).
+ * Restarts a group whose log is lost. If the voters have restarted without the log and no other
+ * member has it, no leader can be elected and no data can be saved, so the group starts again
+ * empty. The loss is never assumed: every member confirms it with its vote (see Raft.beginAnew()).
  */
 
 import type { NewLog } from "../raft/elections.ts";
@@ -10,35 +11,42 @@ import { nodeOf } from "./member-id.ts";
 import type { WhoNow } from "./who.ts";
 
 export interface LostLogParts {
-  /** This node. */
+  /** The name of this node. */
   readonly self: string;
   readonly who: WhoNow;
-  /** In ms of Runtime.monotonic(). */
+  /** Returns Runtime.monotonic(), in ms. */
   monotonic(): number;
-  /** In ms since the epoch. */
+  /** Returns the time in ms since the epoch. */
   now(): number;
 }
 
-/** For how long all members are there without a leader before one of them asks for votes, in ms. */
+/**
+ * How long all members must be connected without a leader before the first one requests votes, in
+ * ms.
+ */
 const TIMEOUT_MS = 3000;
-/** How much later each of the others does, in ms. */
+/** The delay between the turns of two members, in ms. */
 const TURN_MS = 1000;
 
 export class LostLog {
   readonly #parts: LostLogParts;
-  /** When this node asks for votes; undefined: not all are there. */
+  /** When this node will request votes. Undefined while a member is not connected. */
   #askAt: number | undefined;
 
   constructor(parts: LostLogParts) {
     this.#parts = parts;
   }
 
-  /** Somebody leads, or this node has something of the log. */
+  /** Resets the timer, because there is a leader or this node has part of the log. */
   isFound(): void {
     this.#askAt = undefined;
   }
 
-  /** What this node shall stand for now. `present`: the nodes that are there, as members. To be called every tick while isFound() is not. */
+  /**
+   * Returns the new log for which this node should request votes now, if it is this node's turn.
+   * `present` lists the ids of the connected members. Call either this method or isFound() on every
+   * tick.
+   */
   consider(present: readonly NodeId[]): NewLog | undefined {
     const { self, who, monotonic, now } = this.#parts;
     const { founders, members, isChanging } = who();
@@ -50,7 +58,7 @@ export class LostLog {
     const turns = [...new Set([...founders, ...members])];
     this.#askAt ??= monotonic() + TIMEOUT_MS + turns.indexOf(self) * TURN_MS;
     if (monotonic() < this.#askAt) return undefined;
-    // Again where a vote got lost; never when it is the turn of somebody else.
+    // Retry in the next round in case a vote is lost, but never during another member's turn.
     this.#askAt += turns.length * TURN_MS;
     const isToVote = (id: NodeId): boolean => founders.includes(nodeOf(id));
     return {

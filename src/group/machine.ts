@@ -1,52 +1,67 @@
-/** What a group replicates: machines that do the same commands in the same order on every member, and are equal there. */
+/**
+ * The interface of a replicated state machine. Every member applies the same commands in the same
+ * order and therefore has the same state.
+ */
 import type { LogIndex } from "../raft/position.ts";
 
 export interface Machine {
-  /** How many values it holds. */
+  /** The number of stored values. */
   readonly size: number;
-  /** Index of the command that changed it last, 0 where none has. */
+  /** The log index of the last command that changed the state, or 0 if there is none. */
   readonly changedAt: LogIndex;
-  /** Commands that have changed it since it was made here. */
+  /** The number of commands that have changed the state since this instance was created. */
   readonly changes: number;
   /**
-   * Changes since it was made here, as those who follow it are told them: a command may be several. Undefined: each command that changes
-   * something is one.
+   * The number of individual changes since this instance was created, as changes() yields them. One
+   * command can make several. If undefined, each command that changes the state counts as one.
    */
   readonly steps?: number;
   /**
-   * Does a command, and answers it. It takes any bytes and throws for none: what it cannot do is an answer like any other. The answer and
-   * the state depend on nothing but the state before, the command and its index, never on time, chance or the order of a Map's making.
+   * Applies a command and returns its answer. It must accept any bytes and never throw: an invalid
+   * command gets an ordinary answer. It must also be deterministic. The answer and the new state
+   * may depend only on the previous state, the command and its index, never on time, randomness or
+   * the insertion order of a Map.
    */
   apply(command: Uint8Array, index: LogIndex): Uint8Array;
   /**
-   * The state as it is now, in parts of at most MAX_STATE_PART_BYTES (one that cannot be divided may be longer), the same on all members.
-   * They are made as they are asked for, and commands that are done meanwhile change nothing of them.
+   * Serializes the current state into parts that are identical on all members. A part has at most
+   * MAX_STATE_PART_BYTES, unless it cannot be split. Parts are generated lazily, and commands that
+   * are applied in the meantime do not affect them.
    */
   state(): Iterable<Uint8Array>;
 }
 
-/** A kind of machine that every member can make. */
+/** A factory for one kind of state machine. Every member must support the kind. */
 export interface MachineKind<M extends Machine = Machine> {
-  /** With its version, "keyed/1": members with the same one do the same. */
+  /**
+   * The name and version of the kind, such as "keyed/1". Kinds with the same name must behave
+   * identically.
+   */
   readonly name: string;
   /**
-   * `state`: parts as Machine.state() gave them, none for a new machine; `after`: what lies before that index is not known here. Throws
-   * RingletError GROUP_BAD_STATE for other parts.
+   * Creates a machine from the parts that Machine.state() returned, or an empty machine from no
+   * parts. The history before the index `after` is unknown on this node. Throws GROUP_BAD_STATE if
+   * the parts are invalid.
    */
   make(state: Iterable<Uint8Array>, after?: LogIndex): M;
-  /** What a command does, in a word for metrics: one of a few, whatever the bytes are. */
+  /**
+   * Returns the name of a command for metrics. The name comes from a small fixed set, whatever the
+   * bytes are.
+   */
   nameOf(command: Uint8Array): string;
 }
 
 export const MAX_STATE_PART_BYTES = 256 * 1024;
 
-/** What makes a machine the one that a program means: another one of the same name is refused. */
+/**
+ * The identity of a state machine. Opening an existing name with a different kind or type fails.
+ */
 export interface MachineIdentity {
   readonly name: string;
   readonly kind: string;
-  /** Whatever else has to agree: the type of its values, their codec. */
+  /** Everything else that must match, such as the type of the values and their codec. */
   readonly type: string;
 }
 
-/** See Machine.steps. */
+/** Returns the number of individual changes of a machine. See Machine.steps. */
 export const stepsOf = ({ steps, changes }: Machine): number => steps ?? changes;

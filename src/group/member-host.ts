@@ -1,6 +1,7 @@
 /**
- * Does what one raft member asks for: sends, keeps, installs and applies, in the order that Ready states. While something is being made
- * durable, more comes together for the next time.
+ * Drives one Raft member. It sends messages, persists entries, installs snapshots and applies
+ * commands in the order that Ready requires. While one write is being persisted, further work
+ * accumulates for the next Ready.
  */
 import type { Runtime } from "../base/runtime.ts";
 import type { Entry, Snapshot } from "../raft/entry.ts";
@@ -11,36 +12,41 @@ import type { GroupStore } from "./group-store.ts";
 
 export interface MemberHostParts {
   readonly raft: Raft;
-  /** Undefined: nothing outlives the process. */
+  /** Undefined if the group is in memory only. */
   readonly store: GroupStore | undefined;
   readonly runtime: Pick<Runtime, "endOfTurn">;
   send(message: Message): void;
-  /** The parts of a state that was taken over, which lie here. */
+  /** Returns the parts of a snapshot that this node has received. */
   partsOf(snapshot: Snapshot): readonly Uint8Array[];
   install(snapshot: Snapshot): void;
   apply(entries: readonly Entry[]): void;
-  /** The state as it is now. */
+  /** Serializes the current state. */
   state(): Iterable<Uint8Array>;
-  /** The state at a position lies here for others. */
+  /** Called when a new snapshot is available to serve to other members. */
   persistedState(snapshot: Snapshot, parts: () => readonly Uint8Array[]): void;
   answerReads(reads: readonly ReadyRead[]): void;
-  /** What was sent shall leave now. */
+  /** Sends all queued messages now. */
   flush(): void;
-  /** Nothing can be done in the group any more. */
+  /** Called on an error after which this node cannot continue in the group. */
   failed(error: unknown): void;
-  /** Called before the member is asked what is to be done: the last moment to tell it something in this turn. */
+  /**
+   * Called before Raft.ready(). It is the last chance to give the Raft member input in this turn.
+   */
   begin(): void;
 }
 
-/** Entries that stay in the log before the state that stands for them, for members that lack only a little; no more than lie between two states. */
+/**
+ * The number of entries that compaction retains before the snapshot, for followers that lag only
+ * slightly. It is capped at the snapshot interval.
+ */
 const TRAILING_ENTRIES = 1000;
 
 export class MemberHost {
   readonly #parts: MemberHostParts;
-  /** Entries after which a state takes the place of the log. */
+  /** The number of entries between two snapshots. */
   readonly #snapshotEntries: number;
   readonly #trailingEntries: number;
-  /** The state at the last place where all members take it, until it has the place of the log. */
+  /** The state at the last snapshot index, held until it replaces the log. */
   #marked: MarkedState | undefined;
   #isWriting = false;
   #isScheduled = false;
@@ -53,7 +59,10 @@ export class MemberHost {
     this.#trailingEntries = Math.min(TRAILING_ENTRIES, snapshotEntries);
   }
 
-  /** Something was told to the member: what comes of it is done at the end of the turn. */
+  /**
+   * Schedules run() for the end of the event loop turn. Call it after giving the Raft member any
+   * input.
+   */
   touch(): void {
     if (this.#isScheduled || this.#isClosed) return;
     this.#isScheduled = true;
@@ -75,7 +84,8 @@ export class MemberHost {
       const ready = raft.ready();
       if (ready === undefined) return;
       for (const message of ready.messages) this.#parts.send(message);
-      // The commit index alone is learnt again from the others.
+      // A change of only the commit index is not persisted, because it can be learned again from
+      // other members.
       if (store !== undefined && ready.persist?.isOptional === false) {
         this.#isWriting = true;
         this.#persist(store, ready).then(
@@ -93,7 +103,7 @@ export class MemberHost {
     }
   }
 
-  /** Resolves when nothing is being written. */
+  /** Stops the host, and resolves when any running compaction has finished. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#compacting;
@@ -119,7 +129,10 @@ export class MemberHost {
     }
   }
 
-  /** Applies entries, and takes the state at every so many of them: where the others take it, whatever came to them together. */
+  /**
+   * Applies entries, and captures the state at each multiple of the snapshot interval. All members
+   * thus take snapshots at the same indexes, however their entries were batched.
+   */
   #apply(entries: readonly Entry[]): void {
     const { raft, apply, state } = this.#parts;
     const last = entries.at(-1)!.index;
@@ -136,7 +149,10 @@ export class MemberHost {
     if (until < entries.length) apply(entries.slice(until));
   }
 
-  /** Puts the state that was taken in the place of the log, once that is durable up to there. */
+  /**
+   * Replaces the log with the captured snapshot, once the log is durable up to the snapshot's
+   * index.
+   */
   #compact(): void {
     const { raft, store } = this.#parts;
     if (this.#marked === undefined || this.#compacting !== undefined) return;
@@ -144,7 +160,7 @@ export class MemberHost {
     const { index } = snapshot.at;
     if (index > raft.log.durable) return;
     this.#marked = undefined;
-    // A later one may have been taken over meanwhile.
+    // A newer snapshot may have been installed in the meantime.
     if (index <= raft.snapshot.at.index) return;
     const taken = (): void => {
       raft.snapshotTaken(snapshot, this.#trailingEntries);
@@ -175,7 +191,9 @@ interface MarkedState {
   readonly parts: () => readonly Uint8Array[];
 }
 
-/** The items, listed when they are asked for, once. */
+/**
+ * Returns a function that collects `items` into an array on its first call and caches the result.
+ */
 function listedOnce<T>(items: Iterable<T>): () => readonly T[] {
   let list: readonly T[] | undefined;
   return () => {

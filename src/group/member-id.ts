@@ -1,12 +1,13 @@
 /**
- * Who a member is: a node by name, and one life of its log. A node that has lost its log is another member, since what it once promised
- * it does not know any more.
+ * Raft member ids. An id consists of the node's name and a random value that identifies one
+ * lifetime of its log. A node that loses its log gets a new id, because it has forgotten its votes
+ * and acknowledgements.
  */
 import { toHex } from "../base/hex.ts";
 import type { NodeId } from "../raft/position.ts";
 import { KNOWS_BEGINNING } from "./beginning.ts";
 
-/** Random bytes that tell the lives of a node from each other. */
+/** The number of random bytes in a member id. */
 export const LIFE_BYTES = 8;
 
 export const memberId = (name: string, life: Uint8Array): NodeId =>

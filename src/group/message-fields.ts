@@ -1,4 +1,4 @@
-/** What the messages of groups have in common: places in a log, and numbers that stand for a word. */
+/** Encodes the fields that several group messages share: log positions and enumerations. */
 import { RingletError } from "../base/errors.ts";
 import type { FieldReader, FieldWriter } from "../base/fields.ts";
 import type { Position } from "../raft/position.ts";
@@ -11,7 +11,7 @@ export const readPosition = (reader: FieldReader): Position => ({
   term: reader.integer(),
 });
 
-/** Throws RingletError MALFORMED_REQUEST where no word has the number. */
+/** Decodes an enumeration value. Throws MALFORMED_REQUEST if the number is unknown. */
 export function oneOf<T>(types: readonly T[], number: number): T {
   const type = types[number];
   if (type === undefined) {

@@ -1,4 +1,4 @@
-/** Tells programs on this node what becomes of a group. */
+/** Delivers the events of a Raft group to listeners on this node. */
 import type { NodeId, Position } from "../raft/position.ts";
 import { nodeOf } from "./member-id.ts";
 import type { Applied } from "./state.ts";
@@ -7,7 +7,7 @@ export type GroupEvent =
   | { readonly type: "applied" | "replaced" | "online" | "offline" | "closed" }
   | { readonly type: "leader"; readonly leader: string | undefined };
 
-/** Hears what became of each batch when it is done here, before the event "applied". */
+/** Called with the result of each batch that this node applies, before the "applied" event. */
 export type BatchListener = (applied: Applied, at: Position) => void;
 
 export class GroupNews {
@@ -16,7 +16,7 @@ export class GroupNews {
   #leader: NodeId | undefined;
   #isOnline = false;
 
-  /** Whether the group can be used from here, as it was told last. */
+  /** True if the last reported state was "online". */
   get isOnline(): boolean {
     return this.#isOnline;
   }
@@ -39,7 +39,7 @@ export class GroupNews {
     for (const listener of this.#batchListeners) listener(applied, at);
   }
 
-  /** Whether another node leads than before. */
+  /** Returns true if `leader` differs from the last reported leader. */
   isNewLeader(leader: NodeId | undefined): boolean {
     return leader !== this.#leader;
   }
@@ -49,7 +49,7 @@ export class GroupNews {
     this.tell({ type: "leader", leader: leader === undefined ? undefined : nodeOf(leader) });
   }
 
-  /** Tells it where it has changed. */
+  /** Emits "online" or "offline" if the state has changed. */
   noteOnline(isOnline: boolean): void {
     if (isOnline === this.#isOnline) return;
     this.#isOnline = isOnline;

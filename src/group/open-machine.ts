@@ -1,4 +1,4 @@
-/** Opens machines of a group for the programs of one node. */
+/** Opens the state machines of a group for applications that run on a member. */
 import type { LogIndex } from "../raft/position.ts";
 import { GroupError } from "./error.ts";
 import type { Group } from "./group.ts";
@@ -26,7 +26,10 @@ export class GroupMachines implements MachineHost {
     return new HostedMachine<M>(this.#group, number);
   }
 
-  /** The number that a machine has in its group; it is opened where there is none. Rejects as open(). */
+  /**
+   * Returns a machine's number within its group, and creates the machine if necessary. Rejects like
+   * open().
+   */
   async numberOf(wanted: MachineIdentity, options: WaitOptions = {}): Promise<number> {
     const { name, kind } = wanted;
     const known = this.#group.state.opened(name);
@@ -48,7 +51,10 @@ export class GroupMachines implements MachineHost {
     return numberIn(decodeOpened(answer), wanted);
   }
 
-  /** Opening twice does no harm, so it waits for a leader as long as its caller does. */
+  /**
+   * Proposes an open command. Opening is idempotent, so this retries for as long as the caller
+   * waits.
+   */
   async #proposeWithRetries(command: Uint8Array, options: WaitOptions): Promise<Done> {
     for (;;) {
       try {
@@ -102,7 +108,10 @@ class HostedMachine<M extends Machine> implements Hosted<M> {
   }
 }
 
-/** Throws where the machine of that name is not the one that is wanted. */
+/**
+ * Returns the machine's number. Throws GROUP_TYPE_MISMATCH if its kind or type differs from
+ * `wanted`.
+ */
 function numberIn({ number, identity }: Opened, wanted: MachineIdentity): number {
   if (identity.kind === wanted.kind && identity.type === wanted.type) return number;
   throw new GroupError(

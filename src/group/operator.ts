@@ -1,6 +1,7 @@
 /**
- * What an operator changes about a group, from any of its nodes: who votes, and who leads. The leader does it; the node that was asked
- * tells it again and again, and sees in its own log when it is so.
+ * Carries out an operator's changes to a group: adding and removing voters, and transferring
+ * leadership. Any member accepts a request. It resends the request to the leader until its own log
+ * shows that the change is complete.
  */
 import type { Runtime } from "../base/runtime.ts";
 import {
@@ -18,25 +19,30 @@ import type { Packet } from "./packets.ts";
 import { haveMajority, nextVoters, racksOf } from "./voters.ts";
 import type { GroupWho, WhoNow } from "./who.ts";
 
-/** "add": the node votes. "remove": it does not. "lead": it leads, and votes for that. */
+/**
+ * "add" makes a node a voter, and "remove" removes its vote. "lead" makes it the leader, after
+ * making it a voter if necessary.
+ */
 export type Management = Extract<Packet, { type: "manage" }>["action"];
 
-/** How often the leader is told, in ms. */
+/** How often a request is resent to the leader, in ms. */
 const RETRY_MS = 200;
-/** How long a wish waits that cannot be now, in ms: a node may only just have started. */
+/**
+ * How long an impossible request is retried before it fails, in ms. A node may have just started.
+ */
 const TIMEOUT_MS = 1000;
-/** A leader that is not told again for so long begins anew, in ms. */
+/** The leader treats a request as new if it was not repeated for this long, in ms. */
 const FORGET_MS = 5 * RETRY_MS;
 
 export interface OperatorParts {
   readonly runtime: Runtime;
   readonly who: WhoNow;
-  /** Undefined: the group has not begun, as far as this node knows. */
+  /** Returns undefined if this node does not know that the group has started. */
   raft(): Raft | undefined;
-  /** Nodes that are there, as members. */
+  /** Returns the member ids of the connected nodes. */
   present(): readonly NodeId[];
   send(to: string, packet: Packet): void;
-  /** Something was told to the member. */
+  /** Called after the Raft member was given input. */
   touch(): void;
 }
 
@@ -44,7 +50,10 @@ type OperatorRequest = Omit<Extract<Packet, { type: "manage" }>, "type">;
 
 export class Operator {
   readonly #parts: OperatorParts;
-  /** What this leader was told last, when, and how often each node had answered it then. */
+  /**
+   * The leader's latest request, when it was last received, and each node's reply count when it was
+   * first received.
+   */
   #asked:
     | { readonly request: string; at: number; readonly answers: Map<NodeId, number> }
     | undefined;
@@ -53,7 +62,10 @@ export class Operator {
     this.#parts = parts;
   }
 
-  /** Resolves when it is so. Rejects with GroupError GROUP_OFFLINE where the group has not begun, GROUP_OUTCOME_UNKNOWN after `timeoutMs`, GROUP_READER, GROUP_STANDSTILL. */
+  /**
+   * Resolves when the change is complete. Rejects with GROUP_OFFLINE if the group has not started,
+   * GROUP_OUTCOME_UNKNOWN after `timeoutMs`, GROUP_READER or GROUP_STANDSTILL.
+   */
   async manage(request: OperatorRequest, timeoutMs: number): Promise<void> {
     const { runtime, send, touch } = this.#parts;
     const deadline = runtime.monotonic() + timeoutMs;
@@ -87,7 +99,10 @@ export class Operator {
     }
   }
 
-  /** Does what is wanted, where this member leads and can do it now: once it has heard all that it would count on since it was told. */
+  /**
+   * Handles a request on the leader. The change is made only after every node that it depends on
+   * has replied since the request first arrived.
+   */
   told(request: OperatorRequest): void {
     const { action, node } = request;
     const raft = this.#parts.raft();
@@ -98,7 +113,8 @@ export class Operator {
     if (id === undefined) return;
     if (action === "lead" && configuration.voters.includes(id)) raft.transfer(id);
     else if (action === "remove" && id === raft.id) {
-      // Who follows it removes it: so there is no time without a leader.
+      // Transfer leadership first and let the successor remove this node, so that the group always
+      // has a leader.
       const heir = configuration.voters.find((other) => other !== id && present.includes(other));
       if (heir !== undefined) raft.transfer(heir);
     } else {
@@ -107,7 +123,10 @@ export class Operator {
     }
   }
 
-  /** Those that have answered since the leader was told of a wish first: the link of one that died a moment ago may still be open. */
+  /**
+   * Returns the nodes that have replied since the request first arrived. An open link is not
+   * enough, because the node may have died a moment ago.
+   */
   #heardSince({ action, node }: OperatorRequest, raft: Raft): readonly NodeId[] {
     const now = this.#parts.runtime.monotonic();
     const present = this.#parts.present();
@@ -123,7 +142,10 @@ export class Operator {
     );
   }
 
-  /** Who shall be the members then; a text: why that cannot be; undefined: nothing is to be changed. */
+  /**
+   * Returns the new membership, a string that explains why the change is impossible, or undefined
+   * if no change is needed.
+   */
   #changeFor(
     { configuration }: Raft,
     { action, node }: OperatorRequest,
@@ -134,7 +156,7 @@ export class Operator {
     const votes = configuration.voters.includes(id);
     if (action !== "remove") return votes ? undefined : withVoter(id, configuration, present);
     if (votes) return withoutVoter(id, configuration, present, this.#parts.who());
-    // One that is gone needs no log either; when it comes back, it gets it.
+    // Remove a disconnected learner as well. It is added again when it reconnects.
     const learners = configuration.learners.filter((one) => one !== id || present.includes(id));
     return learners.length === configuration.learners.length
       ? undefined
@@ -168,7 +190,8 @@ function withoutVoter(
   const there = present.filter((one) => one !== id);
   if (others.length === 0) return `nobody else votes in the group`;
   let next = others;
-  // Where the group looks after its voters, it would give the vote back.
+  // If the group manages its voters automatically, it would restore the vote unless there is a
+  // replacement.
   if (who.followsMembers && others.length < who.founders.length) {
     const [heir] = nextVoters(others, there, who);
     if (heir === undefined) return `nobody else can vote in the place of ${node}`;
@@ -182,7 +205,7 @@ function withoutVoter(
   return { voters: next, learners: present.includes(id) ? [...rest, id] : rest };
 }
 
-/** Why voters could agree on nothing. */
+/** Explains that `voters` would not have a quorum. */
 function standstillOf(voters: readonly NodeId[], present: readonly NodeId[]): string {
   const there = voters.filter((id) => present.includes(id)).length;
   return `the group would come to a standstill, since ${there} of ${voters.length} voters would be connected, and ${majority(voters.length)} are needed`;

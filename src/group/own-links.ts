@@ -1,4 +1,7 @@
-/** The links as one group has them: to its members only, as they are now, and under its full name. */
+/**
+ * Restricts the node's links to one group. Packets are exchanged only with the group's current
+ * members, under the group's full name.
+ */
 import type { GroupLinks } from "./links.ts";
 import type { WhoNow } from "./who.ts";
 
@@ -60,12 +63,16 @@ export class OwnLinks implements GroupLinks {
 
   onLink(listener: (name: string, isUp: boolean) => void): void {
     this.#links.onLink((name, isUp) => {
-      // Who has left is told of, too: its link was one of a member.
+      // Report a lost link even for a non-member, because the node may have just been removed from
+      // the group.
       if (!isUp || this.#isMember(name)) listener(name, isUp);
     });
   }
 
-  /** A group may have further channels, whose names begin with its full name. */
+  /**
+   * Returns the channel name for `name`. A group can have extra channels whose names start with its
+   * full name.
+   */
   #channelOf(name: string): string {
     return name.startsWith(this.#fullName) ? name : this.#fullName;
   }

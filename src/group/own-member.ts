@@ -1,6 +1,7 @@
 /**
- * This node as a member of a group, whatever the group agrees on. It finds the log that it has kept, greets the other nodes, begins the group
- * with them or joins it, and looks after the members while it leads. Its owner does what the raft member asks for.
+ * This node's membership in a Raft group, independent of what the group replicates. OwnMember loads
+ * the persisted log, exchanges hellos, bootstraps or joins the group, and manages the membership
+ * while it is the leader. Its owner processes the Raft member's Ready output.
  */
 import { FieldWriter } from "../base/fields.ts";
 import type { Logger } from "../base/logger.ts";
@@ -30,59 +31,75 @@ import type { WhoNow } from "./who.ts";
 import type { WrittenEntry } from "./written-entry.ts";
 
 export interface OwnMemberParts {
-  /** Under which people know the group. */
+  /** The name of the group in messages. */
   readonly name: string;
-  /** Under which its packets go over the links. */
+  /** The name under which the group's packets are sent over the links. */
   readonly linkName: string;
   readonly links: GroupLinks;
   readonly runtime: Runtime;
   readonly log: Logger;
   readonly settings: GroupSettings;
   readonly who: WhoNow;
-  /** Where the log is kept; undefined: nothing outlives the process. */
+  /** The storage for the log. Undefined if the group is in memory only. */
   readonly store: MemberStore | undefined;
-  /** Whether this node may begin the group with others that have nothing of it; left out: it always may. */
+  /**
+   * Returns true if this node may bootstrap the group with other nodes that have no log. If
+   * omitted, it always may.
+   */
   readonly mayBegin?: () => boolean;
-  /** Has leaders answer reads under a lease; undefined: each read is confirmed by a majority. */
+  /** Enables lease reads on the leader. If undefined, a quorum confirms each read. */
   readonly lease?: LeaseTerms | undefined;
-  /** Where the log has its commands; left out: packets keep them. */
+  /**
+   * The memory in which the log stores commands. If omitted, commands remain views into their
+   * packets.
+   */
   readonly memory?: EntryMemory | undefined;
-  /** Those that differ from the usual ones. */
+  /** Overrides for the default Raft limits. */
   readonly limits?: Partial<RaftLimits>;
   readonly states: States;
-  /** For the log of the node: that the group begins, and that a node belongs to another group of the same name. */
+  /**
+   * The log messages for the start of the group, and for a node of a different group with the same
+   * name.
+   */
   readonly texts: { begins(founders: readonly string[]): string; foreign(node: string): string };
 }
 
-/** What the member has its owner do. */
+/** The callbacks that the owner of an OwnMember provides. */
 export interface MemberOwner {
-  /** The state of a group in which nothing was done yet. */
+  /** Returns the snapshot parts of a group that has applied no commands. */
   emptyState(): readonly Uint8Array[];
-  /** Takes the state that was kept, or the one that the group begins with; no parts: nothing was done up to there. */
+  /**
+   * Restores the persisted state or the group's initial state. If there are no parts, no command
+   * was applied up to the snapshot.
+   */
   resume(persisted: PersistedGroup): void;
-  /** The member is there now. */
+  /** Called when the Raft member has been created. */
   joined(raft: Raft): void;
-  /** Puts a batch of another member into the log, where this one leads. */
+  /** Appends another member's batch to the log, if this node is the leader. */
   append(batch: Uint8Array, from: NodeId): void;
-  /** See ReceivedParts. */
+  /** See ReceivedParts.written. */
   written?(entry: WrittenEntry): void;
-  /** See ReceivedParts; left out: no node is. */
+  /** See ReceivedParts.isOutdated. If omitted, no node is outdated. */
   isOutdated?(node: string): boolean;
-  /** No member has the log any more: the group begins again, empty, behind this entry. */
+  /**
+   * Called when every member has lost the log, so the group restarts empty after the index `after`.
+   */
   beginEmpty(after: LogIndex): void;
-  /** A tick begins. */
+  /** Called at the start of each tick. */
   ticks(): void;
-  /** The member has been told of the tick. */
+  /** Called after the Raft member has processed a tick. */
   ticked(raft: Raft): void;
-  /** Something was told to the member, or is to be sent: that is done at the end of the turn. */
+  /**
+   * Schedules the Raft member's pending work and queued packets for the end of the event loop turn.
+   */
   touch(): void;
-  /** Runs what may end the membership by an error. */
+  /** Runs a task whose errors may force this node to leave the group. */
   guard(task: () => void): void;
-  /** The group cannot be begun here. */
+  /** Called if the group cannot be started on this node. */
   failed(error: unknown): void;
 }
 
-/** How many names of nodes are kept. */
+/** The maximum size of the cache of node names. */
 const MOST_NODES = 256;
 
 export class OwnMember {
@@ -92,9 +109,12 @@ export class OwnMember {
   readonly #standstill: Standstill;
   readonly #operator: Operator;
   readonly #received: Received;
-  /** For what is sent. */
+  /** The reusable buffer for outgoing packets. */
   readonly #writer = new FieldWriter();
-  /** The names of nodes by the ids of members: links find a name much sooner that they have seen before. */
+  /**
+   * Caches node names by member id. The links look up a string that they have seen before much
+   * faster than a new one.
+   */
   readonly #nodes = new Map<NodeId, string>();
   #raft: Raft | undefined;
   #timer: Timer | undefined;
@@ -156,7 +176,10 @@ export class OwnMember {
     });
   }
 
-  /** Joins the others; resolves to whether it has found a log that it had kept. Throws RingletError DISK_FAILED, and as findGroup(). */
+  /**
+   * Joins the group, and resolves with true if a persisted log was found. Throws DISK_FAILED and
+   * the errors of findGroup().
+   */
   async start(): Promise<boolean> {
     const { linkName, links, runtime, settings, store, memory } = this.#parts;
     const persisted = store && (await findGroup(store, this.#parts));
@@ -188,39 +211,51 @@ export class OwnMember {
     this.#timer?.cancel();
   }
 
-  /** Undefined: the group has not begun, as far as this node knows. */
+  /** The Raft member. Undefined if this node does not know that the group has started. */
   get raft(): Raft | undefined {
     return this.#raft;
   }
 
-  /** The nodes that are there, as members; this one is the first. */
+  /** The member ids of the connected nodes, starting with this node. */
   get present(): readonly NodeId[] {
     return this.#founding.present;
   }
 
-  /** Names this group among all that have its name: one that began anew is another one. Undefined: it has not begun. */
+  /**
+   * Distinguishes this group from an earlier or later group with the same name. Undefined if the
+   * group has not started.
+   */
   get origin(): string | undefined {
     return this.#founding.founders?.voters[0];
   }
 
-  // ---- For operators -------------------------------------------------------------------------------------------------
+  // ---- API for operators ----
 
-  /** What is missing while the group decides nothing, and what can be done; undefined: it has a leader. */
+  /** The reason why the group is unavailable, with advice. Undefined if there is a leader. */
   get unavailableReason(): string | undefined {
     return this.#standstill.unavailableReason;
   }
 
-  /** `applied`: the last entry that is applied here. Undefined: the group has not begun, as far as this node knows. */
+  /**
+   * Returns the group's status, or undefined if this node does not know that the group has started.
+   * `applied` is this node's last applied index.
+   */
   statusAt(applied: LogIndex): GroupStatus | undefined {
     return this.#standstill.statusAt(applied);
   }
 
-  /** Has a node vote, or not, or lead; resolves when it is so. Rejects with GroupError GROUP_OFFLINE, GROUP_OUTCOME_UNKNOWN. */
+  /**
+   * Adds or removes a voter, or transfers leadership, and resolves when the change is complete.
+   * Rejects like Operator.manage().
+   */
   manage(action: Management, node: string): Promise<void> {
     return this.#operator.manage({ action, node }, this.#parts.settings.get("groupTimeoutMs"));
   }
 
-  /** Why nodes cannot leave the cluster, with what would be lost; undefined: they can, as far as this group goes. */
+  /**
+   * Returns the reason why the nodes cannot leave the cluster, or undefined if this group allows
+   * it.
+   */
   objectionTo(leaving: NodesLeaving): string | undefined {
     const { name, who } = this.#parts;
     const { present, unavailableReason } = this;
@@ -230,12 +265,12 @@ export class OwnMember {
     );
   }
 
-  /** Whether a node votes, or may still. */
+  /** Returns true if the node is a voter, or could be one again after a rollback. */
   countsOn(node: string): boolean {
     return this.#raft !== undefined && countsOn(this.#raft, node);
   }
 
-  /** What has to happen before the group can do without a node, for operators; undefined: it can. */
+  /** Explains to operators why the group still needs a node. Returns undefined if it does not. */
   waitsFor(node: string): string | undefined {
     if (!this.countsOn(node)) return undefined;
     return (
@@ -244,13 +279,16 @@ export class OwnMember {
     );
   }
 
-  /** The voters that do not answer are lost for good: this node votes alone from now on; see Raft.recover(). */
+  /**
+   * Makes this node the only voter, after the other voters were lost permanently. See
+   * Raft.recover().
+   */
   recover(): void {
     this.#raft?.recover();
     this.#owner.touch();
   }
 
-  // ---- Sending -------------------------------------------------------------------------------------------------------
+  // ---- Sending ----
 
   send(to: string, packet: Packet): void {
     const { linkName, links } = this.#parts;
@@ -262,7 +300,7 @@ export class OwnMember {
     this.sendTo(message.to, { type: "raft", message });
   }
 
-  /** As send(), to the node of a member. */
+  /** Like send(), but addresses the node by its member id. */
   sendTo(id: NodeId, packet: Packet): void {
     let node = this.#nodes.get(id);
     if (node === undefined) {
@@ -273,15 +311,15 @@ export class OwnMember {
     this.send(node, packet);
   }
 
-  /** Sends a packet at the end of the turn at the latest. */
+  /** Sends a packet, and schedules a flush for the end of the event loop turn. */
   tell(to: string, packet: Packet): void {
     this.send(to, packet);
     this.#owner.touch();
   }
 
-  // ---- Beginning -----------------------------------------------------------------------------------------------------
+  // ---- Bootstrap ----
 
-  /** Begins the group, or joins it, where that can be done now. */
+  /** Bootstraps or joins the group, if that is possible now. */
   async #begin(): Promise<void> {
     if (!this.#founding.decide()) return;
     const { id } = this.#founding;
@@ -289,7 +327,7 @@ export class OwnMember {
     const index = beginningOf(founders);
     const snapshot = { at: { index, term: START.term }, configuration: founders };
     const parts = index === START.index ? [] : this.#owner.emptyState();
-    // Who it is has to be known for good before anybody counts on it.
+    // Persist this member's identity before any other member relies on it.
     const state = index === START.index ? undefined : { snapshot, parts };
     await this.#parts.store?.begin(id, founders, state);
     if (this.#isClosed) return;
@@ -325,14 +363,14 @@ export class OwnMember {
     this.#owner.joined(this.#raft);
   }
 
-  // ---- What it does by itself ----------------------------------------------------------------------------------------
+  // ---- Periodic work ----
 
   #tick(): void {
     this.#owner.ticks();
     const anew = this.#standstill.tick();
     const raft = this.#raft;
     if (raft === undefined) {
-      // Some of the nodes are waited for no longer than a while.
+      // Try again, because the wait for non-voting members may have timed out.
       this.#beginOrFail();
       return;
     }

@@ -1,4 +1,6 @@
-/** What programs on this node want of a group: commands to be done, and to be as new as the group. The leader gets both. */
+/**
+ * Tracks the pending proposals and linearizable reads of this node, and sends both to the leader.
+ */
 import type { Entry } from "../raft/entry.ts";
 import type { LogIndex } from "../raft/position.ts";
 import type { Raft } from "../raft/raft.ts";
@@ -9,13 +11,15 @@ import { type ProposalLimits, Proposals } from "./proposals.ts";
 import { ReadRequests } from "./reads.ts";
 import type { Applied, GroupState } from "./state.ts";
 
-/** After how long without any of its commands being done a node sends them again, in ms. */
+/** Pending commands are resent if none of them was applied for this long, in ms. */
 const RESEND_MS = 1000;
 
 export class OwnRequests {
   readonly #proposals: Proposals;
   readonly #reads = new ReadRequests();
-  /** When one of the commands was done last, or the first of them came. */
+  /**
+   * The time at which a pending command was last applied, or at which the first one was proposed.
+   */
   #progressAt = 0;
 
   constructor(limits: ProposalLimits, newSession: () => bigint) {
@@ -27,7 +31,7 @@ export class OwnRequests {
     return this.#proposals.add(command, deadline);
   }
 
-  /** Resolves when this node is as new as anything that was answered before. */
+  /** Resolves when this node has applied every command that was acknowledged before the call. */
   read(deadline: number): Promise<void> {
     return this.#reads.add(deadline);
   }
@@ -37,20 +41,23 @@ export class OwnRequests {
     this.#reads.expire(now);
   }
 
-  /** Sends everything again if nothing was done for a while. */
+  /** Resends all pending requests if there was no progress for RESEND_MS. */
   considerResending(now: number): void {
     if (now - this.#progressAt <= RESEND_MS) return;
     this.#progressAt = now;
     this.sendAgain();
   }
 
-  /** What was sent may have got lost. */
+  /** Marks all pending requests for resending, because they may have been lost. */
   sendAgain(): void {
     this.#proposals.sendAgain();
     this.#reads.askAgain();
   }
 
-  /** Gives the leader what it has not got. `send` returns false where the leader takes no more now. */
+  /**
+   * Sends all unsent requests to the leader. `send` returns false if the leader cannot accept more
+   * now.
+   */
   tellLeader(raft: Raft, version: LogIndex, send: (batch: Batch) => boolean): void {
     this.#reads.ask(raft);
     for (;;) {
@@ -69,12 +76,12 @@ export class OwnRequests {
     this.#reads.applied(version);
   }
 
-  /** An entry with commands was applied here. */
+  /** Called after this node has applied a command entry. */
   applied(applied: Applied, state: GroupState, { index }: Entry, now: number): void {
     if (this.#proposals.applied(applied, state, index)) this.#progressAt = now;
   }
 
-  /** All that was committed is applied. */
+  /** Called after this node has applied all committed entries. */
   appliedAll(version: LogIndex): void {
     this.#reads.applied(version);
   }

@@ -1,12 +1,12 @@
-/** Settings that a group may have of its own, in the place of those that the node has for all groups. */
+/** Per-group settings, which override the node's settings for one Raft group. */
 import { wholeNumber } from "../base/options/readers.ts";
 import { GROUP_SETTINGS } from "../base/settings/group-settings.ts";
 import type { Settings } from "../base/settings/settings.ts";
 
-/** What a group reads settings from. */
+/** The source from which a group reads its settings. */
 export type GroupSettings = Pick<Settings, "get">;
 
-/** By the names that they have in the options of a group. */
+/** Maps each group option to the node setting that it overrides. */
 const OWN_SETTINGS = {
   voters: "groupVoters",
   heartbeatMs: "groupHeartbeatMs",
@@ -26,7 +26,7 @@ type OwnName = keyof typeof OWN_SETTINGS;
 
 export type OwnSettings = { readonly [Name in OwnName]?: number | undefined };
 
-/** How they are read, within the bounds of the node's. */
+/** The parsers for the options. Each option has the same range as the node setting. */
 export const OWN_SETTING_READERS = Object.fromEntries(
   Object.entries(OWN_SETTINGS).map(([name, setting]) => {
     const { min, max } = GROUP_SETTINGS[setting];
@@ -34,7 +34,7 @@ export const OWN_SETTING_READERS = Object.fromEntries(
   }),
 ) as Readonly<Record<OwnName, ReturnType<typeof wholeNumber>>>;
 
-/** The settings of a node as a group sees them that has some of its own. */
+/** Returns the node's settings with the group's overrides applied. */
 export function withOwn(settings: GroupSettings, own: OwnSettings): GroupSettings {
   const values = new Map<string, unknown>();
   for (const [name, setting] of Object.entries(OWN_SETTINGS)) {

@@ -1,4 +1,7 @@
-/** What the nodes of a group send to each other: fields one after the other, integers little-endian, behind a u8 that says what it is. */
+/**
+ * The packets that the members of a group exchange. Each is a u8 type followed by its fields, with
+ * little-endian integers.
+ */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import { KnownNames } from "../base/known-names.ts";
 import type { Configuration } from "../raft/configuration.ts";
@@ -9,21 +12,23 @@ import { oneOf, readPosition, writePosition } from "./message-fields.ts";
 import type { WrittenEntry } from "./written-entry.ts";
 
 export type Packet =
-  /** Who the sender is in the group, and how the group began, if it knows. */
+  /**
+   * Announces the sender's member id, and the group's initial configuration if the sender knows it.
+   */
   | {
       readonly type: "hello";
       readonly id: NodeId;
       readonly founders: Configuration | undefined;
-      /** The receiver shall say hello as well. */
+      /** True if the receiver should reply with its own hello. */
       readonly asks: boolean;
     }
   | { readonly type: "raft"; readonly message: Message }
-  /** A batch of commands for the leader's log. */
+  /** A batch of commands for the leader to append to its log. */
   | { readonly type: "propose"; readonly batch: Uint8Array }
-  /** Asks for the hashes of the parts of a state. */
+  /** Requests the hashes of a snapshot's parts. */
   | { readonly type: "list"; readonly at: Position }
   | { readonly type: "listed"; readonly at: Position; readonly hashes: readonly Uint8Array[] }
-  /** Asks for a part of a state. */
+  /** Requests one part of a snapshot. */
   | { readonly type: "fetch"; readonly at: Position; readonly part: number }
   | {
       readonly type: "part";
@@ -31,20 +36,20 @@ export type Packet =
       readonly part: number;
       readonly bytes: Uint8Array;
     }
-  /** The state that was asked for is not here, or not any more. */
+  /** The sender does not have the requested snapshot. */
   | { readonly type: "gone"; readonly at: Position }
-  /** The state that the receiver offers could not be had from anybody. */
+  /** The sender could not fetch the offered snapshot from any member. */
   | { readonly type: "missed"; readonly at: Position }
-  /** What the scripts of an entry have written that the receiver is about to apply. */
+  /** The writes made by the scripts of an entry that the receiver is about to apply. */
   | ({ readonly type: "written" } & WrittenEntry)
-  /** What an operator wants of the leader. */
+  /** An operator's request, forwarded to the leader. */
   | {
       readonly type: "manage";
       readonly action: (typeof ACTIONS)[number];
       readonly node: string;
     };
 
-/** Packets between members of which one takes over the state of another. */
+/** The packets of a snapshot transfer. */
 export type StatePacket = Extract<Packet, { type: "list" | "listed" | "fetch" | "part" | "gone" }>;
 
 const PACKET_TYPES = [
@@ -68,7 +73,7 @@ const MESSAGE_TYPES = [
 ] as readonly Message["type"][];
 const ENTRY_KINDS = ["command", "configuration", "empty"] as const;
 
-/** `writer`: an empty one, which holds the result. */
+/** Encodes a packet. `writer` must be empty, and the result is a view into its buffer. */
 export function encodePacket(packet: Packet, writer = new FieldWriter()): Uint8Array {
   writePacket(writer, packet);
   return writer.done();
@@ -111,7 +116,7 @@ export function writePacket(writer: FieldWriter, packet: Packet): void {
   }
 }
 
-/** `ids`: those of members that came before. Throws RingletError MALFORMED_REQUEST. */
+/** Decodes a packet. `ids` caches the member ids of earlier packets. Throws MALFORMED_REQUEST. */
 export function decodePacket(bytes: Uint8Array, ids = new KnownNames()): Packet {
   const reader = new FieldReader(bytes);
   const packet = readPacket(reader, oneOf(PACKET_TYPES, reader.u8()), ids);

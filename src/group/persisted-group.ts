@@ -1,4 +1,4 @@
-/** What a member finds of its group when its node starts, and what becomes of it where that is damaged. */
+/** Loads a member's persisted group at startup, and handles damaged data. */
 import type { Logger } from "../base/logger.ts";
 import { DataDamage } from "../store/disk/damage.ts";
 import type { GroupStore, PersistedGroup } from "./group-store.ts";
@@ -6,7 +6,7 @@ import type { GroupLinks } from "./links.ts";
 import type { GroupSettings } from "./own-settings.ts";
 import type { WhoNow } from "./who.ts";
 
-/** Where a member keeps its log. */
+/** The storage for a member's log. */
 export type MemberStore = Pick<GroupStore, "load" | "salvage" | "forget" | "begin">;
 
 export interface FindingParts {
@@ -17,13 +17,19 @@ export interface FindingParts {
   readonly who: WhoNow;
 }
 
-/** Whether nobody but this node may have the log of a group. */
+/**
+ * Returns true if this node is the only founder, so that no other node can be expected to have the
+ * log.
+ */
 export const isAlone = ({ links, who }: Pick<FindingParts, "links" | "who">): boolean =>
   who().founders.every((founder) => founder === links.self);
 
 /**
- * Undefined: this node is no member yet. Where what it kept is damaged, it is none any more, since its promises may be lost with it: the others
- * give it the log, and then the vote that it had. A node that is alone does not start: throws DataDamage.
+ * Loads the persisted group. Returns undefined if this node is not a member yet.
+ *
+ * Damaged data is discarded, because the member's votes and acknowledgements may be lost with it.
+ * The node then rejoins as a new member, receives the log and regains its vote. If no other node
+ * has the log, throws DataDamage instead. With `acceptDataLoss`, the readable part is used.
  */
 export async function findGroup(
   store: MemberStore,

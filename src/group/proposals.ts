@@ -1,6 +1,7 @@
 /**
- * The commands that this node wants to be done, from their call to their answer. It numbers them, tells what is to be sent to the leader,
- * and finds out from the log, which every member has, what became of them; so nobody answers a command over the network.
+ * Tracks this node's proposals from the call to the answer. It numbers the commands and batches
+ * them for the leader. Every member applies the log, so this node finds each answer in its own
+ * state, and members never send answers to each other.
  */
 import type { LogIndex } from "../raft/position.ts";
 import type { Batch, BatchedCommand } from "./batch.ts";
@@ -10,27 +11,27 @@ import type { Applied, GroupState } from "./state.ts";
 import { type Version, versionBefore, versionsOfLast } from "./version.ts";
 
 export interface Answered {
-  /** Of each command, and its answer. */
+  /** The version of each command. `answers` has the answers in the same order. */
   readonly places: readonly Version[];
   readonly answers: readonly Uint8Array[];
 }
 
-/** Where it is found what commands were answered. */
+/** The part of the group's state in which answers are looked up. */
 type Answers = Pick<GroupState, "answerOf" | "machineOf">;
 
 export interface ProposalLimits {
-  /** Bytes of commands in one entry, unless one command is longer. */
+  /** The maximum total size of the commands in one entry. A single command may be larger. */
   readonly maxBatchBytes: number;
-  /** Longest command, in bytes. */
+  /** The maximum size of a command, in bytes. */
   readonly maxCommandBytes: number;
-  /** Bytes of commands that wait, at most. */
+  /** The maximum total size of the pending commands, in bytes. */
   readonly maxWaitingBytes: number;
 }
 
 interface Waiting extends BatchedCommand {
   readonly resolve: (done: Done) => void;
   readonly reject: (error: Error) => void;
-  /** When it is given up, in ms of Runtime.monotonic(). */
+  /** The monotonic time at which the command times out, in ms. */
   readonly deadline: number;
   wasSent: boolean;
 }
@@ -39,13 +40,13 @@ export class Proposals {
   readonly #limits: ProposalLimits;
   readonly #newSession: () => bigint;
   #session: bigint;
-  /** What was applied when the first one was sent of those that wait; undefined: none was. */
+  /** The last applied index when the first pending command was sent. Undefined if none was sent. */
   #since: LogIndex | undefined;
-  /** By their numbers, in their order. */
+  /** The pending commands, ordered by sequence number. */
   readonly #waiting = new Map<number, Waiting>();
   #waitingBytes = 0;
   #nextNumber = 1;
-  /** The next one that is to be sent. */
+  /** The sequence number of the next command to send. */
   #toSend = 1;
 
   constructor(limits: ProposalLimits, newSession: () => bigint) {
@@ -58,7 +59,7 @@ export class Proposals {
     return this.#waiting.size;
   }
 
-  /** `deadline`: when it is given up, in ms of Runtime.monotonic(). */
+  /** Adds a command, which times out at the monotonic time `deadline`, in ms. */
   add(command: BatchedCommand, deadline: number): Promise<Done> {
     const { length } = command.command;
     const { maxCommandBytes, maxWaitingBytes } = this.#limits;
@@ -71,7 +72,8 @@ export class Proposals {
       const message = `${this.#waiting.size} commands of this node already wait for the group; this one was not done. Try again when some of them are`;
       return Promise.reject(new GroupError("GROUP_BUSY", message));
     }
-    // Nothing is at stake: a session that the group has forgotten meanwhile begins again.
+    // No command is pending, so it is safe to restart a session that the group has evicted in the
+    // meantime.
     if (this.#waiting.size === 0) this.#since = undefined;
     return new Promise((resolve, reject) => {
       this.#waitingBytes += length;
@@ -85,11 +87,14 @@ export class Proposals {
     });
   }
 
-  /** The next batch for the leader; undefined: all was sent. `applied`: the last index that is applied here. */
+  /**
+   * Returns the next batch for the leader, or undefined if everything was sent. `applied` is this
+   * node's last applied index.
+   */
   next(applied: LogIndex): Batch | undefined {
     const commands: BatchedCommand[] = [];
     let bytes = 0;
-    // What was given up meanwhile is not among those that wait.
+    // Skip commands that have timed out in the meantime.
     while (this.#toSend < this.#nextNumber && !this.#waiting.has(this.#toSend)) this.#toSend++;
     const first = this.#toSend;
     for (; this.#toSend < this.#nextNumber; this.#toSend++) {
@@ -111,12 +116,15 @@ export class Proposals {
     };
   }
 
-  /** What was sent may be lost: all that wait are sent again. */
+  /** Marks all pending commands for resending, because they may have been lost. */
   sendAgain(): void {
     this.#toSend = this.#floor;
   }
 
-  /** A batch of the log was applied here; `state` is as it left it. Whether it was one of this node. */
+  /**
+   * Resolves the commands of a batch that this node has applied. `state` is the state after the
+   * batch. Returns true if the batch came from this node.
+   */
   applied(
     { batch, steps, hasGap, isForgotten }: Omit<Applied, "done">,
     state: Answers,
@@ -134,7 +142,7 @@ export class Proposals {
     return true;
   }
 
-  /** A whole state was taken over: the answers of what was done in it are there. */
+  /** Resolves the commands whose answers are in a newly installed snapshot. */
   restored(state: Answers, version: LogIndex): void {
     const answers = [...this.#waiting.keys()].flatMap((number) => {
       const answer = state.answerOf(this.#session, number);
@@ -147,7 +155,10 @@ export class Proposals {
     }
   }
 
-  /** Commands were answered, from number `first` on, as a member says who has the state. */
+  /**
+   * Resolves commands, starting at the sequence number `first`, with answers that a member sent to
+   * this observer.
+   */
   answered(session: bigint, first: number, { places, answers }: Answered): void {
     if (session !== this.#session) return;
     for (const [at, answer] of answers.entries()) {
@@ -155,24 +166,24 @@ export class Proposals {
     }
   }
 
-  /** The group does not know the session any more. */
+  /** Handles the eviction of a session by the group. */
   forgotten(session: bigint): void {
     if (session === this.#session) this.#beginAnew();
   }
 
-  /** A batch is taken by nobody. */
+  /** Rejects the commands of a batch that was refused. */
   refused({ first, commands }: Batch, error: Error): void {
     for (const at of commands.keys()) this.#take(first + at)?.reject(error);
   }
 
-  /** Gives up what has waited too long. */
+  /** Rejects the commands that have timed out. */
   expire(now: number): void {
     for (const [number, waiting] of this.#waiting) {
       if (waiting.deadline <= now) this.#take(number)?.reject(expired(waiting));
     }
   }
 
-  /** Nothing is sent any more. */
+  /** Rejects all pending commands. */
   close(): void {
     for (const number of [...this.#waiting.keys()]) {
       const waiting = this.#take(number)!;
@@ -188,7 +199,7 @@ export class Proposals {
     }
   }
 
-  /** The first one that waits. */
+  /** The sequence number of the first pending command. */
   get #floor(): number {
     const first = this.#waiting.keys().next();
     return first.done === true ? this.#nextNumber : first.value;
@@ -202,7 +213,10 @@ export class Proposals {
     return waiting;
   }
 
-  /** The group has forgotten the session: of what was sent in it nobody knows whether it was done. */
+  /**
+   * Starts a new session after the group has evicted the current one. Commands that were already
+   * sent are rejected, because their outcome is unknown.
+   */
   #beginAnew(): void {
     const rest: Waiting[] = [];
     for (const number of [...this.#waiting.keys()]) {

@@ -1,4 +1,7 @@
-/** Calls that wait until this node is as new as the group was when they came. Those of one turn ask once. */
+/**
+ * Tracks pending linearizable reads. Each waits until this node has applied the commit index from
+ * the time of the call. All reads of one event loop turn share one ReadIndex request.
+ */
 
 import type { LogIndex } from "../raft/position.ts";
 import type { Raft } from "../raft/raft.ts";
@@ -8,11 +11,11 @@ import { GroupError } from "./error.ts";
 interface Reading {
   readonly resolve: () => void;
   readonly reject: (error: Error) => void;
-  /** In ms of Runtime.monotonic(). */
+  /** The monotonic time at which the read times out, in ms. */
   readonly deadline: number;
-  /** Number of the question that it waits for; undefined: it was not asked. */
+  /** The id of the read's ReadIndex request. Undefined if none was sent. */
   asked: number | undefined;
-  /** What has to be applied; undefined: no answer has come. */
+  /** The index that must be applied. Undefined until the leader replies. */
   index: LogIndex | undefined;
 }
 
@@ -20,7 +23,7 @@ export class ReadRequests {
   readonly #waiting = new Set<Reading>();
   #asked = 0;
 
-  /** `deadline`: when it is given up, in ms of Runtime.monotonic(). */
+  /** Adds a read, which times out at the monotonic time `deadline`, in ms. */
   add(deadline: number): Promise<void> {
     return new Promise((resolve, reject) => {
       const fresh = { asked: undefined, index: undefined };
@@ -28,7 +31,7 @@ export class ReadRequests {
     });
   }
 
-  /** Asks for those that have not asked. */
+  /** Sends one ReadIndex request for all reads that do not have one. */
   ask(raft: Pick<Raft, "readIndex">): void {
     if (this.#waiting.size === 0) return;
     const fresh = [...this.#waiting].filter(({ asked }) => asked === undefined);
@@ -37,7 +40,7 @@ export class ReadRequests {
     for (const reading of fresh) reading.asked = this.#asked;
   }
 
-  /** Questions may be lost: those that have no answer ask again. */
+  /** Marks unanswered reads for a new request, because requests may be lost. */
   askAgain(): void {
     for (const reading of this.#waiting) {
       if (reading.index === undefined) reading.asked = undefined;

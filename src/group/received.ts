@@ -1,4 +1,4 @@
-/** What comes to a group from other members: packets, and the beginning and end of links. */
+/** Dispatches a group's input from other members: packets, and links that go up or down. */
 import { KnownNames } from "../base/known-names.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Message } from "../raft/message.ts";
@@ -12,32 +12,38 @@ import type { Standstill } from "./standstill.ts";
 import type { SnapshotMessage } from "./state-receiver.ts";
 import type { WrittenEntry } from "./written-entry.ts";
 
-/** Where states of the group come from other members, and go to them. */
+/** The snapshot transfer of a group, in both directions. */
 export interface States {
-  /** A leader says that this member needs a state that lies at the sender. */
+  /** Called when a leader offers a snapshot that this member needs. */
   offered(from: string, message: SnapshotMessage): void;
   received(from: string, packet: StatePacket): void;
-  /** The way to a node is gone. */
+  /** Called when the link to a node is lost. */
   lost(node: string): void;
 }
 
 export interface ReceivedParts {
   readonly log: Logger;
-  /** What to say of a node that belongs to another group of the same name. */
+  /** Returns the log message about a node that belongs to a different group with the same name. */
   foreign(node: string): string;
   readonly founding: Founding;
   readonly standstill: Standstill;
   readonly states: States;
   readonly operator: Operator;
-  /** Undefined: this node is no member yet. */
+  /** Returns undefined if this node is not a member yet. */
   readonly raft: () => Raft | undefined;
-  /** Puts a batch of another member into the log, where this one leads. */
+  /** Appends another member's batch to the log, if this node is the leader. */
   append(batch: Uint8Array, from: NodeId): void;
-  /** The leader tells what scripts have written; the bytes are there until this returns. Left out: nobody asks. */
+  /**
+   * Receives the writes of an entry's scripts from the leader. The bytes are valid only during the
+   * call. Omitted if the group does not need them.
+   */
   written?: ((entry: WrittenEntry) => void) | undefined;
-  /** Whether a node runs a release that cannot apply the log, so it must neither lead nor write. */
+  /**
+   * Returns true if a node runs a release that cannot apply the log. Such a node must neither lead
+   * nor write.
+   */
   isOutdated(node: string): boolean;
-  /** Another node has said who it is: the group may begin now. */
+  /** Called after a hello from another node, which may allow the group to start. */
   begin(): void;
   touch(): void;
 }
@@ -61,7 +67,7 @@ export class Received {
     if (id !== undefined) this.#lostTo(id);
   }
 
-  /** Throws RaftError where this node can take no part any more. */
+  /** Handles a packet. Throws RaftError if this node cannot continue in the group. */
   packet(from: string, bytes: Uint8Array): void {
     const { append, operator, states, touch } = this.#parts;
     const packet = decodePacket(bytes, this.#ids);
@@ -73,7 +79,7 @@ export class Received {
         this.#message(from, packet.message);
         break;
       case "propose":
-        // If it is not taken, the sender will find it missing in the log.
+        // If the batch is dropped, the sender notices that it is missing from the log.
         if (!this.#parts.isOutdated(from)) append(packet.batch, this.#idOf(from) ?? from);
         break;
       case "written":
@@ -94,7 +100,7 @@ export class Received {
   #hello(from: string, hello: Extract<Packet, { type: "hello" }>): void {
     const { begin, foreign, founding, log } = this.#parts;
     if (founding.heard(from, hello)) {
-      // Also what was sent since its last link was lost.
+      // Messages that were sent since the previous link went down are lost too.
       this.#lostTo(hello.id);
       begin();
       return;
@@ -102,7 +108,7 @@ export class Received {
     log.error(foreign(from));
   }
 
-  /** What was sent to a member has not come there. */
+  /** Notifies Raft that messages to a member were lost. */
   #lostTo(id: NodeId): void {
     const raft = this.#parts.raft();
     if (raft === undefined) return;
@@ -111,7 +117,7 @@ export class Received {
     this.#parts.touch();
   }
 
-  /** A member could not get the state that it was offered: it is offered the newest. */
+  /** Handles a member's failure to fetch a snapshot. Raft then offers the latest snapshot. */
   #missedState(from: string): void {
     const id = this.#idOf(from);
     if (id !== undefined) this.#parts.raft()?.snapshotFailed(id);
@@ -131,7 +137,7 @@ export class Received {
       raft.step(message);
       return;
     }
-    // What this node has already needs no state.
+    // There is no need to fetch a snapshot of entries that this node has already committed.
     const isHere = message.snapshot.at.index <= raft.log.committed;
     if (isHere) raft.step(message);
     else states.offered(from, message);

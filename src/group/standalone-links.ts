@@ -1,4 +1,4 @@
-/** The links of a node that has no other nodes. */
+/** The GroupLinks of a standalone node, which has no peers. */
 import type { GroupLinks } from "./links.ts";
 
 export const NO_LINKS: GroupLinks = {

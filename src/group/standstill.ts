@@ -1,4 +1,7 @@
-/** What keeps a group from deciding anything: says so where it lasts, and has the group begin anew where its log is lost. */
+/**
+ * Monitors a group that has no leader. It logs the reason if the outage lasts, and restarts the
+ * group if every member has lost the log.
+ */
 import { capitalised } from "../base/capitalised.ts";
 import type { Logger } from "../base/logger.ts";
 import type { NewLog } from "../raft/elections.ts";
@@ -15,25 +18,28 @@ export interface StandstillParts extends LostLogParts {
   readonly name: string;
   readonly log: Logger;
   readonly founding: Founding;
-  /** Undefined: the group has not begun, as far as this node knows. */
+  /** Returns undefined if this node does not know that the group has started. */
   raft(): Raft | undefined;
   send(message: Message): void;
 }
 
-/** After how long without a leader members show what they have of the log, in ms: no election takes so long. */
+/**
+ * The time without a leader after which members report the end of their logs, in ms. It is longer
+ * than a normal election.
+ */
 const SHOW_AFTER_MS = 2000;
-/** After how long it is said what is missing, in ms. */
+/** The time without a leader after which the reason is logged, in ms. */
 const SAY_AFTER_MS = 3000;
 
 export class Standstill {
   readonly #parts: StandstillParts;
   readonly #lostLog: LostLog;
   readonly #holders: LogHolders;
-  /** Since when nobody leads, in ms of Runtime.monotonic(). */
+  /** The monotonic time since which there has been no leader, in ms. */
   #since: number | undefined;
   #said: string | undefined;
   #hasRaft = false;
-  /** Why this node has left the group; undefined: it has not. */
+  /** The reason why this node has left the group. Undefined if it has not. */
   #failure: string | undefined;
 
   constructor(parts: StandstillParts) {
@@ -42,7 +48,7 @@ export class Standstill {
     this.#holders = new LogHolders((message) => parts.send(message));
   }
 
-  /** What is missing, and what can be done; undefined: the group has a leader. */
+  /** The reason why the group is unavailable, with advice. Undefined if there is a leader. */
   get unavailableReason(): string | undefined {
     if (this.#failure !== undefined) return this.#failure;
     const { name, who, founding } = this.#parts;
@@ -60,7 +66,10 @@ export class Standstill {
     });
   }
 
-  /** `applied`: the last entry that is applied here. Undefined: the group has not begun here. */
+  /**
+   * Returns the group's status, or undefined if the group has not started on this node. `applied`
+   * is this node's last applied index.
+   */
   statusAt(applied: LogIndex): GroupStatus | undefined {
     const raft = this.#parts.raft();
     const status = raft && statusOf(raft, applied, this.#parts.founding.present);
@@ -79,7 +88,9 @@ export class Standstill {
     this.#holders.heard(message, this.#parts.monotonic());
   }
 
-  /** To be called every tick. What this node shall stand for now. */
+  /**
+   * Call on every tick. Returns the new log for which this node should request votes now, if any.
+   */
   tick(): NewLog | undefined {
     const { name, log, founding, monotonic } = this.#parts;
     const raft = this.#parts.raft();
@@ -106,7 +117,7 @@ export class Standstill {
     return undefined;
   }
 
-  /** Says what is missing, and again when that has changed. */
+  /** Logs the reason for the outage, unless it is the same as last time. */
   #say(): void {
     const { unavailableReason } = this;
     if (unavailableReason === this.#said || unavailableReason === undefined) return;

@@ -1,6 +1,7 @@
 /**
- * A state on its way to this node. Who offers it says which hashes its parts have; the parts then come from every member that has the
- * same state, and one that is not what it should be is asked of another member.
+ * Downloads a snapshot. The leader that offers the snapshot supplies the hashes of its parts. The
+ * parts are then fetched in parallel from all members that have the same snapshot. A part with the
+ * wrong hash is fetched again from another member.
  */
 import { areEqualBytes } from "../base/compare-bytes.ts";
 import type { Message } from "../raft/message.ts";
@@ -12,42 +13,45 @@ import type { Packet } from "./packets.ts";
 export type SnapshotMessage = Extract<Message, { type: "snapshot" }>;
 
 export interface ReceiverParts {
-  /** Read at every use. */
+  /** The settings, which are read on every use. */
   readonly settings: GroupSettings;
   send(to: string, packet: Packet): void;
-  /** Nodes that are there, without this one: some of them may have the same state. */
+  /** Returns the other connected nodes. Any of them may have the same snapshot. */
   peers(): readonly string[];
   hash(bytes: Uint8Array): Uint8Array;
-  /** A node has sent a part that is not of the state. */
+  /** Called when a node has sent a part with the wrong hash. */
   damaged(from: string): void;
 }
 
-/** A state that is there as a whole. */
+/** A completely downloaded snapshot. */
 export interface Received {
-  /** To be told to the member now. */
+  /** The message to pass to the Raft member. */
   readonly message: SnapshotMessage;
   readonly parts: readonly Uint8Array[];
-  /** When it was offered, in ms of Runtime.monotonic(). */
+  /** The monotonic time at which the snapshot was offered, in ms. */
   readonly since: number;
 }
 
 interface Wanted {
   message: SnapshotMessage;
-  /** Who offers it. */
+  /** The node that offered the snapshot. */
   from: string;
-  /** Undefined until they have come. */
+  /** The hashes of the parts. Undefined until they arrive. */
   hashes: readonly Uint8Array[] | undefined;
   readonly parts: Uint8Array[];
   missing: number;
-  /** Parts that nobody is asked for, the next one last. */
+  /** The parts that are not currently requested, as a stack with the next part last. */
   readonly open: number[];
-  /** Who was asked for which part. */
+  /** The node from which each outstanding part was requested. */
   readonly asked: Map<number, string>;
-  /** When each member was heard, or asked while it had nothing to do, in ms of Runtime.monotonic(). */
+  /**
+   * For each member, the monotonic time of its last reply, or of the request that ended its idle
+   * period, in ms.
+   */
   readonly heard: Map<string, number>;
-  /** Members that were asked, and have said nothing for long. */
+  /** The members whose requests have timed out. */
   readonly silent: Set<string>;
-  /** Members that do not have the state, or have sent something else. */
+  /** The members that do not have the snapshot or have sent a damaged part. */
   readonly useless: Set<string>;
   partAt: number;
   readonly since: number;
@@ -61,12 +65,13 @@ export class StateReceiver {
     this.#host = host;
   }
 
-  /** A leader says that this member needs a state that lies there. */
+  /** Handles a leader's offer of a snapshot that this member needs. */
   offered(from: string, message: SnapshotMessage, now: number): void {
     const { snapshot } = message;
     const wanted = this.#wanted;
     if (wanted !== undefined && wanted.message.snapshot.at.index >= snapshot.at.index) {
-      // What is on its way is as good. The leader may be another one, or of a newer term: what it says now is what counts.
+      // The current download is at least as new, so continue it. Adopt the new message, because the
+      // leader or the term may have changed.
       wanted.message = { ...message, snapshot: wanted.message.snapshot };
       wanted.from = from;
       if (wanted.hashes === undefined) this.#askForHashes(wanted, now);
@@ -89,7 +94,7 @@ export class StateReceiver {
     this.#askForHashes(this.#wanted, now);
   }
 
-  /** The hashes of the parts have come. */
+  /** Handles the list of part hashes. */
   listed(from: string, at: Position, hashes: readonly Uint8Array[], now: number): void {
     const wanted = this.#wantedAt(at);
     if (wanted === undefined || wanted.hashes !== undefined || from !== wanted.from) return;
@@ -101,7 +106,7 @@ export class StateReceiver {
     this.#ask(wanted, now);
   }
 
-  /** A part has come. Returns the whole state where it was the last one. */
+  /** Handles a part. Returns the complete snapshot if this was the last part. */
   received(
     from: string,
     { at, part, bytes }: Extract<Packet, { type: "part" }>,
@@ -129,13 +134,13 @@ export class StateReceiver {
     return { message: wanted.message, parts: wanted.parts, since: wanted.since };
   }
 
-  /** A member does not have the state. */
+  /** Handles a member's reply that it does not have the snapshot. */
   gone(from: string, at: Position, now: number): void {
     const wanted = this.#wantedAt(at);
     if (wanted !== undefined) this.#dismiss(wanted, from, now);
   }
 
-  /** A node is not there any more. */
+  /** Handles the loss of the link to a node. */
   lost(name: string, now: number): void {
     const wanted = this.#wanted;
     if (wanted === undefined) return;
@@ -144,7 +149,7 @@ export class StateReceiver {
     if (wanted.hashes !== undefined) this.#ask(wanted, now);
   }
 
-  /** Asks others for what did not come. */
+  /** Reassigns requests that have timed out, and gives up if the download has stalled. */
   tick(now: number): void {
     const wanted = this.#wanted;
     if (wanted === undefined) return;
@@ -174,14 +179,14 @@ export class StateReceiver {
     this.#host.send(wanted.from, { type: "list", at: wanted.message.snapshot.at });
   }
 
-  /** Has every member that may have the state send a few parts. */
+  /** Requests a few parts from every member that may have the snapshot. */
   #ask(wanted: Wanted, now: number): void {
     const helpers = this.#host.peers().filter((name) => !wanted.useless.has(name));
     if (helpers.length === 0) {
       this.#giveUp(wanted);
       return;
     }
-    // Who says nothing is asked again when nobody else is there.
+    // Use unresponsive members only if there are no others.
     const awake = helpers.filter((name) => !wanted.silent.has(name));
     const window = Math.ceil(this.#host.settings.get("groupSyncBatchBytes") / MAX_STATE_PART_BYTES);
     const load = new Map((awake.length > 0 ? awake : helpers).map((name) => [name, 0]));
@@ -198,7 +203,7 @@ export class StateReceiver {
     }
   }
 
-  /** A member is of no use for this state. */
+  /** Stops using a member for this snapshot. */
   #dismiss(wanted: Wanted, name: string, now: number): void {
     wanted.useless.add(name);
     this.#release(wanted, name);
@@ -206,7 +211,7 @@ export class StateReceiver {
     else if (name === wanted.from) this.#giveUp(wanted);
   }
 
-  /** Others may be asked for what a member was. */
+  /** Makes the parts that were requested from a member available to other members. */
   #release(wanted: Wanted, name: string): void {
     for (const [part, asked] of wanted.asked) {
       if (asked !== name) continue;
@@ -215,19 +220,22 @@ export class StateReceiver {
     }
   }
 
-  /** Whether a member seems to have lost what it was asked. */
+  /** Returns true if a member's requests have timed out. */
   #isLate({ heard }: Wanted, name: string, now: number): boolean {
     return now - (heard.get(name) ?? now) > this.#host.settings.get("groupSyncRetryMs");
   }
 
-  /** Nobody has the state any more: the leader shall offer the one that it has now. */
+  /**
+   * Abandons the download because no member supplies the snapshot, and asks the leader to offer its
+   * current one.
+   */
   #giveUp({ from, message }: Wanted): void {
     this.#wanted = undefined;
     this.#host.send(from, { type: "missed", at: message.snapshot.at });
   }
 }
 
-/** A part that nobody is asked for; one that somebody was may have come late. */
+/** Returns the next part to request. Skips parts that arrived late from an earlier request. */
 function nextOf({ open, parts }: Wanted): number | undefined {
   for (;;) {
     const part = open.pop();

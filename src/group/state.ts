@@ -1,6 +1,7 @@
 /**
- * What the members of a group agree on: its machines, and what was done for whom. It is changed by entries of the log only, and the
- * same everywhere at the same index. The machine DIRECTORY is the group's own: its commands open the others.
+ * The replicated state of a group: its state machines and the table that deduplicates commands.
+ * Only log entries change it, so it is identical on all members at the same index. The machine
+ * number DIRECTORY addresses the group itself, and its commands create the other machines.
  */
 import { RingletError } from "../base/errors.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
@@ -14,10 +15,13 @@ import type { Step } from "./version.ts";
 
 export const DIRECTORY = 0;
 
-/** Sessions whose commands are told from repeated ones: of more nodes than these a group has not heard at once. */
+/**
+ * The maximum number of sessions in the deduplication table. It exceeds the number of nodes that
+ * write to a group at the same time.
+ */
 const MAX_SESSIONS = 4096;
 
-/** A machine as it is now. */
+/** A state machine and its identity. */
 export interface OpenMachine {
   readonly identity: MachineIdentity;
   readonly machine: Machine;
@@ -28,37 +32,42 @@ interface CountedMachine extends OpenMachine {
   readonly counts: Map<string, CommandCount>;
 }
 
-/** What became of a batch. */
+/** The result of applying a batch. */
 export interface Applied {
   readonly batch: Batch;
-  /** Those of its commands that were done now, in their order. */
+  /** The commands that this entry applied, in order. Duplicates are not included. */
   readonly done: readonly BatchedCommand[];
-  /** Of each of these. */
+  /** One step for each command in `done`. */
   readonly steps: readonly Step[];
-  /** Some of it was passed over, because something before it is missing. */
+  /** True if commands were skipped because an earlier command is missing. */
   readonly hasGap: boolean;
-  /** The group does not know the session any more, and has done nothing of the batch now. */
+  /**
+   * True if the group has evicted the session. No command of the batch was applied by this entry.
+   */
   readonly isForgotten: boolean;
 }
 
 export class GroupState {
   readonly #kinds: ReadonlyMap<string, MachineKind>;
-  /** By their numbers, from 1 on. */
+  /** The machines. Machine number n is at index n - 1. */
   readonly #machines: CountedMachine[] = [];
   readonly #numbers = new Map<string, number>();
   readonly counts: CommandCounts;
   #sessions = new DedupTable(MAX_SESSIONS);
-  /** Index in front of the first entry that is done here. */
+  /** The index before the first entry that this instance applies. */
   readonly #after: LogIndex;
 
-  /** `counts`: where it adds what it does. */
+  /** `counts` receives the counters of the applied commands. */
   constructor(kinds: readonly MachineKind[], counts = new CommandCounts(), after: LogIndex = 0) {
     this.#after = after;
     this.#kinds = new Map(kinds.map((kind) => [kind.name, kind]));
     this.counts = counts;
   }
 
-  /** Throws RingletError where the log is of a newer version than this node: it must do nothing more in the group. */
+  /**
+   * Applies a log entry. Throws if the entry requires a newer release. This node must then leave
+   * the group.
+   */
   apply(entry: Uint8Array, index: LogIndex): Applied {
     const batch = orNothing(entry, decodeBatch);
     if (batch === undefined)
@@ -84,7 +93,10 @@ export class GroupState {
     return { batch, done, steps, hasGap, isForgotten: false };
   }
 
-  /** What a command of a session was answered; undefined: it was not done, or nobody waits for it. */
+  /**
+   * Returns the answer of a command. Returns undefined if the command was not applied, or if its
+   * node no longer waits for it.
+   */
   answerOf(session: bigint, number: number): Uint8Array | undefined {
     return this.#sessions.answerOf(session, number);
   }
@@ -93,12 +105,12 @@ export class GroupState {
     return this.#machines[number - 1]?.machine;
   }
 
-  /** Whether machines of that kind can be made here. */
+  /** Returns true if this node supports the given kind of machine. */
   knows(kind: string): boolean {
     return this.#kinds.has(kind);
   }
 
-  /** The machine of that name; undefined: there is none. */
+  /** Returns the number and identity of the named machine, or undefined if it does not exist. */
   opened(name: string): Opened | undefined {
     const number = this.#numbers.get(name);
     if (number === undefined) return undefined;
@@ -109,7 +121,7 @@ export class GroupState {
     return this.#machines;
   }
 
-  /** The state as it is now, in parts, the same on all members. */
+  /** Serializes the current state into snapshot parts, which are identical on all members. */
   parts(): Iterable<Uint8Array> {
     const head = new FieldWriter().bytes(this.#sessions.encode()).u32(this.#machines.length);
     for (const { identity } of this.#machines) writeIdentity(head, identity);
@@ -117,7 +129,10 @@ export class GroupState {
     return partsOf(head.done(), states);
   }
 
-  /** `after`: up to where they are the state. Throws RingletError where the parts are not of parts(), or of a newer version. */
+  /**
+   * Restores a state from the parts of a snapshot at the index `after`. Throws if the parts are
+   * invalid or require a newer release.
+   */
   static restore(
     kinds: readonly MachineKind[],
     parts: Iterable<Uint8Array>,
@@ -150,7 +165,8 @@ export class GroupState {
 
   #run({ machine, command }: BatchedCommand, index: LogIndex): Uint8Array {
     if (machine === DIRECTORY) return this.#openMachine(command);
-    // Numbers come from answers of the directory, so there is one unless the node that sent it is broken.
+    // Machine numbers come from the directory, so an unknown number means that the sender is
+    // faulty.
     const open = this.#machines[machine - 1];
     if (open === undefined) return new Uint8Array(0);
     const before = open.machine.changes;
@@ -193,10 +209,13 @@ function count({ kind, counts }: CountedMachine, command: Uint8Array, hasChanged
   else counted.unchanged++;
 }
 
-/** What is done of an entry that is no batch. */
+/** Stands in for the batch of a malformed entry. */
 const NO_BATCH: Batch = { session: 0n, since: 0, floor: 0, first: 0, commands: [] };
 
-/** What `read` finds; undefined for bytes that it cannot read: they do nothing, on all members alike, and end none of them. */
+/**
+ * Returns the result of `read`, or undefined if the bytes are malformed. Malformed input thus has
+ * no effect on any member, and crashes none of them.
+ */
 function orNothing<T>(bytes: Uint8Array, read: (bytes: Uint8Array) => T): T | undefined {
   try {
     return read(bytes);
@@ -206,7 +225,7 @@ function orNothing<T>(bytes: Uint8Array, read: (bytes: Uint8Array) => T): T | un
   }
 }
 
-/** What the directory answers: the machine that has the name now. */
+/** The directory's answer to an open command: the machine that now has the name. */
 export interface Opened {
   readonly number: number;
   readonly identity: MachineIdentity;

@@ -1,11 +1,11 @@
-/** How a group is, as one of its nodes knows it. */
+/** Builds the status of a Raft group as one of its members sees it. */
 import { isVoter, majority, membersOf } from "../raft/configuration.ts";
 import type { LogIndex, NodeId, Term } from "../raft/position.ts";
 import type { Raft } from "../raft/raft.ts";
 import { nodeOf } from "./member-id.ts";
 
 export interface GroupStatus {
-  /** This node. */
+  /** The name of this node. */
   readonly self: string;
   readonly role: GroupRole;
   readonly leader: string | undefined;
@@ -14,33 +14,43 @@ export interface GroupStatus {
   readonly applied: LogIndex;
   readonly members: readonly GroupMember[];
   readonly votes: Votes;
-  /** False if the roles and votes may be outdated: without a log, a node knows only the first voters. */
+  /**
+   * False if the roles and votes may be outdated: without a log, a node knows only the first
+   * voters.
+   */
   readonly knowsVoters: boolean;
 }
 
-/** "returns": it has come back without its log, which had a vote, and votes again when it has caught up. */
+/**
+ * A member is a voter ("votes") or a learner ("learns"). "returns" is a voter that has restarted
+ * without its log and regains its vote after catching up.
+ */
 export type GroupRole = "votes" | "learns" | "returns";
 
 export interface GroupMember {
   readonly node: string;
   readonly role: GroupRole;
-  /** Up to where it holds the log, as the leader knows. Undefined on other members, and until the member has confirmed an entry to this leader. */
+  /**
+   * The member's match index. Undefined unless this node is the leader and the member has
+   * acknowledged an entry.
+   */
   readonly matches: LogIndex | undefined;
 }
 
-/** Votes of the group, of nodes that this one reaches. */
+/** The number of voters, and how many of them are connected to this node. */
 export interface Votes {
   readonly all: number;
   readonly present: number;
-  /** So many are a majority: with fewer, nothing is done. */
+  /** The size of a quorum. With fewer voters, nothing can be committed. */
   readonly needed: number;
 }
 
-/** `present`: the nodes that are there, as members. */
+/** Returns the group's status. `present` lists the member ids of the connected nodes. */
 export function statusOf(raft: Raft, applied: LogIndex, present: readonly NodeId[]): GroupStatus {
   const { leader, term, configuration, log } = raft;
   const { voters, outgoing } = configuration;
-  // A node that has come back is there beside the member that it was, until it has the vote of that one.
+  // A restarted node has both its old and its new id until it regains its vote. List only the new
+  // id.
   const ids = [...membersOf(configuration).filter((id) => !present.includes(id)), ...present];
   const members = ids
     .filter((id, at) => !ids.slice(at + 1).some((later) => isSameNode(id, later)))
@@ -55,14 +65,17 @@ export function statusOf(raft: Raft, applied: LogIndex, present: readonly NodeId
     members: members.map((id) => ({
       node: nodeOf(id),
       role: roleOf(id),
-      // Raft starts at 0, but a log does not: see beginning.ts.
+      // Raft initializes the match index to 0, but a log does not start there. See beginning.ts.
       matches: raft.matchOf(id) || undefined,
     })),
     votes: votesAmong(voters),
     knowsVoters: raft.holdsLog,
   };
 
-  /** While voters change, those before have to agree as well: those count that can lose fewer. */
+  /**
+   * Counts the voters. In a joint configuration both sets need a quorum, so this reports the set
+   * that tolerates fewer failures.
+   */
   function votesAmong(ids: readonly NodeId[]): Votes {
     const votes = {
       all: ids.length,
@@ -75,7 +88,7 @@ export function statusOf(raft: Raft, applied: LogIndex, present: readonly NodeId
   }
 
   function roleOf(id: NodeId): GroupRole {
-    // Until the change is over, it is the vote of the member that the node was before that counts as well.
+    // Until the configuration change completes, the vote of the node's former id also counts.
     const isAlsoFormer = outgoing.some((voter) => voter !== id && isSameNode(voter, id));
     if (isVoter(configuration, id) && !isAlsoFormer) return "votes";
     return voters.some((voter) => isSameNode(voter, id)) ? "returns" : "learns";

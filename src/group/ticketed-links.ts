@@ -1,9 +1,11 @@
 /**
- * The links of a group whose members must show tickets. Each member shows its own when a link opens, and again when it has a fresh one; until
- * a ticket holds, nothing of the group is sent to who has shown it, and nothing taken from him. All that the group itself sends begins with
- * the type of a packet, which is below REFUSED.
+ * Wraps the links of a group whose members must present tickets. Each member sends its ticket when
+ * a link opens and whenever the ticket is renewed. No group packets are sent to or accepted from a
+ * member until its ticket is verified.
  *
- *   TICKET   0 u8 255   1 u8 1: the receiver shall show its own   2 ticket, UTF-8
+ * The group's own packets start with a type below REFUSED. This layer adds two packets:
+ *
+ *   TICKET   0 u8 255   1 u8 1 to request the receiver's ticket   2 ticket, UTF-8
  *   REFUSED  0 u8 254   1 u8 0                                    2 reason, UTF-8
  */
 import { RingletError } from "../base/errors.ts";
@@ -12,16 +14,19 @@ import type { Runtime, Timer } from "../base/runtime.ts";
 import { RepeatedLog } from "../link/repeated-log.ts";
 import type { GroupLinks } from "./links.ts";
 
-/** The tickets of members, as a runtime reads them. */
+/** Supplies and verifies member tickets. The runtime implements it. */
 export interface MemberTickets {
-  /** What this node shows, as it is now. Throws RingletError where there is none. */
+  /** Returns this node's current ticket. Throws a RingletError if it has none. */
   own(): string;
-  /** Rejects with RingletError where the ticket does not let the member into the group. */
+  /**
+   * Verifies a ticket. Rejects with a RingletError if the ticket does not admit the member to the
+   * group.
+   */
   check(ticket: string, member: string, group: string): Promise<ShownTicket>;
 }
 
 export interface ShownTicket {
-  /** Whether it lets the member in still. */
+  /** Returns true if the ticket is still valid. */
   holds(): boolean;
 }
 
@@ -35,17 +40,20 @@ export interface TicketedLinksParts {
 
 const TICKET = 255;
 const REFUSED = 254;
-/** How often it is looked which tickets have ended, and whether this node has a fresh one, in ms. */
+/** How often to check for expired tickets and for a renewal of this node's ticket, in ms. */
 const TICK_MS = 1000;
-/** Packets of a member that wait while its ticket is looked at. */
+/** The maximum number of a member's packets that are queued while its ticket is verified. */
 const MAX_WAITING = 1024;
-/** Longest ticket and reason, in bytes. */
+/** The maximum length of a ticket or a reason, in bytes. */
 const MAX_TEXT_BYTES = 8192;
 
 interface Visitor {
-  /** Undefined: no ticket of it has been found to hold. */
+  /** The member's verified ticket. Undefined if it has none. */
   shown: ShownTicket | undefined;
-  /** What came while its ticket is looked at; undefined: none is. */
+  /**
+   * The packets that arrived while the ticket is being verified. Undefined if no packets are being
+   * held back.
+   */
   waiting: Uint8Array[] | undefined;
 }
 
@@ -56,12 +64,15 @@ export class TicketedLinks implements GroupLinks {
   readonly #timer: Timer;
   #onPacket: (from: string, packet: Uint8Array) => void = () => undefined;
   #onLink: (name: string, isUp: boolean) => void = () => undefined;
-  /** What this node has shown last. */
+  /** The ticket that this node presented last. */
   #own = "";
-  /** Members that do not let this node in, and why; and those that have sent something of the group, so they do. */
+  /**
+   * The members that refuse this node, with their reasons. #hosts has the members that have sent a
+   * group packet, which shows that they accept this node.
+   */
   readonly #refusals = new Map<string, string>();
   readonly #hosts = new Set<string>();
-  /** Members that the group takes for reached. */
+  /** The members that were reported to the group as connected. */
   readonly #up = new Set<string>();
 
   constructor(parts: TicketedLinksParts) {
@@ -86,12 +97,15 @@ export class TicketedLinks implements GroupLinks {
     return this.#parts.links.members;
   }
 
-  /** Those that have been let in, and let this node in. */
+  /** The members that this node has admitted and that have not refused this node. */
   get up(): readonly string[] {
     return [...this.#up];
   }
 
-  /** Why no other member lets this node in; undefined: one has, or none has said anything. */
+  /**
+   * The reason why the other members refuse this node. Undefined if any member has admitted it, or
+   * if none has refused it.
+   */
   get refusal(): string | undefined {
     const [first] = this.#refusals;
     if (first === undefined || this.#hosts.size > 0) return undefined;
@@ -144,7 +158,7 @@ export class TicketedLinks implements GroupLinks {
   #received(from: string, packet: Uint8Array): void {
     const [type] = packet;
     if (type === TICKET) {
-      // The bytes are a view of what came.
+      // The packet is a view into the receive buffer, so decode it now.
       const text = TEXT.decode(packet.subarray(2, 2 + MAX_TEXT_BYTES));
       void this.#check(from, text, packet[1] === 1);
     } else if (type === REFUSED) {
@@ -168,16 +182,16 @@ export class TicketedLinks implements GroupLinks {
   async #check(from: string, ticket: string, asks: boolean): Promise<void> {
     const { links, group, tickets } = this.#parts;
     const { shown: before, waiting: held = [] } = this.#visitors.get(from) ?? {};
-    // Who is in already goes on while its new ticket is looked at.
+    // An admitted member stays admitted while its new ticket is verified.
     const visitor: Visitor = { shown: before, waiting: before === undefined ? held : undefined };
     this.#visitors.set(from, visitor);
     try {
       const shown = await tickets.check(ticket, from, group);
       if (this.#visitors.get(from) !== visitor) return;
       visitor.shown = shown;
-      // It hears first who this node is, and then what it has to say.
+      // Send this node's ticket before any group packets.
       if (asks) this.#show(from, false);
-      // It answers with its own ticket when it has let this node in.
+      // A member replies with its own ticket only after it has admitted this node.
       else this.#refusals.delete(from);
       this.#said.forget(from);
       this.#tell(from);
@@ -200,7 +214,7 @@ export class TicketedLinks implements GroupLinks {
     this.#tell(name);
   }
 
-  /** Tells the group whether a member is reached, where that has changed. */
+  /** Notifies the group if a member's connection state has changed. */
   #tell(name: string): void {
     const isUp = this.#isIn(name) && !this.#refusals.has(name);
     if (isUp === this.#up.has(name)) return;
@@ -229,7 +243,7 @@ export class TicketedLinks implements GroupLinks {
   }
 }
 
-/** As it is now; "": there is none. */
+/** Returns this node's current ticket, or "" if it has none. */
 function ownOf(tickets: MemberTickets): string {
   try {
     return tickets.own();

@@ -1,8 +1,10 @@
 /**
- * Whole states on their way to members that lack what is gone from the log. Members take their states at the same places of the log, so
- * each has the parts that another one lacks, and keeps a state as long as somebody asks for it.
+ * Transfers snapshots to members that need entries which were compacted from the log. All members
+ * take snapshots at the same indexes, so any of them can serve the parts. A member retains a
+ * snapshot for as long as it is being requested.
  *
- *   leader ── snapshot ──> member ── list ──> leader ── listed ──> member ── fetch ──> all members ── part, gone ──> member
+ *   leader ── snapshot ──> member ── list ──> leader ── listed ──> member
+ *   member ── fetch ──> all members ── part, gone ──> member
  */
 import type { Snapshot } from "../raft/entry.ts";
 import type { Position } from "../raft/position.ts";
@@ -11,27 +13,27 @@ import type { Packet, StatePacket } from "./packets.ts";
 import { type Received, type SnapshotMessage, StateReceiver } from "./state-receiver.ts";
 
 export interface TransferParts {
-  /** Read at every use. */
+  /** The settings, which are read on every use. */
   readonly settings: GroupSettings;
-  /** In ms of Runtime.monotonic(). */
+  /** Returns Runtime.monotonic(), in ms. */
   now(): number;
   send(to: string, packet: Packet): void;
-  /** Nodes that are there, without this one. */
+  /** Returns the other connected nodes. */
   peers(): readonly string[];
   hash(bytes: Uint8Array): Uint8Array;
-  /** A state lies here as a whole: the member can be told of it. */
+  /** Called when a snapshot is completely downloaded and can be passed to the Raft member. */
   arrived(message: SnapshotMessage): void;
-  /** A node has sent a part that is not of the state. */
+  /** Called when a node has sent a part with the wrong hash. */
   damaged(from: string): void;
 }
 
-/** What was sent and taken over by this node. */
+/** Statistics of this node's snapshot transfers. */
 export interface TransferCounts {
-  /** How often a member was told that it needs a state. */
+  /** The number of times that this node has offered a snapshot to a member. */
   offers: number;
   sentBytes: number;
   receivedBytes: number;
-  /** States that were taken over, and for how long they were under way, in ms. */
+  /** The number of received snapshots. `takenMs` is their total transfer time. */
   taken: number;
   takenMs: number;
   damagedParts: number;
@@ -49,7 +51,7 @@ export class StateTransfer {
   readonly #host: TransferParts;
   readonly #sender: StateSender;
   readonly #receiver: StateReceiver;
-  /** The state that came last. */
+  /** The most recently received snapshot. */
   #arrived: Received | undefined;
 
   constructor(host: TransferParts) {
@@ -71,12 +73,12 @@ export class StateTransfer {
     });
   }
 
-  /** A state lies here for others. */
+  /** Makes a snapshot available to other members. */
   offer(at: Position, parts: () => readonly Uint8Array[]): void {
     this.#sender.offer(at, parts, this.#host.now());
   }
 
-  /** A leader says that this member needs a state that lies there. */
+  /** Handles a leader's offer of a snapshot that this member needs. */
   offered(from: string, message: SnapshotMessage): void {
     this.#receiver.offered(from, message, this.#host.now());
   }
@@ -103,7 +105,7 @@ export class StateTransfer {
     }
   }
 
-  /** A node is not there any more. */
+  /** Handles the loss of the link to a node. */
   lost(name: string): void {
     this.#receiver.lost(name, this.#host.now());
   }
@@ -112,7 +114,7 @@ export class StateTransfer {
     this.#receiver.tick(this.#host.now());
   }
 
-  /** The parts of the state that came for a snapshot. */
+  /** Returns the parts of a received snapshot. */
   partsOf({ at }: Snapshot): readonly Uint8Array[] {
     if (this.#arrived?.message.snapshot.at.index !== at.index) throw new Error("no such state");
     return this.#arrived.parts;
@@ -130,14 +132,14 @@ export class StateTransfer {
 interface Offer {
   readonly at: Position;
   readonly parts: () => readonly Uint8Array[];
-  /** Of the parts, once somebody has asked for them. */
+  /** The hashes of the parts, computed on the first request. */
   hashes: readonly Uint8Array[] | undefined;
   until: number;
 }
 
 class StateSender {
   readonly #hash: (bytes: Uint8Array) => Uint8Array;
-  /** For how long a state is kept that nobody asks for, in ms. */
+  /** Returns how long a snapshot is retained without requests, in ms. */
   readonly #keepMs: () => number;
   #offered: Offer[] = [];
 
@@ -146,9 +148,9 @@ class StateSender {
     this.#keepMs = keepMs;
   }
 
-  /** A state lies here from now on. */
+  /** Makes a snapshot available to other members. */
   offer(at: Position, parts: () => readonly Uint8Array[], now: number): void {
-    // The newest one is kept as long as there is no newer.
+    // Expired snapshots are removed only here, so the latest snapshot always stays available.
     this.#offered = this.#offered.filter(({ until }) => until > now);
     this.#offered.push({ at, parts, hashes: undefined, until: now + this.#keepMs() });
   }

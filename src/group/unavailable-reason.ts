@@ -1,33 +1,36 @@
 /**
- * Explains why a group has no leader, and what its operator can do. `ringlet group recover` can lose
- * acknowledged writes, so it is suggested only when every connected member confirms the outage.
+ * Explains why a group has no leader, and what its operator can do. `ringlet group recover` can
+ * lose acknowledged writes, so it is suggested only when every connected member confirms the
+ * outage.
  */
 import { DEFAULT_GROUP } from "./default-group.ts";
 import type { GroupStatus } from "./status.ts";
 
 export interface GroupView {
   readonly name: string;
-  /** Undefined: the group has not begun, as far as this node knows. */
+  /** Undefined if this node does not know that the group has started. */
   readonly status: GroupStatus | undefined;
   /** Connected members that are known to have a log, the newest log first. */
   readonly holders: readonly string[];
-  /** Whether every connected member has reported that it has no leader either. */
+  /** True if every connected member has reported that it has no leader either. */
   readonly isConfirmed: boolean;
-  /** Nodes that have to be there for the group to begin. */
+  /** The nodes that must connect before the group can start. */
   readonly awaited: readonly string[];
-  /** Members that are connected, with this one, and members that are not. */
+  /** The connected members, including this node. `absent` lists the others. */
   readonly present: readonly string[];
   readonly absent: readonly string[];
-  /** Whether the leader gives votes by itself, since members have joined or left. */
+  /**
+   * True if the leader assigns votes automatically, which it does once members have joined or left.
+   */
   readonly followsMembers?: boolean;
 }
 
-/** Undefined: nothing is missing. */
+/** Returns the reason why the group is unavailable, or undefined if it is available. */
 export function unavailableReasonOf(view: GroupView): string | undefined {
   const { name, status, awaited, holders, absent } = view;
   if (status === undefined) {
     if (awaited.length === 0) return undefined;
-    // A node that reaches nobody cannot know whether the group is running elsewhere.
+    // A node without any connections cannot know whether the group is running elsewhere.
     return view.present.length === 1
       ? waitsForLeader(view)
       : `the group ${name} has not started: it waits for ${listOf(awaited)}`;
@@ -35,15 +38,16 @@ export function unavailableReasonOf(view: GroupView): string | undefined {
   if (status.leader !== undefined) return undefined;
   if (!view.isConfirmed) return waitsForLeader(view);
   const { all, needed } = status.votes;
-  // A member without a log knows only the first voters, and takes all that have restarted since
-  // then for members that have lost their votes.
+  // A member without a log knows only the initial voters, and assumes that every voter that has
+  // restarted since then has lost its vote.
   const restarted = status.members
     .filter(({ node, role }) => role === "returns" && !absent.includes(node))
     .map(({ node }) => node);
   const returned = restarted.filter((node) => status.knowsVoters || !holders.includes(node));
   const present = status.votes.present + restarted.length - returned.length;
   if (present >= needed) return `the group ${name} elects a leader`;
-  // Other voters than the first ones may have a majority, among the holders or the absent members.
+  // The voters may have changed since the start, and may have a quorum among the members with a log
+  // or among the disconnected members.
   const mayHaveMajority = holders.length >= needed || absent.length >= view.present.length;
   if (!status.knowsVoters && mayHaveMajority) return waitsForLeader(view);
   const votes = `the group ${name} has no majority: ${present} of ${all} voters are connected, ${needed} are needed`;
@@ -86,7 +90,7 @@ export function failureOf(name: string, error: unknown): string {
 
 const STRICT_NAME = "strict databases";
 
-/** What names a group on the command line. */
+/** Returns the name of a group as it is written on the command line. */
 export const commandNameOf = (name: string): string => (name === STRICT_NAME ? "strict" : name);
 
 const listOf = (names: readonly string[]): string =>

@@ -1,24 +1,30 @@
 /**
- * Where a change of a machine lies, so that each has a place of its own. An entry of the log may do several commands, and a command may
- * change several things: the last change of an entry lies at its index, and the others evenly between the index before and that.
+ * Assigns a unique version to each change of a state machine. A log entry can hold several
+ * commands, and a command can make several changes. The last change of an entry gets the entry's
+ * index, and the other changes are spaced evenly between the previous index and that index:
  *
  *     entry 57, with four changes of one machine:   56.25   56.5   56.75   57
  *
- * Places follow from the log alone, so all members find the same ones. Who has done an entry has reached all that lie in it, and an index
- * stands for all of its entry.
+ * Versions depend only on the log, so all members compute the same versions. A node that has
+ * applied an entry has reached all versions in it, and an index covers its whole entry.
  */
 import type { LogIndex } from "../raft/position.ts";
 
-/** A number that grows with each change; a whole one is the index of an entry. */
+/**
+ * A number that increases with each change. An integer version is the index of a Raft log entry.
+ */
 export type Version = number & { readonly unit?: "index" | "place" };
 
-/** What one command has changed; `version`: the index of its entry, which may have several. */
+/**
+ * The changes made by one command. `version` is the index of its entry, which other commands may
+ * share.
+ */
 export interface Commit<C> {
   readonly version: LogIndex;
   readonly changes: readonly C[];
 }
 
-/** Of the change `at`, from 1 on, among `count` that an entry has made. */
+/** Returns the version of change number `at` (from 1) of the `count` changes in an entry. */
 const versionIn = (index: LogIndex, at: number, count: number): Version =>
   at === count ? index : index - 1 + at / count;
 
@@ -28,8 +34,9 @@ export interface PlacedChange<C> {
 }
 
 /**
- * The changes behind `from` that are wanted, one by one. `commits`: all of the entries that they are of. The last one that is wanted of a
- * command lies at the end of that command, so who waits for the version that a call has resolved with finds it.
+ * Yields the wanted changes after `from`. `commits` must contain whole entries. A command's last
+ * wanted change gets the version of the end of that command, so a consumer that waits for the
+ * version returned by a write finds it.
  */
 export function* changesBehind<C>(
   from: Version,
@@ -55,14 +62,17 @@ export function* changesBehind<C>(
   }
 }
 
-/** What a command of an entry has done: changes that its machine had made before and after it. */
+/** The effect of one command: its machine's change count before and after the command. */
 export interface Step {
   readonly machine: object;
   readonly before: number;
   readonly after: number;
 }
 
-/** The places of all commands of an entry: of the last change of each; of one that has changed nothing, between those that did. */
+/**
+ * Returns the version of each command in an entry, which is the version of its last change. A
+ * command that changed nothing gets a version between those of its neighbours.
+ */
 export function versionsOf(index: LogIndex, steps: readonly Step[]): readonly Version[] {
   const begins = new Map<object, number>();
   const ends = new Map<object, number>();
@@ -78,7 +88,10 @@ export function versionsOf(index: LogIndex, steps: readonly Step[]): readonly Ve
   });
 }
 
-/** The same for `count` commands, of which the last ones were done in this entry, and those before in an earlier one. */
+/**
+ * Like versionsOf(), for a batch of `count` commands of which only the last `steps.length` were
+ * applied by this entry. The others were applied by an earlier entry.
+ */
 export function versionsOfLast(
   index: LogIndex,
   count: number,
@@ -89,8 +102,9 @@ export function versionsOfLast(
 }
 
 /**
- * For the command `at` of `count`, of which it is only known that they are in a state that was last changed at `changedAt`: in front of that
- * place, so who goes on from there is told the state and misses nothing.
+ * Returns a version for command `at` of `count` commands that are known only to be included in a
+ * snapshot last changed at `changedAt`. The version is below `changedAt`, so a consumer that
+ * resumes from it receives a reset and misses nothing.
  */
 export const versionBefore = (changedAt: LogIndex, at: number, count: number): Version =>
   versionIn(changedAt, at + 1, count + 1);

@@ -1,6 +1,7 @@
 /**
- * Who votes while nodes join and leave the cluster. Each voter that goes is replaced by a member that has the log, and the voters stand in as many
- * datacenters and racks as there are. No step leaves the group without a majority that is there.
+ * Chooses the voters while nodes join and leave the cluster. Each departing voter is replaced by a
+ * member that has caught up, and the voters are spread over as many datacenters and racks as
+ * possible. No step leaves the group without a connected quorum.
  */
 import { type Configuration, type Membership, majority } from "../raft/configuration.ts";
 import type { LogIndex, NodeId } from "../raft/position.ts";
@@ -9,21 +10,26 @@ import type { GroupWho } from "./who.ts";
 
 export interface Present {
   readonly id: NodeId;
-  /** Up to where it holds the log; undefined: it is no member yet. */
+  /** The node's match index. Undefined if it is not a member yet. */
   readonly matches: LogIndex | undefined;
 }
 
-/** Entries that a member may lack and still take a vote over: it gets them within moments. */
+/**
+ * The maximum lag, in entries, at which a learner can be promoted. It catches up within moments.
+ */
 const MAX_LAG = 1000;
 
 export const isNear = ({ matches }: Pick<Present, "matches">, last: LogIndex): boolean =>
   matches !== undefined && matches >= last - MAX_LAG;
 
-/** Whether a majority of them is there. */
+/** Returns true if a majority of the voters is connected. */
 export const haveMajority = (voters: readonly NodeId[], present: readonly NodeId[]): boolean =>
   voters.filter((id) => present.includes(id)).length >= majority(voters.length);
 
-/** Members that could vote and do not, those first with whom the voters stand in the most datacenters and racks. */
+/**
+ * Returns the connected members that could become voters. Those that spread the voters over the
+ * most racks and datacenters come first.
+ */
 export function nextVoters(
   voters: readonly NodeId[],
   present: readonly NodeId[],
@@ -43,15 +49,18 @@ export function nextVoters(
   return free.sort((one, other) => crowdAt(one) - crowdAt(other) || turnOf(one) - turnOf(other));
 }
 
-/** In how many racks they stand. */
+/** Returns the number of distinct racks among the voters. */
 export const racksOf = (voters: readonly NodeId[]): number =>
   new Set(voters.map((id) => rackOf(nodeOf(id)))).size;
 
-/** Whether a voter is to vote no more, since its node leaves the cluster or has left it. */
+/** Returns true if a voter must be replaced because its node is leaving or has left the cluster. */
 export const isGoing = (id: NodeId, { candidates, readers }: GroupWho): boolean =>
   !candidates.includes(nodeOf(id)) && !readers.includes(nodeOf(id));
 
-/** The next step towards voters that all stay, and are as many as the group began with; undefined: there is none now. */
+/**
+ * Returns the next membership change that replaces departing voters or restores the initial number
+ * of voters. Returns undefined if no change is needed or possible now.
+ */
 export function withVotersThatStay(
   { voters, learners }: Configuration,
   present: readonly Present[],
@@ -63,7 +72,7 @@ export function withVotersThatStay(
   const next = nextVotersOf();
   if (next !== undefined) {
     const dropped = voters.filter((id) => !next.includes(id) && there.includes(id));
-    // Who still runs goes on to hear of all.
+    // A former voter that is still running becomes a learner.
     const others = [...learners.filter((id) => !next.includes(id)), ...dropped];
     return haveMajority(next, there) ? { voters: next, learners: others } : undefined;
   }
@@ -74,7 +83,7 @@ export function withVotersThatStay(
   function nextVotersOf(): readonly NodeId[] | undefined {
     const going = voters.filter((id) => isGoing(id, who));
     const leaving = going.filter((id) => id !== leader);
-    // Who is gone already first: without it, less is needed for a majority.
+    // Remove disconnected voters first, because a quorum is easier to reach without them.
     const out = leaving.find((id) => !there.includes(id)) ?? leaving[0];
     if (out !== undefined) {
       const others = voters.filter((id) => id !== out);
@@ -82,7 +91,7 @@ export function withVotersThatStay(
       if (heir === undefined) return others.length === 0 ? undefined : others;
       return isCaughtUp(heir) ? [...others, heir] : undefined;
     }
-    // A leader that goes hands over first, so somebody has to vote who stays.
+    // A departing leader must transfer leadership first, so there must be a voter that stays.
     const lacks = going.length > 0 && voters.length === 1 ? 1 : who.founders.length - voters.length;
     let more = voters;
     for (let i = 0; i < lacks; i++) {
@@ -90,12 +99,12 @@ export function withVotersThatStay(
       if (heir === undefined || !isCaughtUp(heir)) break;
       more = [...more, heir];
     }
-    // An even number would need as many for a majority as the next odd one.
+    // An even number of voters needs as large a quorum as the next odd number.
     if (going.length === 0 && more.length % 2 === 0) more = more.slice(0, -1);
     return more.length > voters.length ? more : spreadOut();
   }
 
-  /** One of two that stand in the same rack makes room for a member of another one. */
+  /** Replaces one of two voters in the same rack with a member of another rack. */
   function spreadOut(): readonly NodeId[] | undefined {
     for (const out of voters) {
       const others = voters.filter((id) => id !== out);
@@ -111,7 +120,10 @@ export function withVotersThatStay(
   }
 }
 
-/** Whom a leader that goes hands over to; undefined: nobody can lead in its place now. */
+/**
+ * Returns the voter to which a departing leader should transfer leadership, or undefined if there
+ * is none now.
+ */
 export function heirOf(
   { voters }: Configuration,
   present: readonly Present[],

@@ -1,49 +1,58 @@
-/** Who is in a group, and who votes in a new one: the same on all nodes, from what they are configured with and from who has joined and left since. */
+/**
+ * Determines the members of a group and its initial voters. The result depends only on the
+ * configuration and on the cluster's membership changes, so it is the same on all nodes.
+ */
 import { RingletError } from "../base/errors.ts";
 import type { GroupDefinition } from "./definition.ts";
 import type { GroupSettings } from "./own-settings.ts";
 
-/** The nodes that may be in groups, as they are now. */
+/** The nodes that can currently be members of groups. */
 export interface GroupPlaces {
-  /** This node. */
+  /** The name of this node. */
   readonly self: string;
-  /** All of them, in the order in which they are asked to vote. */
+  /** All nodes, in the order of preference for becoming voters. */
   readonly order: readonly string[];
-  /** Those of them that join now, and those that leave; left out: none do. */
+  /**
+   * The nodes that are joining the cluster. `going` lists the nodes that are leaving. Default:
+   * none.
+   */
   readonly coming?: readonly string[] | undefined;
   readonly going?: readonly string[] | undefined;
-  /** Whether those that join may not have started: nothing follows them yet. */
+  /** True if the joining nodes may not have started yet, so groups must not rely on them. */
   readonly isWaiting?: boolean | undefined;
-  /** Whether nodes have joined or left since the beginning. Groups look after their voters by themselves then. */
+  /**
+   * True if nodes have ever joined or left the cluster. Groups then manage their voters
+   * automatically.
+   */
   readonly haveChanged?: boolean | undefined;
 }
 
 export interface GroupWho {
   readonly members: readonly string[];
-  /** Members that never vote or lead. */
+  /** The members that never vote or become leader. */
   readonly readers: readonly string[];
-  /** Members that may vote, and do not leave. */
+  /** The members that may vote and are not leaving. */
   readonly candidates: readonly string[];
-  /** Nodes that the group begins with as voters. It has as many later on, too. */
+  /** The initial voters. The group maintains this number of voters later on. */
   readonly founders: readonly string[];
-  /** Whether the founders are others before the present change of the nodes than after it: nobody begins a group then. */
+  /** True if the current membership change alters the founders. No group may start in that case. */
   readonly isChanging: boolean;
-  /** Whether the leader finds others to vote for those that leave. */
+  /** True if the leader automatically replaces voters that leave. */
   readonly followsMembers: boolean;
-  /** Whether a node could vote that is to join. */
+  /** Returns true if a joining node would be allowed to vote. */
   mayVote(node: string): boolean;
 }
 
-/** As it is now: another object where it has changed. */
+/** Returns the current membership. Returns a new object after each change. */
 export type WhoNow = () => GroupWho;
 
-/** `settings`: those of the group. */
+/** Computes the membership of a group. `settings` must include the group's overrides. */
 export function whoIsIn(
   { options }: GroupDefinition,
   { self, order, coming = [], going = [], haveChanged = false, isWaiting }: GroupPlaces,
   settings: GroupSettings,
 ): GroupWho {
-  // A node that is alone is all there is, whatever places its program names.
+  // A standalone node is the only member, whichever members the application has specified.
   if (order.length === 1 && order[0] === self) return onlyWith([self], haveChanged);
   const members =
     options.members === undefined ? order : order.filter((one) => isNamed(one, options.members!));
@@ -66,7 +75,10 @@ export function whoIsIn(
   };
 }
 
-/** All of them vote, for ever if `haveChanged` is left out. */
+/**
+ * Returns a membership in which all members vote. The voters are fixed unless `haveChanged` is
+ * true.
+ */
 export const onlyWith = (members: readonly string[], haveChanged = false): GroupWho => ({
   members,
   readers: [],
@@ -77,7 +89,10 @@ export const onlyWith = (members: readonly string[], haveChanged = false): Group
   mayVote: () => true,
 });
 
-/** whoIsIn() for the places as they are at each call; `places` returns another object when they have changed. */
+/**
+ * Returns a cached whoIsIn() for the current nodes. `places` must return a new object after each
+ * change.
+ */
 export function whoNow(
   definition: GroupDefinition,
   places: () => GroupPlaces,
@@ -93,7 +108,7 @@ export function whoNow(
   };
 }
 
-/** Throws RingletError GROUP_NO_VOTERS where nobody may vote. */
+/** Throws GROUP_NO_VOTERS if no member may vote. */
 export function requireVoters(
   { name }: GroupDefinition,
   { founders, members }: GroupWho,
@@ -108,14 +123,14 @@ export function requireVoters(
 
 function foundersAmong(candidates: readonly string[], voters: number): readonly string[] {
   const most = Math.min(voters, candidates.length);
-  // An even number needs as many for a majority as the next odd one, and loses it sooner.
+  // An even number of voters needs as large a quorum as the next odd number, and loses it sooner.
   return candidates.slice(0, most % 2 === 0 ? most - 1 : most);
 }
 
-/** Datacenters, racks and members that a setting names. */
+/** Splits a setting into the datacenters, racks and members that it lists. */
 const placesIn = (setting: string): readonly string[] =>
   setting.split(/[\s,]+/).filter((place) => place !== "");
 
-/** Whether a member is one of these, or in one of them. */
+/** Returns true if a member is listed in `places`, directly or through its rack or datacenter. */
 const isNamed = (member: string, places: readonly string[]): boolean =>
   places.some((place) => member === place || member.startsWith(`${place}/`));

@@ -1,6 +1,8 @@
 /**
- * What one connection gets of one machine, for a program that runs the machine itself and is no member: the state, then every command, in
- * the order of the log. It sends only as much as the connection takes: who is too slow for what this node remembers gets the state again.
+ * Streams one state machine to one observer, which is a client that runs its own copy of the
+ * machine without being a member. The feed sends a snapshot, then every command in log order. It
+ * respects the connection's backpressure. An observer that falls behind the retained commands
+ * receives a new snapshot.
  */
 import type { Position } from "../../raft/position.ts";
 import type { Group } from "../group.ts";
@@ -8,34 +10,36 @@ import type { Commit } from "../version.ts";
 import type { FeedMessage } from "./messages.ts";
 import type { RecentCommand, RecentCommands } from "./recent-commands.ts";
 
-/** The connection that it goes over. */
+/** The connection to the observer. */
 export interface FeedSink {
-  /** Whether it takes more now. */
+  /** True if the connection can accept more data now. */
   readonly isReady: boolean;
   send(message: FeedMessage): void;
 }
 
-/** What is sent as soon as the other side has all up to its version. */
+/**
+ * A reply that is held back until the observer has been sent everything up to the reply's version.
+ */
 export type Owed = Extract<FeedMessage, { readonly type: "answered" | "read" }>;
 
 export class MachineFeed {
   readonly #group: Group;
   readonly #recent: RecentCommands;
   readonly #sink: FeedSink;
-  /** What the other side has, or will have when all has arrived. */
+  /** The position that the observer reaches once all sent messages have arrived. */
   #at: Position;
-  /** Whether that is known to be a part of what is here. */
+  /** True if #at is known to be a position in this node's log. */
   #isSure = false;
-  /** What follows, from #next on. */
+  /** The commits that remain to be sent, starting at index #next. */
   #commits: readonly Commit<RecentCommand>[] = [];
   #next = 0;
-  /** A state on its way. */
+  /** The snapshot that is being sent. */
   #state: { readonly parts: Iterator<Uint8Array>; readonly at: Position } | undefined;
   #owed: readonly Owed[] = [];
   #wasOnline = false;
   #tellsProgress = false;
 
-  /** `from`: what the other side has already; START for nothing. */
+  /** `from` is the observer's current position, or START if it has no state. */
   constructor(group: Group, recent: RecentCommands, from: Position, sink: FeedSink) {
     this.#group = group;
     this.#recent = recent;
@@ -43,7 +47,7 @@ export class MachineFeed {
     this.#sink = sink;
   }
 
-  /** Sends what there is, as far as the connection takes it. */
+  /** Sends pending messages until there are none left or the connection is full. */
   goOn(): void {
     while (this.#sink.isReady) {
       const message =
@@ -51,20 +55,24 @@ export class MachineFeed {
       if (message === undefined) return;
       this.#sink.send(message);
     }
-    // What waits for a connection is kept once for all, and not here.
+    // Do not retain commits for a blocked connection. RecentCommands stores them once for all
+    // observers.
     this.#commits = [];
     this.#next = 0;
   }
 
-  /** To be called now and then: tells how far the log is, where nothing was done on the machine. */
+  /**
+   * Call periodically. Reports the log position if it has advanced without commands for this
+   * machine.
+   */
   tick(): void {
     this.#tellsProgress = this.#at.index < this.#group.version;
     this.goOn();
   }
 
   /**
-   * Answers are sent, with goOn(), behind all that they are about. One of `answered` is enough: the latest has all that is waited
-   * for.
+   * Queues a reply, which goOn() sends after the commands that it refers to. A new `answered` reply
+   * replaces the previous one, because it contains every answer that the observer still waits for.
    */
   owe(owed: Owed): void {
     const isReplaced = ({ type }: Owed) => type === "answered" && owed.type === "answered";
@@ -89,7 +97,7 @@ export class MachineFeed {
 
   #takeCommands(): FeedMessage | undefined {
     if (this.#next === this.#commits.length) {
-      // This node may be behind the one through which the other side came before.
+      // This node may lag behind the member that the observer was connected to before.
       if (this.#group.version < this.#at.index) return undefined;
       const commits = this.#isKnown() ? this.#recent.since(this.#at.index) : undefined;
       if (commits === undefined) return this.#beginState();
@@ -104,7 +112,10 @@ export class MachineFeed {
     return { type: "applied", at: this.#at, commands: changes.map(({ command }) => command) };
   }
 
-  /** Whether the other side has nothing that the group does not have, as after an operator gave up its majority. */
+  /**
+   * Returns true if the observer's position is in this group's log. It may not be after a forced
+   * recovery.
+   */
   #isKnown(): boolean {
     this.#isSure ||= this.#group.hasApplied(this.#at);
     return this.#isSure;
@@ -118,7 +129,10 @@ export class MachineFeed {
     return this.#takePart();
   }
 
-  /** All that was done on the machine is on its way. */
+  /**
+   * Returns a progress message if one is due. Called only when all commands for the machine have
+   * been sent.
+   */
   #takeProgress(): FeedMessage | undefined {
     const { position, isOnline } = this.#group;
     const ahead = position.index - this.#at.index;

@@ -1,34 +1,39 @@
 /**
- * What a member tells who follows a machine of its group and is no member: a u8 that says what it is, then fields one after the other,
- * integers little-endian.
+ * The messages that a member sends to an observer. Each is a u8 type followed by its fields, with
+ * little-endian integers. They are sent in this order:
  *
- *   opened, then (part … state  or nothing, where it goes on) and from there on  applied, reached, answered, read  in the order of the log
+ * 1. `opened`
+ * 2. any number of `part`, then `state` (both omitted if the observer can resume)
+ * 3. `applied`, `reached`, `answered` and `read`, in log order
  */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import type { LogIndex, Position } from "../../raft/position.ts";
 import type { GroupError } from "../error.ts";
 import { oneOf, readPosition, writePosition } from "../message-fields.ts";
 
-/** Topic of the pushes of RESP 3 that these go in; in front of each stands the number under which its machine is followed. */
+/**
+ * The topic of the RESP3 pushes that carry these messages. Each message is preceded by the number
+ * under which the client follows the machine.
+ */
 export const FEED_TOPIC = "ringlet:group";
 
 export type FeedMessage =
-  /** The machine is there. What the group takes, and how long it tries. */
+  /** The machine is open. Includes the group's size limit and timeout. */
   | {
       readonly type: "opened";
       readonly origin: string;
       readonly maxCommandBytes: number;
       readonly timeoutMs: number;
     }
-  /** A part of a whole state. */
+  /** One part of a snapshot. */
   | { readonly type: "part"; readonly bytes: Uint8Array }
-  /** The parts that came are all: the machine at that place. */
+  /** The snapshot is complete. It is the machine's state at `at`. */
   | { readonly type: "state"; readonly at: Position }
-  /** The commands of an entry that were done on the machine. */
+  /** The commands of one log entry that were applied to the machine. */
   | { readonly type: "applied"; readonly at: Position; readonly commands: readonly Uint8Array[] }
-  /** Nothing else was done up to there. */
+  /** No further commands were applied to the machine up to `at`. */
   | { readonly type: "reached"; readonly at: Position; readonly isOnline: boolean }
-  /** What commands of a session were answered, from number `first` on. */
+  /** The answers to a session's commands, starting with the sequence number `first`. */
   | {
       readonly type: "answered";
       readonly session: bigint;
@@ -36,11 +41,14 @@ export type FeedMessage =
       readonly version: LogIndex;
       readonly answers: readonly Uint8Array[];
     }
-  /** The group does not know the session any more: whether what was sent in it was done is unknown. */
+  /** The group has evicted the session, so the outcome of its pending commands is unknown. */
   | { readonly type: "forgotten"; readonly session: bigint }
-  /** A question is answered: all that was answered anywhere before it lies up to there. */
+  /**
+   * The reply to a read request. `version` covers every write that was acknowledged before the
+   * request.
+   */
   | { readonly type: "read"; readonly id: number; readonly version: LogIndex }
-  /** Nothing more comes. */
+  /** The feed has ended because of an error. */
   | {
       readonly type: "ended";
       readonly code: string;
@@ -91,7 +99,7 @@ export function encodeFeedMessage(message: FeedMessage): Uint8Array {
   return writer.done();
 }
 
-/** The bytes in it are views. Throws RingletError MALFORMED_REQUEST. */
+/** Decodes a message. Its byte fields are views into `bytes`. Throws MALFORMED_REQUEST. */
 export function decodeFeedMessage(bytes: Uint8Array): FeedMessage {
   const reader = new FieldReader(bytes);
   const message = readMessage(reader, oneOf(TYPES, reader.u8()));

@@ -1,4 +1,7 @@
-/** Who uses a machine of a group through this node without being a member: gets all that is done on it, and has commands done. */
+/**
+ * Serves one observer: a client that uses a state machine through this node without being a member
+ * of the group. The observer receives every command for the machine and can propose its own.
+ */
 import { type LogIndex, type Position, START } from "../../raft/position.ts";
 import { type Batch, MAX_BATCH_BYTES } from "../batch.ts";
 import { GroupError } from "../error.ts";
@@ -10,19 +13,22 @@ import type { Applied } from "../state.ts";
 import { type FeedSink, MachineFeed } from "./machine-feed.ts";
 import type { RecentCommands } from "./recent-commands.ts";
 
-/** Where a guest goes on that has followed the machine before. */
+/** The point from which a reconnecting observer resumes. */
 export interface Followed {
-  /** Group.origin of then. */
+  /** The value of Group.origin when the observer last followed the machine. */
   readonly origin: string;
   readonly at: Position;
 }
 
-/** What a guest comes for. */
+/** An observer's request to open a state machine. */
 export interface Visit {
   readonly wanted: MachineIdentity;
-  /** Whether the machine is made where there is none; else the guest waits for somebody who makes it. */
+  /**
+   * If true, a missing machine is created. Otherwise the observer waits until another client
+   * creates it.
+   */
   readonly mayMake: boolean;
-  /** What it has already. */
+  /** The point to resume from, if the observer already has a copy. */
   readonly from: Followed | undefined;
   readonly sink: FeedSink;
 }
@@ -30,24 +36,24 @@ export interface Visit {
 export interface ObserverParts extends Visit {
   readonly group: Group;
   readonly settings: GroupSettings;
-  /** By the sessions of their commands. */
+  /** The observers with a pending batch, by session. */
   readonly waiting: Map<bigint, Observer>;
-  /** From now on all that is done on the machine is remembered, and goOn() called. */
+  /** Starts recording the machine's commands. goOn() is called when there are new commands. */
   visit(machine: number): RecentCommands;
   left(): void;
 }
 
-/** Questions for the newest that a guest may have open. */
+/** The maximum number of pending read requests per observer. */
 const MAX_READS = 100;
 
 export class Observer {
   readonly #parts: ObserverParts;
   readonly #left = new AbortController();
-  /** Called when the machine is there that it waits for. */
+  /** Called when the machine that the observer waits for has been created. */
   #found: (() => void) | undefined;
   #recent: RecentCommands | undefined;
   #feed: MachineFeed | undefined;
-  /** What it wants to be done and has not been answered. */
+  /** The observer's pending batch. */
   #batch: Batch | undefined;
   #reads = 0;
 
@@ -55,7 +61,10 @@ export class Observer {
     this.#parts = parts;
   }
 
-  /** Resolves when it gets what is done on the machine, or has been told why not. */
+  /**
+   * Opens the machine. Resolves when the feed has started, or when the observer has been sent an
+   * error.
+   */
   async begin(): Promise<void> {
     const { group, settings, wanted, mayMake, from, sink } = this.#parts;
     try {
@@ -78,19 +87,19 @@ export class Observer {
     }
   }
 
-  /** Sends what there is, as far as the connection takes it. */
+  /** Sends pending messages until there are none left or the connection is full. */
   goOn(): void {
     this.#feed?.goOn();
   }
 
-  /** To be called now and then. */
+  /** Call periodically, to report progress and to check whether the awaited machine exists. */
   tick(): void {
     this.#feed?.tick();
     const { group, wanted } = this.#parts;
     if (this.#found !== undefined && group.state.opened(wanted.name) !== undefined) this.#found();
   }
 
-  /** Nothing more is sent. */
+  /** Stops the feed without notifying the observer. */
   leave(): void {
     this.#left.abort();
     this.#feed = undefined;
@@ -98,15 +107,18 @@ export class Observer {
     this.#parts.left();
   }
 
-  /** Tells why nothing more comes. */
+  /** Stops the feed and sends the error to the observer. */
   end({ code, message, outcome }: GroupError): void {
     this.leave();
     this.#parts.sink.send({ type: "ended", code, reason: message, outcome });
   }
 
   /**
-   * Has commands done, each once however often it comes; `session`, `since`, `first`: see Batch. Answers come when they are done. Throws
-   * GroupError GROUP_BUSY while those of another session wait, GROUP_TOO_LARGE, GROUP_CLOSED; nothing was done then.
+   * Proposes commands. Each is applied once, even if it is proposed repeatedly, and its answer is
+   * sent through the feed. See Batch for `session`, `since` and `first`.
+   *
+   * Throws GROUP_BUSY if another session's batch is pending, GROUP_TOO_LARGE or GROUP_CLOSED.
+   * Nothing is proposed in these cases.
    */
   propose(session: bigint, since: LogIndex, first: number, commands: readonly Uint8Array[]): void {
     const { machine } = this.#opened();
@@ -114,18 +126,19 @@ export class Observer {
     const bytes = commands.reduce((sum, { length }) => sum + length, 0);
     const isLong = bytes > this.#parts.settings.get("groupMaxCommandBytes");
     if (commands.length > 1 ? bytes > MAX_BATCH_BYTES : isLong) throw tooLarge();
-    // The first one is the first that it waits for: so the group keeps the answers of one batch for it, and no more.
+    // Set the floor to `first`, so that the group retains the answers of only one batch per
+    // observer.
     const batch = commands.map((command) => ({ machine, command }));
     this.#setBatch({ session, since, floor: first, first, commands: batch });
     this.sendAgain();
   }
 
-  /** What waits may be lost with a leader. */
+  /** Resends the pending batch, which may have been lost in a leader change. */
   sendAgain(): void {
     if (this.#batch !== undefined) this.#parts.group.forward(this.#batch);
   }
 
-  /** A batch of its session is through. */
+  /** Called when a batch of this observer's session has been applied. */
   done({ batch: { session, first, commands }, isForgotten }: Applied, version: LogIndex): void {
     if (this.#feed === undefined || this.#batch?.session !== session) return;
     if (isForgotten) {
@@ -135,14 +148,17 @@ export class Observer {
     }
     const { state } = this.#parts.group;
     const answers = commands.map((_, at) => state.answerOf(session, first + at));
-    // One that comes late is about what nobody waits for any more.
+    // A late duplicate refers to commands that the observer no longer waits for.
     if (!answers.every((answer) => answer !== undefined)) return;
     const end = this.#batch.first + this.#batch.commands.length;
     if (first + commands.length >= end) this.#setBatch(undefined);
     this.#feed.owe({ type: "answered", session, first, version, answers });
   }
 
-  /** Tells up to where all lies that was answered anywhere before. Throws GroupError GROUP_BUSY, GROUP_CLOSED. */
+  /**
+   * Handles a linearizable read: replies with a version that covers all writes acknowledged so far.
+   * Throws GROUP_BUSY or GROUP_CLOSED.
+   */
   read(id: number): void {
     this.#opened();
     if (this.#reads === MAX_READS) throw busy();
@@ -155,7 +171,7 @@ export class Observer {
           this.#feed?.owe({ type: "read", id, version: group.version });
           this.#feed?.goOn();
         },
-        // It asks again until it gives up.
+        // Ignore the failure. The observer retries until its own timeout.
         () => undefined,
       )
       .finally(() => this.#reads--);

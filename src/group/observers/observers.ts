@@ -1,4 +1,4 @@
-/** All who use the machines of a group through this node without being members: tells each what concerns it. */
+/** Manages the observers of one group on this node, and routes the group's events to them. */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Position } from "../../raft/position.ts";
@@ -17,28 +17,34 @@ export interface ObserversParts {
   readonly log: Logger;
 }
 
-/** How often guests hear how far the log is where nothing was done on their machine, in ms. */
+/** How often observers are sent the log position while their machine is idle, in ms. */
 const PROGRESS_MS = 100;
-/** Bytes of the latest commands of all machines together: beyond, those of the machine with the most are forgotten. */
+/**
+ * The maximum size of the retained commands of all machines. Above it, the largest histories are
+ * dropped.
+ */
 const MAX_RECENT_BYTES = 64 * 1024 * 1024;
-/** How long it is remembered what was done on a machine whose last guest has gone, in ms: it may come back. */
+/**
+ * How long a machine's commands are retained after its last observer has left, in ms. This lets an
+ * observer resume after reconnecting.
+ */
 const REMEMBER_MS = 60_000;
 
 interface Visited {
   readonly recent: RecentCommands;
   readonly observers: Set<Observer>;
-  /** When the last guest left, on the monotonic clock. */
+  /** The monotonic time at which the last observer left. */
   leftAt: number;
 }
 
 export class Observers {
   readonly #parts: ObserversParts;
   readonly #all = new Set<Observer>();
-  /** By the numbers of the machines. */
+  /** The observed machines, by machine number. */
   readonly #visited = new Map<number, Visited>();
-  /** Those on whose machine something was done since they were told last. */
+  /** The machines with commands that their observers have not been sent yet. */
   readonly #behind = new Set<Visited>();
-  /** Who waits for commands of a session. */
+  /** The observers with a pending batch, by session. */
   readonly #waiting = new Map<bigint, Observer>();
   #endWatch: (() => void) | undefined;
 
@@ -46,7 +52,7 @@ export class Observers {
     this.#parts = parts;
   }
 
-  /** Lets a guest in, which hears over its sink whatever there is to say. */
+  /** Adds an observer. All messages to it, including errors, go through its sink. */
   join(visit: Visit): Observer {
     const { group, settings, runtime, log } = this.#parts;
     let visited: Visited | undefined;
@@ -110,7 +116,7 @@ export class Observers {
     this.#endWatch = undefined;
   }
 
-  /** Keeps what is remembered within its bound. Guests that are behind get the state then. */
+  /** Enforces MAX_RECENT_BYTES. Lagging observers of a dropped history receive a snapshot. */
   #forgetMost(): void {
     const all = [...this.#visited.values()].map(({ recent }) => recent);
     let bytes = all.reduce((sum, recent) => sum + recent.bytes, 0);

@@ -1,4 +1,4 @@
-/** What was done on a machine lately, for those who follow it through this node: one that was away goes on where it was. */
+/** Retains a state machine's recent commands, so that an observer can resume where it left off. */
 import type { LogIndex, Position, Term } from "../../raft/position.ts";
 import { History, type HistoryLimits } from "../history.ts";
 import type { Commit } from "../version.ts";
@@ -8,15 +8,15 @@ export interface RecentCommand {
   readonly command: Uint8Array;
 }
 
-/** For each machine that is followed. */
+/** The limits for each observed machine. */
 const LIMITS: HistoryLimits = { maxChanges: 10_000, maxBytes: 4 * 1024 * 1024 };
 
 export class RecentCommands {
-  /** Of the machine, in its group. */
+  /** The number of the machine within its group. */
   readonly machine: number;
   #history: History<RecentCommand>;
 
-  /** Remembers what is done behind `after`. */
+  /** Starts recording the commands after the log index `after`. */
   constructor(machine: number, after: LogIndex) {
     this.machine = machine;
     this.#history = newHistory(after);
@@ -27,17 +27,21 @@ export class RecentCommands {
   }
 
   add({ index, term }: Position, commands: readonly Uint8Array[]): void {
-    // Of bytes of their own: a command is a part of a larger entry, which would stay as long.
+    // Copy the bytes. A command is a view into a larger entry, which it would otherwise keep in
+    // memory.
     const recent = () => commands.map((command) => ({ term, command: command.slice() }));
     this.#history.add(index, commands.length, recent);
   }
 
-  /** Undefined where not all behind `version` is remembered any more. */
+  /** Returns the commands after `version`, or undefined if some of them are no longer retained. */
   since(version: LogIndex): readonly Commit<RecentCommand>[] | undefined {
     return this.#history.since(version);
   }
 
-  /** Forgets all; what is done up to there may not be known here. */
+  /**
+   * Discards all commands and restarts the history after `version`. Earlier commands may be unknown
+   * on this node.
+   */
   beginAfter(version: LogIndex): void {
     this.#history = newHistory(version);
   }
