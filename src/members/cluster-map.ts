@@ -1,6 +1,7 @@
 /**
- * The cluster-wide map on one node: short facts by name, which every member holds whole and the last writer wins. It is memory and
- * rules only; how entries travel is in map-replication.ts and gossip-json-peer.ts.
+ * One node's copy of the cluster-wide map: small named integers that every member stores in full,
+ * with last-write-wins conflict resolution. This file has only the data and the merge rules. See
+ * map-replication.ts and gossip-json-peer.ts for how entries are sent.
  */
 import { RingletError } from "../base/errors.ts";
 import { hash64 } from "./hash64.ts";
@@ -15,22 +16,29 @@ import {
 import { encodeEntry } from "./map-messages.ts";
 
 /**
- * What became of an entry from elsewhere. "merged": it is the newest here; "equal": it was already; "superseded": a newer one is
- * here; "full": it has no room, and is not held.
+ * The result of merging an entry.
+ *
+ * - "merged": it is now the latest entry of its key.
+ * - "equal": it was already the latest entry.
+ * - "superseded": this node has a newer entry.
+ * - "full": the map is full, and the entry was not stored.
  */
 export type Merged = "merged" | "equal" | "superseded" | "full";
 
-/** Hears of an entry that is the newest here from now on; `from`: the link that it came over, undefined for one of this node or its door. */
+/**
+ * Called when an entry becomes the latest of its key. `from` is the link that delivered it, or
+ * undefined if it was written on this node or through gossip JSON.
+ */
 export type MapListener = (entry: MapEntry, from: number | undefined) => void;
 
 export interface ClusterMapOptions {
-  /** Name of this node as a writer: another one on every node. */
+  /** This node's name as a writer. It must be unique in the cluster. */
   readonly self: string;
-  /** Most keys, deleted ones too; read at every use. */
+  /** Returns the maximum number of keys, including deleted keys. Called on every use. */
   readonly maxEntries: () => number;
 }
 
-/** An entry with its share of the digest. */
+/** An entry and its contribution to the digest. */
 interface Held {
   readonly entry: MapEntry;
   readonly hash: bigint;
@@ -41,7 +49,7 @@ export class ClusterMap {
   readonly #maxEntries: () => number;
   readonly #held = new Map<string, Held>();
   readonly #listeners = new Set<MapListener>();
-  /** The newest version that this node has given or seen. */
+  /** A Lamport clock: the highest version that this node has assigned or seen. */
   #clock = 0n;
   #deleted = 0;
   #digest = 0n;
@@ -51,22 +59,22 @@ export class ClusterMap {
     this.#maxEntries = maxEntries;
   }
 
-  /** Keys that have a value. */
+  /** The number of keys that have a value. */
   get size(): number {
     return this.#held.size - this.#deleted;
   }
 
-  /** Keys that are remembered as deleted. */
+  /** The number of deleted keys that are retained as tombstones. */
   get deletedKeys(): number {
     return this.#deleted;
   }
 
-  /** The newest version that this node has given or seen; 0: none. */
+  /** The highest version that this node has assigned or seen, or 0 if there is none. */
   get clock(): bigint {
     return this.#clock;
   }
 
-  /** 64 bits that are the same where all entries are; 0 where there are none. */
+  /** A 64-bit digest of all entries. Equal maps have equal digests, and an empty map has 0. */
   get digest(): bigint {
     return this.#digest;
   }
@@ -76,19 +84,20 @@ export class ClusterMap {
     return entry === undefined || entry.isDeleted ? undefined : entry.value;
   }
 
-  /** What is held of a key, be it its deletion. */
+  /** Returns the latest entry of a key, which may be a tombstone. */
   newest(key: string): MapEntry | undefined {
     return this.#held.get(key)?.entry;
   }
 
-  /** All that is held, deletions too. */
+  /** Iterates over all entries, including tombstones. */
   *entries(): Generator<MapEntry, void> {
     for (const { entry } of this.#held.values()) yield entry;
   }
 
   /**
-   * Writes a value with a version above all that this node has seen, so that it wins over them; the version is returned. Throws
-   * RingletError BAD_MAP_KEY, BAD_MAP_VALUE, MAP_FULL or MAP_VERSIONS_ENDED; nothing was written then.
+   * Writes a value with a version higher than any that this node has seen, and returns that
+   * version. Throws BAD_MAP_KEY, BAD_MAP_VALUE, MAP_FULL or MAP_VERSIONS_ENDED without writing
+   * anything.
    */
   set(key: string, value: number | bigint): bigint {
     const version = this.#nextVersion();
@@ -97,8 +106,8 @@ export class ClusterMap {
   }
 
   /**
-   * Writes a value with the version that is given. Answers whether it is the newest here now; where it is not, nothing has changed.
-   * Throws as set(), and BAD_MAP_VERSION.
+   * Writes a value with an explicit version. Returns true if it is now the latest entry on this
+   * node. Otherwise nothing has changed. Throws like set(), and also BAD_MAP_VERSION.
    */
   setWithVersion(key: string, value: number | bigint, version: number | bigint): boolean {
     const outcome = this.#writeOwn({
@@ -110,7 +119,10 @@ export class ClusterMap {
     return outcome !== "superseded";
   }
 
-  /** Deletes a key, on all members; answers whether it had a value here. Throws as set(). */
+  /**
+   * Deletes a key on all members. Returns true if the key had a value on this node. Throws like
+   * set().
+   */
   delete(key: string): boolean {
     const had = this.get(key) !== undefined;
     this.#writeOwn({ key, value: 0n, version: this.#nextVersion(), isDeleted: true });
@@ -118,8 +130,9 @@ export class ClusterMap {
   }
 
   /**
-   * Takes a write that comes into the cluster here, whose parts must fit. A writer has one value for a version: the first that comes
-   * stays. merge() cannot hold to that, since members may have got them in different orders.
+   * Applies a write that enters the cluster at this node. The caller must have checked its size
+   * limits. A writer can have only one value per version, and the first to arrive wins. merge()
+   * cannot use this rule, because members may receive entries in different orders.
    */
   write(entry: MapEntry): Merged {
     const held = this.newest(entry.key);
@@ -128,7 +141,7 @@ export class ClusterMap {
     return this.merge(entry);
   }
 
-  /** Takes an entry that another member holds. */
+  /** Merges an entry from another member. */
   merge(entry: MapEntry, from?: number): Merged {
     if (entry.version > this.#clock) this.#clock = entry.version;
     const held = this.#held.get(entry.key);
@@ -145,7 +158,10 @@ export class ClusterMap {
     return "merged";
   }
 
-  /** Calls `listener` with each entry that becomes the newest; returns what ends that. */
+  /**
+   * Calls `listener` whenever an entry becomes the latest of its key. Returns a function that
+   * unsubscribes.
+   */
   onChange(listener: MapListener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

@@ -1,15 +1,17 @@
-/** Random numbers that follow from one: a machine is given the first and draws the others. For choosing whom to speak to, not for secrets. */
+// A seeded random number generator, which makes the membership protocols deterministic in tests.
+
+/** Generates pseudo-random numbers for choosing peers. It is not cryptographically secure. */
 export class Draw {
   #state: number;
 
-  /** `seed`: any whole number; its lower 32 bits count. */
+  /** `seed` can be any integer. Only its low 32 bits are used. */
   constructor(seed: number) {
     this.#state = seed >>> 0;
   }
 
-  /** A whole number from 0 on and below `limit` (at most 2^32). */
+  /** Returns an integer from 0 to `limit - 1`. `limit` must be at most 2^32. */
   below(limit: number): number {
-    // The mixing of SplitMix32.
+    // The SplitMix32 mixing function.
     this.#state = (this.#state + 0x9e3779b9) >>> 0;
     let mixed = this.#state;
     mixed = Math.imul(mixed ^ (mixed >>> 16), 0x21f0aaad);
@@ -17,10 +19,10 @@ export class Draw {
     return Math.floor((((mixed ^ (mixed >>> 15)) >>> 0) / 2 ** 32) * limit);
   }
 
-  /** `count` of the elements, each at most once; all where there are fewer. */
+  /** Returns `count` distinct random elements, or all elements if there are fewer. */
   some<T>(elements: readonly T[], count: number): T[] {
     const chosen: T[] = [];
-    /** Which element stands in the place of one that was chosen: the last of those that were left. */
+    /** Maps each chosen index to the index that replaces it, as in a Fisher-Yates shuffle. */
     const moved = new Map<number, number>();
     for (let left = elements.length; chosen.length < count && left > 0; left--) {
       const at = this.below(left);

@@ -1,9 +1,13 @@
 /**
- * Finds members that have died, as a machine (SWIM with Lifeguard's rules). Each member is pinged by the three that stand before it in
- * the order of ids, once in a period each, and by one at random: so the first ping that a dead member misses comes soon, whatever the
- * size of the cluster, and each node sends equally many. Who gets no answer asks others to ping, then accuses, and all are told. An
- * accused member that lives says so with a higher incarnation; one that has been silent for long enough is held for dead. Each node
- * comes to that by itself, from what it has heard: traffic of any kind from a member shows that it lives.
+ * Detects failed members using SWIM with the Lifeguard extensions. The detector does no I/O.
+ *
+ * In each period, a member is pinged by its three predecessors in id order and by one random
+ * member. A dead member therefore misses a ping soon in a cluster of any size, and all nodes send
+ * the same number of pings. A node that gets no reply asks other members to ping, and then gossips
+ * an accusation. A live member refutes the accusation by raising its incarnation.
+ *
+ * A member that stays silent for long enough is declared dead. Each node decides this
+ * independently, and any traffic from a member counts as proof that it is alive.
  */
 import type { Draw } from "./draw.ts";
 import { type Fanout, fanoutOf } from "./fanout.ts";
@@ -12,15 +16,18 @@ import type { Accusation, MemberMessage } from "./member-messages.ts";
 import type { MemberRecord } from "./member-record.ts";
 import { Phi } from "./phi.ts";
 
-/** What this node holds of another. "suspect": it does not answer; "dead": it has not for too long; "left": it is shutting down. */
+/**
+ * The health of another member, as this node sees it. A "suspect" member does not reply, a "dead"
+ * member has not replied for too long, and a member that has "left" is shutting down.
+ */
 export const HEALTH_STATES = ["alive", "suspect", "dead", "left"] as const;
 export type Health = (typeof HEALTH_STATES)[number];
 
-/** Times in ms of a clock that is never set. */
+/** This node's assessment of a member. Times are in ms on the monotonic clock. */
 export interface Finding {
   readonly health: Health;
   readonly since: number;
-  /** What led to it, for people. */
+  /** A human-readable reason for the current health. */
   readonly reason: string;
   readonly phi: number;
 }
@@ -28,34 +35,46 @@ export interface Finding {
 export interface FailureDetectorOptions {
   readonly self: string;
   readonly draw: Draw;
-  /** How often each member is pinged by each that watches it, in ms; read at every use. */
+  /** Returns the interval at which each watcher pings a member, in ms. Called on every use. */
   readonly periodMs: () => number;
   readonly fanout: () => Fanout;
-  /** What people call a member. */
+  /** Returns a member's display name. */
   readonly nameOf: (id: string) => string;
   readonly send: (to: string, message: MemberMessage) => void;
-  /** Whether something that is sent to a member now can reach it. */
+  /** Returns true if there is currently a link to the member. */
   readonly reaches: (id: string) => boolean;
-  /** Others hold this node for silent in this incarnation. Answers whether it had not outlived that yet. */
+  /**
+   * Called when other members accuse this node in the given incarnation. Returns true if the
+   * accusation had not been refuted yet.
+   */
   readonly accused: (incarnation: number) => boolean;
   readonly changed: (id: string, health: Health, before: Health) => void;
 }
 
-/** Members behind a node in the order of ids that it watches; one more is chosen at random. */
+/** The number of successors in id order that each node watches. It also pings one random member. */
 const WATCHED = 3;
-/** Members that are asked to ping one that does not answer. */
+/** The number of members that are asked to ping an unresponsive member indirectly. */
 const HELPERS = 3;
-/** Shares of a period: until helpers are asked, and until they say that they have no answer either. */
+/**
+ * Fractions of a period: the wait before helpers are asked, and the wait before a helper reports
+ * that it got no reply either.
+ */
 const ASK_HELPERS_AFTER = 0.3;
 const HELPERS_WAIT = 0.4;
-/** Periods without an answer until a member is dead, where two accuse it; one alone may be what is wrong. */
+/**
+ * The number of silent periods after which a member with two accusers is dead. A single accuser
+ * waits longer, because it may be the faulty node itself.
+ */
 const DEAD_AFTER = 2.25;
 const DEAD_AFTER_FOR_ONE = 4.4;
 const ACCUSERS = 2;
-/** The number of an ACK that answers no ping; pings have the others. */
+/** The sequence number of an unsolicited ACK. Pings never use it. */
 const I_LIVE = 0;
 const MAX_NUMBER = 0xffff_ffff;
-/** A node that has not been called for so long, in ms, stood still: others had no chance to be heard. */
+/**
+ * A gap of this many ms between calls means that this process was paused and could not receive
+ * replies.
+ */
 const STOOD_STILL_MS = 500;
 
 interface Watched {
@@ -65,11 +84,14 @@ interface Watched {
   health: Health;
   since: number;
   reason: string;
-  /** When something came from it last; undefined: nothing has. */
+  /** The time of the last traffic from the member. Undefined if there was none. */
   heardAt: number | undefined;
-  /** When the first ping was sent that it has not answered. */
+  /** The time of the first ping that the member has not answered. */
   silentSince: number | undefined;
-  /** Who accuses it in this incarnation, each once; and since when it is silent, as the first of them says. */
+  /**
+   * The distinct accusers in this incarnation. `accusedSince` is the earliest start of silence that
+   * they report.
+   */
   readonly accusers: string[];
   accusedSince: number;
 }
@@ -77,17 +99,17 @@ interface Watched {
 interface Probe {
   readonly watched: Watched;
   sentAt: number;
-  /** Where this node pings for another one: which, and its number for that. */
+  /** For an indirect ping, the node that requested it and that node's sequence number. */
   readonly for: { readonly id: string; readonly number: number } | undefined;
   helpers: number;
-  /** Helpers that have answered, whatever it was. */
+  /** The number of helpers that have replied, with any result. */
   heardOf: number;
 }
 
-/** Those that are neither dead nor have left, in the order of ids. */
+/** The alive and suspect members, sorted by id. */
 interface Order {
   readonly members: readonly Watched[];
-  /** Which of them is the next behind this node. */
+  /** The index of this node's successor. */
   readonly next: number;
 }
 
@@ -97,7 +119,7 @@ export class FailureDetector {
   readonly #watched = new Map<string, Watched>();
   readonly #probes = new Map<number, Probe>();
   readonly #suspects = new Set<Watched>();
-  /** Undefined: it has to be made anew. */
+  /** The cached order. Undefined if it must be rebuilt. */
   #order: Order | undefined;
   #number = I_LIVE;
   #turn = 0;
@@ -117,7 +139,7 @@ export class FailureDetector {
     return { health, since, reason, phi: phi.at(now) };
   }
 
-  /** Members with one of these states. */
+  /** Returns the ids of the members in any of the given states. */
   which(...states: readonly Health[]): string[] {
     const found: string[] = [];
     for (const { id, health } of this.#watched.values())
@@ -125,7 +147,7 @@ export class FailureDetector {
     return found;
   }
 
-  /** A member has written its record. */
+  /** Handles a new version of a member's record. */
   recorded({ id, state, incarnation }: MemberRecord, now: number): void {
     if (id === this.#options.self) return;
     const watched = this.#watched.get(id) ?? this.#watch(id, incarnation, now);
@@ -139,7 +161,7 @@ export class FailureDetector {
     if (isNewRun) this.#answered(watched);
   }
 
-  /** A member is none any more. */
+  /** Stops watching a member that was removed from the cluster. */
   forget(id: string): void {
     const watched = this.#watched.get(id);
     if (watched === undefined) return;
@@ -148,7 +170,7 @@ export class FailureDetector {
     this.#order = undefined;
   }
 
-  /** Something came from a member itself. */
+  /** Records traffic from a member. */
   heard(id: string, now: number): void {
     const watched = this.#watched.get(id);
     if (watched === undefined) return;
@@ -158,12 +180,13 @@ export class FailureDetector {
     if (watched.health === "suspect") this.#become(watched, "alive", "it answers again", now);
     else if (watched.health === "dead") {
       this.#become(watched, "alive", "it is heard again", now);
-      // Others that do not hear it must learn that it lives from itself.
+      // Make the member refute the accusation, so that nodes without a link to it learn that it is
+      // alive.
       this.#tellAccused(watched, 0);
     }
   }
 
-  /** Time has passed. To be called several times in a period. */
+  /** Sends pings and checks timeouts. Call it several times per period. */
   tick(now: number): void {
     this.wake(now);
     for (const [number, probe] of this.#probes) this.#considerProbe(number, probe, now);
@@ -177,7 +200,10 @@ export class FailureDetector {
     }
   }
 
-  /** To be called before anything that came is told: where this node stood still, nobody else is to blame for it. */
+  /**
+   * Call before delivering any input. If this process was paused, shifts all timers so that other
+   * members are not blamed for the pause.
+   */
   wake(now: number): void {
     const stoodMs = now - this.#calledAt;
     this.#calledAt = now;
@@ -195,7 +221,7 @@ export class FailureDetector {
     this.#options.send(from, { kind: "ack", number });
   }
 
-  /** A ping was answered, by the member itself or through a helper. */
+  /** Handles the reply to a ping, from the member itself or through a helper. */
   ack(number: number, now: number): void {
     const probe = this.#probes.get(number);
     if (probe === undefined) return;
@@ -205,29 +231,37 @@ export class FailureDetector {
     else this.#options.send(probe.for.id, { kind: "ack", number: probe.for.number });
   }
 
-  /** Another node has no answer of a member, and asks this one to try. */
+  /** Handles another node's request to ping a member on its behalf. */
   probe(from: string, number: number, id: string, now: number): void {
     const watched = this.#watched.get(id);
     if (watched !== undefined) this.#ping(watched, { id: from, number }, now);
   }
 
-  /** A helper has no answer either; `heardMs`: how long ago it has heard the member. */
+  /**
+   * Handles a helper's report that it got no reply either. `heardMs` is the time since the helper
+   * last heard from the member.
+   */
   silent(number: number, heardMs: number, now: number): void {
     const probe = this.#probes.get(number);
     if (probe === undefined) return;
     probe.heardOf++;
     const { watched } = probe;
-    // A ping may have been lost on its way to a member that was well then.
+    // The member was healthy when the helper last heard from it, so an earlier ping may simply have
+    // been lost.
     if (watched.silentSince !== undefined) {
       watched.silentSince = Math.max(watched.silentSince, now - heardMs);
     }
   }
 
-  /** `from` tells of it; `peers`: whom this node tells. */
+  /**
+   * Handles an accusation that `from` has sent. `peers` are the members to which it may be
+   * forwarded.
+   */
   accused(from: string, accusation: Accusation, peers: readonly string[], now: number): void {
     const { accused, by, incarnation, silentMs } = accusation;
     if (accused === this.#options.self) {
-      // Whoever tells it may hold this node for dead in a moment, which is sooner than its new record may come.
+      // Reply directly, because the sender may declare this node dead before the new record reaches
+      // it.
       this.#options.send(from, { kind: "ack", number: I_LIVE });
       if (this.#options.accused(incarnation)) this.health.worse();
       return;
@@ -236,14 +270,14 @@ export class FailureDetector {
     if (watched === undefined || incarnation !== watched.incarnation) return;
     if (watched.health === "left" || watched.accusers.includes(by)) return;
     if (watched.health === "dead") {
-      // One that has come later has not seen how long it has been so.
+      // An accuser that connected recently does not know how long the member has been silent.
       this.#options.send(
         by,
         this.#accusationOf(watched, this.#options.self, now - watched.accusedSince),
       );
       return;
     }
-    // What this node has heard since is better than what somebody has not.
+    // Ignore the accusation if this node has heard from the member more recently.
     if (watched.heardAt !== undefined && watched.heardAt > now - silentMs) return;
     this.#accuse(watched, by, now - silentMs, peers, now);
   }
@@ -284,7 +318,7 @@ export class FailureDetector {
     watched.accusers.length = 0;
   }
 
-  /** Pings the next of those that this node watches. */
+  /** Pings the next member that this node watches. */
   #probeNext(now: number): void {
     const { members, next } = this.#inOrder();
     const { length } = members;
@@ -317,7 +351,7 @@ export class FailureDetector {
       this.#options.send(id, { kind: "silent", number: its, heardMs });
     } else if (waited >= this.health.timeoutFactor) {
       this.#probes.delete(number);
-      // Where not even one of the others has answered, it may be this node that nobody hears.
+      // If no helper has replied either, this node itself may be isolated.
       if (helpers > 0 && heardOf === 0) this.health.worse();
       const isWatched = watched.health === "alive" || watched.health === "suspect";
       if (isWatched && watched.silentSince !== undefined) {
@@ -326,7 +360,7 @@ export class FailureDetector {
     } else if (waited >= ASK_HELPERS_AFTER && helpers === 0) this.#askHelpers(number, probe);
   }
 
-  /** The member was heard since the ping left: that is an answer. */
+  /** Completes a probe because other traffic from the member arrived after the ping was sent. */
   #answerWithout(number: number, probe: Probe): void {
     this.#probes.delete(number);
     if (probe.for === undefined) this.health.better();
@@ -359,7 +393,7 @@ export class FailureDetector {
     const accusation = this.#accusationOf(watched, by, now - silentSince);
     const others = peers.filter((id) => id !== watched.id && id !== by);
     for (const to of draw.some(others, fanoutOf(fanout(), others.length))) send(to, accusation);
-    // The first that must hear of it, since it may live.
+    // Always notify the accused member, which may be alive and can refute the accusation.
     send(watched.id, accusation);
     this.#judge(watched, now);
   }
@@ -374,7 +408,7 @@ export class FailureDetector {
   }
 
   #judge(watched: Watched, now: number): void {
-    // This node, and those that could accuse it too.
+    // The number of possible accusers, including this node.
     const witnesses = this.#inOrder().members.length;
     const isAgreed = watched.accusers.length >= Math.min(ACCUSERS, witnesses);
     const periods = isAgreed ? DEAD_AFTER : DEAD_AFTER_FOR_ONE;

@@ -1,7 +1,7 @@
 /**
- * One connection to a program that speaks gossip JSON, dialled by this node. Each entry goes as a Gossip, with a Replicate behind it whose
- * answer says whether it was taken, and a Ping ends what there is to say. What the program sends by itself is taken and answered as at the
- * door.
+ * One outgoing connection to a gossip JSON peer. Each entry is sent as a Gossip followed by a
+ * Replicate, whose reply says whether the peer accepted the entry. A Ping ends the exchange.
+ * Messages that the peer sends on its own are handled as on an incoming connection.
  */
 import { RingletError } from "../base/errors.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
@@ -19,44 +19,47 @@ import {
 import type { MapEntry } from "./map-entry.ts";
 
 export interface GossipExchangeParts {
-  /** Not started yet. */
+  /** The connected stream, which must not have been started. */
   readonly stream: ByteStream;
   readonly map: ClusterMap;
   readonly codec: Crc32Face;
   readonly runtime: Pick<Runtime, "now" | "after" | "endOfTurn">;
   readonly limits: GossipJsonLimits;
-  /** How long the program may take for anything. */
+  /** The timeout for any progress by the peer, in ms. */
   readonly timeoutMs: number;
-  /** The next entry that it may lack; undefined: there is none now. */
+  /** Returns the next entry that the peer may lack, or undefined if there is none now. */
   next(): MapEntry | undefined;
-  /** It has said whether it holds the newest entry of a key. */
+  /** Called when the peer reports whether it has the latest entry of a key. */
   answered(key: string, isHeld: boolean): void;
-  /** An entry that it has sent was not taken. */
+  /** Called when an entry from the peer is rejected. */
   refused(why: GossipRefusal, entry: MapEntry): void;
   ended(ending: GossipEnding): void;
 }
 
 export interface GossipEnding {
-  /** What the program calls itself; undefined: it has answered no Ping. */
+  /** The name that the peer reported. Undefined if it did not answer a Ping. */
   readonly name: string | undefined;
-  /** Why it may not have got all. A program that takes everything and answers nothing is no error. */
+  /**
+   * The reason why the peer may not have received everything. A peer that reads everything but
+   * never replies is not an error.
+   */
   readonly error: RingletError | undefined;
 }
 
-/** Entries that are written at a time. */
+/** The number of entries per write. */
 const PAGE_ENTRIES = 256;
-/** There are no elections here. */
+/** The term in Replicate messages. It is constant, because this protocol has no elections. */
 const TERM = 1n;
 
 export class GossipExchange implements StreamHandler {
   readonly #parts: GossipExchangeParts;
   readonly #reader: GossipJsonPeer;
-  /** Keys of the entries that were proposed, by the indices of their proposals. */
+  /** The keys of the unacknowledged entries, by the index of their Replicate message. */
   readonly #proposed = new Map<bigint, string>();
   #index = 0n;
-  /** Of the last Ping. */
+  /** The sequence number of the last Ping. */
   #seq = 0n;
-  /** More is to be written when the last page has left. */
+  /** True if more entries must be written once the last page has been sent. */
   #hasMore = false;
   #name: string | undefined;
   #timer: Timer | undefined;
@@ -82,7 +85,7 @@ export class GossipExchange implements StreamHandler {
     this.goOn();
   }
 
-  /** Sends what there is, and asks for an answer behind it. */
+  /** Sends the next page of pending entries. The last page is followed by a Ping. */
   goOn(): void {
     if (this.#isOver || this.#hasMore) return;
     const { stream, map, runtime } = this.#parts;
@@ -101,7 +104,7 @@ export class GossipExchange implements StreamHandler {
     if (this.#hasMore && stream.bufferedBytes === 0) runtime.endOfTurn(() => this.drained());
   }
 
-  /** Ends it now. */
+  /** Closes the connection immediately. */
   kill(): void {
     this.#isOver = true;
     this.#timer?.cancel();
@@ -140,7 +143,8 @@ export class GossipExchange implements StreamHandler {
   #propose(entry: MapEntry): readonly Uint8Array[] {
     const { map, codec } = this.#parts;
     const { key, value, version, writer } = entry;
-    // Who has written it and not who sends it: two clusters must choose the same one of two equal versions.
+    // Send the original writer as `sender_id`, so that two clusters break a tie between equal
+    // versions in the same way.
     const gossip = encodeGossip({ type: "Gossip", sender_id: writer, key, value, version });
     const checksum = BigInt(codec.crc32(gossip.subarray(LENGTH_BYTES)));
     const index = ++this.#index;
@@ -166,7 +170,7 @@ export class GossipExchange implements StreamHandler {
     if (message.seq === this.#seq && !this.#hasMore) this.#end(undefined);
   }
 
-  /** Something has moved: the program has its time anew. */
+  /** Restarts the timeout after any progress. */
   #wait(): void {
     const { runtime, timeoutMs, stream } = this.#parts;
     this.#timer?.cancel();

@@ -1,4 +1,7 @@
-/** One connection of a program that speaks gossip JSON, as a machine without a socket: what comes is merged into the map and answered. */
+/**
+ * Handles the messages of one gossip JSON connection, without doing any I/O. It merges incoming
+ * entries into the cluster-wide map and produces the replies.
+ */
 import type { Settings } from "../base/settings/settings.ts";
 import type { Crc32Face } from "../codec/crc32.ts";
 import type { ClusterMap } from "./cluster-map.ts";
@@ -11,7 +14,7 @@ import {
 } from "./gossip-json.ts";
 import { fitsMap, MAX_MAP_KEY_BYTES, MAX_MAP_WRITER_BYTES, type MapEntry } from "./map-entry.ts";
 
-/** Why an entry of a Gossip was not taken. */
+/** The reasons for which the entry in a Gossip message can be rejected. */
 export const GOSSIP_REFUSALS = [
   "version-zero",
   "version-ahead",
@@ -23,13 +26,15 @@ export const GOSSIP_REFUSALS = [
 export type GossipRefusal = (typeof GOSSIP_REFUSALS)[number];
 
 export interface GossipJsonLimits {
-  /** Longest body of a message, in bytes. */
+  /** The maximum size of a message body, in bytes. */
   readonly maxBodyBytes: number;
-  /** How far a version may be ahead of all that this node has seen, and of the present time in nanoseconds. */
+  /**
+   * How far a version may exceed both the highest version seen and the current time in nanoseconds.
+   */
   readonly maxVersionAhead: number;
 }
 
-/** As the settings say, at every use. */
+/** Returns limits that always reflect the current settings. */
 export function gossipJsonLimits(settings: Settings): GossipJsonLimits {
   return {
     get maxBodyBytes() {
@@ -44,15 +49,18 @@ export function gossipJsonLimits(settings: Settings): GossipJsonLimits {
 export interface GossipJsonPeerOptions {
   readonly map: ClusterMap;
   readonly codec: Crc32Face;
-  /** Read at every use. */
+  /** The limits, which are read on every use. */
   readonly limits: GossipJsonLimits;
-  /** In ms since the epoch. */
+  /** Returns the time in ms since the epoch. */
   now(): number;
-  /** A message came. */
+  /** Called for each received message. */
   counted(type: GossipType): void;
-  /** An entry was not taken. */
+  /** Called when an entry is rejected. */
   refused(why: GossipRefusal, entry: MapEntry): void;
-  /** A Pong or a ReplicateAck came; left out where this node asks nothing. */
+  /**
+   * Called for each Pong and ReplicateAck. Omitted if this node sends no requests on the
+   * connection.
+   */
   answered?(message: GossipAnswer): void;
 }
 
@@ -61,30 +69,31 @@ export type GossipAnswer = Extract<
   { readonly type: "Ping" | "Pong" | "ReplicateAck" }
 >;
 
-/** Entries that a Replicate of the same connection may name, the last that came. */
+/** The number of recent entries that a Replicate on the same connection can refer to. */
 const REMEMBERED_ENTRIES = 64;
 const NS_PER_MS = 1_000_000n;
 
 export class GossipJsonPeer {
   readonly #options: GossipJsonPeerOptions;
   readonly #splitter = new GossipSplitter();
-  /** Entries that came, by the checksum of the body that they came in. */
+  /** The recently accepted entries, by the checksum of their message body. */
   readonly #came = new Map<number, MapEntry>();
-  /** Whether a Gossip has come, taken or not. */
+  /** True once a Gossip has arrived, even if it was rejected. */
   #hasGossip = false;
 
   constructor(options: GossipJsonPeerOptions) {
     this.#options = options;
   }
 
-  /** Whether a message has come in part. */
+  /** True if a message has been received only partially. */
   get hasPart(): boolean {
     return this.#splitter.hasPart;
   }
 
   /**
-   * Takes bytes that came, and gives each answer to `answer`. Throws RingletError GOSSIP_TOO_LONG or BAD_GOSSIP: what came before is
-   * taken and answered, and the connection is to be closed.
+   * Processes received bytes and passes each reply to `answer`. Throws GOSSIP_TOO_LONG or
+   * BAD_GOSSIP. In that case the earlier messages have been handled, and the caller must close the
+   * connection.
    */
   received(bytes: Uint8Array, answer: (frame: Uint8Array) => void): void {
     this.#splitter.push(bytes, this.#options.limits.maxBodyBytes, (body) => {
@@ -139,7 +148,7 @@ export class GossipJsonPeer {
     if (!fitsMap(key, MAX_MAP_KEY_BYTES) || !fitsMap(writer, MAX_MAP_WRITER_BYTES))
       return "too-long";
     if (version === 0n) return "version-zero";
-    // It would take away the versions that writes to come need.
+    // Accepting such a version would use up the versions that future writes need.
     if (version > this.#latest + BigInt(limits.maxVersionAhead)) return "version-ahead";
     switch (map.write(entry)) {
       case "merged":
@@ -152,7 +161,10 @@ export class GossipJsonPeer {
     }
   }
 
-  /** The newest version that this node has seen, or the present time: many programs take that for versions, in whatever unit. */
+  /**
+   * The greater of the highest version seen and the current time in nanoseconds. Many peers use
+   * timestamps as versions, in various units.
+   */
   get #latest(): bigint {
     const { clock } = this.#options.map;
     const time = BigInt(Math.max(0, Math.floor(this.#options.now()))) * NS_PER_MS;
@@ -160,8 +172,8 @@ export class GossipJsonPeer {
   }
 
   /**
-   * Whether the entry that came in the body with this checksum is the newest of its key here. Where no entry has come there is none that
-   * could be lacking: the proposal alone is acknowledged.
+   * Returns true if the entry whose message body had this checksum is the latest of its key. Also
+   * returns true if the connection has carried no Gossip, because then no entry can be missing.
    */
   #holds(checksum: bigint): boolean {
     if (!this.#hasGossip) return true;

@@ -1,12 +1,15 @@
 /**
- * The JSON form of the map's messages, for programs that are no members. A frame is the length of its body (u32, big-endian) and the
- * body: JSON in UTF-8, an object with one key, which names the message. Numbers are whole, up to 2^64 - 1.
+ * The gossip JSON protocol, through which non-members exchange entries of the cluster-wide map. A
+ * frame is a big-endian u32 length followed by the body. The body is a UTF-8 JSON object whose only
+ * key names the message. Numbers are integers up to 2^64 - 1.
  *
- *   {"Gossip":{"sender_id":"node-1","key":"alpha","value":99,"version":7}}                 an entry
- *   {"Ping":{"sender_id":"node-2","seq":42}}                                               answered by Pong
+ *   {"Gossip":{"sender_id":"node-1","key":"alpha","value":99,"version":7}}
+ *   {"Ping":{"sender_id":"node-2","seq":42}}
  *   {"Pong":{"sender_id":"b","seq":1}}
- *   {"Replicate":{"leader_id":"leader","index":100,"term":3,"checksum":3735928559}}        answered by ReplicateAck
+ *   {"Replicate":{"leader_id":"leader","index":100,"term":3,"checksum":3735928559}}
  *   {"ReplicateAck":{"follower_id":"c","index":5,"success":true}}
+ *
+ * Gossip carries one entry. Pong is the reply to Ping, and ReplicateAck is the reply to Replicate.
  */
 import { RingletError } from "../base/errors.ts";
 import { rewriteNumbers } from "../base/json-numbers.ts";
@@ -50,10 +53,10 @@ const FIELDS: Readonly<Record<GossipType, Readonly<Record<string, FieldType>>>> 
 
 export const GOSSIP_TYPES = Object.keys(FIELDS) as readonly GossipType[];
 
-/** Bytes of a frame's length. */
+/** The size of a frame's length prefix. */
 export const LENGTH_BYTES = 4;
 
-/** A message as a frame. */
+/** Encodes a message as a frame. */
 export function encodeGossip(message: GossipMessage): Uint8Array {
   const values: Readonly<Record<string, string | bigint | boolean>> = message;
   const fields = Object.keys(FIELDS[message.type]).map((name) => {
@@ -68,8 +71,8 @@ export function encodeGossip(message: GossipMessage): Uint8Array {
 }
 
 /**
- * Reads the body of a frame. Fields that a message does not have are passed over. Throws RingletError BAD_GOSSIP for what is no JSON,
- * or none of the messages.
+ * Decodes the body of a frame, ignoring unknown fields. Throws BAD_GOSSIP if the body is not JSON
+ * or not a known message.
  */
 export function decodeGossip(body: Uint8Array): GossipMessage {
   const [outer, ...others] = Object.entries(objectOf(parseMarked(textOf(body))) ?? {});
@@ -88,21 +91,24 @@ export function decodeGossip(body: Uint8Array): GossipMessage {
   return message as unknown as GossipMessage;
 }
 
-/** Takes a stream of frames apart, wherever it was cut. */
+/** Splits a byte stream into frames, regardless of how the stream was chunked. */
 export class GossipSplitter {
-  /** What comes now, the length or a body, and how much of it has come. */
+  /**
+   * The buffer for the length prefix or body that is being received. #filled bytes have arrived.
+   */
   #part = new Uint8Array(LENGTH_BYTES);
   #filled = 0;
   #isBody = false;
 
-  /** Whether a frame has come in part. */
+  /** True if a frame has been received only partially. */
   get hasPart(): boolean {
     return this.#isBody || this.#filled > 0;
   }
 
   /**
-   * Gives the body of each whole frame to `take`. Throws RingletError GOSSIP_TOO_LONG as soon as a length says more than
-   * `maxBodyBytes`, BAD_GOSSIP where it says 0, and what take() throws; the stream cannot be read any further then.
+   * Passes the body of each complete frame to `take`. Throws GOSSIP_TOO_LONG as soon as a length
+   * exceeds `maxBodyBytes`, BAD_GOSSIP if a length is 0, and any error from `take`. The stream
+   * cannot be read further after an error.
    */
   push(bytes: Uint8Array, maxBodyBytes: number, take: (body: Uint8Array) => void): void {
     for (let at = 0; at < bytes.length; ) {
@@ -130,13 +136,13 @@ function bodyLength(head: Uint8Array, maxBodyBytes: number): number {
   );
 }
 
-/** What texts and whole numbers begin with in marked JSON. */
+/** The prefixes with which parseMarked() tags strings and integers. */
 const TEXT = "t";
 const INTEGER = "i";
 
 /**
- * JSON.parse() makes numbers of 53 bits. So whole numbers become texts before it, behind a mark of their own, and what is a text
- * already gets the other mark.
+ * Parses JSON without losing precision. JSON.parse() rounds integers to 53 bits, so integers are
+ * first rewritten as strings with one prefix, and real strings get another prefix.
  */
 function parseMarked(text: string): unknown {
   try {
@@ -165,7 +171,7 @@ function readField(value: unknown, wanted: FieldType): string | bigint | boolean
   return number <= MAX_U64 ? number : undefined;
 }
 
-/** Digits of 2^64 - 1. */
+/** The number of digits in 2^64 - 1. */
 const MAX_DIGITS = 20;
 
 function objectOf(value: unknown): Readonly<Record<string, unknown>> | undefined {

@@ -1,8 +1,8 @@
-/** The setting gossipJsonPeers: addresses, separated by commas. */
+/** Parses the setting `gossipJsonPeers`, a comma-separated list of addresses. */
 import { type HostPort, parseAddress } from "../base/host-port.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
 
-/** Throws SettingError for what is no address that can be dialled. */
+/** Throws SettingError if an item is not an address that can be connected to. */
 export function readGossipPeers(text: string): readonly HostPort[] {
   const names = text.split(/[\s,]+/).filter((name) => name !== "");
   return names.map((name) => {

@@ -1,6 +1,7 @@
 /**
- * Programs that this node tells the cluster-wide map by gossip JSON. Every interval, some of them are dialled: those that lack something, or
- * have not been pinged for a while. All is told again now and then, since a program may have lost what it had.
+ * Pushes the cluster-wide map to gossip JSON peers. In each interval, this node picks some peers
+ * and connects to those that have pending entries or are due for a ping. It periodically resends
+ * the whole map, because a peer may have lost its data.
  */
 import { RingletError } from "../base/errors.ts";
 import { formatHostPort, type HostPort } from "../base/host-port.ts";
@@ -30,18 +31,28 @@ export interface GossipPeersParts {
   readonly dial: Transport["dial"];
 }
 
-/** A program that is told the map, as this node sees it. */
+/** The status of a gossip JSON peer, as this node sees it. */
 export interface GossipPeerView {
   readonly address: string;
-  /** What it calls itself; undefined: it has not said so. */
+  /** The name that the peer reported. Undefined if it has not reported one. */
   readonly name: string | undefined;
-  /** new: not reached yet; up: it answers; silent: it takes what it is sent, and answers nothing; down: it cannot be reached. */
+  /**
+   * The state of the peer.
+   *
+   * - "new": it has not been contacted yet.
+   * - "up": it replies.
+   * - "silent": it accepts data but does not reply.
+   * - "down": it cannot be reached.
+   */
   readonly state: "new" | "up" | "silent" | "down";
-  /** Why it is down. */
+  /** The reason why the peer is down. */
   readonly error: string | undefined;
-  /** Keys whose newest write it was not sent yet. */
+  /** The number of keys whose latest write has not been sent to the peer. */
   readonly pending: number;
-  /** Keys whose newest write it has not taken: it has a newer one, or refuses it. */
+  /**
+   * The number of keys whose latest write the peer has rejected, for example because it has a newer
+   * one.
+   */
   readonly refused: number;
 }
 
@@ -54,15 +65,15 @@ interface Target {
   isDialling: boolean;
   exchange: GossipExchange | undefined;
   view: Pick<GossipPeerView, "name" | "state" | "error">;
-  /** When it is pinged, told all again, and tried again, on the monotonic clock. */
+  /** The monotonic times of the next ping, the next full resend and the next connection attempt. */
   pingAt: number;
   allAt: number;
   retryAt: number;
 }
 
-/** How often a program is pinged that lacks nothing, in ms. */
+/** How often an up-to-date peer is pinged, in ms. */
 const PING_MS = 1000;
-/** How often all is told again, in ms, and how much later for each key. */
+/** The interval between full resends is ALL_MS plus ALL_MS_PER_KEY for each key. */
 const ALL_MS = 2000;
 const ALL_MS_PER_KEY = 1;
 const RETRY_MS = { reconnectMinMs: 200, reconnectMaxMs: 5000 } as const;
@@ -73,13 +84,13 @@ export class GossipPeers {
   readonly #said: RepeatedLog;
   readonly #draw: Draw;
   readonly #targets = new Map<string, Target>();
-  /** Those of the setting gossipJsonPeers. */
+  /** The peers from the setting `gossipJsonPeers`. */
   #configured: readonly HostPort[] = [];
   #unwatch: (() => void) | undefined;
   #timer: Timer | undefined;
   #isClosed = false;
 
-  /** Throws SettingError where gossipJsonPeers names something else than addresses. */
+  /** Throws SettingError if `gossipJsonPeers` contains an invalid address. */
   constructor(parts: GossipPeersParts) {
     const { settings, log, runtime } = parts;
     this.#parts = parts;
@@ -100,7 +111,10 @@ export class GossipPeers {
     }));
   }
 
-  /** Tells a program the map from now on; one that is told already stays as it is. Throws RingletError CLOSED. */
+  /**
+   * Starts sending the map to a peer. Does nothing if the peer was already added. Throws CLOSED if
+   * the node is closed.
+   */
   add(address: HostPort): void {
     if (this.#isClosed) {
       throw new RingletError("CLOSED", "the node is closed; nothing was added");
@@ -124,7 +138,7 @@ export class GossipPeers {
     this.#timer ??= this.#parts.runtime.after(0, () => this.#round());
   }
 
-  /** Tells a program nothing more; false: it was told nothing. */
+  /** Stops sending the map to a peer. Returns false if the peer was unknown. */
   remove(address: HostPort): boolean {
     const name = formatHostPort(address);
     this.#targets.get(name)?.exchange?.kill();
@@ -220,7 +234,10 @@ export class GossipPeers {
     target.exchange.begin();
   }
 
-  /** The protocol has no deletion: a program keeps what it has of a deleted key. */
+  /**
+   * Returns the next pending entry. Tombstones are skipped because the protocol has no deletion, so
+   * a peer retains its value for a deleted key.
+   */
   #next({ pending }: Target): MapEntry | undefined {
     for (const key of pending) {
       pending.delete(key);
@@ -242,7 +259,7 @@ export class GossipPeers {
       else this.#said.forget(topic);
       return;
     }
-    // It may begin anew when it is back.
+    // The peer may come back without its data, so resend everything.
     target.allAt = 0;
     target.retryAt = now + target.backoff.next(runtime);
     target.view = { name: target.view.name, state: "down", error: error.message };

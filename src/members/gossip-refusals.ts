@@ -1,21 +1,27 @@
-/** Entries of gossip JSON that were not taken, by who has sent them: the protocol has no answer to a Gossip, so its sender looks here. */
+/**
+ * Records rejected gossip JSON entries by sender. The protocol has no reply to a Gossip message, so
+ * this record is how a sender can find out why an entry was rejected.
+ */
 import type { GossipRefusal } from "./gossip-json-peer.ts";
 import type { MapEntry } from "./map-entry.ts";
 
-/** The last entry of a sender that was refused for a reason. */
+/** The last entry from one sender that was rejected for one reason. */
 export interface RefusedEntry {
-  /** `sender_id` of the message. */
+  /** The `sender_id` of the message. */
   readonly sender: string;
   readonly reason: GossipRefusal;
   readonly key: string;
   readonly version: bigint;
-  /** How many were refused so, since the node started or the sender was forgotten. */
+  /** The number of such rejections since the node started or this record was last evicted. */
   readonly count: number;
 }
 
-/** Senders and reasons that are remembered; the one heard of longest ago is forgotten first. */
+/**
+ * The maximum number of (sender, reason) records. The least recently updated record is evicted
+ * first.
+ */
 const MAX_REFUSALS = 64;
-/** Longest part of a key or a name that is remembered, in characters. */
+/** Keys and sender names are truncated to this many characters. */
 const SHOWN_LENGTH = 255;
 
 export class GossipRefusals {
@@ -34,7 +40,7 @@ export class GossipRefusals {
     }
   }
 
-  /** The latest last. */
+  /** All records, oldest first. */
   get all(): readonly RefusedEntry[] {
     return [...this.#refused.values()];
   }

@@ -1,30 +1,31 @@
 /**
- * How far this node itself is to be trusted when it finds others silent (Lifeguard): who is slow, or cut off, hears answers late from
- * everybody, and waits longer before it accuses.
+ * Lifeguard's local health score, which estimates whether this node itself is at fault when others
+ * seem silent. A slow or isolated node gets late replies from all members, so it waits longer
+ * before it accuses any of them.
  */
 
-/** The worst score. */
+/** The worst possible score. */
 export const MAX_HEALTH_SCORE = 8;
 
 export class LocalHealth {
   #score = 0;
 
-  /** 0: nothing speaks against this node. */
+  /** The current score. 0 means healthy. */
   get score(): number {
     return this.#score;
   }
 
-  /** How many times as long as usual this node waits. */
+  /** The factor by which this node extends its timeouts. */
   get timeoutFactor(): number {
     return 1 + this.#score / 2;
   }
 
-  /** It stood still, was accused itself, or nobody answered it at all. */
+  /** Raises the score, after this node was paused, was accused, or got no replies at all. */
   worse(by = 1): void {
     this.#score = Math.min(MAX_HEALTH_SCORE, this.#score + by);
   }
 
-  /** Somebody has answered in time. */
+  /** Lowers the score, after a timely reply. */
   better(): void {
     this.#score = Math.max(0, this.#score - 1);
   }

@@ -1,27 +1,28 @@
-/** One entry of the cluster-wide map: what it is, which of two is newer, and what it may be. */
+/** The entries of the cluster-wide map: their fields, ordering and limits. */
 import { RingletError } from "../base/errors.ts";
 
-/** A key's newest write, or its deletion. */
+/** The latest write or deletion of a key. */
 export interface MapEntry {
   readonly key: string;
-  /** 0 to 2^64 - 1; 0 where the key is deleted. */
+  /** An integer from 0 to 2^64 - 1. It is 0 if the key is deleted. */
   readonly value: bigint;
-  /** Lamport clock of the write, from 1 on. */
+  /** The Lamport timestamp of the write, starting at 1. */
   readonly version: bigint;
-  /** Who wrote it: decides between equal versions. */
+  /** The name of the writer, which breaks ties between equal versions. */
   readonly writer: string;
   readonly isDeleted: boolean;
 }
 
-/** Longest key and longest name of a writer, in bytes of UTF-8. */
+/** The maximum lengths of a key and of a writer's name, in UTF-8 bytes. */
 export const MAX_MAP_KEY_BYTES = 1024;
 export const MAX_MAP_WRITER_BYTES = 255;
-/** Largest value and version. */
+/** The largest value and version. */
 export const MAX_U64 = 0xffff_ffff_ffff_ffffn;
 
 /**
- * Whether `one` wins over `other`: by version, then by writer. That one writer gives a version to two writes can only come from
- * outside; even then all nodes must choose the same.
+ * Returns true if `one` wins over `other`, comparing by version and then by writer. Only an
+ * external peer can use one version for two writes, but even then all nodes must pick the same
+ * entry.
  */
 export function isNewer(one: MapEntry, other: MapEntry): boolean {
   if (one.version !== other.version) return one.version > other.version;
@@ -30,13 +31,13 @@ export function isNewer(one: MapEntry, other: MapEntry): boolean {
   return one.value > other.value;
 }
 
-/** Whether a text can be a key, or, with MAX_MAP_WRITER_BYTES, a writer: it fits, and is Unicode. */
+/** Returns true if `text` is well-formed Unicode of at most `maxBytes` bytes in UTF-8. */
 export function fitsMap(text: string, maxBytes: number): boolean {
   if (text.length > maxBytes || /\p{Surrogate}/u.test(text)) return false;
   return ENCODER.encode(text).length <= maxBytes;
 }
 
-/** A value or a version as programs give it. Throws RingletError BAD_MAP_VALUE or BAD_MAP_VERSION. */
+/** Validates a value or version from an application. Throws BAD_MAP_VALUE or BAD_MAP_VERSION. */
 export function readU64(given: number | bigint, what: "value" | "version"): bigint {
   const isWhole = typeof given === "bigint" || Number.isSafeInteger(given);
   const least = what === "value" ? 0n : 1n;

@@ -1,16 +1,20 @@
 /**
- * Bodies of the requests by which members keep their maps equal (REQUEST_KIND.map); integers little-endian.
+ * The request bodies with which members replicate the cluster-wide map (REQUEST_KIND.map). Integers
+ * are little-endian.
  *
- *   DIGEST    0 u8 1   1 u64 digest of the sender's map         answer:  0 u64 digest of the receiver's
- *   ENTRIES   0 u8 2   1 entries, one behind the other          answer:  one u8 for each entry (HELD)
+ *   DIGEST    0 u8 1   1 u64 the sender's digest    reply: 0 u64 the receiver's digest
+ *   ENTRIES   0 u8 2   1 consecutive entries        reply: one u8 per entry (HELD)
  *
- *   entry     0 u64 version   8 u64 value   16 u8 1: deleted   17 u8 bytes of the writer   18 u16 bytes of the key
- *            20 writer, UTF-8   then key, UTF-8
+ *   entry     0 u64 version   8 u64 value   16 u8 1 if deleted   17 u8 writer length
+ *            18 u16 key length   20 writer, UTF-8   then key, UTF-8
  */
 import { RingletError } from "../base/errors.ts";
 import { MAX_MAP_KEY_BYTES, type MapEntry } from "./map-entry.ts";
 
-/** What a member answers of an entry: it is the newest there; a newer one is there; it has no room. */
+/**
+ * A member's reply for one entry: it is the latest there, the member has a newer entry, or the
+ * member's map is full.
+ */
 export const HELD = { yes: 0, newer: 1, noRoom: 2 } as const;
 
 export type MapMessage =
@@ -37,7 +41,7 @@ export function encodeDigestAnswer(digest: bigint): Uint8Array {
   return body;
 }
 
-/** Throws RingletError BAD_REQUEST. */
+/** Throws BAD_REQUEST if the body has the wrong length. */
 export function decodeDigestAnswer(body: Uint8Array): bigint {
   if (body.length !== DIGEST_BYTES) throw bad(`the digest of a map has ${body.length} bytes`);
   return viewOf(body).getBigUint64(0, true);
@@ -58,7 +62,10 @@ export function encodeEntry({ key, value, version, writer, isDeleted }: MapEntry
   return bytes;
 }
 
-/** As many of the entries as `maxBytes` allow, at least one; how many they are. */
+/**
+ * Encodes as many entries as fit in `maxBytes`, and at least one. `taken` lists the encoded
+ * entries.
+ */
 export function encodeEntries(
   entries: Iterable<MapEntry>,
   maxBytes: number,
@@ -83,7 +90,10 @@ export function encodeEntries(
   return { body, taken };
 }
 
-/** Reads what a member asks. Throws RingletError BAD_REQUEST; nothing of it is to be taken then. */
+/**
+ * Decodes a member's request. Throws BAD_REQUEST if it is malformed, and no part of it may be used
+ * then.
+ */
 export function decodeMapMessage(body: Uint8Array): MapMessage {
   const rest = body.subarray(KIND_BYTES);
   switch (body[0]) {
@@ -99,7 +109,7 @@ export function decodeMapMessage(body: Uint8Array): MapMessage {
   }
 }
 
-/** Reads the entry that `bytes` begin with; how many bytes it has. */
+/** Decodes the entry at the start of `bytes`, appends it to `entries` and returns its length. */
 function decodeEntry(bytes: Uint8Array, entries: MapEntry[]): number {
   if (bytes.length < HEAD_BYTES) throw bad("an entry of the map is cut off");
   const view = viewOf(bytes);
@@ -136,5 +146,5 @@ function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
 const bad = (reason: string) => new RingletError("BAD_REQUEST", reason);
 
 const ENCODER = new TextEncoder();
-// A byte order mark is part of a key like any other character.
+// A byte order mark in a key is an ordinary character and must not be stripped.
 const DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });

@@ -1,8 +1,11 @@
 /**
- * How the members keep their maps equal, as a pure machine: what to send to whom next, and what to make of their answers. A node
- * sends what is written there to all members that it reaches, a page at a time, again until it is answered. Members that find each
- * other compare digests, and where these differ each sends the other all that it holds. So does each node with one other a second,
- * since what a third one wrote may have come to only one of them.
+ * Replicates the cluster-wide map between members. This class decides what to send and processes
+ * the replies, but does no I/O.
+ *
+ * A node sends its own writes to all connected members, one page at a time, and retries until they
+ * are acknowledged. Two members compare digests when they connect, and exchange their whole maps if
+ * the digests differ. Each node also compares with one other member every second, because a third
+ * node's write may have reached only one of them.
  */
 import { RingletError } from "../base/errors.ts";
 import type { ClusterMap } from "./cluster-map.ts";
@@ -16,12 +19,12 @@ import {
   HELD,
 } from "./map-messages.ts";
 
-/** Bytes of entries that are sent to a member at a time. */
+/** The maximum size of the entries in one request, in bytes. */
 const PAGE_BYTES = 64 * 1024;
-/** Ticks between two times that all is sent to a member that has no room for it. */
+/** The number of ticks before entries are resent to a member whose map was full. */
 const NO_ROOM_TICKS = 60;
 
-/** What is under way to a member: entries, or a digest. */
+/** The request that is in flight to a member: entries or a digest. */
 type Flight = { readonly entries: readonly MapEntry[] } | { readonly digest: bigint };
 
 interface Digests {
@@ -30,39 +33,48 @@ interface Digests {
 }
 
 interface Peer {
-  /** Keys whose newest entry it may lack. */
+  /** The keys whose latest entry the member may lack. */
   readonly pending: Set<string>;
-  /** Keys that it had no room for. */
+  /** The keys that the member rejected because its map was full. */
   readonly lacking: Set<string>;
   flight: Flight | undefined;
-  /** Its digest is to be asked for. */
+  /** True if the member's digest should be requested. */
   asks: boolean;
-  /** All that this node held when the link opened has been compared, or sent. */
+  /** True once everything that this node had when the link opened has been compared or sent. */
   isCompared: boolean;
-  /** The digests that were found to differ last: where they stay so, nothing is under way that would make them equal. */
+  /**
+   * The last digests that differed. If they are unchanged at the next comparison, no write in
+   * flight explains the difference.
+   */
   differed: Digests | undefined;
-  /** The digests for which all was sent to it: where they stay so, it has taken what it takes. */
+  /**
+   * The digests for which the whole map was sent. If they stay unchanged, the member has accepted
+   * all that it will accept.
+   */
   sentAllFor: Digests | undefined;
-  /** Nothing is sent to it before the next tick: the last request failed. */
+  /** True if the last request failed. Nothing is sent until the next tick. */
   waits: boolean;
-  /** Ticks until all is sent to it again that it had no room for. */
+  /** The number of ticks until the keys in `lacking` are resent. */
   untilRoom: number;
 }
 
 export class MapReplication {
   readonly #map: ClusterMap;
-  /** Those that are reached, by link. */
+  /** The connected members, by link. */
   readonly #peers = new Map<number, Peer>();
-  /** Keys whose newest entry came from a member, and from which: that one tells the others. */
+  /**
+   * The source link of each key whose latest entry came from another member. That member sends the
+   * entry to the others.
+   */
   readonly #from = new Map<string, number>();
-  /** Position of the one that is compared with at the next tick. */
+  /** Selects the member to compare with at the next tick. */
   #turn = 0;
 
   constructor(map: ClusterMap) {
     this.#map = map;
   }
 
-  /** A member is reached. */
+  /** Called when the link to a member opens. */
   up(link: number): void {
     this.#peers.set(link, {
       pending: new Set(),
@@ -77,24 +89,27 @@ export class MapReplication {
     });
   }
 
-  /** A member is not reached any more. */
+  /** Called when the link to a member closes. */
   down(link: number): void {
     this.#peers.delete(link);
   }
 
-  /** Members that are reached. */
+  /** The links of the connected members. */
   get links(): readonly number[] {
     return [...this.#peers.keys()];
   }
 
-  /** Entries that a member has not answered for. */
+  /** Returns the number of entries that a member has not acknowledged. */
   pendingOf(link: number): number {
     const peer = this.#peers.get(link);
     if (peer === undefined) return 0;
     return peer.pending.size + peer.lacking.size + inFlight(peer).length;
   }
 
-  /** Whether a member that is reached has said, by an answer or by sending it, that it holds the newest entry of a key that is here. */
+  /**
+   * Returns true if a connected member is known to have this node's latest entry of a key, because
+   * it has acknowledged or sent the entry.
+   */
   isHeldBy(link: number, key: string): boolean {
     const peer = this.#peers.get(link);
     if (peer === undefined || this.#map.newest(key) === undefined) return false;
@@ -104,7 +119,10 @@ export class MapReplication {
     return !inFlight(peer).some((entry) => entry.key === key);
   }
 
-  /** An entry is the newest here from now on; `from`: the member that it came from. */
+  /**
+   * Called when an entry becomes the latest of its key. `from` is the link that delivered it, if
+   * any.
+   */
   changed({ key }: MapEntry, from: number | undefined): void {
     if (from !== undefined) {
       this.#from.set(key, from);
@@ -114,7 +132,10 @@ export class MapReplication {
     for (const peer of this.#peers.values()) peer.pending.add(key);
   }
 
-  /** What is to be sent to a member now; its answer, or its failure, must be told before there is more. */
+  /**
+   * Returns the next request for a member, if any. No further request is returned until answered()
+   * or failed() is called.
+   */
   next(link: number): Uint8Array | undefined {
     const peer = this.#peers.get(link);
     if (peer === undefined || peer.flight !== undefined || peer.waits) return undefined;
@@ -127,7 +148,8 @@ export class MapReplication {
     if (!peer.asks) return undefined;
     const { digest } = this.#map;
     peer.asks = false;
-    // Who holds nothing lacks at most what the other will send.
+    // An empty map has nothing to send, and the other member sends its own entries without being
+    // asked.
     if (digest === 0n) {
       peer.isCompared = true;
       return undefined;
@@ -136,7 +158,9 @@ export class MapReplication {
     return encodeDigest(digest);
   }
 
-  /** A member has answered. Throws RingletError BAD_REQUEST for what is no answer; it counts as none. */
+  /**
+   * Handles a member's reply. Throws BAD_REQUEST for a malformed reply, which counts as no reply.
+   */
   answered(link: number, body: Uint8Array): void {
     const peer = this.#peers.get(link);
     const flight = peer?.flight;
@@ -148,7 +172,7 @@ export class MapReplication {
     if (peer.lacking.size > 0 && peer.untilRoom === 0) peer.untilRoom = NO_ROOM_TICKS;
   }
 
-  /** A member has not answered; what was sent to it is sent again after the next tick. */
+  /** Handles a failed request. Its contents are resent after the next tick. */
   failed(link: number): void {
     const peer = this.#peers.get(link);
     if (peer === undefined) return;
@@ -158,7 +182,10 @@ export class MapReplication {
     peer.waits = true;
   }
 
-  /** Answers what a member has sent. Throws RingletError BAD_REQUEST; nothing of it was taken then. */
+  /**
+   * Handles a member's request and returns the reply. Throws BAD_REQUEST, without merging anything,
+   * if the request is malformed.
+   */
   received(link: number, body: Uint8Array): Uint8Array {
     const message = decodeMapMessage(body);
     if (message.kind === "digest") return encodeDigestAnswer(this.#map.digest);
@@ -167,7 +194,7 @@ export class MapReplication {
       switch (this.#map.merge(entry, link)) {
         case "merged":
         case "equal":
-          // What was to be sent to it is older now, or the same.
+          // The entry that was pending for this member is now older or the same.
           peer?.pending.delete(entry.key);
           return HELD.yes;
         case "superseded":
@@ -179,7 +206,7 @@ export class MapReplication {
     });
   }
 
-  /** Time has passed: once a second. */
+  /** Schedules retries and the next digest comparison. Call it once per second. */
   tick(): void {
     const peers = [...this.#peers.values()];
     for (const peer of peers) {
@@ -199,7 +226,7 @@ export class MapReplication {
     peer.differed = undefined;
     if (here === there || isSame(sentAllFor)) return;
     if (peer.isCompared && !isSame(differed)) {
-      // What makes them equal may be on its way.
+      // Writes in flight may explain the difference, so compare again first.
       peer.differed = { here, there };
       return;
     }
@@ -228,7 +255,7 @@ export class MapReplication {
   }
 }
 
-/** Entries that are under way to a member. */
+/** Returns the entries that are in flight to a member. */
 function inFlight({ flight }: Peer): readonly MapEntry[] {
   return flight !== undefined && "entries" in flight ? flight.entries : [];
 }

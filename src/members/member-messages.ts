@@ -1,17 +1,19 @@
 /**
- * What members tell each other about members: one message in one frame, none of which must arrive. Integers little-endian; a name is its
- * length (u8) and so many bytes of ASCII.
+ * The messages of the membership gossip and the failure detector. Each frame carries one message,
+ * and any message may be lost. Integers are little-endian. A name is a u8 length followed by ASCII
+ * bytes.
  *
  *   HASH      0 u8 1   1 u64 hash of the sender's table
- *   DIGESTS   0 u8 2   1 for each record: u32 incarnation, u32 sequence, u32 lower half of its hash, name: its member
- *   WANTED    0 u8 3   1 names of members whose records the sender asks for
- *   RECORDS   0 u8 4   1 for each: u32 length, the record as its member has written it
+ *   DIGESTS   0 u8 2   1 per record: u32 incarnation, u32 sequence, u32 low half of its hash,
+ *                        name of its member
+ *   WANTED    0 u8 3   1 names of the members whose records the sender requests
+ *   RECORDS   0 u8 4   1 per record: u32 length, the bytes as its member wrote them
  *   PING      0 u8 5   1 u32 number
  *   ACK       0 u8 6   1 u32 number of the PING or PROBE
- *   PROBE     0 u8 7   1 u32 number   5 name: a member that the receiver is to ping for the sender
- *   SILENT    0 u8 8   1 u32 number of the PROBE: that member does not answer the receiver of it either
- *                      5 u32 ms since that has heard it last, 2^32 - 1 where it never has
- *   ACCUSED   0 u8 9   1 u32 incarnation   5 u32 ms for which it has not answered   9 names: who is accused, by whom
+ *   PROBE     0 u8 7   1 u32 number   5 name of the member to ping on the sender's behalf
+ *   SILENT    0 u8 8   1 u32 number of a PROBE whose target did not reply
+ *                      5 u32 ms since the sender last heard from the target, 2^32 - 1 if never
+ *   ACCUSED   0 u8 9   1 u32 incarnation   5 u32 ms of silence   9 names of accused and accuser
  */
 
 import { RingletError } from "../base/errors.ts";
@@ -19,18 +21,18 @@ import { fromLatin1, latin1 } from "../base/latin1.ts";
 import { u32At } from "../base/little-endian.ts";
 import type { RecordVersion } from "./member-record.ts";
 
-/** A record as it is compared. */
+/** The summary by which two nodes compare a record. */
 export interface RecordDigest extends RecordVersion {
   readonly id: string;
-  /** Lower 32 bits of the hash of its bytes. */
+  /** The low 32 bits of the hash of the record's bytes. */
   readonly check: number;
 }
 
-/** A member has not answered another one. */
+/** A report that the member `accused` has not replied to the member `by`. */
 export interface Accusation {
   readonly accused: string;
   readonly by: string;
-  /** The incarnation that is meant: a later one is not. */
+  /** The incarnation that the accusation applies to. It does not apply to later incarnations. */
   readonly incarnation: number;
   readonly silentMs: number;
 }
@@ -41,7 +43,9 @@ export type MemberMessage =
   | { readonly kind: "wanted"; readonly ids: readonly string[] }
   | { readonly kind: "records"; readonly records: readonly Uint8Array[] }
   | { readonly kind: "ping" | "ack"; readonly number: number }
-  /** `heardMs`: how long ago the sender has heard the member; Infinity: never. */
+  /**
+   * `heardMs` is the time since the sender last heard from the member, or Infinity if it never has.
+   */
   | { readonly kind: "silent"; readonly number: number; readonly heardMs: number }
   | { readonly kind: "probe"; readonly number: number; readonly id: string }
   | ({ readonly kind: "accused" } & Accusation);
@@ -106,7 +110,10 @@ export function encodeMemberMessage(message: MemberMessage): Uint8Array {
   return writer.whole();
 }
 
-/** Reads a message. Throws RingletError BAD_MEMBER_MESSAGE; nothing of it is to be taken then. */
+/**
+ * Decodes a message. Throws BAD_MEMBER_MESSAGE if it is malformed, and no part of it may be used
+ * then.
+ */
 export function decodeMemberMessage(body: Uint8Array): MemberMessage {
   const reader = new Reader(body);
   const kind = KINDS[reader.u8() - 1];

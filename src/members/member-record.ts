@@ -1,16 +1,23 @@
 /**
- * What a member says of itself to all others: who and where it is, and what it can do. Only that member writes its record; all others
- * pass it on as the bytes that they got, so what a later version adds to it travels through nodes of this one.
+ * The record in which a member publishes its identity, addresses and capabilities. Only the member
+ * itself writes its record. Other members forward the bytes unchanged, so fields that a newer
+ * release adds pass through older nodes.
  *
- * On the wire it is JSON in UTF-8 with the fields of MemberRecord, addresses as `host:port`.
+ * On the wire, a record is UTF-8 JSON with the fields of MemberRecord. Addresses are `host:port`.
  */
 import { formatHostPort, type HostPort, parseHostPort } from "../base/host-port.ts";
 
-/** Where a member is in its life. That it cannot be reached is no state of it, but what others find. */
+/**
+ * The lifecycle states of a member. Being unreachable is not one of them, because other members
+ * determine that (see Health).
+ */
 export const MEMBER_STATES = ["joining", "active", "leaving", "left"] as const;
 export type MemberLifeState = (typeof MEMBER_STATES)[number];
 
-/** The incarnation is higher after each start, and when others hold the member for dead; the sequence after each other change. */
+/**
+ * The version of a record. The incarnation increases on each start and when the member refutes an
+ * accusation. The sequence increases with every other change.
+ */
 export interface RecordVersion {
   readonly incarnation: number;
   readonly sequence: number;
@@ -18,38 +25,44 @@ export interface RecordVersion {
 
 export interface MemberRecord extends RecordVersion {
   readonly cluster: string;
-  /** Never that of another member, and the same after a restart. */
+  /** A unique id that stays the same across restarts. */
   readonly id: string;
-  /** For people. */
+  /** The display name. */
   readonly name: string;
-  /** Where its peers reach it; the first is preferred. */
+  /** The addresses at which peers reach the member, the preferred address first. */
   readonly addresses: readonly HostPort[];
-  /** Where Redis clients reach it; 0.0.0.0 is the host at which its peers do. Undefined: nowhere, or it does not say. */
+  /**
+   * The address for Redis clients. The host 0.0.0.0 stands for the host that peers use. Undefined
+   * if the member has no such address or does not publish it.
+   */
   readonly clients?: HostPort | undefined;
   readonly datacenter: string;
   readonly rack: string;
-  /** In plain decimal. */
+  /** The member's ring tokens, in decimal. */
   readonly tokens: readonly string[];
-  /** What this build of it can do: `name/value` for each value of each capability. */
+  /**
+   * The features that the member's build supports, as one `name/value` per value of each
+   * capability.
+   */
   readonly capabilities: readonly string[];
   readonly state: MemberLifeState;
-  /** Since when it is in this state, by its own clock, in ms since the epoch. */
+  /** When the member entered this state, in ms since the epoch on its own clock. */
   readonly since: number;
-  /** When it wrote this version, by its own clock, in ms since the epoch. */
+  /** When the member wrote this version, in ms since the epoch on its own clock. */
   readonly writtenAt: number;
-  /** Identity of what it holds: another one after its data was lost. */
+  /** The store epoch, which changes when the member loses its data. */
   readonly epoch: string;
 }
 
-/** Longest record, in bytes: a thousand tokens of forty digits. */
+/** The maximum size of a record in bytes, enough for a thousand tokens of forty digits. */
 export const MAX_RECORD_BYTES = 64 * 1024;
-/** Largest incarnation and sequence: a version above is none that starts and changes could come to. */
+/** The largest incarnation and sequence. Real restarts and changes cannot exceed it. */
 export const MAX_VERSION_NUMBER = 0xffff_ffff;
-/** Longest id and longest name, in characters. */
+/** The maximum lengths of an id and of a name, in characters. */
 export const MAX_MEMBER_ID_LENGTH = 64;
 export const MAX_MEMBER_NAME_LENGTH = 255;
 
-/** Whether `one` was written after `other`. */
+/** Returns true if `one` was written after `other`. */
 export function isLater(one: RecordVersion, other: RecordVersion): boolean {
   if (one.incarnation !== other.incarnation) return one.incarnation > other.incarnation;
   return one.sequence > other.sequence;
@@ -61,7 +74,9 @@ export function encodeRecord(record: MemberRecord): Uint8Array {
   return new TextEncoder().encode(JSON.stringify({ ...record, addresses, clients }));
 }
 
-/** Undefined for bytes that are no record. Fields that this version does not know are passed over. */
+/**
+ * Decodes a record, ignoring unknown fields. Returns undefined if the bytes are not a valid record.
+ */
 export function decodeRecord(bytes: Uint8Array): MemberRecord | undefined {
   let json: unknown;
   try {
@@ -100,7 +115,7 @@ export function decodeRecord(bytes: Uint8Array): MemberRecord | undefined {
   };
 }
 
-/** Whether a text can be the id of a member. */
+/** Returns true if `text` is a valid member id. */
 export function isMemberId(text: unknown): text is string {
   return isText(text) && text.length <= MAX_MEMBER_ID_LENGTH && /^[\w.-]+$/.test(text);
 }

@@ -1,6 +1,6 @@
 /**
- * The records of all members on one node: which of two counts, what is refused, and this node's own. It is memory and rules only; how
- * records travel is in gossip.ts.
+ * One node's table of all member records, including its own. This file has only the data and the
+ * merge rules. See record-gossip.ts for how records are sent.
  */
 import { hash64 } from "./hash64.ts";
 import {
@@ -15,9 +15,14 @@ import {
 } from "./member-record.ts";
 
 /**
- * Why a record was not taken. "backwards": a later version is held; "cluster": it is of another cluster; "future": it was written
- * later than now, or its version is above all that there can be; "oversized", "malformed": it is none; "full": there is no room for
- * another member; "gone": forget() was told of that member.
+ * The reasons for which a record is rejected.
+ *
+ * - "backwards": the table has a later version.
+ * - "cluster": the record belongs to another cluster.
+ * - "future": its timestamp is in the future, or its version is out of range.
+ * - "oversized", "malformed": it is not a valid record.
+ * - "full": the table has reached its maximum number of members.
+ * - "gone": the member was removed with forget().
  */
 export const RECORD_REFUSALS = [
   ...(["backwards", "cluster", "future", "oversized", "malformed", "full", "gone"] as const),
@@ -25,39 +30,45 @@ export const RECORD_REFUSALS = [
 export type RecordRefusal = (typeof RECORD_REFUSALS)[number];
 
 /**
- * "taken": it is what is held of that member now; "known": it was already; "own": it is of this node and of a time before, so this
- * node's record has a higher incarnation from now on.
+ * The result of merging a record, which is a RecordRefusal or one of these:
+ *
+ * - "taken": it is now the member's current record.
+ * - "known": it was already the current record.
+ * - "own": it is this node's record from an earlier run, so this node has raised its incarnation.
  */
 export type RecordOutcome = "taken" | "known" | "own" | RecordRefusal;
 
-/** A record as it is held. */
+/** A record as stored in the table. */
 export interface HeldRecord {
   readonly record: MemberRecord;
-  /** As the member itself has written it. */
+  /** The bytes exactly as the member wrote them. */
   readonly bytes: Uint8Array;
   readonly hash: bigint;
 }
 
-/** Hears of each record that is another one from now on; `before`: what was held. */
+/** Called when a member's record changes. `before` is the previous record. */
 export type RecordListener = (record: MemberRecord, before: MemberRecord | undefined) => void;
 
-/** What a node says of itself; version and times are the table's to set. */
+/** The fields that a node publishes about itself. The table sets the version and the timestamps. */
 export type OwnFacts = Omit<MemberRecord, "incarnation" | "sequence" | "since" | "writtenAt">;
 
 export interface MemberTableOptions {
   readonly self: OwnFacts;
-  /** At least 1, and above that of the last run as far as that is known: what others remember is added to it. */
+  /**
+   * The initial incarnation: at least 1, and higher than in the previous run if that is known. It
+   * is raised further if other members remember a higher one.
+   */
   readonly incarnation: number;
-  /** In ms since the epoch. */
+  /** The current time, in ms since the epoch. */
   readonly now: number;
-  /** How far ahead of the time here a record may have been written, in ms. */
+  /** How far a record's timestamp may be ahead of this node's clock, in ms. */
   readonly maxAheadMs: number;
-  /** Most members, this one and those that have left counted. */
+  /** The maximum number of members, including this node and members that have left. */
   readonly maxMembers: number;
 }
 
 export class MemberTable {
-  /** Records that were not taken, by reason. */
+  /** The number of rejected records, by reason. */
   readonly refused: Record<RecordRefusal, number> = {
     backwards: 0,
     cluster: 0,
@@ -70,7 +81,10 @@ export class MemberTable {
   readonly #maxAheadMs: number;
   readonly #maxMembers: number;
   readonly #held = new Map<string, HeldRecord>();
-  /** Of the records that are held: most of what comes is one of these, and need not be read. */
+  /**
+   * The hashes of the stored records. Most incoming records are already known and need not be
+   * parsed.
+   */
   readonly #hashes = new Set<bigint>();
   readonly #gone = new Set<string>();
   readonly #listeners = new Set<RecordListener>();
@@ -90,7 +104,7 @@ export class MemberTable {
     return this.#self;
   }
 
-  /** 64 bits that are the same where all records are. */
+  /** A 64-bit digest of all records. Equal tables have equal digests. */
   get hash(): bigint {
     return this.#hash;
   }
@@ -107,7 +121,7 @@ export class MemberTable {
     return this.#held.get(id);
   }
 
-  /** Of all members, this node and those that have left among them. */
+  /** Iterates over all records, including those of this node and of members that have left. */
   *records(): Generator<MemberRecord, void> {
     for (const { record } of this.#held.values()) yield record;
   }
@@ -116,34 +130,36 @@ export class MemberTable {
     return this.#held.values();
   }
 
-  /** This node says something else of itself from now on. `now`: in ms since the epoch. */
+  /** Updates this node's record. `now` is in ms since the epoch. */
   say(changes: Partial<Omit<OwnFacts, "cluster" | "id">>, now: number): MemberRecord {
     const { incarnation, sequence } = this.#self;
     return this.#write(changes, { incarnation, sequence: sequence + 1 }, now);
   }
 
   /**
-   * Others hold something that was said of this node in a higher incarnation, or hold it for dead in this one: its record is above that
-   * from now on.
+   * Raises this node's incarnation above `incarnation`. Call it when other members have a record of
+   * this node with that incarnation, or accuse this node in it.
    */
   outlive(incarnation: number, now: number): MemberRecord {
     if (incarnation < this.#self.incarnation) return this.#self;
     return this.#write({}, { incarnation: incarnation + 1, sequence: 0 }, now);
   }
 
-  /** Takes a record as it came from any member. `now`: in ms since the epoch. */
+  /** Merges a record that was received from any member. `now` is in ms since the epoch. */
   merge(bytes: Uint8Array, now: number): RecordOutcome {
     const outcome = this.#merge(bytes, now);
     if (outcome !== "taken" && outcome !== "known" && outcome !== "own") this.refused[outcome]++;
     return outcome;
   }
 
-  /** Takes a record of a member that is not known yet as another table of this process holds it, and shares it with that. */
+  /**
+   * Adds the record of an unknown member from another table in this process, without copying it.
+   */
   share(held: HeldRecord): void {
     this.#put(held);
   }
 
-  /** A member is none any more, and never will be again: whoever still tells of it is not believed. */
+  /** Removes a member permanently. Later gossip about the member is rejected. */
   forget(id: string): void {
     if (id === this.#self.id) return;
     this.#gone.add(id);
@@ -154,12 +170,12 @@ export class MemberTable {
     this.#hash = BigInt.asUintN(64, this.#hash - held.hash);
   }
 
-  /** Whether forget() was told of a member. */
+  /** Returns true if the member was removed with forget(). */
   hasForgotten(id: string): boolean {
     return this.#gone.has(id);
   }
 
-  /** Calls `listener` with each change; returns what ends that. */
+  /** Calls `listener` for each change. Returns a function that unsubscribes. */
   onChange(listener: RecordListener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -187,7 +203,8 @@ export class MemberTable {
         return "own";
       }
       if (isLater(held.record, record)) return "backwards";
-      // Two runs of a member that remembers nothing may give a version twice. All nodes must choose the same until it says more.
+      // A member without persistence may use the same version in two runs. Break the tie by hash,
+      // so that all nodes pick the same record until the member writes a newer one.
       if (!isLater(record, held.record) && hash < held.hash) return "backwards";
     }
     this.#hold(record, bytes.slice());

@@ -1,6 +1,6 @@
 /**
- * Everything that a node knows of the members, as one machine: messages, time and links go in, take() says what is to be sent. It
- * joins the table of records with their gossip and the failure detector.
+ * Combines the member table, the record gossip and the failure detector. Membership does no I/O:
+ * the caller feeds it messages, time and link events, and take() returns the messages to send.
  */
 import { RingletError } from "../base/errors.ts";
 import { Draw } from "./draw.ts";
@@ -10,13 +10,13 @@ import { decodeMemberMessage, encodeMemberMessage, type MemberMessage } from "./
 import type { MemberTable } from "./member-table.ts";
 import { RecordGossip } from "./record-gossip.ts";
 
-/** One moment, by the clock that people set and by the one that only goes on; both in ms. */
+/** A point in time on both the wall clock and the monotonic clock, in ms. */
 export interface Moment {
   readonly wallMs: number;
   readonly monotonicMs: number;
 }
 
-/** A message that is to be sent; it may be lost. */
+/** A message to send. It may be lost. */
 export interface Outgoing {
   readonly to: string;
   readonly body: Uint8Array;
@@ -24,39 +24,45 @@ export interface Outgoing {
 
 export interface MembershipOptions {
   readonly table: MemberTable;
-  /** A random number: whom this node speaks to follows from it. */
+  /** The random seed that determines which peers this node contacts. */
   readonly seed: number;
-  /** How often the hash of the table is sent, in ms. These are read at every use. */
+  /**
+   * Returns the interval at which the table's hash is sent, in ms. Like `probeMs` and `fanout`, it
+   * is called on every use.
+   */
   readonly gossipMs: () => number;
-  /** How often each member is pinged by each that watches it, in ms. */
+  /** Returns the interval at which each watcher pings a member, in ms. */
   readonly probeMs: () => number;
   readonly fanout: () => Fanout;
-  /** Hears of what is found of other members. */
+  /** Called when the health of another member changes. */
   readonly changed?: (id: string, health: Health, before: Health) => void;
 }
 
-/** Members that are reached: those that may hear, and those that are held for dead. */
+/** The connected members, split into those that may be alive and those that are considered dead. */
 interface Peers {
   readonly living: readonly string[];
   readonly dead: readonly string[];
 }
 
-/** Rounds of gossip between two in which a member that is held for dead is spoken to: it may be back, with nobody that knows of it. */
+/**
+ * A dead member is contacted once in this many gossip rounds, because it may have come back without
+ * any node noticing.
+ */
 const ROUNDS_FOR_THE_DEAD = 5;
 
 export class Membership {
   readonly table: MemberTable;
   readonly detector: FailureDetector;
-  /** Messages that could not be read. */
+  /** The number of malformed messages received. */
   unreadable = 0;
   readonly #options: MembershipOptions;
   readonly #draw: Draw;
   readonly #gossip: RecordGossip;
   readonly #reached = new Set<string>();
-  /** Undefined: they have to be found anew. */
+  /** The cached peer lists. Undefined if they must be rebuilt. */
   #peers: Peers | undefined;
   #outgoing: Outgoing[] = [];
-  /** Whose message is being handled, and when. */
+  /** The sender of the message that is being handled. */
   #from: string | undefined;
   #moment: Moment;
   #rounds = 0;
@@ -99,12 +105,14 @@ export class Membership {
     });
   }
 
-  /** What is found of a member; undefined for one without a record, and for this node. */
+  /**
+   * Returns a member's health. Returns undefined for this node and for members without a record.
+   */
   find(id: string, { monotonicMs }: Moment): Finding | undefined {
     return this.detector.find(id, monotonicMs);
   }
 
-  /** Messages to a member can arrive from now on. */
+  /** Called when the link to a member opens. */
   up(id: string, moment: Moment): void {
     this.#moment = moment;
     this.#reached.add(id);
@@ -112,27 +120,27 @@ export class Membership {
     this.#gossip.greet(id);
   }
 
-  /** They cannot any more. */
+  /** Called when the link to a member closes. */
   down(id: string): void {
     this.#reached.delete(id);
     this.#peers = undefined;
     this.#gossip.forget(id);
   }
 
-  /** A member is none any more, and never will be again. */
+  /** Removes a member permanently. */
   forget(id: string): void {
     this.down(id);
     this.table.forget(id);
     this.detector.forget(id);
   }
 
-  /** Something else than a message for this machine came from a member. */
+  /** Records traffic from a member that is not a membership message. */
   heard(id: string, { monotonicMs }: Moment): void {
     this.detector.wake(monotonicMs);
     this.detector.heard(id, monotonicMs);
   }
 
-  /** A message has come. What cannot be read is counted, and nothing else. */
+  /** Handles a message. A malformed message is counted and otherwise ignored. */
   received(from: string, body: Uint8Array, moment: Moment): void {
     let message: MemberMessage;
     try {
@@ -150,7 +158,7 @@ export class Membership {
     this.#from = undefined;
   }
 
-  /** Time has passed. To be called several times in gossipMs and probeMs. */
+  /** Runs the timers. Call it several times per `gossipMs` and `probeMs`. */
   tick(moment: Moment): void {
     const { monotonicMs } = moment;
     this.#moment = moment;
@@ -162,7 +170,7 @@ export class Membership {
     for (const id of this.#draw.some(this.#found().dead, 1)) this.#gossip.greet(id);
   }
 
-  /** What is to be sent now; to be asked for after each call of another method. */
+  /** Returns and clears the messages to send. Call it after every other method. */
   take(): readonly Outgoing[] {
     if (this.#gossip.hasNews) this.#gossip.push(this.#found().living);
     const outgoing = this.#outgoing;

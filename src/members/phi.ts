@@ -1,11 +1,15 @@
 /**
- * How surprising a member's silence is, as a number for people: phi says that so long a silence happens once in 10^phi times. After the
- * usual time it is 0.4, after ten times as long 4.3. It decides nothing.
+ * Computes phi, which measures how unusual a member's silence is: a silence this long occurs once
+ * in 10^phi intervals. Phi is 0.4 after the mean interval and 4.3 after ten times as long. It is
+ * only reported to operators, and failure detection does not use it.
  */
 
-/** Share that each new interval has in the mean. */
+/** The weight of each new interval in the moving average. */
 const SHARE = 0.1;
-/** An interval counts as at most so many usual ones: a long outage says nothing of how often a member speaks. */
+/**
+ * An interval is capped at this multiple of the mean, because a long outage says nothing about a
+ * member's normal traffic.
+ */
 const LONGEST_OF_USUAL = 3;
 
 export class Phi {
@@ -13,7 +17,7 @@ export class Phi {
   #meanMs: number;
   #heardAt: number;
 
-  /** `usualMs`: how often a member speaks at least when it has nothing to say. `now`: in ms, as all times here. */
+  /** `usualMs` is the interval between messages from an idle member. All times are in ms. */
   constructor(usualMs: number, now: number) {
     this.#leastMs = usualMs;
     this.#meanMs = usualMs;
@@ -23,11 +27,11 @@ export class Phi {
   heard(now: number): void {
     const interval = Math.min(now - this.#heardAt, this.#meanMs * LONGEST_OF_USUAL);
     this.#heardAt = now;
-    // A member that has much to say is not expected to go on so.
+    // Keep the mean at or above the idle interval, because a burst of traffic may stop at any time.
     this.#meanMs = Math.max(this.#leastMs, this.#meanMs + (interval - this.#meanMs) * SHARE);
   }
 
-  /** This node itself stood still for so long, in ms. */
+  /** Excludes `ms` during which this process was paused. */
   pass(ms: number): void {
     this.#heardAt += ms;
   }

@@ -1,7 +1,10 @@
 /**
- * How the records of members come to all of them, as a machine. What is new is passed on at once to some others (push). What that
- * misses is found in rounds: each node sends the hash of its table to a few others; one that has another hash answers with digests,
- * and the two give each other what they lack (pull). So a cluster at rest sends a few bytes, and as many for any size.
+ * Spreads member records by push-pull gossip, without doing any I/O.
+ *
+ * A new record is pushed immediately to a few peers. Periodic rounds repair what the push missed:
+ * each node sends the hash of its table to a few peers, a peer with a different hash replies with
+ * digests, and the two exchange the records that they lack. In an idle cluster, each node therefore
+ * sends only a few bytes, regardless of the cluster's size.
  */
 import type { Draw } from "./draw.ts";
 import { type Fanout, fanoutOf } from "./fanout.ts";
@@ -12,21 +15,24 @@ import type { HeldRecord, MemberTable } from "./member-table.ts";
 export interface RecordGossipOptions {
   readonly table: MemberTable;
   readonly draw: Draw;
-  /** Read at every use. */
+  /** Returns the fanout. Called on every use. */
   readonly fanout: () => Fanout;
   readonly send: (to: string, message: MemberMessage) => void;
 }
 
-/** Members to which the hash is sent in each round. */
+/** The number of peers that are sent the hash in each round. */
 export const HASH_PEERS = 2;
-/** Bytes of records in one message, beside the first of them. */
+/** The maximum size of the records in one message. A single record may be larger. */
 const PAGE_BYTES = 64 * 1024;
-/** Times that one pair of different hashes is answered with digests in a row: where that does not help, one of the two refuses something. */
+/**
+ * How many consecutive times the same pair of different hashes is answered with digests. If the
+ * difference persists, one side is rejecting a record.
+ */
 const EAGER_ANSWERS = 5;
-/** From then on each so-many-th is. */
+/** After that, only one in this many is answered. */
 const ANSWERED_OF_MANY = 32;
 
-/** How often a member has told a hash in a row, and the hash here at that time. */
+/** A pair of different hashes, and how many consecutive times the peer has sent its hash. */
 interface Difference {
   readonly here: bigint;
   readonly there: bigint;
@@ -35,7 +41,9 @@ interface Difference {
 
 export class RecordGossip {
   readonly #options: RecordGossipOptions;
-  /** Members whose records are new here, and whom they came from. */
+  /**
+   * The ids of the records that have not been pushed yet, each with the peer that sent the record.
+   */
   readonly #fresh = new Map<string, string | undefined>();
   readonly #differences = new Map<string, Difference>();
 
@@ -43,23 +51,26 @@ export class RecordGossip {
     this.#options = options;
   }
 
-  /** A record is new here; `from`: who has sent it, undefined for this node's own. */
+  /**
+   * Queues a changed record for push(). `from` is its sender, or undefined for this node's own
+   * record.
+   */
   changed(id: string, from: string | undefined): void {
     this.#fresh.set(id, from);
   }
 
-  /** Whether push() has something to pass on. */
+  /** True if push() has records to send. */
   get hasNews(): boolean {
     return this.#fresh.size > 0;
   }
 
-  /** Passes on what has changed, to some of `peers`. */
+  /** Sends the changed records to some of `peers`. */
   push(peers: readonly string[]): void {
     const { table, draw, fanout } = this.#options;
     const fresh = [...this.#fresh];
     this.#fresh.clear();
     for (const to of draw.some(peers, fanoutOf(fanout(), peers.length))) {
-      // Who has sent a record, and whose it is, have it.
+      // The record's owner and its sender already have it.
       const news = fresh.filter(([id, from]) => id !== to && from !== to);
       this.#tell(
         to,
@@ -68,25 +79,25 @@ export class RecordGossip {
     }
   }
 
-  /** Time for a round. */
+  /** Runs one round: sends the table's hash to a few random peers. */
   round(peers: readonly string[]): void {
     const { table, draw, send } = this.#options;
     for (const to of draw.some(peers, HASH_PEERS)) send(to, { kind: "hash", hash: table.hash });
   }
 
-  /** Tells a member everything that it may lack: it has just been reached. */
+  /** Starts a comparison with a peer that has just connected. */
   greet(peer: string): void {
     const { table, send } = this.#options;
     this.#differences.delete(peer);
     send(peer, { kind: "hash", hash: table.hash });
   }
 
-  /** A member is not reached any more. */
+  /** Discards the state for a peer that has disconnected. */
   forget(peer: string): void {
     this.#differences.delete(peer);
   }
 
-  /** A hash came that another node has. */
+  /** Handles a peer's hash, and replies with digests if it differs. */
   hash(from: string, there: bigint): void {
     const { table, send } = this.#options;
     const here = table.hash;
@@ -104,7 +115,10 @@ export class RecordGossip {
     send(from, { kind: "digests", digests: Array.from(table.entries(), digestOf) });
   }
 
-  /** All that another node holds has come as digests: it gets what it lacks, and is asked for what is lacking here. */
+  /**
+   * Handles the digests of a peer's whole table. Sends the records that the peer lacks, and
+   * requests the records that this node lacks.
+   */
   digests(from: string, digests: readonly RecordDigest[]): void {
     const { table, send } = this.#options;
     const there = new Map(digests.map((digest) => [digest.id, digest]));
@@ -132,7 +146,7 @@ export class RecordGossip {
     );
   }
 
-  /** Sends records, in as many messages as they need. */
+  /** Sends records, split into as many messages as necessary. */
   #tell(to: string, news: readonly HeldRecord[]): void {
     let records: Uint8Array[] = [];
     let length = 0;
