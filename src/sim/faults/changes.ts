@@ -257,7 +257,16 @@ export class MemberChanges {
     const isNeeded = this.#replicasIn(place) < 3 && this.#cluster.document?.change !== undefined;
     if (!isGoing && isNeeded) return false;
     const others = this.#cluster.nodes.filter((one) => one !== node && one.starts > 0);
-    return isGoing || !others.some((one) => one.hasForgotten);
+    return isGoing || (this.#canVote(others) && !others.some((one) => one.hasForgotten));
+  }
+
+  /**
+   * Returns true if `others` can decide on a removal without the removed member. A member that has
+   * just started votes only after it has heard from all members, or from a majority that can vote.
+   */
+  #canVote(others: readonly SimNode[]): boolean {
+    const members = others.flatMap(({ served }) => served?.node.ring?.keeper.decisions ?? []);
+    return members.filter(({ lacksVotes }) => !lacksVotes).length * 2 > members.length;
   }
 
   #setApart(node: SimNode | undefined): void {
