@@ -2,10 +2,9 @@
 
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
-import { UNBLOCKED } from "../engine/client.ts";
+import { type Client, UNBLOCKED } from "../engine/client.ts";
 import type { LaterReply, LateWrite } from "../engine/kernel-driver.ts";
 import type { ClientRegistry } from "./clients.ts";
-import type { SessionCall } from "./session-command.ts";
 
 export interface WaitingParts {
   readonly clients: Pick<ClientRegistry, "setWaiting">;
@@ -62,12 +61,12 @@ export class WaitingClient {
  * UNBLOCK ends the wait early, either like a timeout or with an error.
  */
 export function waitFor(
-  { host, session }: SessionCall,
+  { host, session }: { host: Pick<WaitingParts, "clients" | "runtime">; session: Client },
   timeoutMs: number,
   write: (reply: RespWriter) => void,
 ): LaterReply {
   const { clients, runtime } = host;
-  const { id } = session.facts;
+  const { id } = session;
   return new WaitingClient({ clients, runtime, id, timeoutMs, timedOut: write }).reply;
 }
 

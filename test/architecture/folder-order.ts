@@ -17,7 +17,7 @@ export const RING_ORDER: FolderOrder = {
     "ring-api.ts",
     "membership/document.ts",
     "membership/ballots.ts",
-    "membership/kept.ts",
+    "membership/persisted.ts",
     "stamps",
     "peers",
     "quorum",

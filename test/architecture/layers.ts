@@ -91,6 +91,18 @@ function checkImportsOf(source: Source, paths: ReadonlySet<string>): Violation[]
   return found;
 }
 
+/** Reports code outside src/engine/ that runs a command on keys without runCommand(). */
+export function checkExecution(sources: readonly Source[]): Violation[] {
+  const message = "runs a command itself: use runCommand() of src/engine/";
+  return sources
+    .filter((source) => layerOf(source.path) !== "engine")
+    .flatMap((source) =>
+      [...source.text.matchAll(/\bimplements Call\b|\.keyspace[!?]?\.run\(/g)].map(({ index }) =>
+        violation("execution-path", source, { start: index }, message),
+      ),
+    );
+}
+
 /** Finds one cycle of imports, types included, for every file that begins one. */
 export function checkCycles(sources: readonly Source[]): Violation[] {
   const byPath = new Map(sources.map((source) => [source.path, source]));

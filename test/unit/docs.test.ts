@@ -42,7 +42,9 @@ const METRICS = readdirSync(new URL("src/doors/", pathOf("")), {
   encoding: "utf8",
 })
   .filter((file) => file.endsWith(".ts"))
-  .map((file) => readFileSync(new URL(`src/doors/${file}`, pathOf("")), "utf8"))
+  .map((file) => `src/doors/${file}`)
+  .concat("src/strict/metrics.ts")
+  .map((file) => readFileSync(pathOf(file), "utf8"))
   .flatMap((source) => [...source.matchAll(/\b([a-z][a-z0-9]*(?:_[a-z0-9]+)*)(?=[":])/g)])
   .map(([, name]) => name!)
   .filter((name) => name.length > 3);

@@ -10,7 +10,7 @@ import {
   readAssembly,
   withoutExceptions,
 } from "../architecture/kernel.ts";
-import { checkCycles, checkImports } from "../architecture/layers.ts";
+import { checkCycles, checkExecution, checkImports } from "../architecture/layers.ts";
 import { checkModuleState } from "../architecture/module-state.ts";
 import {
   type ParsedSource,
@@ -32,6 +32,7 @@ function check(parsed: Iterable<ParsedSource>): { sources: Source[]; found: Viol
   found.push(
     ...checkImports(sources),
     ...checkCycles(sources),
+    ...checkExecution(sources),
     ...checkCheckers(sources),
     ...checkFolderOrder(sources, RING_ORDER),
   );
@@ -111,6 +112,32 @@ describe("a source that breaks a rule is reported:", () => {
       "an import from a layer below",
       { "base/a.ts": 'import { b } from "../codec/b.ts";', "codec/b.ts": "export const b = 1;" },
       "layer-order base/a.ts:1",
+    ],
+    [
+      "strict databases that import a door",
+      {
+        "strict/a.ts": 'import type { B } from "../doors/b.ts";',
+        "doors/b.ts": "export type B = 1;",
+      },
+      "layer-order strict/a.ts:1",
+    ],
+    [
+      "strict databases that import the server",
+      {
+        "strict/a.ts": 'import type { B } from "../server/b.ts";',
+        "server/b.ts": "export type B = 1;",
+      },
+      "layer-order strict/a.ts:1",
+    ],
+    [
+      "a command that is run outside the engine",
+      { "strict/a.ts": "export const a = (row: any, call: any) => row.keyspace!.run(call);" },
+      "execution-path strict/a.ts:1",
+    ],
+    [
+      "a second Call class",
+      { "strict/a.ts": "interface Call {}\nexport class A implements Call {}" },
+      "execution-path strict/a.ts:2",
     ],
     [
       "an import of a type from a layer below",
