@@ -1,4 +1,4 @@
-// Jobs of BullMQ, added and done: on redis-server without replicas and with two, on a node alone, and on strict databases of three members, in turns.
+// Jobs of BullMQ, added and done: on redis-server without replicas and with two, on standalone node, and on strict databases of three members, in turns.
 
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -69,7 +69,7 @@ export async function bullMqRows(
   const rows: string[][] = [];
   const goals: Goal[] = [];
   for (const what of ["added", "done"] as const) {
-    const ofOne = `BullMQ, jobs ${what}, a node alone`;
+    const ofOne = `BullMQ, jobs ${what}, standalone node`;
     const ofThree = `BullMQ, jobs ${what}, three strict members`;
     for (const [name, ours, limit] of [
       [ofOne, alone!, 1],

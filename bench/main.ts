@@ -22,6 +22,7 @@ import {
   type SectionName,
   USAGE,
 } from "./options.ts";
+import { overviewBench } from "./overview.ts";
 import { partitionBench } from "./partition.ts";
 import { MissingProgramError, needPrograms, Processes } from "./processes.ts";
 import { programsBench } from "./programs.ts";
@@ -47,6 +48,7 @@ import { workerStartBench } from "./worker-start.ts";
 const ROOT = new URL("../../", import.meta.url);
 const RESULTS = "build/RESULTS.md";
 const NEEDING_REDIS: ReadonlySet<SectionName> = new Set([
+  "overview",
   "throughput",
   "types",
   "programs",
@@ -111,6 +113,8 @@ async function run(
   options: BenchOptions,
 ): Promise<BenchSection> {
   switch (name) {
+    case "overview":
+      return overviewBench(processes, options, say);
     case "throughput":
       return throughputBench(processes, options, say);
     case "types":

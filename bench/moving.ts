@@ -84,7 +84,7 @@ export async function movingBench(
   goalOf("replicas", isEqual ? "equal" : "differ", "equal", isEqual);
   const seconds = changes.map((change) => `${change.seconds.toFixed(0)} s`).join(" and ");
   const lines = [rests[0]!, changes[0]!, rests[1]!, changes[1]!, rests[2]!];
-  const text = `\`npm run bench -- --only moving --publish\`${options.quick ? ", with --quick" : ""}. Three members in three racks become six, and three again, at
+  const text = `\`npm run bench -- --only moving --publish\`${options.quick ? ", with --quick" : ""}. A ring of three members in three racks grows to six and shrinks again, at
 \`DC_QUORUM\`. ${CONNECTIONS * RACKS.length} clients write and read ${(LOAD_KEYS * part).toLocaleString("en-US")} keys of ${VALUE_BYTES} B, one command at a time. The changes took ${seconds}.
 ${errors} replies were errors or wrong, and ${lost} acknowledged writes were lost.
 
@@ -96,8 +96,8 @@ ${plainTable(
   ],
 )}
 
-Without load, a new member that takes the place of an old one gets ${Math.round(speed / 1000)},000 keys of ${VALUE_BYTES} B a second, of ${keys.toLocaleString("en-US")},
-and ${Math.round(perCpuSecond / 1000)},000 for each second of processor time of all members together.`;
+Without load, a replacement member copies ${keys.toLocaleString("en-US")} keys of ${VALUE_BYTES} B at ${Math.round(speed / 1000)},000 keys per second,
+or ${Math.round(perCpuSecond / 1000)},000 keys per second of processor time of all members together.`;
   return {
     goals,
     published: { name: "moving", text },

@@ -4,6 +4,7 @@ import { parseArgs } from "node:util";
 
 /** The parts of a run, in order. */
 export const SECTIONS = [
+  "overview",
   "throughput",
   "types",
   "programs",
@@ -58,13 +59,13 @@ export interface BenchOptions {
 export class BenchUsageError extends Error {}
 
 export const USAGE = `npm run bench -- [flags]
-  --quick                 less of everything: under 5 minutes instead of under 70
-  --only <names>          of ${SECTIONS.join(", ")}; several with commas
-  --reps <number>         interleaved repetitions, 7 by default
-  --sizes <bytes>         value sizes of a node alone: 3,100,1024,16384 by default
-  --pipelines <numbers>   pipelines, of a ring and of a proxy too: 1,16,128 by default
-  --publish               puts what "types", "programs", "moving" and "strict…" measure into docs/performance.md
-The results go to build/RESULTS.md; docs/performance.md has the published ones.
+  --quick                 shorter runs: under 5 minutes instead of under 70
+  --only <names>          runs only these parts, separated by commas: ${SECTIONS.join(", ")}
+  --reps <number>         alternating repetitions (default 7)
+  --sizes <bytes>         value sizes for a standalone node (default 3,100,1024,16384)
+  --pipelines <numbers>   pipeline depths (default 1,16,128)
+  --publish               writes the results of overview, types, programs, moving and strict* to docs/performance.md
+The results are written to build/RESULTS.md.
 `;
 
 export function readOptions(args: readonly string[]): BenchOptions | "help" {

@@ -76,10 +76,10 @@ export async function programsBench(
   const what = "createNode is ready, with its import";
   goals.push({ what, value, limit: `≤ ${READY_MS} ms`, met: readyMs <= READY_MS });
 
-  const method = `${options.repetitions} runs. Scripts and messages come ${PIPELINE} in a pipeline; the script makes three calls.\n${jobs.method}`;
-  const start = `\`createNode\` is ready after ${value} in a new process, with its import (median of ${STARTS}).`;
+  const method = `${options.repetitions} runs. Scripts and messages are sent at pipeline depth ${PIPELINE}. The script runs three commands.\n${jobs.method}`;
+  const start = `\`createNode\` is ready after ${value} in a new process, including the import (median of ${STARTS} starts).`;
   return {
-    tables: [{ title: "Programs built on Redis", columns: COLUMNS, rows }],
+    tables: [{ title: "Applications built on Redis", columns: COLUMNS, rows }],
     goals,
     notes: [method, start],
     published: {

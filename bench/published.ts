@@ -10,10 +10,13 @@ export interface Published {
   readonly name: string;
   /** All that is between them. */
   readonly text: string;
+  /** An SVG image, which is written to docs/performance-<name>.svg. */
+  readonly chart?: string;
 }
 
 /** Puts a part into the page, in the place of what was there. Throws where the page does not have its marks. */
-export function publish({ name, text }: Published): void {
+export function publish({ name, text, chart }: Published): void {
+  if (chart !== undefined) writeFileSync(new URL(`performance-${name}.svg`, PAGE), chart);
   const page = readFileSync(PAGE, "utf8");
   const [begin, end] = [`<!-- measured by npm run bench: ${name} -->\n`, `<!-- ${name}: end -->`];
   const from = page.indexOf(begin) + begin.length;

@@ -92,7 +92,7 @@ export async function strictAwayBench(
         ...[one.name, copied, equal.value, goalCell(equal), ...rates],
         ...[rate.value, goalCell(rate)],
       ]);
-      say(`strict-away: equal after ${equal.value}, clients had ${rates.join(" and ")} k/s`);
+      say(`strict-away: caught up after ${equal.value}, clients had ${rates.join(" and ")} k/s`);
       const counters = [equal.value, rates.join(" / "), `**${rate.value}**`];
       publishedRows.push([one.name, `${one.valueBytes} B`, copied, ...counters]);
     } finally {
@@ -100,11 +100,11 @@ export async function strictAwayBench(
     }
   }
   const text = [
-    `${measuredBy("strict-away", options.quick)}Three members have ${KEYS.toLocaleString("en")} keys. One of them is away for`,
-    `${missed.toLocaleString("en")} writes, and returns while clients go on writing. The first rate is without it.`,
+    `${measuredBy("strict-away", options.quick)}Three members have ${KEYS.toLocaleString("en")} keys. One member misses`,
+    `${missed.toLocaleString("en")} writes and returns while clients continue to write. The two rates are those before it returns and while it catches up.`,
     "",
     plainTable(
-      ["the member was", "values", "it gets", "equal after", "k/s of clients", "ratio"],
+      ["the member was", "values", "it copies", "caught up after", "client k/s", "ratio"],
       publishedRows,
     ),
   ].join("\n");
@@ -115,8 +115,8 @@ export async function strictAwayBench(
       {
         title: `A member of strict databases returns that was away for ${missed} writes`,
         columns: [
-          ...["it was", "it gets", "equal after", "goal"],
-          ...["k/s of clients before", "meanwhile", "share", "goal"],
+          ...["it was", "it copies", "caught up after", "goal"],
+          ...["client k/s before", "meanwhile", "share", "goal"],
         ],
         rows,
       },

@@ -55,11 +55,11 @@ export async function strictFailoverBench(
     }
   });
   const text = [
-    `${measuredBy("strict-failover", quick)}Time until a client of another member has its first`,
-    "write done after the leader has gone, in ms.",
+    `${measuredBy("strict-failover", quick)}Time in ms from the loss of the leader until`,
+    "the first write of a client of another member is acknowledged.",
     "",
     plainTable(
-      ["the leader was", "times", "least", "median", "p90", "p99", "most"],
+      ["the leader was", "runs", "min", "median", "p90", "p99", "max"],
       rows.map((row) => row.slice(0, -1)),
     ),
   ].join("\n");

@@ -27,7 +27,7 @@ const LEAST_KEYS = 2_000_000;
 const LONGEST_MS = 300_000;
 const STRICT = ["--strict", "all"];
 
-type How = "in memory" | "with --data" | "alone, with --data";
+type How = "in memory" | "with --data" | "one member, with --data";
 
 export async function strictPauseBench(
   processes: Processes,
@@ -37,7 +37,7 @@ export async function strictPauseBench(
   const keys = Math.max(pauseKeys, LEAST_KEYS);
   const rows: string[][] = [];
   const goals: Goal[] = [];
-  for (const how of ["in memory", "with --data", "alone, with --data"] as const) {
+  for (const how of ["in memory", "with --data", "one member, with --data"] as const) {
     say(`strict-pause: ${keys} keys ${how}`);
     const folder = mkdtempSync(join(tmpdir(), "ringlet-bench-"));
     try {
@@ -59,11 +59,11 @@ export async function strictPauseBench(
     }
   }
   const text = [
-    `${measuredBy("strict-pause", quick)}Longest pause of a member while clients write, and a state of`,
-    `${keys.toLocaleString("en")} keys is copied by another member (in memory) or written to disks.`,
+    `${measuredBy("strict-pause", quick)}The longest pause of a member under write load, while a snapshot of`,
+    `${keys.toLocaleString("en")} keys is copied by another member (in memory) or written to disk.`,
     "",
     plainTable(
-      ["three members", "longest pause, ms", "state taken in s"],
+      ["three members", "longest pause, ms", "snapshot time, s"],
       rows.map((row) => [row[0]!, row[1]!, row.at(-1)!]),
     ),
   ].join("\n");
@@ -75,7 +75,7 @@ export async function strictPauseBench(
         title: `Pauses of strict databases while a state of ${keys} keys is taken`,
         columns: [
           ...["three members", "longest pause, ms", "goal", "of leader, others, ms"],
-          ...["a write at the leader: 99.9 % below / longest, ms", "state taken in s"],
+          ...["a write at the leader: 99.9 % below / longest, ms", "snapshot time, s"],
         ],
         rows,
       },
@@ -93,7 +93,7 @@ async function withMembers<T>(
   folder: string,
   work: (nodes: readonly Server[], startAgain: (node: Server) => Promise<Server>) => Promise<T>,
 ): Promise<T> {
-  if (how === "alone, with --data") {
+  if (how === "one member, with --data") {
     const alone = await startRinglet(processes, how, [...STRICT, "--data", join(folder, "alone")]);
     try {
       return await work([alone], async (node) => node);

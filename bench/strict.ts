@@ -3,15 +3,14 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { inTurns, type Result, type Side, warmUp } from "./in-turns.ts";
 import type { BenchOptions } from "./options.ts";
-import { cpuMicroseconds } from "./process-figures.ts";
 import { isInstalled, type Processes } from "./processes.ts";
 import { measuredBy, type Published, plainTable } from "./published.ts";
-import { median } from "./quantile.ts";
-import { KEYS, type Load, redisBenchmark } from "./redis-benchmark.ts";
+import { KEYS, type Load } from "./redis-benchmark.ts";
 import { withRing } from "./ring-servers.ts";
 import { type BenchSection, type Goal, goalCell } from "./section.ts";
-import { REPLICATED, type Server, startRedis, withReplicatedRedis } from "./servers.ts";
+import { REPLICATED, startRedis, withReplicatedRedis } from "./servers.ts";
 import { leaderFirst, STRICT_RACKS } from "./strict-members.ts";
 import type { BenchTable } from "./table.ts";
 
@@ -38,18 +37,6 @@ const ROWS: readonly Row[] = [
   { name: "LPUSH", command: [`LPUSH list:__rand_int__ xxx`], limits: WRITES },
   { name: "GET", command: "GET", limits: READS, isForRings: true },
 ];
-
-interface Side {
-  readonly name: string;
-  /** Where the client connects, and those that work for it. */
-  readonly servers: readonly Server[];
-}
-
-/** Thousands of commands a second, and processor time per command of each server in µs: the medians. */
-interface Result {
-  readonly perSecond: number;
-  readonly cpuUs: readonly number[];
-}
 
 /** There are many rows and servers: with runs of this length, all of it takes ten minutes. */
 const LONGEST_RUN_MS = 500;
@@ -99,10 +86,10 @@ function publishedOf(
     }
   }
   const columns = pipelines.flatMap((pipeline) => [`k/s at pipeline ${pipeline}`, "ratio"]);
-  const text = `${measuredBy("strict", quick)}${repetitions} runs. Three members in three racks with \`--strict all\`, and one
-redis-server without replicas. The clients connect to the leader. The first of two rates is that of
-redis-server. The ratio in brackets is over a redis-server with two replicas, which waits for neither of
-them. The row that is synced compares \`appendfsync always\` with members that have \`--data\`.
+  const text = `${measuredBy("strict", quick)}${repetitions} runs. Three members in three racks run with \`--strict all\`, and clients
+connect to the leader. Each pair of rates shows one redis-server first, then Ringlet. The bold ratio compares with that
+redis-server, which has no replicas. The ratio in parentheses compares with a redis-server that has two asynchronous
+replicas. The synced row compares \`appendfsync always\` with members that have \`--data\`.
 
 ${plainTable(["command", ...columns], [...lines.values()])}`;
   return { name: "strict", text };
@@ -156,13 +143,7 @@ async function measureAll(
 ): Promise<BenchTable> {
   const cells: string[][] = [];
   say(`strict: warming up, ${what}`);
-  for (const { servers } of sides) {
-    for (const [pipeline, most] of FIRST_WARM_UP) {
-      const count = what === "synced" ? most / 10 : most;
-      const load = { command: "SET", pipeline, valueBytes: 3, keys: KEYS } as const;
-      await redisBenchmark(processes, servers[0]!.port, load, count);
-    }
-  }
+  await warmUp(processes, sides, what === "synced" ? 0.1 : 1);
   for (const { name, command, limits, isForRings } of rows) {
     for (const pipeline of options.pipelines) {
       say(`strict: ${name}, ${what}, pipeline ${pipeline}`);
@@ -213,46 +194,6 @@ async function measureAll(
     rows: cells,
   };
 }
-
-async function inTurns(
-  processes: Processes,
-  sides: readonly Side[],
-  load: Load,
-  { repetitions, runMs }: BenchOptions,
-): Promise<ReadonlyMap<string, Result>> {
-  const run = async ({ servers }: Side, count: number) => {
-    const cpu = () => servers.map(({ pid }) => cpuMicroseconds(pid));
-    const before = cpu();
-    const { perSecond } = await redisBenchmark(processes, servers[0]!.port, load, count);
-    return { perSecond, cpuUs: cpu().map((after, i) => (after - before[i]!) / count) };
-  };
-  const contenders: { side: Side; count: number; runs: Result[] }[] = [];
-  for (const side of sides) {
-    const { perSecond } = await run(side, WARM_UP[load.pipeline] ?? DEEP_WARM_UP);
-    contenders.push({ side, count: Math.ceil((perSecond * runMs) / 1000), runs: [] });
-  }
-  for (let repetition = 0; repetition < repetitions; repetition++) {
-    for (const { side, count, runs } of contenders) runs.push(await run(side, count));
-  }
-  return new Map(
-    contenders.map(({ side, runs }) => [
-      side.name,
-      {
-        perSecond: median(runs.map(({ perSecond }) => perSecond)),
-        cpuUs: side.servers.map((_, at) => median(runs.map(({ cpuUs }) => cpuUs[at]!))),
-      },
-    ]),
-  );
-}
-
-const WARM_UP: Readonly<Record<number, number>> = { 1: 30_000, 16: 300_000 };
-const DEEP_WARM_UP = 600_000;
-/** Pipelines and commands before all else: until then, runtimes still compile what runs often. */
-const FIRST_WARM_UP = [
-  [128, 1_000_000],
-  [16, 1_500_000],
-  [1, 150_000],
-] as const;
 
 const notes = ({ repetitions, runMs }: BenchOptions): string[] => [
   `Three members in three racks with --strict all, a redis-server, one with two replicas, a valkey-server where it is installed, and a ring of three at DC_QUORUM, all on this machine and all running. redis-benchmark with 50 clients talks to one of them at a time, in strict databases to the leader: ${repetitions} repetitions in turns, each of about ${runMs / 1000} s, after one that is not counted, and others before the first row. Every figure is a median.`,

@@ -187,14 +187,14 @@ function publishedOf(
 ): Published {
   const version = /v=(\S+)/.exec(execFileSync(peer, ["--version"], { encoding: "utf8" }))?.[1];
   const columns = pipelines.flatMap((pipeline) => [`k/s at pipeline ${pipeline}`, "ratio (range)"]);
-  const text = `\`npm run bench -- --only types --publish\` with ${peer} ${version}, ${repetitions} runs. The first of two rates is that of
-${peer}, the second that of Ringlet. A row with two commands sends as many of the second as of the first.
+  const text = `\`npm run bench -- --only types --publish\` with ${peer} ${version}, ${repetitions} runs. Each pair of rates shows
+${peer} first, then Ringlet. A row with two commands sends both equally often.
 
 ${plainTable(["command", ...columns, `µs of processor time at ${pipelines.at(-1)}`], rows)}
 
 ${AT_LIMIT}
 
-Bytes of memory, of a million in all:
+Memory in bytes per key or element, with one million stored:
 
 ${plainTable(
   ["", peer, "Ringlet", "ratio"],
@@ -203,7 +203,8 @@ ${plainTable(
   return { name: "types", text };
 }
 
-const AT_LIMIT = "† redis-benchmark took all of its core with Ringlet, so the client is the limit.";
+const AT_LIMIT =
+  "† redis-benchmark used a full core against Ringlet, so the client limits this result.";
 
 const markOf = ({ ringlet }: Comparison): string => (isClientTheLimit(ringlet) ? " †" : "");
 

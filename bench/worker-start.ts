@@ -21,7 +21,7 @@ const GOAL_MS = 50;
 /** The objects, by their modules in bench/workers/. */
 const WORKERS = {
   empty: "does nothing",
-  node: "a node that is alone",
+  node: "a standalone node",
   member: "a member of a ring",
 } as const;
 
