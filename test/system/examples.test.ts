@@ -19,6 +19,10 @@ it("examples/embed.mjs reads what it has written, and ends", async () => {
   expect(await runExample("embed")).toEqual([expect.stringMatching(/^hello from port \d+$/)]);
 });
 
+it("examples/embed-ioredis.mjs uses an embedded node through ioredis, and exits", async () => {
+  expect(await runExample("embed-ioredis")).toEqual(["[ 'ada', 'grace' ]"]);
+});
+
 it("examples/cluster.mjs reads at a quorum with one node gone, and is refused with two gone", async () => {
   const lines = await runExample("cluster", String(await threePorts()));
   const events = lines.filter((line) => line.includes(" is "));
