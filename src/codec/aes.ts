@@ -1,32 +1,44 @@
-/** AES-128-CBC with PKCS#7 padding (typed face of assembly/codec/aes/cbc.ts), or the runtime's own where that is faster. */
+/**
+ * AES-128-CBC with PKCS#7 padding. Wraps assembly/codec/aes/cbc.ts, and uses the runtime's native
+ * AES for inputs where that is faster.
+ */
 import { CodecError } from "./codec-error.ts";
 import type { CodecInstance, CodecMemoryExports } from "./instance.ts";
 import { eachSlice, SLICE_BYTES } from "./slices.ts";
 
 const BLOCK_BYTES = 16;
 
-/** Synchronous AES-128-CBC with PKCS#7 padding that a runtime lends, for example over node:crypto. */
+/**
+ * A synchronous AES-128-CBC implementation with PKCS#7 padding, supplied by the runtime (for
+ * example, on top of node:crypto).
+ */
 export interface AesProvider {
-  /** Shortest input, in bytes, for which it is faster than the kernel's. */
+  /**
+   * Minimum input length, in bytes, at which this provider is faster than the WebAssembly cipher.
+   */
   readonly fromBytes: number;
   encrypt(key: Uint8Array, iv: Uint8Array, bytes: Uint8Array): Uint8Array;
-  /** Throws, whatever it likes, when the cipher text is wrong. */
+  /** Decrypts `bytes`. May throw any error if the ciphertext is invalid. */
   decrypt(key: Uint8Array, iv: Uint8Array, bytes: Uint8Array): Uint8Array;
 }
 
 export interface AesFace {
   /**
-   * AES-128-CBC (NIST SP 800-38A) with PKCS#7 padding: 1 to 16 bytes more than `bytes`. `key` and `iv` are 16 bytes each.
+   * Encrypts with AES-128-CBC (NIST SP 800-38A) and PKCS#7 padding. The result is 1 to 16 bytes
+   * longer than `bytes`. `key` and `iv` must be 16 bytes each.
    *
-   * The kernel's own cipher has no branch and no memory index that depends on key or data. The mode does not authenticate: whoever
-   * can change the cipher text can change the plain text.
+   * The WebAssembly cipher has no branches or memory accesses that depend on the key or the data.
+   * CBC is not authenticated: an attacker who can modify the ciphertext can modify the plaintext.
    *
-   * Throws CodecError `AES_BAD_KEY` or `AES_BAD_IV` for a wrong length.
+   * Throws CodecError `AES_BAD_KEY` or `AES_BAD_IV` if the key or the IV has the wrong length.
    */
   aesEncrypt(key: Uint8Array, iv: Uint8Array, bytes: Uint8Array): Uint8Array;
   /**
-   * The reverse. Throws CodecError `AES_BAD_KEY`, `AES_BAD_IV`, or `DECRYPT_FAILED` for anything wrong with the cipher text:
-   * a length that is no positive multiple of 16, another key, changed bytes. The error never says which.
+   * Decrypts the output of `aesEncrypt`.
+   *
+   * Throws CodecError `AES_BAD_KEY`, `AES_BAD_IV` or `DECRYPT_FAILED`. `DECRYPT_FAILED` covers
+   * every problem with the ciphertext (a length that is not a positive multiple of 16, a different
+   * key, modified bytes) and does not say which one occurred.
    */
   aesDecrypt(key: Uint8Array, iv: Uint8Array, bytes: Uint8Array): Uint8Array;
 }
@@ -41,7 +53,10 @@ export interface AesExports extends CodecMemoryExports {
 export function aesFace(instance: CodecInstance<AesExports>, native?: AesProvider): AesFace {
   const { exports } = instance;
 
-  /** Puts key and iv at the beginning of the scratch memory and returns the address; the data goes 32 bytes behind it. */
+  /**
+   * Copies the key and the IV to the start of scratch memory and returns that address. The data
+   * goes at offset 32.
+   */
   function prepare(key: Uint8Array, iv: Uint8Array, length: number): number {
     const pointer = instance.reserve(3 * BLOCK_BYTES + Math.min(length, SLICE_BYTES));
     instance.bytes.set(key, pointer);
@@ -110,7 +125,10 @@ export function aesFace(instance: CodecInstance<AesExports>, native?: AesProvide
   };
 }
 
-/** The one error for everything that can be wrong with a cipher text: no detail, and no cause, that would tell an attacker more. */
+/**
+ * Returns the single error used for every invalid ciphertext. The error has no details and no
+ * cause, because they could help an attacker.
+ */
 export function decryptFailed(): CodecError {
   return new CodecError(
     "DECRYPT_FAILED",

@@ -1,42 +1,49 @@
-/** Capability advertisements, format CAP version 1 (typed face of assembly/codec/capabilities.ts, which draws the layout). */
+/**
+ * Encodes and decodes capability advertisements (CAP format, version 1). Wraps
+ * assembly/codec/capabilities.ts, which documents the layout.
+ */
 import { CodecError } from "./codec-error.ts";
 import type { CodecInstance, CodecMemoryExports } from "./instance.ts";
 
-/** Most entries of one advertisement. */
+/** Maximum number of entries in an advertisement. */
 export const CAP_MAX_ENTRIES = 1024;
-/** Most bytes of a name. */
+/** Maximum length of a name, in bytes. */
 export const CAP_MAX_NAME_BYTES = 256;
-/** Most bytes of a value. */
+/** Maximum length of a value, in bytes. */
 export const CAP_MAX_VALUE_BYTES = 16384;
-/** Most values of one entry: their number is written in 16 bits. */
+/** Maximum number of values in an entry. The count is stored in 16 bits. */
 export const CAP_MAX_VALUES = 0xffff;
 
 const MAGIC = [0x43, 0x41, 0x50];
 const VERSION = 1;
 const HEADER_BYTES = 8;
 
-/** One capability and what its owner supports of it. */
+/** A capability and the values that the advertiser supports for it. */
 export interface CapabilityEntry {
-  /** ASCII. */
+  /** The capability's name, in ASCII. */
   readonly name: string;
-  /** Opaque values, in the advertiser's order of preference, lowest first. */
+  /** Opaque values, ordered from least to most preferred by the advertiser. */
   readonly values: readonly Uint8Array[];
 }
 
 export interface CapabilitiesFace {
   /**
-   * Writes an advertisement, its entries and their values in the order given (advertisers sort entries by name).
+   * Encodes an advertisement. Entries and values are written in the order given. By convention,
+   * advertisers sort entries by name.
    *
-   * Nothing is ever cut off to fit: throws CodecError `CAP_TOO_MANY_ENTRIES` (above 1,024), `CAP_NAME_TOO_LONG` (above 256 bytes),
-   * `CAP_NON_ASCII_NAME`, `CAP_TOO_MANY_VALUES` (above 65,535 in one entry) or `CAP_VALUE_TOO_LONG` (above 16,384 bytes).
+   * Input is never truncated to fit. Throws CodecError `CAP_TOO_MANY_ENTRIES` (more than 1,024),
+   * `CAP_NAME_TOO_LONG` (more than 256 bytes), `CAP_NON_ASCII_NAME`, `CAP_TOO_MANY_VALUES` (more
+   * than 65,535 in one entry) or `CAP_VALUE_TOO_LONG` (more than 16,384 bytes).
    */
   encodeCapabilities(entries: readonly CapabilityEntry[]): Uint8Array;
   /**
-   * Reads an advertisement: all of it or nothing. Bytes behind the last entry are ignored; values are copies.
+   * Decodes an advertisement. Never returns a partial result. Bytes after the last entry are
+   * ignored, and the returned values are copies.
    *
-   * Throws CodecError `CAP_TRUNCATED` (also for fewer than the 8 bytes of the header, whatever they are), `CAP_BAD_MAGIC`,
-   * `CAP_BAD_VERSION`, `CAP_TOO_MANY_ENTRIES`, `CAP_NAME_TOO_LONG`, `CAP_NON_ASCII_NAME` or `CAP_VALUE_TOO_LONG`. A limit is
-   * checked before the bytes that it is about, so that an entry over a limit is never reported as truncated.
+   * Throws CodecError `CAP_TRUNCATED` (also for any input shorter than the 8-byte header),
+   * `CAP_BAD_MAGIC`, `CAP_BAD_VERSION`, `CAP_TOO_MANY_ENTRIES`, `CAP_NAME_TOO_LONG`,
+   * `CAP_NON_ASCII_NAME` or `CAP_VALUE_TOO_LONG`. Each length is checked before the bytes that it
+   * describes, so an entry that exceeds a limit is never reported as truncated.
    */
   decodeCapabilities(bytes: Uint8Array): CapabilityEntry[];
 }
@@ -62,7 +69,7 @@ export function capabilitiesFace(instance: CodecInstance<CapabilitiesExports>): 
   };
 }
 
-/** Why an advertisement is refused, by the status of capabilitiesCheck(). */
+/** Converts a failure status of capabilitiesCheck() to an error. */
 function refusal(status: number, at: number, found: number, length: number): CodecError {
   const [code, reason] = (
     [
@@ -87,7 +94,7 @@ function refusal(status: number, at: number, found: number, length: number): Cod
   );
 }
 
-/** Takes a checked advertisement apart. */
+/** Decodes an advertisement that has already been validated. */
 function read(bytes: Uint8Array): CapabilityEntry[] {
   const data = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const ascii = new TextDecoder();

@@ -1,42 +1,47 @@
 /**
- * Finds where the chunks of an encrypted dnode payload end when they are not cut regularly.
+ * Finds the chunk boundaries of an encrypted dnode payload whose chunks have irregular sizes.
  *
- * A chunk can end at each block that decrypts to valid padding, which by chance one of 256 does. Cuts are tried in the order of how
- * many irregular chunks they need, so that the likely ones come first and a hostile payload costs no more than the limits below.
+ * A chunk can end at any block that decrypts to valid padding, and one block in 256 does so by
+ * chance. Candidate splits are tried in order of the number of irregular chunks they need. Likely
+ * splits therefore come first, and the limits below bound the cost of a hostile payload.
  */
 
 const BLOCK_BYTES = 16;
-/** Most irregular chunks in one payload. */
+/** Maximum number of irregular chunks in a payload. */
 const MAX_IRREGULAR_CHUNKS = 3;
-/** Most candidates that are put together and shown to `isWhole`. */
+/** Maximum number of candidates that are assembled and passed to `isWhole`. */
 const MAX_CANDIDATES = 64;
-/** Most positions that are looked at. */
+/** Maximum number of positions examined. */
 const MAX_STEPS = 20_000;
 
 /**
- * What decides between candidates: bytes of padding at chunk ends, because n of them appear by chance only once in 256^n blocks,
- * less this for each irregular chunk.
+ * Score penalty for each irregular chunk. A candidate scores one point for each byte of padding at
+ * a chunk boundary, because n bytes of padding occur by chance only once in 256^n blocks.
  */
 const IRREGULAR_COST = 1.5;
-/** By how much the best candidate must beat the next. */
+/** Minimum score difference between the best candidate and the runner-up. */
 const MARGIN = 2;
 
 export interface ChunkedPayload {
-  /** The payload: whole blocks. */
+  /** The ciphertext. Its length is a multiple of the block size. */
   readonly cipher: Uint8Array;
-  /** Its blocks decrypted as one chunk. */
+  /** The ciphertext decrypted as if it were a single chunk. */
   readonly through: Uint8Array;
-  /** The iv with which every chunk begins. */
+  /** The IV that every chunk starts with. */
   readonly iv: Uint8Array;
-  /** Cipher bytes of a full chunk. */
+  /** Ciphertext length of a full chunk, in bytes. */
   readonly chunkBytes: number;
-  /** Whether a candidate is one complete message. Without it the first candidate is taken. */
+  /**
+   * Returns true if a candidate is exactly one complete message. If undefined, the first candidate
+   * is used.
+   */
   readonly isWhole: ((plain: Uint8Array) => boolean) | undefined;
 }
 
 /**
- * The plain bytes of the likeliest irregular cut that `isWhole` accepts. Undefined when it accepts none, or another one is nearly as
- * likely: a message that may be the wrong one is no message.
+ * Returns the plaintext of the most likely irregular split that `isWhole` accepts. Returns
+ * undefined if no split is accepted or if a second split is almost as likely, because failing is
+ * safer than returning the wrong message.
  */
 export function searchChunks(payload: ChunkedPayload): Uint8Array | undefined {
   const search = new ChunkSearch(payload);
@@ -44,19 +49,19 @@ export function searchChunks(payload: ChunkedPayload): Uint8Array | undefined {
   return search.result;
 }
 
-/** Positions are numbers of blocks. */
+/** The state of one search. All positions are measured in blocks. */
 class ChunkSearch {
   readonly #payload: ChunkedPayload;
   readonly #blocks: number;
   readonly #fullBlocks: number;
-  /** Where a chunk of more than one block may end, ascending. */
+  /** Positions where a chunk longer than one block can end, in ascending order. */
   readonly #ends: number[] = [];
-  /** Beginnings of the chunks chosen so far. */
+  /** Start positions of the chunks chosen so far. */
   readonly #starts: number[] = [];
   #candidates = 0;
   #steps = 0;
   #best: Accepted | undefined;
-  /** Score of the best accepted candidate whose bytes differ from those of `#best`. */
+  /** Score of the best accepted candidate whose plaintext differs from that of `#best`. */
   #rivalScore = Number.NEGATIVE_INFINITY;
 
   constructor(payload: ChunkedPayload) {
@@ -73,10 +78,12 @@ class ChunkSearch {
     return this.#best.plain;
   }
 
-  /** Tries every cut of what begins at `start` that has exactly `irregular` irregular chunks. */
+  /**
+   * Tries every split of the payload from `start` that has exactly `irregular` irregular chunks.
+   */
   cut(start: number, irregular: number): void {
     const chosen = this.#starts.length;
-    // Full chunks as far as they go.
+    // Take as many full chunks as possible.
     let at = start;
     this.#starts.push(at);
     while (at + this.#fullBlocks < this.#blocks && this.#mayEnd(at, at + this.#fullBlocks)) {
@@ -86,7 +93,7 @@ class ChunkSearch {
     if (irregular === 0) {
       if (this.#blocks - at <= this.#fullBlocks && this.#mayEnd(at, this.#blocks)) this.#try();
     } else {
-      // Where they do not go on is the likeliest place of an irregular one.
+      // The most likely place for an irregular chunk is where the full chunks stop.
       while (this.#starts.length > chosen && this.#goesOn()) {
         this.#cutIrregularly(this.#starts.at(-1)!, irregular);
         this.#starts.pop();
@@ -95,7 +102,10 @@ class ChunkSearch {
     this.#starts.length = chosen;
   }
 
-  /** Ends the chunk that begins at `start` at every place but the regular one: all that is left, then ascending. */
+  /**
+   * Tries every irregular end for the chunk at `start`: first the end of the payload, then the
+   * other positions in ascending order.
+   */
   #cutIrregularly(start: number, irregular: number): void {
     const regular = Math.min(start + this.#fullBlocks, this.#blocks);
     if (irregular === 1 && regular < this.#blocks && this.#mayEnd(start, this.#blocks)) this.#try();
@@ -118,13 +128,16 @@ class ChunkSearch {
     return this.#paddingAt(start, end) > 0;
   }
 
-  /** Length of the padding of a chunk; 0 when it is wrong. */
+  /** Returns the padding length of a chunk, or 0 if the padding is invalid. */
   #paddingAt(start: number, end: number): number {
     if (end === start + 1) return paddingOf(this.#firstBlock(start), 0);
     return paddingOf(this.#payload.through, (end - 1) * BLOCK_BYTES);
   }
 
-  /** The first block of a chunk: chained to the iv instead of to the block before it. */
+  /**
+   * Returns the plaintext of a chunk's first block, which is chained to the IV rather than to the
+   * previous block.
+   */
   #firstBlock(start: number): Uint8Array {
     const { cipher, through, iv } = this.#payload;
     const at = start * BLOCK_BYTES;
@@ -144,7 +157,7 @@ class ChunkSearch {
     return low;
   }
 
-  /** Puts the chosen chunks together and asks whether they are a message. */
+  /** Assembles the chosen chunks into a candidate and scores it. */
   #try(): void {
     if (!this.#goesOn()) return;
     this.#candidates++;
@@ -180,13 +193,13 @@ class ChunkSearch {
   }
 }
 
-/** A candidate that is a whole message. */
+/** A candidate that is a complete message. */
 interface Accepted {
   readonly plain: Uint8Array;
   score: number;
 }
 
-/** Length of the padding, 1 to 16, of the block at `at`; 0 when it is wrong. */
+/** Returns the padding length (1 to 16) of the block at `at`, or 0 if the padding is invalid. */
 function paddingOf(bytes: Uint8Array, at: number): number {
   const padding = bytes[at + BLOCK_BYTES - 1]!;
   if (padding === 0 || padding > BLOCK_BYTES) return 0;

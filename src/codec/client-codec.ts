@@ -1,4 +1,4 @@
-/** The part of the codec that a client needs, for programs that load no more of it than that. */
+/** The subset of the codec that a client needs. Importing only this keeps client bundles small. */
 import { CodecInstance, instantiate, type ModuleSource } from "./instance.ts";
 import { type RespReplyExports, type RespReplyFace, respReplyFace } from "./resp-reply.ts";
 import { type RespRequestExports, type RespRequestFace, respRequestFace } from "./resp-request.ts";
@@ -6,7 +6,7 @@ import { type RespRequestExports, type RespRequestFace, respRequestFace } from "
 export type ClientCodec = Pick<RespReplyFace, "parseReplies" | "writeReply"> &
   Pick<RespRequestFace, "writeRequest">;
 
-/** Makes it of `codec.wasm`, as createCodec() does. */
+/** Creates the client codec from `codec.wasm`. See createCodec(). */
 export function createClientCodec(source: ModuleSource): ClientCodec {
   const instance = new CodecInstance(instantiate<RespReplyExports & RespRequestExports>(source));
   return { ...respRequestFace(instance), ...respReplyFace(instance) };

@@ -1,4 +1,4 @@
-/** The error of every function of the codec. The codes are listed at the function that throws them. */
+/** The error class that all codec functions throw. Each function documents its error codes. */
 import { RingletError } from "../base/errors.ts";
 
 export class CodecError extends RingletError {}

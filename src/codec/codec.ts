@@ -1,7 +1,7 @@
 /**
- * `codec.wasm` with a typed face: one flat object, put together from one face per topic.
+ * The typed API of `codec.wasm`: a single flat object, assembled from one interface per topic.
  *
- * The codec is pure. It keeps no state between calls, so one instance serves everything in a thread.
+ * The codec holds no state between calls, so one instance can be shared by a whole thread.
  */
 import { type AesExports, type AesFace, type AesProvider, aesFace } from "./aes.ts";
 import {
@@ -19,7 +19,7 @@ import { type MemcachedExports, type MemcachedFace, memcachedFace } from "./memc
 import { type RespReplyExports, type RespReplyFace, respReplyFace } from "./resp-reply.ts";
 import { type RespRequestExports, type RespRequestFace, respRequestFace } from "./resp-request.ts";
 
-/** What `loadCodec()` returns; each part is described where it is declared. */
+/** The codec returned by `loadCodec()`. The interfaces that it extends document the methods. */
 export interface Codec
   extends HashFace,
     Crc32Face,
@@ -43,16 +43,17 @@ interface CodecExports
     MemcachedExports,
     DnodeExports {}
 
-/** What a runtime may lend to the codec. */
+/** Optional native implementations that the runtime can supply to the codec. */
 export interface CodecOptions {
-  /** Its own AES, for long input. */
+  /** Native AES, used for long inputs. By default the WebAssembly cipher handles all inputs. */
   readonly aes?: AesProvider;
 }
 
 /**
- * Makes a codec of `codec.wasm`, given as a compiled module or as its bytes, synchronously.
+ * Creates a codec synchronously from `codec.wasm`, given as a compiled module or as bytes.
  *
- * workerd compiles no bytes at run time: give it a module there. Throws WebAssembly.CompileError for bytes that are no module.
+ * On workerd, pass a compiled module, because workerd cannot compile WebAssembly at run time.
+ * Throws WebAssembly.CompileError if the bytes are not a valid module.
  */
 export function createCodec(source: ModuleSource, options: CodecOptions = {}): Codec {
   const exports = instantiate<CodecExports>(source);

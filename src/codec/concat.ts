@@ -1,9 +1,11 @@
-/** The bytes of several arrays in order, as one array: of a single one, that array itself. */
+// Helpers for concatenating byte arrays.
+
+/** Concatenates byte arrays. If there is only one, returns that array without copying it. */
 export function joined(parts: readonly Uint8Array[]): Uint8Array {
   return parts.length === 1 ? parts[0]! : concat(parts);
 }
 
-/** The same in an array of its own. */
+/** Concatenates byte arrays into a newly allocated array. */
 export function concat(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   let length = 0;
   for (const part of parts) length += part.length;

@@ -1,16 +1,17 @@
-/** CRC-32, and the variant that ignores ASCII case (typed face of assembly/codec/crc32.ts). */
+/** CRC-32 and a variant that ignores ASCII case. Wraps assembly/codec/crc32.ts. */
 import type { CodecInstance, CodecMemoryExports } from "./instance.ts";
 import { eachSlice } from "./slices.ts";
 
 export interface Crc32Face {
   /**
-   * CRC-32 of `bytes` (ISO 3309, reflected polynomial 0xEDB88320, as zlib's), unsigned.
-   * `previous` is the checksum of the bytes before them, for input that comes in pieces.
+   * Returns the unsigned CRC-32 of `bytes` (ISO 3309, reflected polynomial 0xEDB88320, as in zlib).
+   * To checksum input in pieces, pass the checksum of the preceding bytes as `previous`.
    */
   crc32(bytes: Uint8Array, previous?: number): number;
   /**
-   * CRC-32 with every byte taken through C's `tolower()` first, so that replies that differ only in ASCII case agree.
-   * Dynomite compares the replies of a quorum by it.
+   * Returns the CRC-32 of `bytes` after applying C's `tolower()` to each byte, so inputs that
+   * differ only in ASCII case have the same checksum. Dynomite uses this to compare the replies of
+   * a quorum.
    */
   crc32Lowercase(bytes: Uint8Array, previous?: number): number;
 }

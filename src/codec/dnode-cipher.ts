@@ -1,10 +1,12 @@
 /**
- * Encrypted payloads of dnode frames, as Dynomite forms them.
+ * Encrypts and decrypts dnode payloads in Dynomite's format.
  *
- *     payload = chunk …         chunk = AES-128-CBC with PKCS#7 padding of one memory buffer of the sender
+ *     payload = chunk …
+ *     chunk   = one of the sender's memory buffers, in AES-128-CBC with PKCS#7 padding
  *
- * Key and iv of every chunk are the same 16 bytes, the first half of the session key. Nothing marks where a chunk ends. A full buffer
- * holds `mbuf_size` - 64 plain bytes, and all chunks but the last are full, unless a buffer was left part full for another reason.
+ * Every chunk uses the first 16 bytes of the session key as both key and IV. Chunk boundaries are
+ * not marked. A full buffer holds `mbuf_size` - 64 bytes of plaintext. Normally every chunk but the
+ * last is full, but the sender may leave a buffer partly filled.
  */
 
 import { type AesExports, type AesFace, decryptFailed } from "./aes.ts";
@@ -14,34 +16,42 @@ import { joined } from "./concat.ts";
 import type { CodecInstance } from "./instance.ts";
 import { eachSlice, SLICE_BYTES } from "./slices.ts";
 
-/** Range of Dynomite's `mbuf_size`, which is a multiple of 16. */
+/** Valid range of Dynomite's `mbuf_size`, which must be a multiple of 16. */
 export const MIN_MBUF_BYTES = 512;
 export const MAX_MBUF_BYTES = 512_000;
-/** Dynomite's `mbuf_size` unless configured. */
+/** Dynomite's default `mbuf_size`. */
 export const DEFAULT_MBUF_BYTES = 16_384;
 
-/** Bytes of a memory buffer that Dynomite keeps for itself. */
+/** Bytes of each memory buffer that Dynomite reserves for its own use. */
 const MBUF_OVERHEAD_BYTES = 64;
 const BLOCK_BYTES = 16;
 const SESSION_KEY_BYTES = 32;
 
 export interface DnodeCipherFace {
   /**
-   * Encrypts a payload in chunks of `mbufBytes` - 64 plain bytes (16,320 by default); a payload of no bytes becomes one chunk.
+   * Encrypts a payload in chunks of `mbufBytes` - 64 bytes of plaintext (16,320 by default). An
+   * empty payload produces one chunk.
    *
-   * `sessionKey` is the 32-byte key of the connection, or its first 16 bytes. All nodes of a ring with Dynomite nodes need the same
-   * `mbufBytes`. Throws CodecError `AES_BAD_KEY` or `DNODE_BAD_MBUF_SIZE` (not a multiple of 16 between 512 and 512,000).
+   * `sessionKey` is the connection's 32-byte key, or its first 16 bytes. In a ring that includes
+   * Dynomite nodes, all nodes must use the same `mbufBytes`.
+   *
+   * Throws CodecError `AES_BAD_KEY`, or `DNODE_BAD_MBUF_SIZE` if `mbufBytes` is not a multiple of
+   * 16 between 512 and 512,000.
    */
   sealDnodePayload(sessionKey: Uint8Array, bytes: Uint8Array, mbufBytes?: number): Uint8Array;
   /**
-   * Decrypts a payload. Chunk ends have to be found by their padding: full chunks are tried first, then all that is left as one
-   * chunk, then chunks of every other length, a chunk of padding only included.
+   * Decrypts a payload. Chunk boundaries can only be recognized by their padding. The search tries
+   * full chunks first, then the whole remainder as one chunk, then every other chunk length,
+   * including a chunk that contains only padding.
    *
-   * Padding appears by chance in one of 256 blocks, so `isWhole` should say whether a candidate is one complete message (for Redis
-   * payloads: exactly one command, or one reply). A regular cut that it accepts is returned at once; an irregular one only if no other
-   * that it accepts is nearly as likely. Without `isWhole` the first candidate is returned.
+   * One block in 256 looks like valid padding by chance, so pass an `isWhole` function that returns
+   * true if a candidate is one complete message (for Redis, exactly one command or one reply). A
+   * regular split that `isWhole` accepts is returned immediately. An irregular split is returned
+   * only if no other accepted split is almost as likely. Without `isWhole`, the first candidate is
+   * returned.
    *
-   * Throws CodecError `AES_BAD_KEY`, `DNODE_BAD_MBUF_SIZE`, or `DECRYPT_FAILED`, the one error for everything else.
+   * Throws CodecError `AES_BAD_KEY`, `DNODE_BAD_MBUF_SIZE`, or `DECRYPT_FAILED` for any other
+   * failure.
    */
   openDnodePayload(
     sessionKey: Uint8Array,
@@ -81,7 +91,10 @@ export function dnodeCipherFace(
   };
 }
 
-/** The payload as it is without any irregularity: full chunks, then the remainder. Undefined when a padding is wrong. */
+/**
+ * Decrypts a payload that consists of full chunks followed by a remainder. Returns undefined if any
+ * chunk has invalid padding.
+ */
 function openRegular(
   aes: AesFace,
   key: Uint8Array,
@@ -100,7 +113,7 @@ function openRegular(
   return joined(chunks);
 }
 
-/** All blocks decrypted as if they were one chunk, padding and all. */
+/** Decrypts all blocks as a single chunk, without removing any padding. */
 function decryptThrough(
   instance: CodecInstance<AesExports>,
   key: Uint8Array,
@@ -129,7 +142,7 @@ function cipherKey(sessionKey: Uint8Array): Uint8Array {
   );
 }
 
-/** Plain bytes of a full chunk. */
+/** Returns the plaintext length of a full chunk, in bytes. */
 function plainChunkBytes(mbufBytes: number): number {
   if (mbufBytes % BLOCK_BYTES !== 0 || mbufBytes < MIN_MBUF_BYTES || mbufBytes > MAX_MBUF_BYTES) {
     throw new CodecError(

@@ -1,4 +1,7 @@
-/** dnode frames, framing version 1 (typed face of assembly/codec/dnode.ts). */
+/**
+ * Parses and writes frames of dnode, Dynomite's wire protocol between nodes (framing version 1).
+ * Wraps assembly/codec/dnode.ts.
+ */
 import { CodecError } from "./codec-error.ts";
 import type { CodecInstance, CodecMemoryExports } from "./instance.ts";
 import {
@@ -10,7 +13,7 @@ import {
   WINDOW_INCOMPLETE,
 } from "./windows.ts";
 
-/** The types of a frame. Others may come, and are to be passed over. */
+/** The known frame types. A receiver should ignore frames of any other type. */
 export const DNODE_TYPE = {
   unknown: 0,
   debug: 1,
@@ -28,46 +31,55 @@ export const DNODE_TYPE = {
   gossipShutdown: 13,
 } as const;
 
-/** Value of `flags` of a frame whose payload is encrypted; every other one means plain. */
+/** The `flags` value that marks an encrypted payload. Any other value means plaintext. */
 export const DNODE_ENCRYPTED = 1;
 
-/** A frame. */
+/** A dnode frame. */
 export interface DnodeFrame {
-  /** 64 bits, unsigned. */
+  /** The message ID, an unsigned 64-bit integer. */
   readonly id: bigint;
-  /** One of DNODE_TYPE, or another number up to 255. */
+  /** A value of DNODE_TYPE, or any other number up to 255. */
   readonly type: number;
-  /** Four bits. */
+  /** A 4-bit field. See DNODE_ENCRYPTED. */
   readonly flags: number;
-  /** Always written as 1, and never looked at. */
+  /** The protocol version. Nodes always write 1 and ignore the value that they read. */
   readonly version: number;
-  /** Whether the sender takes the receiver to be in its own datacenter. */
+  /** True if the sender believes that the receiver is in the same datacenter. */
   readonly sameDc: boolean;
-  /** The data field, at least one byte: "d", for gossip "a", a session key, or an advertisement. */
+  /**
+   * The data field, at least one byte long: "d", "a" for gossip, a session key, or a capability
+   * advertisement.
+   */
   readonly data: Uint8Array;
   readonly payload: Uint8Array;
 }
 
-/** A frame as it was read. */
+/** A parsed frame and its position in the input. */
 export interface DnodeFrameRead extends DnodeFrame {
-  /** The payload's length as the header has it. Dynomite states a wrong one when it relays a plain frame. */
+  /**
+   * The payload length stated in the header. Dynomite states a wrong length when it relays an
+   * unencrypted frame.
+   */
   readonly statedPayloadLength: number;
-  /** Offset of the frame's first byte, its leading spaces included. */
+  /** Offset of the first byte of the frame, including its leading spaces. */
   readonly start: number;
-  /** Offset behind the frame. */
+  /** Offset of the first byte after the frame. */
   readonly end: number;
-  /** Bytes in front of the frame that belonged to none. */
+  /** Number of bytes skipped before the frame because they were not part of any frame. */
   readonly skipped: number;
 }
 
 export interface DnodeOptions {
-  /** What is in the payload of a plain request or response; "redis" if no options are given. */
+  /**
+   * The protocol of unencrypted request and response payloads. Defaults to "redis" if no options
+   * are given.
+   */
   readonly payload: "redis" | "memcached";
-  /** Longest payload in bytes; 512 MiB and 64 KiB if left out. */
+  /** Maximum payload length in bytes. Defaults to 512 MiB plus 64 KiB. */
   readonly maxPayloadBytes?: number;
 }
 
-/** What `parseDnode()` found. */
+/** The result of `parseDnode()`. */
 export type DnodeResult =
   | {
       readonly status: "complete";
@@ -77,11 +89,11 @@ export type DnodeResult =
     }
   | {
       readonly status: "incomplete";
-      /** At least so many more bytes are needed. */
+      /** Minimum number of additional bytes needed. */
       readonly wanted: number;
-      /** What lies in front of this offset is not needed any more. */
+      /** The input before this offset can be discarded. */
       readonly end: number;
-      /** Bytes between the given offset and `end`: they belonged to no frame. */
+      /** Number of bytes skipped between the given offset and `end`. */
       readonly skipped: number;
     }
   | {
@@ -91,29 +103,37 @@ export type DnodeResult =
       readonly skipped: number;
     };
 
-/** What `parseDnodes()` found; `end` is behind the last frame and what was passed over since. */
+/**
+ * The result of `parseDnodes()`. `end` is the offset after the last frame and any skipped bytes
+ * that follow it.
+ */
 export interface DnodeFrames extends Ending {
   readonly frames: DnodeFrameRead[];
-  /** Bytes between the last frame and `end`. */
+  /** Number of bytes skipped between the last frame and `end`. */
   readonly skipped: number;
 }
 
 export interface DnodeFace {
   /**
-   * Reads the first frame at or behind `offset` (0 if left out), as Dynomite's acceptor would: what is in front of a frame, and
-   * headers that do not read as one, are passed over and counted. The payload of a plain request, forwarded request or response ends
-   * where the request or reply in it ends, whatever the header states; every other one is as long as stated. Data and payload are
-   * views of `bytes`.
+   * Parses the first frame at or after `offset` (default 0). Like Dynomite, the parser skips any
+   * bytes before a frame, including malformed headers, and reports how many it skipped.
    *
-   * Limits: data of 64 KiB, payloads of `maxPayloadBytes`. Codes: DNODE_LONG_DATA, DNODE_LONG_PAYLOAD, DNODE_BAD_PAYLOAD; the
-   * connection cannot be read any further after one of them.
+   * The payload of an unencrypted request, forwarded request or response ends where the command or
+   * reply inside it ends, regardless of the length in the header. All other payloads have the
+   * stated length. The returned data and payload are views of `bytes`.
+   *
+   * The data field is limited to 64 KiB and the payload to `maxPayloadBytes`. The error codes are
+   * DNODE_LONG_DATA, DNODE_LONG_PAYLOAD and DNODE_BAD_PAYLOAD. After an error, the rest of the
+   * stream cannot be parsed.
    */
   parseDnode(bytes: Uint8Array, offset?: number, options?: DnodeOptions): DnodeResult;
-  /** Every whole frame from `offset` on, in one go; see `parseDnode`. */
+  /** Parses all complete frames starting at `offset`. See `parseDnode`. */
   parseDnodes(bytes: Uint8Array, offset?: number, options?: DnodeOptions): DnodeFrames;
   /**
-   * A frame as its bytes, with the length that the payload has. Throws CodecError DNODE_BAD_FRAME for a field that does not fit, and
-   * for an empty data field: a Dynomite node would wait for the frame's end for ever.
+   * Encodes a frame, stating the actual payload length in the header.
+   *
+   * Throws CodecError DNODE_BAD_FRAME if a field is out of range or the data field is empty. An
+   * empty data field would make a Dynomite node wait forever for the end of the frame.
    */
   writeDnode(frame: Omit<DnodeFrame, "version"> & { readonly version?: number }): Uint8Array;
 }
@@ -135,15 +155,15 @@ export interface DnodeExports extends CodecMemoryExports {
   readonly dnodeWanted: WebAssembly.Global;
 }
 
-/** Longest payload where nothing else is said, in bytes: the longest value, and what is around it. */
+/** Default payload limit in bytes: the largest value plus protocol overhead. */
 const MAX_PAYLOAD_BYTES = 512 * 1024 * 1024 + 64 * 1024;
-/** Highest limit that can be asked for, in bytes. */
+/** Upper bound for `maxPayloadBytes`. */
 const HIGHEST_LIMIT_BYTES = 0x7fffffff;
-/** Longest data field, in bytes. */
+/** Maximum length of the data field, in bytes. */
 const MAX_DATA_BYTES = 64 * 1024;
-/** Size of the parser's state. */
+/** Size of the parser's state, in bytes. */
 const STATE_BYTES = 64 + 16 + 8 * 32;
-/** Most bytes of a header beside its data. */
+/** Maximum header length in bytes, excluding the data field. */
 const MAX_HEADER_BYTES = 96;
 
 const REDIS: DnodeOptions = { payload: "redis" };
@@ -169,7 +189,7 @@ export function dnodeFace(instance: CodecInstance<DnodeExports>): DnodeFace {
     const kind = options.payload === "memcached" ? 1 : 0;
     const limit = Math.min(options.maxPayloadBytes ?? MAX_PAYLOAD_BYTES, HIGHEST_LIMIT_BYTES);
     const frames: DnodeFrameRead[] = [];
-    // Windows begin at a frame, or where junk was passed over: what was before is counted here.
+    // A window starts at a frame or after skipped bytes, so this count carries across windows.
     let skipped = 0;
 
     function parseWindow(window: Uint8Array, windowOffset: number) {
@@ -238,7 +258,7 @@ export function dnodeFace(instance: CodecInstance<DnodeExports>): DnodeFace {
   };
 }
 
-/** The frame that the parser has put into its state. */
+/** Builds a frame from the fields that the parser stored in its state. */
 function readFrame(
   data: DataView,
   state: number,

@@ -1,49 +1,57 @@
-/** The entropy channel's sizes, what its headers say, and the errors of what breaks its rules. */
+/**
+ * Constants, header types and errors of the entropy channel, Dynomite's format for transferring
+ * snapshots.
+ */
 import { CodecError } from "./codec-error.ts";
 
-/** Bytes of the negotiation, the first thing on the channel. */
+/** Length of the negotiation, which is the first message on the channel. */
 export const NEGOTIATION_BYTES = 20;
-/** Bytes of a snapshot header that mean something. */
+/** Length of the meaningful part of a snapshot header. The rest is zero padding. */
 export const SNAPSHOT_HEADER_BYTES = 8;
-/** Bytes of a chunk's length. */
+/** Size of the length prefix of a chunk. */
 export const CHUNK_LENGTH_BYTES = 4;
-/** Snapshot header, in bytes, zeros included, unless said otherwise. */
+/** Default length of a snapshot header, including zero padding. */
 export const DEFAULT_HEADER_BYTES = 1024;
-/** Plain bytes of a chunk, unless said otherwise. */
+/** Default plaintext length of a chunk. */
 export const DEFAULT_BUFFER_BYTES = 16 * 1024;
-/** Most bytes of a chunk, plain or encrypted. */
+/** Maximum length of a chunk, whether plaintext or encrypted. */
 export const MAX_CHUNK_BYTES = 5 * 1024 * 1024;
-/** Most plain bytes of a snapshot. */
+/** Maximum plaintext length of a snapshot. */
 export const MAX_SNAPSHOT_BYTES = 0xfffffffe;
 
-/** First word of a negotiation. */
+/** The first word of a negotiation. */
 export const ENTROPY_MAGIC = 0x64640001;
-/** Second word of a negotiation: the opener of the channel sends. */
+/**
+ * The second word of a negotiation. It means that the side that opened the channel is the sender.
+ */
 export const ENTROPY_SEND = 1;
 
-/** Key and iv that both ends of an entropy channel hold: 16 bytes each. Every chunk is encrypted with the same two. */
+/**
+ * The key and IV shared by both ends of an entropy channel, 16 bytes each. Every chunk is encrypted
+ * with the same key and IV.
+ */
 export interface EntropyCipher {
   readonly key: Uint8Array;
   readonly iv: Uint8Array;
 }
 
-/** What the sender states first. All sizes in bytes. */
+/** The sizes that the sender announces at the start of the channel, in bytes. */
 export interface EntropyNegotiation {
-  /** Length of the snapshot header, zeros included: 8 to 1,024. */
+  /** Length of the snapshot header, including zero padding: 8 to 1,024. */
   readonly headerBytes: number;
-  /** Most plain bytes of a chunk: 1 to 5 MiB. */
+  /** Maximum plaintext length of a chunk: 1 byte to 5 MiB. */
   readonly bufferBytes: number;
-  /** Most bytes of a chunk behind its length: 1 to 5 MiB. */
+  /** Maximum length of a chunk on the wire, excluding its length prefix: 1 byte to 5 MiB. */
   readonly cipherBytes: number;
 }
 
 export interface SnapshotHeader {
-  /** Plain bytes of the whole snapshot: 0 to 2^32 - 2. */
+  /** Plaintext length of the whole snapshot, in bytes: 0 to 2^32 - 2. */
   readonly totalBytes: number;
   readonly encrypted: boolean;
 }
 
-/** The sizes of a negotiation: what they may be, in bytes, and the code of what is not. */
+/** The valid range of each negotiated size, in bytes, and the error code for values outside it. */
 const SIZES = {
   headerBytes: {
     code: "ENTROPY_BAD_HEADER_SIZE",
@@ -57,7 +65,7 @@ const SIZES = {
 const NOT_WHOLE = "the snapshot is not whole, have it sent again";
 const NOT_WRITTEN = "nothing was written";
 
-/** Throws when a size is none that may be written. */
+/** Throws if a negotiated size is outside its valid range. */
 export function checkSize(name: keyof typeof SIZES, value: number): void {
   const { least, most } = SIZES[name];
   if (!Number.isInteger(value) || value < least || value > most) {
@@ -65,14 +73,14 @@ export function checkSize(name: keyof typeof SIZES, value: number): void {
   }
 }
 
-/** Throws when a snapshot of so many bytes may not be written. */
+/** Throws if `totalBytes` is not a valid snapshot length. */
 export function checkTotal(totalBytes: number): void {
   if (!Number.isInteger(totalBytes) || totalBytes < 0 || totalBytes > MAX_SNAPSHOT_BYTES) {
     throw tooLarge(totalBytes, MAX_SNAPSHOT_BYTES, NOT_WRITTEN);
   }
 }
 
-/** Throws when a chunk of so many bytes may not be written. */
+/** Throws if `length` is not a valid chunk length. */
 export function checkChunk(length: number): void {
   if (length === 0) throw emptyChunk(NOT_WRITTEN);
   if (length > MAX_CHUNK_BYTES) {
@@ -80,7 +88,10 @@ export function checkChunk(length: number): void {
   }
 }
 
-/** Why a header is refused, by the status of the kernel's check and the fields as read. */
+/**
+ * Converts a failure status of the WebAssembly header check to an error. `values` holds the
+ * header's fields.
+ */
 export function refusal(status: number, values: readonly number[]): CodecError {
   switch (status) {
     case 1:

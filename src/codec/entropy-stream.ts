@@ -1,4 +1,7 @@
-/** Opens an entropy channel that arrives in pieces cut at any byte, and holds no more of it than one unfinished item. */
+/**
+ * A streaming decoder for the entropy channel. Input may be split at any byte, and at most one
+ * incomplete header or chunk is buffered.
+ */
 import {
   CHUNK_LENGTH_BYTES,
   type EntropyCipher,
@@ -13,38 +16,42 @@ import {
 } from "./entropy-format.ts";
 
 export interface SnapshotOpenerOptions {
-  /** Opens encrypted chunks. */
+  /** The key and IV for decrypting chunks. Required for encrypted snapshots. */
   readonly cipher?: EntropyCipher;
-  /** With a cipher: also take a snapshot that its sender did not encrypt. False by default. */
+  /** Accepts an unencrypted snapshot even though `cipher` is set. Defaults to false. */
   readonly allowPlain?: boolean;
-  /** Most plain bytes to take; 2^32 - 2 by default. */
+  /** Maximum plaintext length to accept, in bytes. Defaults to 2^32 - 2. */
   readonly maxTotalBytes?: number;
 }
 
-/** How the opener has the parts of a channel read. */
+/** The functions that SnapshotOpener uses to decode each part of the channel. */
 export interface EntropyReader {
   decodeNegotiation(bytes: Uint8Array): EntropyNegotiation;
   decodeSnapshotHeader(bytes: Uint8Array): SnapshotHeader;
-  /** Length of the chunk behind these four bytes. */
+  /** Decodes the four-byte length prefix of a chunk. */
   chunkLength(bytes: Uint8Array, cipherBytes: number): number;
-  /** A copy of the plain bytes of a chunk. */
+  /** Returns a copy of a chunk's plaintext. */
   openBody(body: Uint8Array, cipher: EntropyCipher | undefined): Uint8Array;
 }
 
-/** First room for an unfinished chunk, in bytes: a length alone makes nobody reserve megabytes. */
+/**
+ * Initial buffer size for an incomplete chunk. It is small so that a length prefix alone cannot
+ * make the decoder allocate megabytes.
+ */
 const FIRST_ROOM_BYTES = 4096;
 
 type Awaiting = "negotiation" | "header" | "length" | "chunk" | "nothing";
 
 /**
- * Opens one snapshot. After an error the opener is of no more use: every later call throws the same error. What was handed out
- * before stays valid, but the snapshot is only whole once `finished` is true.
+ * Decodes one snapshot from a stream. After an error, every later call throws the same error.
+ * Chunks that were already returned stay valid, but the snapshot is complete only when `finished`
+ * is true.
  */
 export class SnapshotOpener {
   readonly #reader: EntropyReader;
   readonly #options: SnapshotOpenerOptions;
   #awaiting: Awaiting = "negotiation";
-  /** Bytes of the awaited item, and those of it that have come. */
+  /** Length of the item being read. `#have` counts how many of its bytes are buffered. */
   #needed = NEGOTIATION_BYTES;
   #room = new Uint8Array(0);
   #have = 0;
@@ -58,7 +65,7 @@ export class SnapshotOpener {
     this.#options = options;
   }
 
-  /** What the sender stated, once it has come. */
+  /** The sizes announced by the sender. Undefined until the negotiation has been received. */
   get negotiation(): EntropyNegotiation | undefined {
     return this.#negotiation;
   }
@@ -67,17 +74,23 @@ export class SnapshotOpener {
     return this.#header;
   }
 
-  /** Whether all plain bytes that the header states have been handed out. */
+  /** True once all the plaintext announced in the header has been returned. */
   get finished(): boolean {
     return this.#awaiting === "nothing";
   }
 
   /**
-   * Takes the next bytes of the channel and returns the plain bytes of every chunk that they complete, in order, as copies.
+   * Consumes the next bytes of the channel. Returns a copy of the plaintext of each chunk that they
+   * complete, in order.
    *
-   * Throws CodecError: the codes of `decodeNegotiation`, `decodeSnapshotHeader` and `openChunk`; `ENTROPY_TOO_LARGE` (above
-   * `maxTotalBytes`), `ENTROPY_NO_KEY` (encrypted, and no cipher given), `ENTROPY_NOT_ENCRYPTED` (plain, and a cipher given without
-   * `allowPlain`), `ENTROPY_OVERSHOOT` (more plain bytes than the header states) or `ENTROPY_TRAILING` (bytes behind the last chunk).
+   * Throws CodecError with any code of `decodeNegotiation`, `decodeSnapshotHeader` and `openChunk`,
+   * or with one of these:
+   * - `ENTROPY_TOO_LARGE`: the snapshot is larger than `maxTotalBytes`.
+   * - `ENTROPY_NO_KEY`: the snapshot is encrypted, but no cipher was given.
+   * - `ENTROPY_NOT_ENCRYPTED`: the snapshot is unencrypted, but a cipher was given without
+   *   `allowPlain`.
+   * - `ENTROPY_OVERSHOOT`: there is more plaintext than the header announced.
+   * - `ENTROPY_TRAILING`: there are bytes after the last chunk.
    */
   push(bytes: Uint8Array): Uint8Array[] {
     if (this.#failure !== undefined) throw this.#failure;
@@ -90,7 +103,10 @@ export class SnapshotOpener {
     }
   }
 
-  /** States that no more bytes will come. Throws CodecError `ENTROPY_TRUNCATED` when the snapshot is not whole. */
+  /**
+   * Signals the end of the input. Throws CodecError `ENTROPY_TRUNCATED` if the snapshot is
+   * incomplete.
+   */
   end(): void {
     if (this.#failure !== undefined) throw this.#failure;
     if (this.finished) return;
@@ -121,7 +137,10 @@ export class SnapshotOpener {
     return opened;
   }
 
-  /** Keeps a part of an item. The room grows with what has come, never by what a length promises. */
+  /**
+   * Buffers part of an item. The buffer grows with the bytes received, never with the announced
+   * length.
+   */
   #keep(part: Uint8Array): void {
     const length = this.#have + part.length;
     if (length > this.#room.length) {
@@ -133,7 +152,7 @@ export class SnapshotOpener {
     this.#have = length;
   }
 
-  /** Takes one whole item. */
+  /** Processes one complete item. */
   #read(item: Uint8Array, opened: Uint8Array[]): void {
     switch (this.#awaiting) {
       case "negotiation":
@@ -171,7 +190,7 @@ export class SnapshotOpener {
       item,
       this.#header!.encrypted ? this.#options.cipher : undefined,
     );
-    // A chunk of padding only would let a sender go on for ever.
+    // Chunks that contain only padding would let a sender keep the stream going forever.
     if (plain.length === 0) throw emptyChunk();
     if (plain.length > this.#left) {
       throw refused(

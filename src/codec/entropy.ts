@@ -1,4 +1,7 @@
-/** The entropy channel: headers and chunks of a snapshot (typed face of assembly/codec/entropy.ts, which draws the layout). */
+/**
+ * Encodes and decodes the headers and chunks of a snapshot on the entropy channel. Wraps
+ * assembly/codec/entropy.ts, which documents the layout.
+ */
 import type { AesFace } from "./aes.ts";
 import {
   CHUNK_LENGTH_BYTES,
@@ -26,45 +29,58 @@ import {
 import type { CodecInstance, CodecMemoryExports } from "./instance.ts";
 
 export interface OpenChunkOptions {
-  /** Opens encrypted chunks; without it the chunk is taken as plain. */
+  /** The key and IV for decryption. If omitted, the chunk is treated as plaintext. */
   readonly cipher?: EntropyCipher;
-  /** The negotiated cipher size; 5 MiB by default. */
+  /** The negotiated maximum chunk length, in bytes. Defaults to 5 MiB. */
   readonly cipherBytes?: number;
-  /** Where the chunk begins; 0 by default. */
+  /** Offset of the chunk in the input. Defaults to 0. */
   readonly offset?: number;
 }
 
 export interface EntropyFace {
   /**
-   * The 20 bytes that open a channel. By default a header of 1,024 bytes, chunks of 16,384 plain bytes, and a cipher size of 16 more
-   * than that, within the limit. Throws CodecError `ENTROPY_BAD_HEADER_SIZE`, `ENTROPY_BAD_BUFFER_SIZE` or `ENTROPY_BAD_CIPHER_SIZE`.
+   * Encodes the 20-byte negotiation that opens a channel. `headerBytes` defaults to 1,024,
+   * `bufferBytes` to 16,384, and `cipherBytes` to `bufferBytes` + 16, capped at 5 MiB.
+   *
+   * Throws CodecError `ENTROPY_BAD_HEADER_SIZE`, `ENTROPY_BAD_BUFFER_SIZE` or
+   * `ENTROPY_BAD_CIPHER_SIZE`.
    */
   encodeNegotiation(sizes?: Partial<EntropyNegotiation>): Uint8Array;
   /**
-   * Reads the first 20 bytes. Throws CodecError `ENTROPY_TRUNCATED` (fewer bytes), `ENTROPY_BAD_MAGIC`, `ENTROPY_BAD_COMMAND`,
-   * `ENTROPY_BAD_HEADER_SIZE`, `ENTROPY_BAD_BUFFER_SIZE` or `ENTROPY_BAD_CIPHER_SIZE`.
+   * Decodes the negotiation from the first 20 bytes.
+   *
+   * Throws CodecError `ENTROPY_TRUNCATED` (fewer than 20 bytes), `ENTROPY_BAD_MAGIC`,
+   * `ENTROPY_BAD_COMMAND`, `ENTROPY_BAD_HEADER_SIZE`, `ENTROPY_BAD_BUFFER_SIZE` or
+   * `ENTROPY_BAD_CIPHER_SIZE`.
    */
   decodeNegotiation(bytes: Uint8Array): EntropyNegotiation;
   /**
-   * A snapshot header of `headerBytes` (1,024 by default), filled up with zeros.
-   * Throws CodecError `ENTROPY_BAD_HEADER_SIZE` or `ENTROPY_TOO_LARGE`.
+   * Encodes a snapshot header, padded with zeros to `headerBytes` (default 1,024). Throws
+   * CodecError `ENTROPY_BAD_HEADER_SIZE` or `ENTROPY_TOO_LARGE`.
    */
   encodeSnapshotHeader(header: SnapshotHeader, headerBytes?: number): Uint8Array;
-  /** Reads the first 8 bytes. Throws CodecError `ENTROPY_TRUNCATED`, `ENTROPY_BAD_FLAG` or `ENTROPY_TOO_LARGE`. */
+  /**
+   * Decodes a snapshot header from the first 8 bytes. Throws CodecError `ENTROPY_TRUNCATED`,
+   * `ENTROPY_BAD_FLAG` or `ENTROPY_TOO_LARGE`.
+   */
   decodeSnapshotHeader(bytes: Uint8Array): SnapshotHeader;
   /**
-   * One chunk with its length in front, encrypted when a cipher is given.
-   * Throws CodecError `ENTROPY_EMPTY_CHUNK`, `ENTROPY_CHUNK_TOO_LONG` (above 5 MiB, padding included), `AES_BAD_KEY` or `AES_BAD_IV`.
+   * Encodes a length-prefixed chunk, and encrypts it if a cipher is given.
+   *
+   * Throws CodecError `ENTROPY_EMPTY_CHUNK`, `ENTROPY_CHUNK_TOO_LONG` (more than 5 MiB, including
+   * padding), `AES_BAD_KEY` or `AES_BAD_IV`.
    */
   sealChunk(bytes: Uint8Array, cipher?: EntropyCipher): Uint8Array;
   /**
-   * Opens the chunk at `offset`: its plain bytes (a copy), and `end`, the offset behind it.
+   * Decodes the chunk at `offset`. Returns a copy of its plaintext and `end`, the offset after the
+   * chunk.
    *
-   * Throws CodecError `ENTROPY_TRUNCATED` (the chunk is not whole), `ENTROPY_EMPTY_CHUNK`, `ENTROPY_CHUNK_TOO_LONG` (its length is
-   * above `cipherBytes`), `DECRYPT_FAILED`, `AES_BAD_KEY` or `AES_BAD_IV`.
+   * Throws CodecError `ENTROPY_TRUNCATED` (the chunk is incomplete), `ENTROPY_EMPTY_CHUNK`,
+   * `ENTROPY_CHUNK_TOO_LONG` (longer than `cipherBytes`), `DECRYPT_FAILED`, `AES_BAD_KEY` or
+   * `AES_BAD_IV`.
    */
   openChunk(bytes: Uint8Array, options?: OpenChunkOptions): { plain: Uint8Array; end: number };
-  /** Opens a whole channel that arrives cut anywhere: see `SnapshotOpener`. */
+  /** Creates a streaming decoder for a whole channel. See `SnapshotOpener`. */
   openSnapshot(options?: SnapshotOpenerOptions): SnapshotOpener;
 }
 
@@ -77,7 +93,7 @@ export interface EntropyExports extends CodecMemoryExports {
 export function entropyFace(instance: CodecInstance<EntropyExports>, aes: AesFace): EntropyFace {
   const { exports } = instance;
 
-  /** Has the kernel check the first `length` bytes and returns their 32-bit fields. */
+  /** Validates the first `length` bytes in WebAssembly and returns them as 32-bit fields. */
   function fields(bytes: Uint8Array, length: number, check: (pointer: number) => number): number[] {
     if (bytes.length < length) throw truncated(bytes.length, length);
     const pointer = instance.place(bytes.subarray(0, length));
@@ -145,7 +161,7 @@ export function entropyFace(instance: CodecInstance<EntropyExports>, aes: AesFac
   };
 }
 
-/** Unsigned 32-bit words, big-endian. */
+/** Encodes values as unsigned 32-bit big-endian words. */
 function words(values: readonly number[]): Uint8Array {
   const data = new DataView(new ArrayBuffer(4 * values.length));
   for (const [i, value] of values.entries()) data.setUint32(4 * i, value);

@@ -1,4 +1,4 @@
-/** What `ringlet/codec` exports beside `loadCodec`: the loaders of all runtimes pass it on. */
+/** The exports of `ringlet/codec` other than `loadCodec`. Each runtime's loader re-exports them. */
 
 export { RingletError } from "../base/errors.ts";
 export type { AesProvider } from "./aes.ts";

@@ -1,9 +1,12 @@
-/** Token hashing (typed face of assembly/codec/token.ts): where a key lies on the ring. */
+/** Hashes keys to tokens, which are positions on the ring. Wraps assembly/codec/token.ts. */
 import { CodecError } from "./codec-error.ts";
 import type { CodecInstance, CodecMemoryExports } from "./instance.ts";
 import { compareTokens, parseToken, type Token } from "./token.ts";
 
-/** The hash functions by the names that configuration files use. The index is the kind that the kernel knows it by. */
+/**
+ * The names of the hash functions, as used in configuration files. A name's index is its `kind`
+ * number in WebAssembly.
+ */
 export const HASH_NAMES = [
   "one_at_a_time",
   "md5",
@@ -24,43 +27,59 @@ export const HASH_NAMES = [
 
 export type HashName = (typeof HASH_NAMES)[number];
 
-/** A token in the kernel's memory: signum, number of words, four words. */
+/** Size of a token in WebAssembly memory: signum, word count and four words. */
 const TOKEN_WORDS = 6;
 const TOKEN_BYTES = 4 * TOKEN_WORDS;
 const ALIGNMENT = 8;
 
 export interface HashFace {
-  /** Names that `hashKey`, `hashKeys` and `parseToken` take; `murmur` is the default of configuration files. */
+  /**
+   * The names accepted by `hashKey`, `hashKeys` and `parseToken`. Configuration files default to
+   * `murmur`.
+   */
   readonly hashNames: readonly HashName[];
   /**
-   * The token of one key, given as bytes or as a string (taken as UTF-8).
+   * Returns the token of a key. A string key is encoded as UTF-8.
    *
-   * The 32-bit kinds give one word, equal to Dynomite's, also where that differs from the published algorithm (`crc16` is not
-   * masked to 16 bits, `one_at_a_time` reads signed bytes). `hsieh_signed` is no hash of Dynomite: it is `hsieh` but for keys of
-   * 4n + 3 bytes that end in a byte from 0x80 on, and places keys as rings do that were begun with the `hsieh` of earlier releases. `murmur3` gives the four words of MurmurHash3 x86_128, and
-   * `murmur3_x64_64` the first 64 bits of MurmurHash3 x64_128, both seeded with 0xc0a1e5ce; Dynomite's own `murmur3` is a stub
-   * that sends every key to the lowest token, so no ring of Dynomite nodes can be joined with it. `hsieh` and `jenkins` of an empty key
-   * are `{ signum: 0, words: [0] }`.
+   * - The 32-bit hash functions return one word. The result matches Dynomite's even where Dynomite
+   *   differs from the published algorithm: `crc16` is not masked to 16 bits, and `one_at_a_time`
+   *   reads signed bytes.
+   * - `hsieh_signed` does not exist in Dynomite. It differs from `hsieh` only for keys of 4n + 3
+   *   bytes whose last byte is 0x80 or higher. Use it for rings that were created with the `hsieh`
+   *   of earlier Ringlet releases.
+   * - `murmur3` returns the four words of MurmurHash3 x86_128, and `murmur3_x64_64` returns the
+   *   first 64 bits of MurmurHash3 x64_128. Both use the seed 0xc0a1e5ce. Dynomite's own `murmur3`
+   *   is a stub that maps every key to the lowest token, so `murmur3` cannot be used to join a
+   *   Dynomite ring.
+   * - `hsieh` and `jenkins` return `{ signum: 0, words: [0] }` for an empty key.
    *
-   * Throws CodecError `HASH_UNKNOWN` for a name that is not in `hashNames`.
+   * Throws CodecError `HASH_UNKNOWN` if `name` is not in `hashNames`.
    *
    * @example
    * codec.hashKey("murmur", "user:1"); // { signum: 1, words: [3587224931] }
    */
   hashKey(name: HashName, key: Uint8Array | string): Token;
-  /** The tokens of many keys, in their order, with one call into the kernel. Throws as `hashKey`. */
+  /**
+   * Returns the tokens of several keys, in order, using a single WebAssembly call. Throws the same
+   * errors as `hashKey`.
+   */
   hashKeys(name: HashName, keys: readonly (Uint8Array | string)[]): Token[];
   /** {@inheritDoc compareTokens} */
   compareTokens(a: Token, b: Token): -1 | 0 | 1;
   /**
-   * A token as configuration files write it: a decimal.
+   * Parses a decimal token from a configuration file.
    *
-   * 32-bit kinds follow Dynomite: up to ten digits, the value modulo 2^32 in one word; a leading `-` gives signum 0xffffffff,
-   * which sorts above every other token; signum is 0 for `0` alone. `murmur3` takes values below 2^128 as four words and
-   * `murmur3_x64_64` below 2^64 as two, padded with leading zero words, signum 1 unless the value is 0, and no sign.
+   * The 32-bit hash functions follow Dynomite's rules. A token has up to ten digits and is stored
+   * modulo 2^32 in one word. A leading `-` sets signum to 0xffffffff, which sorts after all other
+   * tokens. Signum is 0 only for the text `0`.
    *
-   * Throws CodecError `HASH_UNKNOWN`, `TOKEN_EMPTY`, `TOKEN_NOT_DECIMAL`, `TOKEN_SIGN`, `TOKEN_TOO_LONG` (more than ten digits:
-   * Dynomite computes something else than the number there) or `TOKEN_TOO_LARGE`.
+   * `murmur3` accepts values below 2^128 (four words), and `murmur3_x64_64` accepts values below
+   * 2^64 (two words). These tokens are unsigned and padded with leading zero words. Their signum is
+   * 1 unless the value is 0.
+   *
+   * Throws CodecError `HASH_UNKNOWN`, `TOKEN_EMPTY`, `TOKEN_NOT_DECIMAL`, `TOKEN_SIGN`,
+   * `TOKEN_TOO_LARGE`, or `TOKEN_TOO_LONG` (more than ten digits, which Dynomite would read as a
+   * different number).
    */
   parseToken(name: HashName, text: string): Token;
 }
@@ -118,7 +137,7 @@ export function hashFace(instance: CodecInstance<HashExports>): HashFace {
   };
 }
 
-/** Reads the token that begins at word `at`: signum, number of words, words. */
+/** Reads the token that starts at word `at`. The layout is signum, word count, words. */
 function tokenAt(table: Uint32Array, at: number, words: number): Token {
   if (words === 1) return oneWord(table[at + 2]!);
   const list = [table[at + 2]!, table[at + 3]!];
@@ -145,7 +164,7 @@ function kindOf(name: HashName): number {
   return kind;
 }
 
-/** Words of a token of a hash function. */
+/** Returns the number of 32-bit words in a token of the given hash function. */
 export function wordsOf(name: HashName): number {
   if (name === "murmur3") return 4;
   return name === "murmur3_x64_64" ? 2 : 1;

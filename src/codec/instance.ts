@@ -1,8 +1,12 @@
+// Instantiates the codec's WebAssembly modules and manages their scratch memory.
+
 /**
- * One instance of `codec.wasm` or `relay.wasm` with its scratch memory: the only place of the codec that touches linear memory by address.
+ * An instance of `codec.wasm` or `relay.wasm`. The codec accesses linear memory only through this
+ * class.
  *
- * A call writes its input at `scratch`, has the kernel put its output behind it, and copies that out before it returns,
- * so nothing survives between two calls and an instance can be shared by everything in one thread.
+ * Each call writes its input to scratch memory, lets the module write its output after the input,
+ * and copies the output before returning. Nothing survives between calls, so one instance can be
+ * shared by a whole thread.
  */
 export class CodecInstance<Exports extends CodecMemoryExports = CodecMemoryExports> {
   readonly exports: Exports;
@@ -15,21 +19,24 @@ export class CodecInstance<Exports extends CodecMemoryExports = CodecMemoryExpor
     this.#data = new DataView(exports.memory.buffer);
   }
 
-  /** The whole linear memory; made anew when the memory has grown. Valid until the next call into the module. */
+  /**
+   * A view of the whole linear memory, recreated after the memory grows. Valid until the next call
+   * into the module.
+   */
   get bytes(): Uint8Array {
     if (this.#bytes.length === 0) this.#refresh();
     return this.#bytes;
   }
 
-  /** The same memory for little-endian reads and writes. */
+  /** A DataView of the same memory, for little-endian reads and writes. */
   get data(): DataView {
     if (this.#bytes.length === 0) this.#refresh();
     return this.#data;
   }
 
   /**
-   * Reserves `length` bytes of scratch and returns their address (16-byte aligned, always the same one).
-   * Throws RangeError when the module's memory cannot hold them.
+   * Reserves `length` bytes of scratch memory and returns their address, which is 16-byte aligned
+   * and always the same. Throws RangeError if the memory cannot grow enough.
    */
   reserve(length: number): number {
     const pointer = this.exports.reserve(length) >>> 0;
@@ -37,14 +44,14 @@ export class CodecInstance<Exports extends CodecMemoryExports = CodecMemoryExpor
     return pointer;
   }
 
-  /** Reserves room for `input` and `extra` bytes behind it, writes `input`, and returns its address. */
+  /** Copies `input` to scratch memory, reserves `extra` bytes after it, and returns its address. */
   place(input: Uint8Array, extra = 0): number {
     const pointer = this.reserve(input.length + extra);
     this.bytes.set(input, pointer);
     return pointer;
   }
 
-  /** Copies `length` bytes at `pointer` out of the memory. */
+  /** Returns a copy of the `length` bytes at `pointer`. */
   copy(pointer: number, length: number): Uint8Array {
     return this.bytes.slice(pointer, pointer + length);
   }
@@ -55,16 +62,16 @@ export class CodecInstance<Exports extends CodecMemoryExports = CodecMemoryExpor
   }
 }
 
-/** A module, compiled or as its bytes. */
+/** A WebAssembly module, either compiled or as bytes. */
 export type ModuleSource = WebAssembly.Module | ArrayBuffer | ArrayBufferView<ArrayBuffer>;
 
-/** The exports of a new instance of a module, compiled or as bytes. None of ours imports anything. */
+/** Instantiates a module and returns its exports. The codec's modules have no imports. */
 export function instantiate<Exports>(source: ModuleSource): Exports {
   const module = source instanceof WebAssembly.Module ? source : new WebAssembly.Module(source);
   return new WebAssembly.Instance(module).exports as Exports;
 }
 
-/** What every module of the codec exports beside its functions. */
+/** The memory exports that all of the codec's modules have. */
 export interface CodecMemoryExports {
   readonly memory: WebAssembly.Memory;
   reserve(bytes: number): number;

@@ -1,4 +1,7 @@
-/** Makes requests and replies of the records that the codec writes (assembly/codec/memcached-request.ts and memcached-reply.ts). */
+/**
+ * Builds memcached request and reply objects from the records written by the WebAssembly parsers
+ * (assembly/codec/memcached-request.ts and memcached-reply.ts).
+ */
 import { latin1 } from "../base/latin1.ts";
 import { CodecError } from "./codec-error.ts";
 import {
@@ -9,7 +12,7 @@ import {
   type MemcachedValue,
 } from "./memcached-message.ts";
 
-/** In the order of COMMANDS in assembly/codec/memcached-request.ts. */
+/** The order must match COMMANDS in assembly/codec/memcached-request.ts. */
 export const MEMCACHED_COMMANDS = [
   "get",
   "gets",
@@ -38,12 +41,15 @@ export const MEMCACHED_COMMANDS = [
   "mn",
 ] as const;
 
-/** Set in the command word of a line in error. */
+/** Flag in a record's command word that marks an invalid line. */
 const IN_ERROR = 0x80;
 
 const BAD_LINE = "CLIENT_ERROR bad command line format";
 
-/** Code, what memcached answers, and what is wrong, for each status from 2 on that is confined to its line. */
+/**
+ * The error code, memcached's reply and a description for each parser status that affects only one
+ * line. The first entry is status 2.
+ */
 const LINE_ERRORS: readonly (readonly [code: string, reply: string, text: string])[] = [
   ["MEMCACHED_BAD_COMMAND", "ERROR", "no such command, or too few or too many words for it"],
   ["MEMCACHED_BAD_LINE", BAD_LINE, "a word of the line has the wrong form"],
@@ -71,14 +77,17 @@ const LINE_ERRORS: readonly (readonly [code: string, reply: string, text: string
   ],
 ];
 
-/** What memcached answers to a line of this status; undefined where that is no status of a line. */
+/**
+ * Returns memcached's reply to a line with this parser status, or undefined if the status is not a
+ * line error.
+ */
 export function memcachedLineReply(status: number): string | undefined {
   return LINE_ERRORS[status - 2]?.[1];
 }
 
 const RECORD_WORDS_AT = 44;
 
-/** The request of the record at `at`. */
+/** Builds a request from the record at `at`. */
 export function buildMemcachedRequest(
   data: DataView,
   at: number,
@@ -169,7 +178,9 @@ export function buildMemcachedRequest(
   }
 }
 
-/** In the order of WORDS in assembly/codec/memcached-reply.ts; the first one is number 1. */
+/**
+ * Reply keywords, numbered from 1. The order must match WORDS in assembly/codec/memcached-reply.ts.
+ */
 const VALUE = 1;
 const STAT = 2;
 const END = 3;
@@ -186,7 +197,7 @@ const META_CODES = ["HD", "EN", "NF", "NS", "EX"] as const;
 
 const REPLY_RECORD_BYTES = 32;
 
-/** The reply whose records begin at `at`, and the address behind them. */
+/** Builds a reply from the records at `at`. Also returns the address of the next record. */
 export function buildMemcachedReply(
   data: DataView,
   at: number,
@@ -250,7 +261,7 @@ function split(text: string): string[] {
   return text.split(" ").filter((token) => token !== "");
 }
 
-/** The bytes whose offset and length stand at `at`. */
+/** Returns the view of `bytes` described by the offset and length stored at `at`. */
 function viewAt(data: DataView, at: number, bytes: Uint8Array): Uint8Array {
   const offset = bytes.byteOffset + data.getUint32(at, true);
   return new Uint8Array(bytes.buffer, offset, data.getUint32(at + 4, true));

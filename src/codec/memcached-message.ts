@@ -1,9 +1,12 @@
-/** What is said in the memcached text protocol, as values: requests and replies, classic and meta. */
+/** Types for the requests and replies of the memcached text protocol, both classic and meta. */
 import type { CodecError } from "./codec-error.ts";
 
 /**
- * A request. Times are seconds, as memcached has them: 0 never, up to 30 days from now, beyond that since 1970, negative at once.
- * `tokens` are the flags of a meta command and the arguments of stats, one character per byte.
+ * A memcached request.
+ *
+ * Times are in seconds and follow memcached's rules: 0 means never, a value up to 30 days is
+ * relative to now, a larger value is a Unix time, and a negative value means immediately. `tokens`
+ * holds the flags of a meta command or the arguments of stats, one character per byte.
  */
 export type MemcachedRequest =
   | { readonly command: "get" | "gets"; readonly keys: readonly Uint8Array[] }
@@ -15,7 +18,7 @@ export type MemcachedRequest =
   | {
       readonly command: "set" | "add" | "replace" | "append" | "prepend";
       readonly key: Uint8Array;
-      /** 32 bits that belong to the client. */
+      /** 32 bits of opaque client data. */
       readonly flags: number;
       readonly exptime: number;
       readonly value: Uint8Array;
@@ -27,14 +30,14 @@ export type MemcachedRequest =
       readonly flags: number;
       readonly exptime: number;
       readonly value: Uint8Array;
-      /** 64 bits. */
+      /** The 64-bit CAS value. */
       readonly cas: bigint;
       readonly noreply: boolean;
     }
   | {
       readonly command: "incr" | "decr";
       readonly key: Uint8Array;
-      /** 64 bits, unsigned. */
+      /** An unsigned 64-bit integer. */
       readonly delta: bigint;
       readonly noreply: boolean;
     }
@@ -61,16 +64,19 @@ export type MemcachedRequest =
       readonly tokens: readonly string[];
     };
 
-/** A line that is no request: `reply` is what memcached answers to it, without its line end. The next request follows it. */
+/**
+ * A line that is not a valid request. `reply` is memcached's response to it, without the line
+ * ending. Parsing continues with the next request.
+ */
 export interface MemcachedInvalid {
   readonly command: "invalid";
   readonly error: CodecError;
   readonly reply: string;
-  /** As it came, with its line end, without a data block. */
+  /** The original line, including its line ending but not any data block. */
   readonly line: Uint8Array;
 }
 
-/** Replies that are one word. */
+/** The replies that consist of a single word. */
 export const MEMCACHED_STATUSES = [
   "STORED",
   "NOT_STORED",
@@ -85,22 +91,25 @@ export const MEMCACHED_STATUSES = [
 
 export type MemcachedStatus = (typeof MEMCACHED_STATUSES)[number];
 
-/** One item of the answer to get, gets, gat and gats. */
+/** One item in the reply to get, gets, gat or gats. */
 export interface MemcachedValue {
   readonly key: Uint8Array;
   readonly flags: number;
   readonly value: Uint8Array;
-  /** Sent in answer to gets and gats. */
+  /** The CAS value. Present only in replies to gets and gats. */
   readonly cas: bigint | null;
 }
 
-/** A reply. Texts and tokens have one character per byte. */
+/** A memcached reply. Texts and tokens hold one character per byte. */
 export type MemcachedReply =
   | { readonly type: "status"; readonly status: MemcachedStatus }
-  /** What get and its kind found; also an END alone, which stats may answer. */
+  /**
+   * The items found by a retrieval command. A bare END, which stats can also return, is parsed as
+   * an empty list.
+   */
   | { readonly type: "values"; readonly values: readonly MemcachedValue[] }
   | { readonly type: "stats"; readonly stats: readonly (readonly [name: string, value: string])[] }
-  /** The new value of a counter, 64 bits, unsigned. */
+  /** The new value of a counter, an unsigned 64-bit integer. */
   | { readonly type: "number"; readonly value: bigint }
   | { readonly type: "version"; readonly version: string }
   | {
@@ -108,13 +117,13 @@ export type MemcachedReply =
       readonly kind: "ERROR" | "CLIENT_ERROR" | "SERVER_ERROR";
       readonly text: string;
     }
-  /** An answer to a meta command without a value. */
+  /** A reply to a meta command that carries no value. */
   | {
       readonly type: "meta";
       readonly code: "HD" | "EN" | "NF" | "NS" | "EX";
       readonly tokens: readonly string[];
     }
-  /** VA */
+  /** A VA reply, which carries a value. */
   | { readonly type: "meta-value"; readonly value: Uint8Array; readonly tokens: readonly string[] }
-  /** ME: the key and what is known of it. */
+  /** An ME reply: the key and its debug information. */
   | { readonly type: "meta-debug"; readonly tokens: readonly string[] };

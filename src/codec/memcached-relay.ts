@@ -1,56 +1,79 @@
-/** The memcached text protocol passed on as it came (typed face of assembly/codec/memcached-relay.ts). */
+/**
+ * Finds request and reply boundaries in the memcached text protocol, so that a proxy can forward
+ * the bytes unchanged. Wraps assembly/codec/memcached-relay.ts.
+ */
 import type { CodecInstance, CodecMemoryExports } from "./instance.ts";
 import { memcachedLineReply } from "./memcached-build.ts";
 import { ReplyCutter } from "./reply-cutter.ts";
 
-/** What `MemcachedRelay.requests()` found; the relay's own object, to be read before the next call. */
+/**
+ * The result of `MemcachedRelay.requests()`: a run of consecutive requests that can be forwarded.
+ * The relay reuses this object, so read it before the next call.
+ */
 export interface MemcachedRun {
-  /** "end": the bytes end behind the run. "stop": behind it is what cannot be passed on. "incomplete": a request goes on behind the bytes. */
+  /**
+   * The reason that the run ended:
+   * - "end": the input ends after the run.
+   * - "stop": the next request cannot be forwarded.
+   * - "incomplete": the next request continues beyond the input.
+   */
   status: "end" | "stop" | "incomplete";
-  /** Offset behind the run. */
+  /** Offset of the first byte after the run. */
   end: number;
-  /** Requests of the run that want an answer, if only of an error. */
+  /** Number of requests in the run that expect a reply, even if only in case of an error. */
   answered: number;
-  /** Nobody can say how many replies the run gets: send a "version" behind it, and take what comes up to its answer. */
+  /**
+   * True if the number of replies to the run cannot be predicted. The caller must then send
+   * "version" after the run as a marker, and read up to the reply to that marker.
+   */
   isMarked: boolean;
-  /** Requests of the run that are "version". */
+  /** Number of "version" requests in the run. */
   versions: number;
-  /** Gets of one key that stand side by side: each group can be sent as one line. Only where the run is not marked. */
+  /**
+   * Groups of adjacent single-key gets, each of which can be sent as one multi-key get. Empty if
+   * `isMarked` is true.
+   */
   joined: readonly JoinedGets[];
-  /** With "stop": what it is, and the offset behind it, which may lie behind the bytes. */
+  /**
+   * For "stop": the reason. `stopEnd` is the offset after that request and may lie beyond the
+   * input.
+   */
   stop: MemcachedStop;
   stopEnd: number;
-  /** With "incomplete": bytes that are missing at least; 1 for `left` where they are more than one of a data block; 0. */
+  /**
+   * For "incomplete": the minimum number of missing bytes. `left` is 1 if more than one byte of a
+   * data block is missing, and 0 otherwise. `resumeAt` is always 0.
+   */
   wanted: number;
   left: number;
   resumeAt: number;
-  /** With "incomplete": the request, where all but its data block has come. */
+  /** For "incomplete": the properties of the request, if only its data block is still missing. */
   block: { readonly answered: number; readonly isMarked: boolean } | undefined;
 }
 
-/** Gets of a run that one get of many keys can stand for; its reply is parted by `ReplyCutter`. */
+/** Adjacent gets that one multi-key get can replace. `ReplyCutter` splits the reply again. */
 export interface JoinedGets {
-  /** Offsets in the run. */
+  /** Start and end offsets within the run. */
   readonly start: number;
   readonly end: number;
   readonly gets: number;
-  /** Requests of the run in front of it that want an answer. */
+  /** Number of earlier requests in the run that expect a reply. */
   readonly before: number;
   readonly line: Uint8Array;
 }
 
-/** What cannot be passed on. */
+/** Describes a request that cannot be forwarded. */
 export type MemcachedStop =
-  /** Answer it with this line, and go on; "fatal": and close. */
+  /** Reply with `line`. Continue for "reply", and close the connection for "fatal". */
   | { readonly kind: "reply" | "fatal"; readonly line: string }
   | { readonly kind: "quit" }
-  /** It is no text. */
+  /** The input is not in the text protocol. */
   | { readonly kind: "binary" }
-  /** gat or gats of more keys than one line to the server may have. */
+  /** A gat or gats with more keys than fit on one line to the backend. */
   | { readonly kind: "long gat" };
 
 export interface MemcachedRelayFace {
-  /** What passes requests and replies of memcached on; one per codec. */
+  /** The relay for memcached requests and replies. There is one per codec. */
   readonly memcachedRelay: MemcachedRelay;
 }
 
@@ -76,7 +99,7 @@ const SERVER_LINE = 34;
 const MANY_FLAGS = 35;
 const STATE_BYTES = 16;
 const GROUP_BYTES = 24;
-/** Lines of joined gets are longer than the gets by so much at most. */
+/** Maximum number of bytes by which the joined lines can be longer than the original gets. */
 const LINES_SLACK_BYTES = 16;
 const NONE: readonly JoinedGets[] = [];
 
@@ -110,8 +133,9 @@ export class MemcachedRelay {
   }
 
   /**
-   * The run of whole requests from `offset` up to `limit`, in front of the first one that cannot be passed on: what is no request by
-   * the rules of parseMemcachedRequests(), what the server would read otherwise, and quit.
+   * Scans complete requests from `offset` to `limit`, and stops before the first request that
+   * cannot be forwarded. That is quit, a request that parseMemcachedRequests() would reject, or a
+   * request that the backend would interpret differently.
    */
   requests(bytes: Uint8Array, offset: number, limit: number, maxValueBytes: number): MemcachedRun {
     const instance = this.#instance;
@@ -158,7 +182,10 @@ export class MemcachedRelay {
     });
   }
 
-  /** What cuts the replies of one connection; marks are answers to "version", which it keeps where they are the last one. */
+  /**
+   * Creates a ReplyCutter for one connection. The markers are replies to "version". The cutter
+   * removes the last marker and passes the earlier ones on.
+   */
   replyCutter(): ReplyCutter {
     const { memcachedReplyState, memcachedReplyRun, memcachedPartReply } = this.#instance.exports;
     const state = memcachedReplyState() >>> 0;

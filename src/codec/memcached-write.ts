@@ -1,13 +1,13 @@
-/** Writes requests and replies of the memcached text protocol (memcached, doc/protocol.txt). */
+/** Encodes requests and replies of the memcached text protocol (memcached, doc/protocol.txt). */
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import { CodecError } from "./codec-error.ts";
 import { concat } from "./concat.ts";
 import type { MemcachedReply, MemcachedRequest } from "./memcached-message.ts";
 
-/** Longest key, in bytes. */
+/** Maximum key length, in bytes. */
 export const MAX_MEMCACHED_KEY_BYTES = 250;
 
-/** Longest line that a reader takes, in bytes: 64 KiB with its CR. */
+/** Maximum line length that a parser accepts, in bytes. The limit is 64 KiB including the CR. */
 const MAX_LINE_BYTES = 64 * 1024 - 1;
 
 const CRLF = Uint8Array.of(13, 10);
@@ -108,7 +108,10 @@ function withData(words: string[], data: Uint8Array): Uint8Array {
   return concat([line(words), data, CRLF]);
 }
 
-/** The words with spaces between them. A line end in a text becomes a space: a reader would begin a line there. */
+/**
+ * Joins words with spaces and appends CRLF. Any CR or LF inside a word is replaced by a space,
+ * because the reader would treat it as the end of the line.
+ */
 function line(words: readonly string[]): Uint8Array {
   const text = words.join(" ").replace(/[\r\n]/g, " ");
   if (text.length > MAX_LINE_BYTES) {
@@ -124,7 +127,7 @@ function seconds(time: number): string {
   return String(Math.trunc(time));
 }
 
-/** The key as one character per byte. */
+/** Validates a key and returns it as a string with one character per byte. */
 function checkedKey(key: Uint8Array): string {
   const text = latin1(key);
   if (key.length === 0 || key.length > MAX_MEMCACHED_KEY_BYTES || !isWord(text)) {
@@ -146,7 +149,10 @@ function checkedToken(token: string): string {
   return token;
 }
 
-/** Whether the text reads as one word again: each character a byte, none of them white or a control character. */
+/**
+ * Returns true if `text` would be parsed back as one word: every character fits in a byte, and none
+ * is whitespace or a control character.
+ */
 function isWord(text: string): boolean {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
   return !/[\x00-\x20\x7f]/.test(text) && /^[\x21-\xff]*$/.test(text);

@@ -1,4 +1,7 @@
-/** The memcached text protocol (typed face of assembly/codec/memcached-request.ts and memcached-reply.ts). */
+/**
+ * Parses and writes the memcached text protocol. Wraps assembly/codec/memcached-request.ts and
+ * memcached-reply.ts.
+ */
 import { CodecError } from "./codec-error.ts";
 import type { CodecInstance, CodecMemoryExports } from "./instance.ts";
 import { buildMemcachedReply, buildMemcachedRequest } from "./memcached-build.ts";
@@ -6,43 +9,54 @@ import type { MemcachedInvalid, MemcachedReply, MemcachedRequest } from "./memca
 import { writeMemcachedReply, writeMemcachedRequest } from "./memcached-write.ts";
 import { type Ending, errorsOf, FIRST_WINDOW_BYTES, inWindows, WINDOW_BYTES } from "./windows.ts";
 
-/** Longest value that is accepted where nothing else is said, in bytes. */
+/** Default maximum value length, in bytes. */
 export const MAX_MEMCACHED_VALUE_BYTES = 64 * 1024 * 1024;
 
-/** Highest limit that can be asked for, in bytes. */
+/** Upper bound for `maxValueBytes`. */
 const HIGHEST_LIMIT_BYTES = 0x7ffffffd;
 
 export interface MemcachedLimits {
-  /** Longest value in bytes; 64 MiB if left out. */
+  /** Maximum value length in bytes. Defaults to 64 MiB. */
   readonly maxValueBytes?: number;
 }
 
-/** What `parseMemcachedRequests()` found; with "error" a line is too long, and the connection is lost. */
+/**
+ * The result of `parseMemcachedRequests()`. The status "error" means that a line was too long and
+ * the connection must be closed.
+ */
 export interface MemcachedRequests extends Ending {
-  /** In the order of the bytes. Each "invalid" one is answered with its `reply`, and does not end the connection. */
+  /**
+   * The requests in input order. Respond to an "invalid" entry with its `reply`. The connection can
+   * stay open.
+   */
   readonly requests: (MemcachedRequest | MemcachedInvalid)[];
-  /** So many bytes behind the given ones belong to a value that was refused: pass over them. */
+  /**
+   * Number of bytes after the end of the input that belong to a rejected value. The caller must
+   * skip them.
+   */
   readonly discard: number;
 }
 
-/** What `parseMemcachedReply()` found. */
+/** The result of `parseMemcachedReply()`. */
 export type MemcachedReplyResult =
   | { readonly status: "complete"; readonly reply: MemcachedReply; readonly end: number }
   | { readonly status: "incomplete"; readonly wanted: number }
   | { readonly status: "error"; readonly error: CodecError };
 
-/** What `parseMemcachedReplies()` found. */
+/** The result of `parseMemcachedReplies()`. */
 export interface MemcachedReplies extends Ending {
   readonly replies: MemcachedReply[];
 }
 
 export interface MemcachedFace {
   /**
-   * Reads every whole request from `offset` on (memcached, doc/protocol.txt). Keys are at most 250 bytes without control
-   * characters, lines at most 64 KiB. Keys and values are views of `bytes`.
+   * Parses all complete requests starting at `offset` (memcached, doc/protocol.txt). A key can have
+   * up to 250 bytes and no control characters. A line can have up to 64 KiB. The returned keys and
+   * values are views of `bytes`.
    *
-   * Codes of invalid lines: MEMCACHED_BAD_COMMAND, MEMCACHED_BAD_LINE, MEMCACHED_BAD_KEY, MEMCACHED_BAD_DELETE, MEMCACHED_BAD_DELTA,
-   * MEMCACHED_BAD_EXPTIME, MEMCACHED_BAD_CHUNK, MEMCACHED_TOO_LARGE. Code of the error: MEMCACHED_LONG_LINE.
+   * An invalid line has one of these codes: MEMCACHED_BAD_COMMAND, MEMCACHED_BAD_LINE,
+   * MEMCACHED_BAD_KEY, MEMCACHED_BAD_DELETE, MEMCACHED_BAD_DELTA, MEMCACHED_BAD_EXPTIME,
+   * MEMCACHED_BAD_CHUNK, MEMCACHED_TOO_LARGE. The only fatal error is MEMCACHED_LONG_LINE.
    */
   parseMemcachedRequests(
     bytes: Uint8Array,
@@ -50,28 +64,34 @@ export interface MemcachedFace {
     limits?: MemcachedLimits,
   ): MemcachedRequests;
   /**
-   * A request as its line and data. Throws CodecError MEMCACHED_BAD_KEY or MEMCACHED_BAD_TOKEN for what would be read otherwise, and
-   * MEMCACHED_LONG_LINE for what would not be read at all.
+   * Encodes a request, including its data block.
+   *
+   * Throws CodecError MEMCACHED_BAD_KEY or MEMCACHED_BAD_TOKEN if the server would misread a key or
+   * token, and MEMCACHED_LONG_LINE if the line is too long to be parsed.
    */
   writeMemcachedRequest(request: MemcachedRequest): Uint8Array;
   /**
-   * Reads the reply that begins at `offset`. VALUE and STAT lines up to END are one reply; an error of the server among them takes
-   * the place of what came before it. Values are views of `bytes`.
+   * Parses the reply that starts at `offset`. All VALUE or STAT lines up to END form one reply. If
+   * the server sends an error among those lines, the error replaces the lines before it. The
+   * returned values are views of `bytes`.
    *
-   * Codes: MEMCACHED_BAD_WORD, MEMCACHED_BAD_REPLY_LINE, MEMCACHED_NO_CRLF, MEMCACHED_LONG_VALUE, MEMCACHED_LONG_LINE.
+   * Error codes: MEMCACHED_BAD_WORD, MEMCACHED_BAD_REPLY_LINE, MEMCACHED_NO_CRLF,
+   * MEMCACHED_LONG_VALUE, MEMCACHED_LONG_LINE.
    */
   parseMemcachedReply(
     bytes: Uint8Array,
     offset?: number,
     limits?: MemcachedLimits,
   ): MemcachedReplyResult;
-  /** Every whole reply from `offset` on, in one go; see `parseMemcachedReply`. */
+  /** Parses all complete replies starting at `offset`. See `parseMemcachedReply`. */
   parseMemcachedReplies(
     bytes: Uint8Array,
     offset?: number,
     limits?: MemcachedLimits,
   ): MemcachedReplies;
-  /** A reply as its lines and data. Throws as `writeMemcachedRequest` does. */
+  /**
+   * Encodes a reply, including its data blocks. Throws the same errors as `writeMemcachedRequest`.
+   */
   writeMemcachedReply(reply: MemcachedReply): Uint8Array;
 }
 
@@ -105,7 +125,7 @@ const replyErrorOf = errorsOf("memcached reply", [
   ["MEMCACHED_LONG_LINE", "a line is longer than 64 KiB"],
 ]);
 
-/** The only error of requests that is not confined to a line. */
+/** Creates the only request error that affects more than a single line. */
 const longLine = () =>
   new CodecError(
     "MEMCACHED_LONG_LINE",
@@ -114,7 +134,7 @@ const longLine = () =>
 
 const REQUEST_HEADER_WORDS = 6;
 const REPLY_HEADER_WORDS = 5;
-/** Words of records to begin with. */
+/** Initial capacity of the record buffer, in 32-bit words. */
 const RECORD_WORDS = 16 * 1024;
 const MOST = 0xffffffff;
 
@@ -124,8 +144,9 @@ export function memcachedFace(instance: CodecInstance<MemcachedExports>): Memcac
   const { memcachedIndex, memcachedReplyIndex } = instance.exports;
 
   /**
-   * Runs `index` over the bytes and calls `take` for what each call wrote to `out` in the codec's memory; offsets there count in
-   * `window`. `take` returns how many bytes behind the window are to be passed over.
+   * Runs the parser `index` over the input. After each parser call, `take` reads the records at
+   * `out` in WebAssembly memory, whose offsets are relative to `window`. `take` returns the number
+   * of bytes to skip after the window.
    */
   function run(
     index: Index,

@@ -1,6 +1,7 @@
 /**
- * What passes commands and replies on as they came, between clients and a server behind a node. It remembers which commands go another
- * way, so that each node has one of its own.
+ * The relays that proxy mode uses to forward commands and replies unchanged between clients and a
+ * backend. A relay stores the names of the commands that must not be forwarded, so each node needs
+ * its own instance.
  */
 import { CodecInstance } from "./instance.ts";
 import {
@@ -14,7 +15,7 @@ export interface Relays extends RespRelayFace, MemcachedRelayFace {}
 
 export type RelayExports = RespRelayExports & MemcachedRelayExports;
 
-/** Makes the relays of an instance of `relay.wasm`. */
+/** Creates the relays from an instance of `relay.wasm`. */
 export function createRelays(exports: RelayExports): Relays {
   const instance = new CodecInstance(exports);
   return { ...respRelayFace(instance), ...memcachedRelayFace(instance) };

@@ -1,31 +1,40 @@
-/** The stream of replies of a server, cut where those of one client end, as it came. */
+/** Splits a backend's reply stream into the replies for each client, without decoding them. */
 import { concat } from "./concat.ts";
 import type { CodecInstance } from "./instance.ts";
 
-/** Who the replies of a connection are for. */
+/** The consumer of a connection's replies. */
 export interface ReplyTaker {
   /**
-   * How many replies the next one waits for; 0: nobody waits for any; below 0: that many marks, where the protocol has such.
+   * Returns the number of replies that the next recipient is waiting for, or 0 if there is no
+   * recipient. A negative number -n means that the recipient is waiting for n markers, in protocols
+   * that use markers.
    */
   expected(): number;
-  /** The line that was sent for all of them, where it is one get for several. */
+  /** The multi-key get that was sent, if it replaced all of the expected requests. */
   readonly joined?: Uint8Array | undefined;
   /**
-   * Bytes for who is next, with the last bytes of `replies` replies among them, or behind them so many marks. They are there until
-   * this returns, and the codec must not be used in it.
+   * Delivers bytes to the next recipient. `replies` is the number of replies that these bytes
+   * complete, or the number of markers reached. `bytes` is valid only during the call, and the
+   * implementation must not call the codec.
    */
   take(bytes: Uint8Array, replies: number): void;
 }
 
-/** The function of the module that reads replies of one protocol. */
+/** The WebAssembly functions that scan the replies of one protocol. */
 export interface ReplyRun {
-  /** Where it keeps the state of the reply in progress, which begins with the bytes that a block lacks, and its length. */
+  /**
+   * Address of the scanner's state for the current reply. The first word of the state is the number
+   * of bytes still missing from a data block.
+   */
   readonly state: number;
   readonly stateBytes: number;
-  /** Where it leaves its result: status, bytes of whole replies, replies, bytes read, bytes to hand out. */
+  /**
+   * Address of the scanner's result: status, length of the complete replies, number of replies,
+   * bytes read, and bytes to deliver.
+   */
   readonly result: number;
   readonly run: (input: number, length: number, most: number) => number;
-  /** Parts the reply to a joined request: memcachedPartReply(). */
+  /** Splits the reply to a joined request. See memcachedPartReply(). */
   readonly part?: (
     ...args: [input: number, length: number, joined: number, left: number, out: number]
   ) => number;
@@ -33,36 +42,45 @@ export interface ReplyRun {
 
 const COMPLETE = 0;
 const INCOMPLETE = 1;
-/** A line ends the reply to a joined request, and is the reply of all that have none. */
+/**
+ * Status: an error line ended the reply to a joined request. Every request that has no reply yet
+ * gets that line.
+ */
 const JOINED_ERROR = 64;
-/** The most that the reply to one of the requests grows by. */
+/** Maximum number of bytes that splitting adds to the reply of each request. */
 const PARTED_BYTES = 5;
-/** Bytes behind the input that may be read too. */
+/** Number of bytes after the input that the scanner may read. */
 const SLACK_BYTES = 32;
 
-/** Where the state says that the value of a request has been given, and not its end. */
+/**
+ * Offset of the state flag that is set when a request's value has been delivered but the end of its
+ * reply has not.
+ */
 const VALUE_GIVEN = 8;
 
 interface Joined {
   readonly taker: ReplyTaker;
-  /** The line that was sent. */
+  /** The multi-key get that was sent. */
   readonly joined: Uint8Array;
-  /** Requests that have not been answered. */
+  /** Number of requests that have no reply yet. */
   readonly left: number;
 }
 
-/** Cuts the stream of replies of one connection, in whatever chunks it comes, into the parts of those that wait for them. */
+/**
+ * Splits the reply stream of one connection among the waiting recipients. The stream may arrive in
+ * chunks of any size.
+ */
 export class ReplyCutter {
   readonly #instance: CodecInstance;
   readonly #face: ReplyRun;
-  /** The state of the reply in progress; all zero between two. */
+  /** The saved scanner state for the current reply. All zeros between replies. */
   readonly #kept: Uint8Array;
   readonly #need: DataView;
-  /** A line that is cut, to be read again with what follows it. */
+  /** An incomplete line, which is scanned again together with the next chunk. */
   #line: Uint8Array | undefined;
-  /** The state is that of a reply in progress. */
+  /** True if the saved state belongs to a reply in progress. */
   #isBegun = false;
-  /** A reply has been given in part. */
+  /** True if a reply has been partly delivered. */
   isMidReply = false;
 
   constructor(instance: CodecInstance, face: ReplyRun) {
@@ -72,10 +90,13 @@ export class ReplyCutter {
     this.#need = new DataView(this.#kept.buffer);
   }
 
-  /** Hands out a chunk. Returns "error" for bytes that are no reply, "unexpected" for a reply that nobody waits for. */
+  /**
+   * Delivers a chunk to the recipients. Returns "error" if the bytes are not a valid reply, and
+   * "unexpected" if no recipient is waiting for a reply.
+   */
   feed(chunk: Uint8Array, taker: ReplyTaker): "ok" | "error" | "unexpected" {
     if (this.isMidReply && this.#line === undefined) {
-      // All of it belongs to a long string: no need to look at it.
+      // Skip scanning if the whole chunk lies inside a long string.
       const need = this.#need.getUint32(0, true);
       if (need >= chunk.length + 2) {
         this.#need.setUint32(0, need - chunk.length, true);
@@ -133,8 +154,9 @@ export class ReplyCutter {
   }
 
   /**
-   * Hands out what is there from `at` on of the reply to a joined request, in the replies to those that it stands for. Returns the
-   * offset behind what was read; undefined: it is no such reply. The input is in its place already.
+   * Splits the reply to a joined request, starting at `at`, and delivers the available parts as
+   * replies to the original requests. The input must already be in scratch memory. Returns the
+   * offset after the bytes read, or undefined if the reply is invalid.
    */
   #part(bytes: Uint8Array, at: number, { taker, joined, left }: Joined): number | undefined {
     const instance = this.#instance;

@@ -1,8 +1,14 @@
-/** Writes commands as clients send them: arrays of bulk strings (RESP specification, "Sending commands to a Redis server"). */
+/**
+ * Encodes commands as arrays of bulk strings (RESP specification, "Sending commands to a Redis
+ * server").
+ */
 import { typeName } from "../base/type-name.ts";
 import { CodecError } from "./codec-error.ts";
 
-/** What a command is made of. Text goes as UTF-8, numbers and booleans as their text, and bytes, whatever holds them, as they are. */
+/**
+ * An argument of a command. Strings are encoded as UTF-8, numbers and booleans are converted to
+ * strings, and buffers and views are sent unchanged.
+ */
 export type RequestArgument =
   | string
   | number
@@ -11,13 +17,13 @@ export type RequestArgument =
   | ArrayBufferView
   | ArrayBufferLike;
 
-/** What a server takes: it closes the connection on more. */
+/** A server's limits on commands. The server closes the connection if a command exceeds them. */
 export interface RequestLimits {
-  /** Arguments of a command, its name being one. */
+  /** Maximum number of arguments, including the command name. */
   readonly maxArguments: number;
-  /** Bytes of one argument. */
+  /** Maximum length of one argument, in bytes. */
   readonly maxArgumentBytes: number;
-  /** Bytes of a command as it is written. */
+  /** Maximum length of the encoded command, in bytes. */
   readonly maxRequestBytes: number;
 }
 
@@ -28,9 +34,12 @@ const NO_LIMITS: RequestLimits = {
 };
 
 /**
- * One command; what it is made of can change from then on. Throws CodecError, and nothing was written: RESP_EMPTY_COMMAND (a server would
- * never answer it), RESP_BAD_ARGUMENT for what is neither text nor bytes, RESP_TOO_MANY_ARGUMENTS, RESP_LONG_ARGUMENT and
- * RESP_LONG_COMMAND for what `limits` do not allow.
+ * Encodes one command. The arguments are copied, so the caller may modify them afterwards.
+ *
+ * Throws CodecError with one of these codes, in which case nothing is written:
+ * - RESP_EMPTY_COMMAND: `args` is empty. A server would never reply to such a command.
+ * - RESP_BAD_ARGUMENT: an argument is neither text nor bytes.
+ * - RESP_TOO_MANY_ARGUMENTS, RESP_LONG_ARGUMENT, RESP_LONG_COMMAND: the command exceeds `limits`.
  */
 export function writeRequest(
   args: readonly RequestArgument[],
@@ -43,7 +52,7 @@ export function writeRequest(
   const { maxArguments, maxArgumentBytes, maxRequestBytes } = limits;
   if (count === 0) throw emptyCommand();
   if (count > maxArguments) throw tooMany(count, maxArguments);
-  // What is ASCII, nearly all text, goes straight into the one array that is made.
+  // Nearly all text is ASCII, which is written directly to the output without a temporary array.
   const items: (Uint8Array | string)[] = new Array(count);
   let length = headLength(count);
   for (let i = 0; i < count; i++) {
@@ -66,14 +75,17 @@ export function writeRequest(
   return request;
 }
 
-/** Arguments as they are now: text, and copies of bytes. Throws CodecError RESP_BAD_ARGUMENT. */
+/**
+ * Returns a snapshot of the arguments, as strings and copied byte arrays. Throws CodecError
+ * RESP_BAD_ARGUMENT.
+ */
 export const copyArguments = (args: readonly RequestArgument[]): (string | Uint8Array)[] =>
   Array.from(args, (_, index) => {
     const item = itemOf(args, index, Number.POSITIVE_INFINITY);
     return typeof item === "string" ? item : new Uint8Array(item);
   });
 
-/** The same command behind other words, as the one that they wrap. */
+/** Prepends `words` to an encoded command, producing a command that wraps the original. */
 export function wrapRequest(words: readonly RequestArgument[], request: Uint8Array): Uint8Array {
   const outer = writeRequest(words);
   const [count, begin] = readHead(request, 0);
@@ -88,7 +100,10 @@ export function wrapRequest(words: readonly RequestArgument[], request: Uint8Arr
   return wrapped;
 }
 
-/** Throws what writeRequest() does for the limits of a command that is written already. `ahead`: arguments in front of those of the caller. */
+/**
+ * Checks an encoded command against `limits` and throws the same errors as writeRequest(). `ahead`
+ * is the number of arguments that were prepended to the caller's arguments.
+ */
 export function checkRequest(request: Uint8Array, limits: RequestLimits, ahead = 0): void {
   let [count, at] = readHead(request, 0);
   if (count > limits.maxArguments) throw tooMany(count - ahead, limits.maxArguments - ahead);
@@ -110,7 +125,7 @@ const LF = 10;
 const ASCII = /^[\0-\x7f]*$/;
 const TEXT = new TextEncoder();
 
-/** The bytes of an argument, or its text where that is ASCII. */
+/** Returns an argument as a string if it is ASCII text, and as bytes otherwise. */
 function itemOf(
   args: readonly RequestArgument[],
   index: number,
@@ -118,7 +133,7 @@ function itemOf(
 ): Uint8Array | string {
   const arg = args[index];
   const item = typeof arg === "object" ? bytesOf(arg, index) : textOf(arg, index);
-  // Text that is too long before it is encoded is no shorter afterwards.
+  // Encoding never makes a string shorter, so an oversized string can be rejected first.
   if (item.length > maxBytes) throw longArgument(index, item.length, maxBytes);
   if (typeof item !== "string" || ASCII.test(item)) return item;
   if (/\p{Surrogate}/u.test(item)) {
@@ -142,14 +157,14 @@ function textOf(arg: unknown, index: number): string {
   }
 }
 
-/** The bytes of a buffer, or of a view of one. */
+/** Returns the bytes of a buffer or of a view. */
 function bytesOf(arg: object | null, index: number): Uint8Array {
   try {
     if (arg instanceof Uint8Array && arg.length !== 0 && arg.buffer instanceof ArrayBuffer) {
       return arg;
     }
     if (!ArrayBuffer.isView(arg)) return allOf(new DataView(arg as ArrayBuffer));
-    // Where the bytes are gone, a typed array is as if it were empty, and throws only here.
+    // A typed array over a detached buffer looks empty, but keys() throws for it.
     if (arg.byteLength === 0 && "keys" in arg) (arg as Uint8Array).keys();
     return allOf(arg);
   } catch {
@@ -157,18 +172,20 @@ function bytesOf(arg: object | null, index: number): Uint8Array {
   }
 }
 
-/** The bytes of a view, as many as there are now: a shared buffer may grow at any time. */
+/**
+ * Returns a fixed-length view of the current bytes, because a shared buffer can grow at any time.
+ */
 const allOf = ({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array =>
   new Uint8Array(buffer, byteOffset, byteLength);
 
-/** Bytes of a line with a type and a length. */
+/** Returns the size of a header line: the type byte, the decimal length and CRLF. */
 function headLength(length: number): number {
   let digits = 1;
   for (let rest = length; rest >= 10; rest = Math.floor(rest / 10)) digits++;
   return digits + 3;
 }
 
-/** Writes such a line; returns the offset behind it. */
+/** Writes a header line and returns the offset after it. */
 function writeHead(bytes: Uint8Array, at: number, type: number, length: number): number {
   bytes[at] = type;
   const end = at + headLength(length);
@@ -182,7 +199,7 @@ function writeHead(bytes: Uint8Array, at: number, type: number, length: number):
   return end;
 }
 
-/** The length that such a line says, and the offset behind it. */
+/** Parses a header line. Returns the length that it states and the offset after the line. */
 function readHead(bytes: Uint8Array, at: number): readonly [length: number, end: number] {
   let length = 0;
   let digit = at + 1;

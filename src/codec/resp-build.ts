@@ -1,11 +1,14 @@
-/** Makes RespValues of the tokens that the codec writes for a reply (assembly/codec/resp-reply.ts says what a token is). */
+/**
+ * Builds RespValues from the tokens written by the WebAssembly reply parser.
+ * assembly/codec/resp-reply.ts defines the token format.
+ */
 import { latin1 } from "../base/latin1.ts";
 import { CodecError } from "./codec-error.ts";
 import { concat } from "./concat.ts";
 import type { RespEntry, RespValue } from "./resp-value.ts";
 
 const TOKEN_BYTES = 12;
-/** Set in the first word of a token of unknown length. */
+/** Flag in a token's first word that marks a streamed value, whose length is unknown. */
 const STREAMED = 0x100;
 const END = 46;
 const CHUNK = 59;
@@ -14,20 +17,23 @@ const NULL: RespValue = Object.freeze({ type: "null" });
 const NULL_ARRAY: RespValue = Object.freeze({ type: "null-array" });
 const OK: RespValue = Object.freeze({ type: "simple", text: "OK" });
 
-/** Reads one token after the other. `bytes` is the input that their offsets count in. */
+/** Reads tokens in sequence. Offsets in the tokens are relative to the input `bytes`. */
 export class RespBuilder {
   readonly #data: DataView;
   readonly #bytes: Uint8Array;
   #at: number;
 
-  /** Tokens are read from `at` on in `data`. */
+  /** `at` is the address of the first token in `data`. */
   constructor(data: DataView, at: number, bytes: Uint8Array) {
     this.#data = data;
     this.#bytes = bytes;
     this.#at = at;
   }
 
-  /** The next value. The parser has seen to it that there is a whole one, and that it is at most 32 aggregates deep. */
+  /**
+   * Returns the next value. The parser guarantees that the value is complete and nested at most 32
+   * levels deep.
+   */
   value(): RespValue {
     const data = this.#data;
     const at = this.#at;
@@ -135,7 +141,7 @@ export class RespBuilder {
   }
 }
 
-/** Up to here, ASCII is read faster character by character. */
+/** ASCII text up to this length is faster to decode one character at a time. */
 const SHORT_TEXT_BYTES = 48;
 
 function decodeUtf8(bytes: Uint8Array): string {

@@ -1,41 +1,61 @@
-/** RESP passed on as it came: where whole commands and replies end (typed face of assembly/codec/resp-relay.ts). */
+/**
+ * Finds command and reply boundaries in RESP, so that a proxy can forward the bytes unchanged.
+ * Wraps assembly/codec/resp-relay.ts.
+ */
 import type { CodecInstance, CodecMemoryExports } from "./instance.ts";
 import { ReplyCutter } from "./reply-cutter.ts";
 
-/** What `RespRelay.commands()` found; the relay's own object, to be read before the next call. */
+/**
+ * The result of `RespRelay.commands()`: a run of consecutive commands that can be forwarded. The
+ * relay reuses this object, so read it before the next call.
+ */
 export interface CommandRun {
   /**
-   * "end": the bytes end behind the run. "stop": behind the run is a whole command that was to be stopped at.
-   * "incomplete": a command goes on behind the bytes. "error": what is behind the run is no command.
+   * The reason that the run ended:
+   * - "end": the input ends after the run.
+   * - "stop": the next command is complete, and the caller asked to stop at it.
+   * - "incomplete": the next command continues beyond the input.
+   * - "error": the bytes after the run are not a valid command.
    */
   status: "end" | "stop" | "incomplete" | "error";
-  /** Offset behind the run. */
+  /** Offset of the first byte after the run. */
   end: number;
-  /** Commands of the run that a server answers. */
+  /** Number of commands in the run that the server will reply to. */
   commands: number;
-  /** With "stop": the number of the name, INLINE_COMMAND, or 0 for another; and the offset behind that command. */
+  /**
+   * For "stop": the number registered for the command's name, INLINE_COMMAND, or 0 for any other
+   * name. `stopEnd` is the offset after that command.
+   */
   name: number;
   stopEnd: number;
-  /** With "incomplete": bytes that are missing at least; where the command is to be read on; how many arguments it lacks. */
+  /**
+   * For "incomplete": the minimum number of missing bytes. `resumeAt` is the offset at which
+   * scanning resumes, and `left` is the number of missing arguments.
+   */
   wanted: number;
   resumeAt: number;
   left: number;
 }
 
-/** Stands for the name of a command that came inline: not as an array. */
+/** The name number reported for an inline command, that is, a command not sent as an array. */
 export const INLINE_COMMAND = 0xff;
 
-/** What may go on in a command that is long: where it is to be read on, and how many arguments it lacks. */
+/**
+ * The result of scanning the rest of a long command: where to resume, and how many arguments are
+ * still missing.
+ */
 export interface CommandRest {
   readonly status: "end" | "incomplete" | "error";
-  /** Offset behind the command, or where it is to be read on. */
+  /** Offset after the command, or the offset at which scanning resumes. */
   readonly end: number;
   readonly wanted: number;
   readonly left: number;
 }
 
 export interface RespRelayFace {
-  /** What passes commands and replies on; one per codec, for one table of names. */
+  /**
+   * The relay for commands and replies. There is one per codec, with one table of command names.
+   */
   readonly relay: RespRelay;
 }
 
@@ -53,9 +73,9 @@ export interface RespRelayExports extends CodecMemoryExports {
 const COMPLETE = 0;
 const INCOMPLETE = 1;
 const NAMED = 32;
-/** Bytes that a name is read with, whatever its length. */
+/** Number of bytes that the scanner reads for a name, regardless of the name's length. */
 const SLACK_BYTES = 32;
-/** Bytes of a command in which its name is, if it is one of the table. */
+/** A registered name always lies within this many bytes of the start of a command. */
 const HEAD_BYTES = 128;
 
 const TEXT = new TextEncoder();
@@ -83,7 +103,10 @@ export class RespRelay {
     this.#result = instance.exports.relayResult() >>> 0;
   }
 
-  /** Notes a name of at most 32 bytes, lower case, that commands() stops at, under a number from 1 to 254. */
+  /**
+   * Registers a command that commands() must stop at. `name` is lowercase and at most 32 bytes
+   * long, and `number` is between 1 and 254.
+   */
   stopAt(name: string, number: number): void {
     const bytes = TEXT.encode(name);
     if (bytes.length === 0 || bytes.length > 32) throw new RangeError(`${name} is no name`);
@@ -92,8 +115,9 @@ export class RespRelay {
   }
 
   /**
-   * The run of commands from `offset` on, up to `limit`, in front of the first one that has a noted name or came inline; with `each`
-   * in front of the first one. By the rules of parseRequests(), those for `unauthenticated` clients included.
+   * Scans commands from `offset` to `limit`, and stops before the first command that is inline or
+   * has a registered name. If `each` is true, stops before the first command of any kind. Applies
+   * the same rules as parseRequests(), including the limits for `unauthenticated` clients.
    */
   commands(
     bytes: Uint8Array,
@@ -132,7 +156,10 @@ export class RespRelay {
     return run;
   }
 
-  /** Reads on in a command that lacks `left` arguments, the next of which begins the bytes. */
+  /**
+   * Resumes scanning a command that is missing `left` arguments. `bytes` must start at the next
+   * argument.
+   */
   rest(bytes: Uint8Array, left: number): CommandRest {
     const instance = this.#instance;
     const input = instance.place(bytes, SLACK_BYTES);
@@ -147,13 +174,16 @@ export class RespRelay {
     };
   }
 
-  /** The number of the name of the command that begins with `bytes`, an array of which at least the first argument is well formed. */
+  /**
+   * Returns the number registered for the name of the command at the start of `bytes`. The command
+   * must be an array whose first argument is well formed.
+   */
   nameOf(bytes: Uint8Array): number {
     const input = this.#instance.place(bytes.subarray(0, HEAD_BYTES), HEAD_BYTES);
     return this.#instance.exports.relayNumber(input);
   }
 
-  /** What cuts the replies of one connection. */
+  /** Creates a ReplyCutter for one connection. */
   replyCutter(): ReplyCutter {
     const { relayState, relayStateBytes, replyRun } = this.#instance.exports;
     return new ReplyCutter(this.#instance, {

@@ -1,4 +1,4 @@
-/** RESP replies of both versions (typed face of assembly/codec/resp-reply.ts, and the writer). */
+/** Parses and writes RESP2 and RESP3 replies. The parser wraps assembly/codec/resp-reply.ts. */
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import type { CodecError } from "./codec-error.ts";
 import type { CodecInstance, CodecMemoryExports } from "./instance.ts";
@@ -7,39 +7,49 @@ import type { RespEntry, RespValue } from "./resp-value.ts";
 import { RespWriter } from "./resp-writer.ts";
 import { type Ending, errorsOf, FIRST_WINDOW_BYTES, inWindows, WINDOW_BYTES } from "./windows.ts";
 
-/** What `parseReply()` found. */
+/** The result of `parseReply()`. */
 export type RespReply =
-  /** `end` is the offset behind the reply. */
+  /** A complete reply. `end` is the offset of the first byte after it. */
   | { readonly status: "complete"; readonly value: RespValue; readonly end: number }
   /** At least `wanted` more bytes are needed. */
   | { readonly status: "incomplete"; readonly wanted: number }
-  /** The bytes are no reply, and nothing behind them can be read. */
+  /** The input is not a valid reply, and the rest of the stream cannot be parsed. */
   | { readonly status: "error"; readonly error: CodecError };
 
-/** What `parseReplies()` found. */
+/** The result of `parseReplies()`. */
 export interface RespReplies extends Ending {
   readonly values: RespValue[];
 }
 
 export interface RespReplyFace {
   /**
-   * Reads the reply that begins at `offset` (0 if left out), of RESP 2 or 3, every type of the specification and the streamed ones
-   * included. Limits, checked before anything is made: bulks of 512 MiB, counts of 16,777,216, 32 aggregates inside one another,
-   * lines of 64 KiB. Strings are views of `bytes`.
+   * Parses the RESP2 or RESP3 reply that starts at `offset` (default 0). Supports every type in the
+   * specification, including streamed types. The returned byte strings are views of `bytes`.
    *
-   * Codes: RESP_BAD_TYPE, RESP_BAD_LINE, RESP_LONG_LINE, RESP_BAD_INTEGER, RESP_BAD_DOUBLE, RESP_BAD_BIG_NUMBER, RESP_BAD_BOOLEAN,
-   * RESP_BAD_NULL, RESP_BAD_LENGTH, RESP_LONG_BULK, RESP_BAD_COUNT, RESP_TOO_MANY, RESP_TOO_DEEP, RESP_NO_CRLF, RESP_BAD_VERBATIM,
-   * RESP_BAD_CHUNK, RESP_BAD_END, RESP_NESTED_PUSH.
+   * These limits are checked before anything is allocated: 512 MiB per bulk string, 16,777,216
+   * elements per aggregate, 32 levels of nesting, and 64 KiB per line.
    *
-   * For many replies in one buffer use `parseReplies`: each call copies what it reads into the codec's memory.
+   * Error codes: RESP_BAD_TYPE, RESP_BAD_LINE, RESP_LONG_LINE, RESP_BAD_INTEGER, RESP_BAD_DOUBLE,
+   * RESP_BAD_BIG_NUMBER, RESP_BAD_BOOLEAN, RESP_BAD_NULL, RESP_BAD_LENGTH, RESP_LONG_BULK,
+   * RESP_BAD_COUNT, RESP_TOO_MANY, RESP_TOO_DEEP, RESP_NO_CRLF, RESP_BAD_VERBATIM, RESP_BAD_CHUNK,
+   * RESP_BAD_END, RESP_NESTED_PUSH.
+   *
+   * Each call copies its input into WebAssembly memory, so use `parseReplies` for a buffer that
+   * holds many replies.
    */
   parseReply(bytes: Uint8Array, offset?: number): RespReply;
-  /** Every whole reply from `offset` on, in one go; see `parseReply`. */
+  /** Parses all complete replies starting at `offset`. See `parseReply`. */
   parseReplies(bytes: Uint8Array, offset?: number): RespReplies;
   /**
-   * A reply as protocol 2 or 3 has it. For RESP 2 as Redis does it: a map becomes an array of its keys and values, a set and a push an
-   * array, a boolean 1 or 0, a double, big number and verbatim string a bulk string, a bulk error an error; attributes are left
-   * out. A CR or LF in a line becomes a space.
+   * Encodes a reply in RESP2 or RESP3. Any CR or LF in a simple string or error becomes a space.
+   *
+   * For RESP2, values are converted as Redis converts them:
+   * - A map becomes a flat array of keys and values.
+   * - A set or push becomes an array.
+   * - A boolean becomes 1 or 0.
+   * - A double, big number or verbatim string becomes a bulk string.
+   * - A bulk error becomes a simple error.
+   * - Attributes are omitted.
    */
   writeReply(value: RespValue, protocol: 2 | 3): Uint8Array;
 }
@@ -72,7 +82,7 @@ const errorOf = errorsOf("reply", [
 ]);
 
 const HEADER_WORDS = 5;
-/** Words of tokens to begin with. */
+/** Initial capacity of the token buffer, in 32-bit words. */
 const TOKEN_WORDS = 12 * 1024;
 const MOST = 0xffffffff;
 
@@ -85,7 +95,7 @@ export function respReplyFace(instance: CodecInstance<RespReplyExports>): RespRe
 
     function parseWindow(window: Uint8Array) {
       const { length } = window;
-      // The shortest value that has a token takes three bytes.
+      // A token takes three words, and the shortest value that produces one takes three bytes.
       let capacity = Math.min(TOKEN_WORDS, HEADER_WORDS + 3 + length);
       const input = instance.place(window, capacity * 4 + 4);
       const out = (input + length + 3) & ~3;
@@ -224,7 +234,10 @@ function writeVerbatim(writer: RespWriter, format: string, bytes: Uint8Array): v
   writer.raw(CRLF);
 }
 
-/** The text of a line as the writer takes it: one character per byte, and no line end in it. */
+/**
+ * Converts text to the form that RespWriter expects for a line: one character per UTF-8 byte, and
+ * no CR or LF.
+ */
 function line(text: string): string {
   const safe = /[\r\n]/.test(text) ? text.replace(/[\r\n]/g, " ") : text;
   // biome-ignore lint/suspicious/noControlCharactersInRegex: the range is that of ASCII

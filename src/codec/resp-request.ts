@@ -1,33 +1,43 @@
-/** RESP requests: commands as clients send them (typed face of assembly/codec/resp-request.ts). */
+/** Parses the RESP commands that clients send. Wraps assembly/codec/resp-request.ts. */
 import { CodecError } from "./codec-error.ts";
 import type { CodecInstance, CodecMemoryExports } from "./instance.ts";
 import { writeRequest } from "./request-writer.ts";
 import { type Ending, inWindows, type StatusErrors, WINDOW_BYTES } from "./windows.ts";
 
-/** What `parseRequests()` found; with "error" the connection is lost. */
+/** The result of `parseRequests()`. If the status is "error", the connection must be closed. */
 export interface RespRequests extends Omit<Ending, "end"> {
-  /** One array of arguments per command; the command's name is the first. Empty commands are left out. */
+  /**
+   * One array of arguments per command, starting with the command name. Empty commands are omitted.
+   */
   readonly commands: Uint8Array[][];
-  /** Bytes of the whole commands: what is behind them must be given again, with what follows it. */
+  /**
+   * Total length of the complete commands, in bytes. Pass the remaining bytes again when more input
+   * arrives.
+   */
   readonly consumed: number;
 }
 
 export interface RespRequestFace {
   /**
-   * Reads every whole command in `bytes`: arrays of bulk strings, and inline commands (RESP specification, "Sending commands to a
-   * Redis server"), by the rules and limits of Redis 7: at most 1,048,576 arguments of at most 512 MiB each, lines of at most
-   * 64 KiB. Arguments are views of `bytes`; those of inline commands are copies.
+   * Parses all complete commands in `bytes`, both arrays of bulk strings and inline commands (RESP
+   * specification, "Sending commands to a Redis server"). The rules and limits are those of Redis
+   * 7: up to 1,048,576 arguments, 512 MiB per argument, and 64 KiB per line. Arguments are views of
+   * `bytes`, except that the arguments of inline commands are copies.
    *
-   * Errors carry Redis's own text. Codes: RESP_BAD_COUNT, RESP_LONG_COUNT, RESP_NO_DOLLAR, RESP_BAD_LENGTH, RESP_LONG_LENGTH,
-   * RESP_NO_CRLF, RESP_LONG_INLINE, RESP_QUOTES; with `unauthenticated` (a client that has yet to give the password: at most 10
-   * arguments of at most 16 KiB) RESP_UNAUTHENTICATED_COUNT and RESP_UNAUTHENTICATED_LENGTH.
+   * Errors use the same messages as Redis. The codes are RESP_BAD_COUNT, RESP_LONG_COUNT,
+   * RESP_NO_DOLLAR, RESP_BAD_LENGTH, RESP_LONG_LENGTH, RESP_NO_CRLF, RESP_LONG_INLINE and
+   * RESP_QUOTES.
+   *
+   * Set `unauthenticated` for a client that has not sent its password yet. This lowers the limits
+   * to 10 arguments of 16 KiB each, and adds the codes RESP_UNAUTHENTICATED_COUNT and
+   * RESP_UNAUTHENTICATED_LENGTH.
    *
    * @example
    * const { commands } = codec.parseRequests(new TextEncoder().encode("*1\r\n$4\r\nPING\r\n"));
    * // commands[0][0] holds "PING"
    */
   parseRequests(bytes: Uint8Array, options?: { readonly unauthenticated?: boolean }): RespRequests;
-  /** One command as an array of bulk strings: see request-writer.ts. */
+  /** Encodes one command as an array of bulk strings. See {@link writeRequest}. */
   readonly writeRequest: typeof writeRequest;
 }
 
@@ -44,7 +54,7 @@ export interface RespRequestExports extends CodecMemoryExports {
 const INDEX_FULL = 12;
 const NO_DOLLAR = 4;
 
-/** Code and text of each status of the parser from 2 on. */
+/** The error code and message for each parser status, starting at status 2. */
 const ERRORS: StatusErrors = [
   ["RESP_BAD_COUNT", "invalid multibulk length"],
   ["RESP_LONG_COUNT", "too big mbulk count string"],
@@ -59,9 +69,9 @@ const ERRORS: StatusErrors = [
 ];
 
 const HEADER_WORDS = 6;
-/** Set in the argc word of an inline command. */
+/** Flag in the argc word that marks an inline command. */
 const INLINE = 0x80000000;
-/** Words of the index to begin with. */
+/** Initial capacity of the index, in 32-bit words. */
 const INDEX_WORDS = 16 * 1024;
 
 export function respRequestFace(instance: CodecInstance<RespRequestExports>): RespRequestFace {
@@ -77,7 +87,7 @@ export function respRequestFace(instance: CodecInstance<RespRequestExports>): Re
 
     function parseWindow(window: Uint8Array) {
       const { length } = window;
-      // A command of one byte takes one word, one of two bytes three.
+      // A one-byte command needs one index word, and a two-byte command needs three.
       let capacity = Math.min(INDEX_WORDS, HEADER_WORDS + 4 + length * 2);
       const input = instance.place(window, capacity * 4 + 4);
       const out = (input + length + 3) & ~3;
@@ -97,7 +107,8 @@ export function respRequestFace(instance: CodecInstance<RespRequestExports>): Re
           const argc = (word & ~INLINE) >>> 0;
           at += 4;
           if (argc === 0) continue;
-          // An inline command was rewritten in the codec's memory; any other is as it was.
+          // The parser rewrites inline commands in WebAssembly memory. Other commands can be read
+          // from the original input.
           const base = word >= INLINE ? input + consumed : window.byteOffset + consumed;
           const buffer = word >= INLINE ? instance.bytes.buffer : window.buffer;
           const args: Uint8Array[] = new Array(argc);
@@ -133,7 +144,7 @@ export function respRequestFace(instance: CodecInstance<RespRequestExports>): Re
   return { parseRequests, writeRequest };
 }
 
-/** The parser's status as an error, in Redis's words. */
+/** Converts a parser status to an error with Redis's message. */
 function requestError(status: number, byte: number): CodecError {
   const [code, text] = ERRORS[status - 2]!;
   const got = status === NO_DOLLAR ? `${String.fromCharCode(byte)}'` : "";

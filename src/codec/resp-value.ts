@@ -1,10 +1,13 @@
-/** What a RESP reply says, as a value: one model for both protocol versions, in which no two types look alike. */
+/**
+ * The value model for RESP replies. It covers both RESP2 and RESP3 and keeps every type distinct.
+ */
 
 /**
- * A reply. `text` is UTF-8 (bytes that are none read as U+FFFD); `bytes` are the bytes as they came, a view of the parsed input.
+ * A parsed reply. `text` is decoded as UTF-8, with invalid bytes replaced by U+FFFD. `bytes` is a
+ * view of the raw bytes in the parsed input.
  *
- * An integer is a `number` where that is exact, and a `bigint` beyond ±(2^53 - 1). Streamed strings, arrays, sets and maps are
- * the same values as those of known length.
+ * An integer is a `number` up to ±(2^53 - 1) and a `bigint` beyond that. Streamed strings, arrays,
+ * sets and maps produce the same values as their fixed-length forms.
  */
 export type RespValue =
   | { readonly type: "simple"; readonly text: string }
@@ -12,24 +15,24 @@ export type RespValue =
   | { readonly type: "integer"; readonly value: number | bigint }
   | { readonly type: "bulk"; readonly bytes: Uint8Array }
   | { readonly type: "null" }
-  /** RESP 2 has a null of its own in place of an array; RESP 3 writes it as any null. */
+  /** The null array of RESP2. RESP3 encodes it as an ordinary null. */
   | { readonly type: "null-array" }
   | { readonly type: "boolean"; readonly value: boolean }
   | { readonly type: "double"; readonly value: number }
   | { readonly type: "big-number"; readonly value: bigint }
   | { readonly type: "bulk-error"; readonly bytes: Uint8Array }
-  /** `format` is three characters, "txt" or "mkd". */
+  /** `format` has three characters, such as "txt" or "mkd". */
   | { readonly type: "verbatim"; readonly format: string; readonly bytes: Uint8Array }
   | { readonly type: "array"; readonly items: readonly RespValue[] }
   | { readonly type: "set"; readonly items: readonly RespValue[] }
   | { readonly type: "push"; readonly items: readonly RespValue[] }
   | { readonly type: "map"; readonly entries: readonly RespEntry[] }
-  /** What a server adds about `value`. */
+  /** Metadata that the server attached to `value`. */
   | {
       readonly type: "attribute";
       readonly entries: readonly RespEntry[];
       readonly value: RespValue;
     };
 
-/** A key of a map, and its value. */
+/** A key-value pair of a map. */
 export type RespEntry = readonly [RespValue, RespValue];

@@ -1,7 +1,8 @@
-// Writes replies as RESP 2 or RESP 3 into one growing buffer.
+// Encodes RESP2 or RESP3 replies into a growable buffer.
 //
-//   RESP 2   + simple   - error   : integer   $ bulk ($-1 null)   * array (*-1 null)
-//   RESP 3   the same, and  _ null   # boolean   , double   ( big number   = verbatim   % map   ~ set   > push
+//   RESP2   + simple   - error   : integer   $ bulk ($-1 null)   * array (*-1 null)
+//   RESP3   adds   _ null   # boolean   , double   ( big number   = verbatim
+//                  % map   ~ set   > push
 
 import { RingletError } from "../base/errors.ts";
 
@@ -9,61 +10,73 @@ const TEXT = new TextEncoder();
 const CR = 13;
 const LF = 10;
 
-/** Capacity that an empty writer goes back to, in bytes. */
+/** Capacity that clear() shrinks a larger buffer to, in bytes. */
 const KEPT_BYTES = 64 * 1024;
 const SHORT_BYTES = 48;
 
-/** A reply is longer than its writer's limit (REPLY_TOO_LONG); what has been written of it must be taken back. */
+/**
+ * Thrown with the code REPLY_TOO_LONG when a reply exceeds the writer's limit. The caller must
+ * discard the partly written reply.
+ */
 export class ReplyTooLong extends RingletError {}
 
 export const tooLong = (limitBytes: number): ReplyTooLong =>
   new ReplyTooLong("REPLY_TOO_LONG", `the reply is longer than its limit of ${limitBytes} bytes`);
 
 /**
- * An encoder of replies for one protocol at a time. What it has written is taken with view() and forgotten with clear(); its
- * buffer is used again.
+ * Encodes replies into a reusable buffer. Call view() to get the output and clear() to reset the
+ * writer.
  */
 export class RespWriter {
-  /** 2 or 3: how the next reply is written. */
+  /** The RESP version used for the next reply. */
   protocol: 2 | 3 = 2;
-  /** Bytes that it may come to hold: a write that would make it grow beyond them throws ReplyTooLong. */
+  /**
+   * Maximum size of the buffer, in bytes. A write that would grow the buffer beyond this size
+   * throws ReplyTooLong.
+   */
   limitBytes = Number.POSITIVE_INFINITY;
-  /** Whether nothing is taken before all is written, so that expect() makes room for it. */
+  /**
+   * True if the output is read only after the whole reply is written. expect() then allocates the
+   * space in advance.
+   */
   keepsAll = false;
   #bytes: Uint8Array<ArrayBuffer> = new Uint8Array(1024);
   #length = 0;
 
-  /** Bytes written since clear(). */
+  /** Number of bytes written since the last clear(). */
   get length(): number {
     return this.#length;
   }
 
-  /** What has been written; valid until the next write or clear(). */
+  /** Returns a view of the output, which is valid until the next write or clear(). */
   view(): Uint8Array<ArrayBuffer> {
     return this.#bytes.subarray(0, this.#length);
   }
 
-  /** Copies what has been written to a place. */
+  /** Copies the output to `target` at offset `at`. */
   copyTo(target: Uint8Array, at: number): void {
     const bytes = this.#bytes;
     const length = this.#length;
-    // A view takes longer to make than a few bytes to copy.
+    // Copying a few bytes in a loop is faster than creating a view.
     if (length > SHORT_BYTES) target.set(this.view(), at);
     else for (let index = 0; index < length; index++) target[at + index] = bytes[index]!;
   }
 
-  /** Forgets what has been written. */
+  /** Discards the output. */
   clear(): void {
     this.#length = 0;
     if (this.#bytes.length > KEPT_BYTES) this.#bytes = new Uint8Array(KEPT_BYTES);
   }
 
-  /** Forgets what has been written behind `length`: a reply that became an error half-way. */
+  /**
+   * Discards the output after the first `length` bytes, for example when a command fails halfway
+   * through its reply.
+   */
   truncate(length: number): void {
     this.#length = length;
   }
 
-  /** Puts an error in the place of what has been written behind `length`, whatever the limit. */
+  /** Replaces the output after the first `length` bytes with an error reply, ignoring the limit. */
   errorInstead(length: number, text: string): void {
     const limit = this.limitBytes;
     this.limitBytes = Number.POSITIVE_INFINITY;
@@ -72,18 +85,21 @@ export class RespWriter {
     this.limitBytes = limit;
   }
 
-  /** So many bytes are to come, perhaps in several turns: throws ReplyTooLong where they are more than the limit. */
+  /**
+   * Announces that `bytes` more bytes will be written, possibly over several event loop turns.
+   * Throws ReplyTooLong if they would exceed the limit.
+   */
   expect(bytes: number): void {
     this.checkLimit(bytes);
     if (this.keepsAll) this.#reserve(bytes);
   }
 
-  /** Throws ReplyTooLong if so many more bytes would exceed the limit. Reserves no memory. */
+  /** Throws ReplyTooLong if `bytes` more bytes would exceed the limit. Does not allocate memory. */
   checkLimit(bytes: number): void {
     if (this.#length + bytes > this.limitBytes) throw tooLong(this.limitBytes);
   }
 
-  /** Bytes that are RESP already. */
+  /** Appends bytes that are already encoded as RESP. */
   raw(bytes: Uint8Array): void {
     this.#reserve(bytes.length);
     this.#bytes.set(bytes, this.#length);
@@ -115,12 +131,15 @@ export class RespWriter {
     this.#endLine();
   }
 
-  /** The header of a bulk string whose `length` bytes are sent on their own; bulkEnd() closes it. */
+  /**
+   * Writes the header of a bulk string whose `length` bytes are sent separately. Finish the string
+   * with bulkEnd().
+   */
   bulkHeader(length: number): void {
     this.#line(36, String(length));
   }
 
-  /** The end of a bulk string that bulkHeader() began. */
+  /** Finishes a bulk string that was started with bulkHeader(). */
   bulkEnd(): void {
     this.#reserve(2);
     this.#endLine();
@@ -226,7 +245,7 @@ export class RespWriter {
   }
 }
 
-/** A double as RESP 3 writes it. */
+/** Formats a double as RESP3 does. */
 export function doubleText(value: number): string {
   if (Number.isNaN(value)) return "nan";
   if (value === Number.POSITIVE_INFINITY) return "inf";

@@ -1,4 +1,7 @@
-/** The part of the codec that a member of a ring needs that reaches no Dynomite nodes, for programs that load no more of it than that. */
+/**
+ * The subset of the codec that a ring member needs if it has no Dynomite peers. Importing only this
+ * keeps bundles small.
+ */
 import {
   type CapabilitiesExports,
   type CapabilitiesFace,
@@ -25,7 +28,7 @@ type RingExports = HashExports &
   RespReplyExports &
   DnodeExports;
 
-/** Makes it of `codec.wasm`, as createCodec() does. */
+/** Creates the ring codec from `codec.wasm`. See createCodec(). */
 export function createRingCodec(source: ModuleSource): RingCodec {
   const instance = new CodecInstance(instantiate<RingExports>(source));
   return {

@@ -1,9 +1,12 @@
-/** Cuts long input into slices, so that the codec's scratch memory stays small whatever the length of the input. */
+/** Splits long input into slices, so that scratch memory stays small for input of any length. */
 
-/** Longest slice in bytes; a multiple of the AES block. */
+/** Maximum slice length in bytes. It is a multiple of the AES block size. */
 export const SLICE_BYTES = 64 * 1024;
 
-/** Calls `use` with one slice of `bytes` after the other; once with an empty one when there are no bytes. */
+/**
+ * Calls `use` for each slice of `bytes` in order. For empty input, calls it once with an empty
+ * slice.
+ */
 export function eachSlice(
   bytes: Uint8Array,
   use: (slice: Uint8Array, offset: number, last: boolean) => void,

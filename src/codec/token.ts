@@ -1,23 +1,27 @@
-/** Tokens as values: their order, and reading them from configuration. */
+/** Compares ring tokens and parses them from configuration text. */
 import { CodecError } from "./codec-error.ts";
 
-/** A place on the ring. */
+/** A position on the hash ring. */
 export interface Token {
-  /** 0, 1, or 0xffffffff for a configured token with a minus sign. */
+  /** The sign: 0, 1, or 0xffffffff for a configured token with a minus sign. */
   readonly signum: number;
   /** One to four unsigned 32-bit words, most significant first. */
   readonly words: readonly number[];
 }
 
-/** What Dynomite stores as the sign of a negative token. It compares signs as unsigned numbers. */
+/**
+ * The signum that Dynomite stores for a negative token. Dynomite compares signums as unsigned
+ * numbers.
+ */
 export const NEGATIVE_SIGNUM = 0xffffffff;
 
-/** Most digits of a configured one-word token. */
+/** Maximum number of digits in a configured one-word token. */
 const MAX_WORD_DIGITS = 10;
 
 /**
- * The order of the ring, as Dynomite has it: by signum as an unsigned number (two of signum 0 are equal whatever their words),
- * then by the number of words, then by the words, most significant first. Returns -1, 0 or 1.
+ * Compares two tokens in Dynomite's ring order and returns -1, 0 or 1. Tokens are ordered by signum
+ * as an unsigned number, then by word count, then by their words, most significant first. Two
+ * tokens with signum 0 are equal regardless of their words.
  */
 export function compareTokens(a: Token, b: Token): -1 | 0 | 1 {
   if (a.signum !== b.signum) return a.signum > b.signum ? 1 : -1;
@@ -31,7 +35,9 @@ export function compareTokens(a: Token, b: Token): -1 | 0 | 1 {
   return 0;
 }
 
-/** Reads a decimal token of `wordCount` words; see `HashFace.parseToken` for the rules and errors. */
+/**
+ * Parses a decimal token of `wordCount` words. See `HashFace.parseToken` for the rules and errors.
+ */
 export function parseToken(text: string, wordCount: number): Token {
   const negative = text.startsWith("-");
   const digits = negative ? text.slice(1) : text;
@@ -71,7 +77,7 @@ function parseWords(digits: string, negative: boolean, wordCount: number, shown:
   }
   const significant = digits.replace(/^0+(?=[0-9])/, "");
   const bits = 32 * wordCount;
-  // The length is checked first, so that a hostile text is never turned into a large number.
+  // Check the length first, so that hostile input is never converted to a huge BigInt.
   const value = significant.length > 39 ? undefined : BigInt(significant);
   if (value === undefined || value >> BigInt(bits) !== 0n) {
     throw new CodecError(

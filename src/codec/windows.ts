@@ -1,42 +1,59 @@
-/** Long input, parsed a window at a time, so that the codec's scratch memory stays small whatever the length of the input. */
+/**
+ * Parses long input one window at a time, so that scratch memory stays small for input of any
+ * length.
+ */
 import { CodecError } from "./codec-error.ts";
 
-/** Longest window in bytes, unless one message is longer. */
+/** Maximum window size in bytes. A window grows beyond this only to fit a single longer message. */
 export const WINDOW_BYTES = 256 * 1024;
 
-/** First window, in bytes, where only one message is asked for. */
+/** Size of the first window, in bytes, when the caller wants only one message. */
 export const FIRST_WINDOW_BYTES = 4096;
 
-/** What the parser of one window found. */
+/** The result of parsing one window. */
 export interface WindowResult {
-  /** Bytes of the whole messages in the window. */
+  /** Total length of the complete messages in the window, in bytes. */
   readonly consumed: number;
-  /** 0: nothing is left over; 1: a message goes on behind the window; else the parser cannot go on. */
+  /**
+   * 0 if the whole window was consumed, 1 if a message continues beyond the window, and higher for
+   * a parse error.
+   */
   readonly status: number;
-  /** With status 1: how many bytes behind the window are needed at least. */
+  /** For status 1: the minimum number of bytes needed after the window. */
   readonly wanted: number;
-  /** Whether all that was asked for is found. */
+  /** True if all requested messages have been found. */
   readonly done: boolean;
 }
 
-/** Status of a window whose message goes on. */
+/** The status of a window whose last message is incomplete. */
 export const WINDOW_INCOMPLETE = 1;
 
-/** How the input of a parser ended. */
+/** Describes where and why a parser stopped. */
 export interface Ending {
-  /** Offset behind the last whole message: what is there must be given again, with what follows it. */
+  /**
+   * Offset after the last complete message. Pass the bytes from this offset again when more input
+   * arrives.
+   */
   readonly end: number;
-  /** "incomplete": a message goes on behind the bytes. "error": what is behind the whole messages is none. */
+  /**
+   * "incomplete" means that the last message continues beyond the input. "error" means that the
+   * bytes after the complete messages are invalid.
+   */
   readonly status: "complete" | "incomplete" | "error";
-  /** With "incomplete": how many more bytes the next message needs at least. Else 0. */
+  /**
+   * For "incomplete": the minimum number of additional bytes that the next message needs. Otherwise
+   * 0.
+   */
   readonly wanted: number;
   readonly error: CodecError | null;
 }
 
-/** Code and text of each status of a parser from 2 on. */
+/** The error code and message for each parser status, starting at status 2. */
 export type StatusErrors = readonly (readonly [code: string, text: string])[];
 
-/** Makes the error of a status, for messages of one kind. */
+/**
+ * Returns a function that converts a parser status to an error. `kind` names the type of message.
+ */
 export function errorsOf(kind: string, errors: StatusErrors): (status: number) => CodecError {
   return (status) => {
     const [code, text] = errors[status - 2]!;
@@ -45,8 +62,9 @@ export function errorsOf(kind: string, errors: StatusErrors): (status: number) =
 }
 
 /**
- * Calls `parse` with one window of `bytes` after the other, from `offset` on. A window begins where the last message ended, and is
- * made longer when no whole message is in it. `errorOf` makes the error of a status from 2 on.
+ * Calls `parse` for successive windows of `bytes`, starting at `offset`. Each window starts where
+ * the last complete message ended, and is enlarged if it holds no complete message. `errorOf`
+ * converts a status of 2 or higher to an error.
  */
 export function inWindows(
   bytes: Uint8Array,
