@@ -1,5 +1,6 @@
 /**
- * Whether a connection becomes the session of a pair: who may link with this node, and which of two connections stays.
+ * Decides whether a connection may become the session between two nodes: which peers are admitted,
+ * and which of two duplicate connections is kept.
  */
 import type { Runtime } from "../base/runtime.ts";
 import { nameOf } from "./failure.ts";
@@ -13,7 +14,7 @@ import type { OpenLinkSession } from "./session.ts";
 export interface AdmissionParts {
   readonly runtime: Runtime;
   readonly events: Pick<LinkEvents, "admit">;
-  /** Link number of this node. */
+  /** This node's link number. */
   readonly self: number;
   readonly peers: KnownPeers;
 }
@@ -25,7 +26,9 @@ export class Admission {
     this.#parts = parts;
   }
 
-  /** Answers a hello: the link number of who sent it, or why there is to be no session with it. */
+  /**
+   * Checks a peer's hello. Returns the peer's link number, or the reason for refusing the session.
+   */
   admit(hello: Hello, pending: PendingConnection): { readonly link: number } | Refusal {
     const { self, events, runtime } = this.#parts;
     const { dialled, attempt } = pending;
@@ -43,7 +46,8 @@ export class Admission {
     if (this.#parts.peers.find(link)?.isHeld === true) return HELD_DOWN;
     const present = this.#parts.peers.find(link)?.session;
     if (dialled !== undefined) {
-      // There was none when this node began to dial: a session with the same run has opened meanwhile, and may be in use.
+      // There was no session when this dial started. If one has since opened with the same run of
+      // the peer, it may already be in use.
       if (present !== undefined && isSameBoot(present.hello.boot, hello.boot)) return DUPLICATE;
     } else if (self < link && this.#hasProvenTo(link, hello.boot)) {
       return DUPLICATE;
@@ -56,7 +60,10 @@ export class Admission {
     return { link };
   }
 
-  /** Whether a connection that this node has dialled is so far that the peer may use it already. */
+  /**
+   * Returns true if this node has sent its proof on an outgoing connection to the peer, so that the
+   * peer may already be using that connection.
+   */
   #hasProvenTo(link: number, boot: Boot): boolean {
     for (const { dialled, provenTo } of this.#parts.peers.pending.values()) {
       if (dialled?.link === link && provenTo !== undefined && isSameBoot(provenTo, boot))
@@ -65,7 +72,7 @@ export class Admission {
     return false;
   }
 
-  /** Whether a connection takes the place of the session that is present. */
+  /** Returns true if a new connection should replace the existing session. */
   replaces(
     present: OpenLinkSession,
     hello: Hello,

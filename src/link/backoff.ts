@@ -1,4 +1,4 @@
-/** How long to wait before the next attempt to connect: exponential, with full jitter. */
+/** Exponential backoff with full jitter for reconnect attempts. */
 import type { Runtime } from "../base/runtime.ts";
 import type { LinkLimits } from "./limits.ts";
 
@@ -8,12 +8,12 @@ export class Backoff {
   readonly #waits: Waits;
   #failures = 0;
 
-  /** The first wait lasts up to the first of `waits`, and none is longer than the second. */
+  /** The first delay is at most `reconnectMinMs`, and no delay exceeds `reconnectMaxMs`. */
   constructor(waits: Waits) {
     this.#waits = waits;
   }
 
-  /** The next wait in ms. */
+  /** Returns the next delay, in ms. */
   next(runtime: Pick<Runtime, "randomBytes">): number {
     const { reconnectMinMs, reconnectMaxMs } = this.#waits;
     const most = Math.min(reconnectMaxMs, reconnectMinMs * 2 ** this.#failures);
@@ -23,7 +23,7 @@ export class Backoff {
     return Math.floor(random * (most + 1));
   }
 
-  /** A connection has lived: the waits begin anew. */
+  /** Restarts from the shortest delay. Call this after a connection has proven stable. */
   reset(): void {
     this.#failures = 0;
   }

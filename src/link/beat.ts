@@ -1,18 +1,19 @@
 /**
- * How open sessions count time: in beats, so that a pause of this process does not count. A session that is silent closes at most one
- * beat after its time.
+ * Computes the timer tick (beat) of open sessions. Timeouts are counted in beats rather than in
+ * elapsed time, so a pause of this process does not make a peer look silent. A silent session
+ * closes at most one beat after its timeout.
  */
 import type { LinkLimits } from "./limits.ts";
 
-/** Beats in linkTimeoutMs, and pings in it, at least. */
+/** Minimum number of beats, and of pings, within linkTimeoutMs. */
 const BEATS_IN_TIMEOUT = 4;
 const PINGS_IN_TIMEOUT = 2;
 
 export interface Beat {
   readonly ms: number;
-  /** After so many beats a session is pinged. */
+  /** Number of beats between pings. */
   readonly perPing: number;
-  /** So many beats a session may be silent. */
+  /** Number of beats that a session may stay silent. */
   readonly perTimeout: number;
 }
 

@@ -1,61 +1,74 @@
-/** Typed capabilities: what two builds may have in common, advertised as bytes, agreed on for each link by itself. */
+/**
+ * Capability negotiation. Each node advertises the values that it supports for each optional
+ * feature, and every link negotiates its own set of values.
+ */
 
 import { RingletError } from "../base/errors.ts";
 import { toHex } from "../base/hex.ts";
 import type { CapabilityEntry } from "../codec/capabilities.ts";
 
-/** Something that a build can do in one or several ways. */
+/** A feature that a build supports in one or more variants. */
 export interface Capability<Value> {
-  /** ASCII, and never used again for another meaning. */
+  /** An ASCII name. A name must never be reused with a different meaning. */
   readonly name: string;
-  /** At least one, lowest preference first. The first is the floor: what holds where nothing is agreed on. */
+  /**
+   * At least one value, from least to most preferred. The first value is the floor, which applies
+   * if the two sides have no value in common.
+   */
   readonly supportedValues: readonly Value[];
   /**
-   * The best of the values that both support, undefined where there is none. Both sides must come to the same one: the order of values
-   * belongs to the capability, not to a build. It is asked only where the peer has sent a value that can be read.
+   * Returns the best value that both sides support, or undefined if there is none. Both sides must
+   * reach the same result, so the order of values must not vary between builds. Called only if the
+   * peer sent at least one value that could be decoded.
    */
   merge(peer: readonly Value[]): Value | undefined;
   encode(value: Value): Uint8Array;
-  /** Undefined for bytes that are no value; they are passed over. */
+  /** Returns undefined if the bytes are not a valid value. Such values are ignored. */
   decode(bytes: Uint8Array): Value | undefined;
 }
 
-/** What was agreed on of one capability. */
+/** The negotiated value of one capability. */
 export interface AgreedCapability {
   readonly name: string;
   readonly value: unknown;
-  /** The value for people: in hexadecimal where it is no text, number or truth value. */
+  /** The value for display. It is shown in hexadecimal unless it is a string, number or boolean. */
   readonly text: string;
 }
 
-/** What was agreed on, on one link. */
+/** The capabilities negotiated on one link. */
 export interface AgreedCapabilities {
-  /** The value of a capability that this build has; its floor where the peer's values had none in common. */
+  /**
+   * Returns the negotiated value of a capability of this build, or its floor if the two sides have
+   * no value in common.
+   */
   get<Value>(capability: Capability<Value>): Value;
-  /** The value by name; undefined for a capability that this build does not have. */
+  /**
+   * Returns the negotiated value by name, or undefined if this build does not have the capability.
+   */
   value(name: string): unknown;
-  /** All of them, sorted by name. */
+  /** All negotiated capabilities, sorted by name. */
   readonly all: readonly AgreedCapability[];
 }
 
-/** Hears of a capability whose functions have failed, so that its floor holds. */
+/** Called when a capability's function fails. The capability then falls back to its floor. */
 export type CapabilityFault = (name: string, reason: string) => void;
 
-/** Names that begin so are those of nodes themselves. */
+/** The name prefix reserved for built-in capabilities. */
 export const OWN_PREFIX = "ringlet_";
 
-/** Bytes of a value that are shown to people. */
+/** Maximum number of bytes shown when a value is displayed in hexadecimal. */
 const SHOWN_BYTES = 16;
 
-/** The capabilities of one build. */
+/** The set of capabilities that this node supports. */
 export class CapabilityRegistry {
   readonly #capabilities = new Map<string, Capability<unknown>>();
   readonly #entries: readonly CapabilityEntry[];
   readonly #fault: CapabilityFault;
 
   /**
-   * Throws RingletError BAD_CAPABILITY for two of the same name, or one without values. `fault` hears what their functions throw later; by
-   * default nobody does.
+   * Throws RingletError BAD_CAPABILITY if a name is duplicated or a capability has no values.
+   * `fault` receives errors that the capabilities' functions throw later. By default those errors
+   * are ignored.
    */
   constructor(
     capabilities: readonly Capability<unknown>[],
@@ -76,19 +89,28 @@ export class CapabilityRegistry {
       .sort(byName);
   }
 
-  /** What to advertise: sorted by name, the values of each as it orders them. */
+  /**
+   * Returns the entries to advertise, sorted by name, with each entry's values in order of
+   * preference.
+   */
   advertisement(): readonly CapabilityEntry[] {
     return this.#entries;
   }
 
-  /** What nodes of this build can do, for people and for records: `name/value` for each value of each capability of their own. */
+  /**
+   * A `name/value` string for each value of each built-in capability, for display and for member
+   * records.
+   */
   get names(): string[] {
     return [...this.#capabilities.values()]
       .filter(({ name }) => name.startsWith(OWN_PREFIX))
       .flatMap(({ name, supportedValues }) => supportedValues.map((value) => `${name}/${value}`));
   }
 
-  /** Agrees with what a peer advertises. Names that this build does not have change nothing; of a name given twice the first counts. */
+  /**
+   * Negotiates with a peer's advertisement. Unknown names are ignored. If a name appears twice, the
+   * first entry is used.
+   */
   agree(peer: readonly CapabilityEntry[]): AgreedCapabilities {
     const offered = new Map<string, CapabilityEntry>();
     for (const entry of peer) if (!offered.has(entry.name)) offered.set(entry.name, entry);
@@ -105,7 +127,7 @@ export class CapabilityRegistry {
     };
   }
 
-  /** Undefined where they have nothing in common. */
+  /** Returns the best common value, or undefined if there is none. */
   #bestOf(
     capability: Capability<unknown>,
     bytes: readonly Uint8Array[],
@@ -118,7 +140,7 @@ export class CapabilityRegistry {
     }
     try {
       const best = peer.length === 0 ? undefined : capability.merge(peer);
-      // A program in plain JavaScript may say either.
+      // An application written in plain JavaScript may return either null or undefined.
       if (best !== undefined && best !== null) {
         const written = capability.encode(best);
         if (readValue(capability, written) !== undefined) return agreedOn(name, best, written);
@@ -134,7 +156,7 @@ export class CapabilityRegistry {
 const byName = (one: CapabilityEntry, other: CapabilityEntry): number =>
   one.name < other.name ? -1 : 1;
 
-/** Undefined for bytes that are no value of it, however its program says so. */
+/** Decodes a value. Returns undefined if decode() throws or returns null or undefined. */
 function readValue(capability: Capability<unknown>, bytes: Uint8Array): unknown {
   try {
     return capability.decode(bytes) ?? undefined;

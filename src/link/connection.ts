@@ -1,4 +1,7 @@
-/** One stream between two nodes, from its first byte on: the handshake, and the session that comes of it. */
+/**
+ * Manages one stream between two nodes: runs the handshake, then passes the stream to the resulting
+ * session.
+ */
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { ByteStream, StreamHandler } from "../transport/stream.ts";
 import type { Handshake, HandshakeEnd } from "./handshake.ts";
@@ -6,12 +9,12 @@ import type { LinkLimits } from "./limits.ts";
 import type { OpenLinkSession } from "./session.ts";
 import { afterTurns } from "./timeout-factor.ts";
 
-/** How a connection ended before it was a session. */
+/** The reason that a connection ended before it became a session. */
 export type ConnectionFailure =
   | Exclude<HandshakeEnd, { kind: "proven" }>
-  /** It took longer than handshakeTimeoutMs. */
+  /** The handshake took longer than handshakeTimeoutMs. */
   | { readonly kind: "timeout" }
-  /** The stream broke. */
+  /** The stream was closed or failed. */
   | { readonly kind: "lost"; readonly error: Error | undefined };
 
 export type ProvenHandshake = Extract<HandshakeEnd, { kind: "proven" }>;
@@ -21,18 +24,24 @@ export interface ConnectionOptions {
   readonly handshake: Handshake;
   readonly runtime: Runtime;
   readonly limits: LinkLimits;
-  /** How many times as long as the limits say the peer may take. */
+  /** Multiplier for the handshake timeouts. Defaults to 1. */
   readonly timeoutFactor?: number;
-  /** Takes the peer for one of version 1 from the first byte on, and says nothing of version 2 to it. */
+  /** Treats the peer as a dnode (framing version 1) peer from the start, and sends no handshake. */
   readonly onlyDnode?: boolean;
-  /** The handshake has succeeded: the session that takes what comes now; undefined where there shall be none. */
+  /**
+   * Called when the handshake succeeds. Returns the session that receives further input, or
+   * undefined to reject the session.
+   */
   proven(connection: Connection, end: ProvenHandshake): OpenLinkSession | undefined;
   /**
-   * The peer speaks no more than version 1, or has said nothing yet: who takes the stream over, which reads already; undefined: nobody,
-   * and the handshake has failed.
+   * Called when the peer speaks only dnode or has sent nothing yet. Returns the handler that takes
+   * over the stream, which is already reading. Returning undefined fails the handshake.
    */
   dnode?(connection: Connection): StreamHandler | undefined;
-  /** The handshake has failed; called once, and not after proven() or where version1() has given a handler. */
+  /**
+   * Called once if the handshake fails. Not called after proven(), or after dnode() has returned a
+   * handler.
+   */
   failed(connection: Connection, failure: ConnectionFailure): void;
 }
 
@@ -59,7 +68,7 @@ export class Connection implements StreamHandler {
     ];
   }
 
-  /** Begins to read, and sends what comes first. */
+  /** Starts reading and sends the opening bytes. */
   start(): void {
     this.stream.start(this);
     if (this.#options.onlyDnode === true) {
@@ -70,7 +79,7 @@ export class Connection implements StreamHandler {
     if (first !== undefined && !this.#isDone) this.stream.write(first);
   }
 
-  /** Gives the connection up, if it is no session yet. Nobody is told. */
+  /** Closes the connection without any callback, unless the handshake has already finished. */
   abandon(): void {
     if (this.#isDone) return;
     this.#finish();
@@ -133,7 +142,7 @@ export class Connection implements StreamHandler {
     this.#finish();
     const { runtime, limits, failed } = this.#options;
     if (failure.kind === "refusing" || failure.kind === "refused") {
-      // The reason must arrive: what is sent goes out first.
+      // Close gracefully, so that the peer receives the reason for the refusal.
       this.#grace = runtime.after(limits.closeGraceMs, () => this.stream.destroy());
       this.stream.end();
     } else {

@@ -1,13 +1,15 @@
 /**
- * The link's own frames of version 2 (see frame.ts for the header that all have).
+ * The control frames of framing version 2, which the link layer handles itself. See frame.ts for
+ * the common header. Numbers before fields are byte offsets.
  *
- *   HELLO   0x01   8 JSON, UTF-8 (hello.ts)
- *   PROOF   0x02   8 HMAC-SHA-256, 32 bytes (proof.ts)
- *   REFUSE  0x03   8 code, a space, a sentence, UTF-8; the connection closes
- *   PING    0x04   8 u64 wall clock of the sender, ms   16 u64 the sender's own
- *   PONG    0x05   8 u64 wall clock of the sender, ms   16 u64 of the PING
- *   BYE     0x06   8 why the session ends, UTF-8; the connection closes
- *   CAPABILITIES   0x07   8 an advertisement (CAP version 1): what did not fit into the first; only in front of HELLO
+ *   HELLO         0x01   8 JSON in UTF-8 (hello.ts)
+ *   PROOF         0x02   8 HMAC-SHA-256, 32 bytes (proof.ts)
+ *   REFUSE        0x03   8 code, space and message in UTF-8; the connection then closes
+ *   PING          0x04   8 u64 sender's wall clock in ms   16 u64 opaque value
+ *   PONG          0x05   8 u64 sender's wall clock in ms   16 u64 opaque value of the PING
+ *   BYE           0x06   8 reason in UTF-8; the connection then closes
+ *   CAPABILITIES  0x07   8 advertisement (CAP version 1) with the entries that did not fit in
+ *                        the opening; only valid before HELLO
  */
 import { RingletError } from "../base/errors.ts";
 import { FRAME_BYTES, newFrame, view } from "./frame.ts";
@@ -22,18 +24,18 @@ export const CONTROL = {
   capabilities: 0x07,
 } as const;
 
-/** Bytes of PING and PONG. */
+/** Length of a PING or PONG frame. */
 const PING_BYTES = 24;
-/** Characters of a text of the peer that are kept. */
+/** Text from a peer is truncated to this many characters. */
 const MAX_TEXT_CHARACTERS = 300;
 
 export interface Ping {
-  /** Wall clock of who wrote the frame, in ms. */
+  /** The sender's wall clock time, in ms. */
   readonly wallMs: number;
   readonly opaque: bigint;
 }
 
-/** PING, or PONG where `type` says so. */
+/** Encodes a PING or PONG frame, depending on `type`. */
 export function pingFrame(type: number, { wallMs, opaque }: Ping): Uint8Array {
   const frame = newFrame(PING_BYTES, type);
   const data = view(frame);
@@ -42,7 +44,7 @@ export function pingFrame(type: number, { wallMs, opaque }: Ping): Uint8Array {
   return frame;
 }
 
-/** Reads a PING or PONG. Throws RingletError BAD_FRAME. */
+/** Decodes a PING or PONG frame. Throws RingletError BAD_FRAME. */
 export function readPing(frame: Uint8Array): Ping {
   if (frame.length !== PING_BYTES) {
     throw new RingletError("BAD_FRAME", `a PING or PONG has ${frame.length} bytes`);
@@ -51,14 +53,14 @@ export function readPing(frame: Uint8Array): Ping {
   return { wallMs: Number(data.getBigUint64(8, true)), opaque: data.getBigUint64(16, true) };
 }
 
-/** A frame of bytes: HELLO, PROOF, CAPABILITIES. */
+/** Encodes a frame with a binary body: HELLO, PROOF or CAPABILITIES. */
 export function bodyFrame(type: number, body: Uint8Array): Uint8Array {
   const frame = newFrame(FRAME_BYTES.header + body.length, type);
   frame.set(body, FRAME_BYTES.header);
   return frame;
 }
 
-/** A frame of text: REFUSE, BYE. */
+/** Encodes a frame with a text body: REFUSE or BYE. */
 export function textFrame(type: number, text: string): Uint8Array {
   return bodyFrame(type, new TextEncoder().encode(text));
 }
@@ -67,12 +69,15 @@ export function frameBody(frame: Uint8Array): Uint8Array {
   return frame.subarray(FRAME_BYTES.header);
 }
 
-/** The text of a frame of the peer, fit for a log. */
+/** Returns the text of a peer's frame, sanitized for logging. */
 export function readText(frame: Uint8Array): string {
   return printable(new TextDecoder().decode(frameBody(frame).subarray(0, 4 * MAX_TEXT_CHARACTERS)));
 }
 
-/** What a peer has said, fit for a log: one line, not long. */
+/**
+ * Sanitizes untrusted text for logging by truncating it and replacing unprintable characters,
+ * including line breaks.
+ */
 export function printable(text: string): string {
   return text
     .slice(0, MAX_TEXT_CHARACTERS)

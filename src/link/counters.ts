@@ -1,30 +1,33 @@
-/** What the links of a node have done, for metrics. */
+/** Counters for a node's links, reported as metrics. */
 
 import { type DnodeCounters, newDnodeCounters } from "./dnode/counters.ts";
 
-/** Numbers only grow while the hub lives. */
+/** The counters only increase during the lifetime of the hub. */
 export interface LinkCounters {
-  /** Connections that this node tried to make, and those of them that were not made. */
+  /** Outgoing connection attempts, and the attempts that failed. */
   dials: number;
   dialFailures: number;
-  /** Connections of peers that were taken in, and those that were closed because too many were no sessions yet. */
+  /** Incoming connections, and the connections closed because too many handshakes were pending. */
   accepts: number;
   acceptsRefused: number;
   sessionsOpened: number;
-  /** By the first word of the reason. */
+  /** Closed sessions, by the first word of the reason. */
   sessionsClosed: Record<string, number>;
-  /** Peers refused by this node, and refusals of this node by peers, by code. */
+  /** Refusals sent by this node and refusals received from peers, by code. */
   refusals: Record<string, number>;
   refusalsByPeers: Record<string, number>;
-  /** Connections that were given up before they were sessions, by reason: VERSION_1, BROKEN, TIMEOUT, LOST. */
+  /**
+   * Connections that failed during the handshake, by reason: PEER_VERSION_1, SILENT, BROKEN,
+   * TIMEOUT or LOST.
+   */
   handshakeFailures: Record<string, number>;
-  /** Bytes of frames of sessions, before encryption. */
+  /** Frame bytes received and sent on sessions, excluding encryption overhead. */
   bytesIn: number;
   bytesOut: number;
-  /** Frames, or bytes in their place, for which a session or a handshake was closed. */
+  /** Invalid frames or other invalid input that ended a session or a handshake. */
   framesRejected: number;
   decryptFailures: number;
-  /** Connections of framing version 1. */
+  /** Counters for dnode (framing version 1) connections. */
   readonly dnode: DnodeCounters;
 }
 

@@ -1,33 +1,50 @@
-/** The cryptography that a link needs, as a runtime lends it, synchronously; what can be built of it is here. */
+// The cryptographic primitives that links need from the runtime, and helpers built on them.
+
+/** Synchronous cryptographic primitives supplied by the runtime. */
 
 export interface LinkCrypto {
-  /** HMAC-SHA-256 (RFC 2104): 32 bytes. */
+  /** Returns the 32-byte HMAC-SHA-256 (RFC 2104) of `data`. */
   hmacSha256(key: Uint8Array, data: Uint8Array): Uint8Array;
-  /** AES-256-GCM under a key of 32 bytes; left out where the runtime has none that is synchronous. */
+  /**
+   * Creates an AES-256-GCM cipher for a 32-byte key. Undefined if the runtime has no synchronous
+   * implementation.
+   */
   readonly aes256Gcm?: ((key: Uint8Array) => AeadCipher) | undefined;
 }
 
-/** Authenticated encryption under one key (RFC 5116). Nonces have 12 bytes and are never used twice by the caller. */
+/**
+ * Authenticated encryption with one key (RFC 5116). Nonces are 12 bytes long, and the caller never
+ * reuses a nonce.
+ */
 export interface AeadCipher {
-  /** Encrypts `plain` into `out`, which has room for it and the tag of TAG_BYTES behind it; `header` is authenticated with it. */
+  /**
+   * Encrypts `plain` into `out`, followed by a tag of TAG_BYTES. `header` is authenticated as
+   * associated data.
+   */
   seal(nonce: Uint8Array, header: Uint8Array, plain: Uint8Array, out: Uint8Array): void;
-  /** Decrypts `sealed` (with its tag) into `out`, which is TAG_BYTES shorter. False when it is not what was sealed. */
+  /**
+   * Decrypts `sealed`, which includes the tag, into `out`, which is TAG_BYTES shorter. Returns
+   * false if authentication fails.
+   */
   open(nonce: Uint8Array, header: Uint8Array, sealed: Uint8Array, out: Uint8Array): boolean;
 }
 
-/** Bytes of an authentication tag. */
+/** Length of an authentication tag. */
 export const TAG_BYTES = 16;
-/** Bytes of a nonce of an AeadCipher. */
+/** Length of an AeadCipher nonce. */
 export const NONCE_BYTES = 12;
-/** Bytes of a key, and of what HMAC-SHA-256 gives. */
+/** Length of a key, and of an HMAC-SHA-256 result. */
 export const KEY_BYTES = 32;
 
-/** HKDF-Extract with SHA-256 (RFC 5869, 2.2). */
+/** Computes HKDF-Extract with SHA-256 (RFC 5869, section 2.2). */
 export function hkdfExtract(crypto: LinkCrypto, salt: Uint8Array, secret: Uint8Array): Uint8Array {
   return crypto.hmacSha256(salt, secret);
 }
 
-/** HKDF-Expand with SHA-256 to one key of KEY_BYTES (RFC 5869, 2.3, with L = 32: its first block). */
+/**
+ * Derives one key of KEY_BYTES using HKDF-Expand with SHA-256 (RFC 5869, section 2.3). With L = 32,
+ * only the first block is needed.
+ */
 export function hkdfExpandKey(crypto: LinkCrypto, prk: Uint8Array, info: string): Uint8Array {
   const text = new TextEncoder().encode(info);
   const block = new Uint8Array(text.length + 1);
@@ -36,7 +53,7 @@ export function hkdfExpandKey(crypto: LinkCrypto, prk: Uint8Array, info: string)
   return crypto.hmacSha256(prk, block);
 }
 
-/** Whether two byte strings are equal, in a time that depends on their lengths only. */
+/** Compares two byte strings in constant time. The running time depends only on their lengths. */
 export function equalBytes(one: Uint8Array, other: Uint8Array): boolean {
   if (one.length !== other.length) return false;
   let difference = 0;

@@ -1,5 +1,6 @@
 /**
- * Whom to dial, and when: every peer that has an address and no connection, after a while that grows with each failure.
+ * Schedules outgoing connections. Every peer that has an address but no connection is dialled, with
+ * a delay that grows after each failure.
  */
 import type { Runtime } from "../base/runtime.ts";
 import type { ByteStream } from "../transport/stream.ts";
@@ -15,19 +16,20 @@ export interface DiallerParts {
   readonly transport: Transport;
   readonly limits: LinkLimits;
   readonly counters: LinkCounters;
-  /** Link number of this node. */
+  /** This node's link number. */
   readonly self: number;
   readonly peers: KnownPeers;
   readonly connect: (stream: ByteStream, pending: PendingConnection) => void;
-  /** A dial came to nothing. */
+  /** Called when a connection attempt fails. */
   readonly failed: (peer: KnownPeer, why: FailureWords) => void;
 }
 
 /**
- * Dials that are under way at most: each listener takes in one connection in a turn of its process, and what waits there for too long is dialled again.
+ * Maximum number of concurrent dials. A listener accepts one connection per event loop turn, and
+ * connections that wait too long time out and have to be dialled again.
  */
 const MAX_DIALS = 16;
-/** How long a peer waits for its turn before it is looked at again, in ms. */
+/** Delay before a peer checks again for a free dial slot, in ms. */
 const BUSY_MS = 50;
 
 export class Dialler {
@@ -39,19 +41,19 @@ export class Dialler {
     this.#parts = parts;
   }
 
-  /** Begins to dial. */
+  /** Starts dialling all peers. */
   start(): void {
     this.#isDialling = true;
     for (const peer of this.#parts.peers.all()) this.dialLater(peer);
   }
 
-  /** Dials nobody any more. */
+  /** Stops dialling and cancels all scheduled dials. */
   stop(): void {
     this.#isDialling = false;
     for (const peer of this.#parts.peers.all()) peer.wait?.cancel();
   }
 
-  /** Dials a peer when it is time to, where there is a reason: it has an address, and no connection. */
+  /** Schedules a dial if the peer has an address and no connection. */
   dialLater(peer: KnownPeer): void {
     const { runtime, self, limits } = this.#parts;
     peer.wait?.cancel();
@@ -59,12 +61,13 @@ export class Dialler {
     if (!this.#isDialling || peer.isDialling || peer.isHeld) return;
     if (peer.address === undefined || peer.session !== undefined) return;
     if (peer.dnode !== undefined) return;
-    // Where both sides would dial at once, the one whose connection would not stay lets the other go first.
+    // Both sides may be about to dial. The node whose connection would lose the tie-break lets the
+    // other node go first.
     const yieldMs = peer.isFresh && self > peer.link ? limits.yieldMs : 0;
     const restMs = peer.restsUntil - runtime.monotonic();
     const delayMs = Math.max(restMs, yieldMs + peer.backoff.next(runtime));
     peer.isFresh = false;
-    // A node that is slow gives the other one more time, too.
+    // Count event loop turns, so that an overloaded node also gives its peer more time.
     const dial = () => this.#dialInTurn(peer);
     peer.wait = yieldMs > 0 ? afterTurns(runtime, delayMs, dial) : runtime.after(delayMs, dial);
   }
@@ -94,7 +97,8 @@ export class Dialler {
       this.#parts.failed(peer, { reason: message, message });
       return;
     }
-    // A session that has opened meanwhile needs no second one.
+    // Drop the new connection if it is no longer needed, for example because a session opened
+    // meanwhile.
     if (!this.#isDialling || peer.session !== undefined || peer.isHeld) {
       peer.isDialling = false;
       stream.destroy();

@@ -1,21 +1,24 @@
-/** Why a connection did not become a session: what is counted, and what an operator reads. */
+/** Counts and describes the failures that prevent a connection from becoming a session. */
 import type { ConnectionFailure } from "./connection.ts";
 import { printable } from "./control-frame.ts";
 import { countOne, type LinkCounters } from "./counters.ts";
 import type { HelloFacts } from "./link.ts";
 
 export interface FailureWords {
-  /** What the words are about; the next words about the same are no news. */
+  /**
+   * The key used to suppress duplicates. A repeated failure with the same reason is not logged
+   * again.
+   */
   readonly reason: string;
   readonly message: string;
 }
 
 export type LinkFailure =
   | ConnectionFailure
-  /** A peer that was dialled has sent no byte, to a PING of version 1 neither. */
+  /** A dialled peer sent nothing at all, not even a reply to a dnode PING. */
   | { readonly kind: "silent" };
 
-/** Counts a failure. */
+/** Increments the counters for a failure. */
 export function countFailure(counters: LinkCounters, failure: LinkFailure): void {
   switch (failure.kind) {
     case "refusing":
@@ -44,8 +47,9 @@ export function countFailure(counters: LinkCounters, failure: LinkFailure): void
 }
 
 /**
- * What to say of a failure. `at`: where the peer is; `isDialled`: whether this node made the connection. Undefined for what is no
- * news: both nodes dialled at once, or somebody only looked whether a node listens.
+ * Returns the log message for a failure. `at` is the peer's address, and `isDialled` is true if
+ * this node opened the connection. Returns undefined for routine failures: simultaneous dials, and
+ * connections that only checked whether the port is open.
  */
 export function describeFailure(
   failure: LinkFailure,
@@ -56,9 +60,9 @@ export function describeFailure(
     case "refusing": {
       const { code } = failure.refusal;
       if (code === "DUPLICATE") return undefined;
-      // It may quote what the peer said of itself.
+      // The text may quote untrusted parts of the peer's hello.
       const text = printable(failure.refusal.text);
-      // One that wants to join has no place yet.
+      // A node that wants to join has no datacenter or rack yet.
       const facts = failure.hello?.facts;
       const who = facts === undefined || facts.datacenter === "" ? "" : `${nameOf(facts)} `;
       return words(code + text, `Refused the peer ${who}at ${at} (${code}): ${text}.`);
@@ -66,7 +70,8 @@ export function describeFailure(
     case "refused": {
       const { code, text } = failure.refusal;
       if (code === "DUPLICATE") return undefined;
-      // Whoever connects may write here what it likes: only what this node has dialled can be news by its words.
+      // Anyone who connects can choose this text and could flood the log by varying it. The text is
+      // therefore part of the reason only for peers that this node dialled.
       const reason = isDialled ? `by it: ${code} ${text}` : `by it: ${code}`;
       return words(reason, `The peer at ${at} refused this node (${code}): ${text}.`);
     }
@@ -90,12 +95,12 @@ export function describeFailure(
   }
 }
 
-/** A node as logs name it. */
+/** Returns the name of a node as it appears in logs. */
 export function nameOf({ datacenter, rack, tokens }: HelloFacts): string {
   return printable(`${datacenter}/${rack}/${tokens[0] ?? "no token"}`);
 }
 
-/** The host of "host:port": peers dial from another port each time. */
+/** Returns the host part of "host:port". Peers connect from a different port each time. */
 export function hostOf(address: string): string {
   const colon = address.lastIndexOf(":");
   return colon === -1 ? address : address.slice(0, colon);

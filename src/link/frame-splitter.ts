@@ -1,10 +1,12 @@
-/** Takes a stream of version 2 frames apart, wherever it was cut. */
+/** Splits a byte stream into version 2 frames. The input may be split at any byte. */
 import { RingletError } from "../base/errors.ts";
 import { FRAME_BYTES, view } from "./frame.ts";
 
 export class FrameSplitter {
   readonly #maxFrameBytes: number;
-  /** A frame of which a part has come, in memory for all of it once its length is known. */
+  /**
+   * The buffer for an incomplete frame. It is resized to the full frame once the length is known.
+   */
   #part = new Uint8Array(FRAME_BYTES.header);
   #filled = 0;
 
@@ -13,8 +15,11 @@ export class FrameSplitter {
   }
 
   /**
-   * Gives each whole frame to `take`; it is there until take() returns. Take() may answer false to stop: how many of `bytes` were
-   * taken is returned. Throws RingletError FRAME_TOO_LONG or BAD_FRAME, and the stream cannot be read any further.
+   * Passes each complete frame to `take`, which can return false to stop. A frame is valid only
+   * during that call. Returns the number of bytes consumed.
+   *
+   * Throws RingletError FRAME_TOO_LONG or BAD_FRAME, after which the stream cannot be read any
+   * further.
    */
   push(bytes: Uint8Array, take: (frame: Uint8Array) => boolean): number {
     let at = 0;
@@ -39,7 +44,7 @@ export class FrameSplitter {
     return at;
   }
 
-  /** Adds to the part what belongs to it; how much that was. */
+  /** Appends bytes to the incomplete frame and returns the number of bytes used. */
   #gather(bytes: Uint8Array): number {
     let taken = 0;
     if (this.#filled < FRAME_BYTES.header) {

@@ -1,27 +1,39 @@
 /**
- * Frames between nodes, version 2, as the host writes and reads them. The numbers are those of assembly/kernel/ring/links/frames.ts, which
- * draws the frames of the kernel; all integers are little-endian.
+ * Encodes and decodes the version 2 frames that nodes exchange. The constants must match
+ * assembly/kernel/ring/links/frames.ts, which documents the kernel's frames. All integers are
+ * little-endian, and numbers before fields are byte offsets.
  *
- *   every frame   0 u32 length of all of it   4 u8 type   5 u8 flags (upper 4 bits), database (lower 4)   6 u16 aux
+ *   header          0 u32 total length   4 u8 type   5 u8 flags (upper 4 bits) and database
+ *                   (lower 4 bits)   6 u16 aux
  *
  *   WRITE    0x10   8 u64 stamp   16 u64 expiry << 16 | node   24 u32 key length   28 key, value
- *   READ     0x11   8 u64 stamp   16 u64 node (of what the asker holds)   24 u32 key length   28 key   u64 digest of what the asker
- *                   holds, or nothing: with it the host answers   with the flag OBJECT: u32 count, that many × (u32 length, bytes):
- *                   elements; the digest is of these, and so is the answer. Only where PART_READS is agreed on
+ *   READ     0x11   8 u64 stamp   16 u64 node   24 u32 key length   28 key, digest, elements
  *   BATCH    0x12   8 u64 stamp   16 u64 node   24 u32 count   28 that many WRITE frames
  *   FLOOR    0x13   8 u64 stamp   16 u64 node
- *   STALE    0x19   8 u64 stamp   16 u64 node (of what the replica holds)   24 the WRITE frame that it refuses
- *   OLDER    0x1b   as READ, of what the replica holds, without a digest
- *   REQUEST  0x30   8 u32 id   12 u32 ms until its deadline (0: no response is wanted)   16 u8 kind   17 0 0 0   20 body
- *   RESPONSE 0x31   8 u32 id   12 u32 status (0 ok, 1 error)   16 body (of an error: text, UTF-8)
- *   STATUS   0x32   8 JSON, UTF-8
- *   MEMBERS  0x33   8 a message about members (members/member-messages.ts)
+ *   STALE    0x19   8 u64 stamp   16 u64 node   24 the rejected WRITE frame
+ *   OLDER    0x1b   same as READ, without a digest
+ *   REQUEST  0x30   8 u32 id   12 u32 timeout in ms (0: no response)   16 u8 kind   17 0 0 0
+ *                   20 body
+ *   RESPONSE 0x31   8 u32 id   12 u32 status (0 ok, 1 error)   16 body (UTF-8 text for an error)
+ *   STATUS   0x32   8 JSON in UTF-8
+ *   MEMBERS  0x33   8 a membership message (members/member-messages.ts)
+ *
+ * The stamp and node identify the requester's version of the key in READ, and the replica's version
+ * in STALE and OLDER.
+ *
+ * In READ, the digest is an optional u64 of the requester's state. If it is present, the host
+ * replies instead of the kernel. The elements are present only with the OBJECT flag, which requires
+ * the PART_READS capability. They are encoded as a u32 count followed by that many (u32 length,
+ * bytes) pairs. The digest and the reply then cover only those elements.
  */
 import { RingletError } from "../base/errors.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import { setU32, u32At } from "../base/little-endian.ts";
 
-/** Types of frames. 0x00–0x0f are the link's (control-frame.ts), 0x10–0x2f the kernel's, from 0x30 on the host's. */
+/**
+ * Frame types. 0x00–0x0f belong to the link layer (control-frame.ts), 0x10–0x2f to the kernel, and
+ * 0x30 and above to the host.
+ */
 export const FRAME = {
   write: 0x10,
   read: 0x11,
@@ -39,16 +51,19 @@ export const FRAME = {
   members: 0x33,
 } as const;
 
-/** Where the kernel's types begin, and the host's. */
+/** The first frame type of the kernel's range and of the host's range. */
 export const FRAME_FIRST_OF = { kernel: 0x10, host: 0x30 } as const;
 
-/** Flags of WRITE and NEWER; `tagged`: the value ends with its tag (store/database.ts). */
+/**
+ * Flags of WRITE and NEWER frames. `tagged` means that the value ends with its tag
+ * (store/database.ts).
+ */
 export const FRAME_FLAG = { tombstone: 0x10, spread: 0x20, object: 0x40, tagged: 0x80 } as const;
-/** The part of the byte of flags that they take, and that of the database. */
+/** Masks for the flags and the database number, which share one header byte. */
 export const FLAGS_MASK = 0xf0;
 export const DATABASE_MASK = 0x0f;
 
-/** Bytes of every frame in front of what its type adds, and of each type in front of what varies. */
+/** Length of the common header, and of the fixed part of each frame type. */
 export const FRAME_BYTES = {
   header: 8,
   key: 28,
@@ -61,20 +76,20 @@ export const FRAME_BYTES = {
   members: 8,
 } as const;
 
-/** Bytes of the tag at the end of a tagged value. */
+/** Length of the tag at the end of a tagged value. */
 const TAG_BYTES = 4;
-/** Bytes of the digest behind the key of a READ. */
+/** Length of the digest that follows the key in a READ frame. */
 const DIGEST_BYTES = 8;
 
-/** A record, or a tombstone, of a key. */
+/** A record or tombstone for one key. */
 export interface WriteFrame {
   readonly database: number;
   /** FRAME_FLAG bits. */
   readonly flags: number;
   readonly stamp: bigint;
-  /** Wall clock in ms; 0: never. 48 bits. */
+  /** The expiry as a 48-bit wall clock time in ms. 0 means no expiry. */
   readonly expiry: bigint;
-  /** Who minted the stamp. */
+  /** The node that issued the stamp. */
   readonly node: number;
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -83,13 +98,19 @@ export interface WriteFrame {
 export interface ReadFrame {
   readonly database: number;
   readonly flags: number;
-  /** Stamp and node of what the asker holds; 0 and 0: nothing. */
+  /**
+   * The stamp and node of the requester's version. Both are 0 if the requester does not have the
+   * key.
+   */
   readonly stamp: bigint;
   readonly node: number;
   readonly key: Uint8Array;
-  /** Of the state that the asker holds, 64 bits; left out: the frame has none. */
+  /** The 64-bit digest of the requester's state, if the frame has one. */
   readonly digest?: bigint | undefined;
-  /** The elements of an object that are asked about, with their digest; left out: all. */
+  /**
+   * The elements of an object to read, which the digest then covers. If omitted, the whole object
+   * is read.
+   */
   readonly elements?: readonly Uint8Array[] | undefined;
 }
 
@@ -97,7 +118,7 @@ export interface BatchFrame {
   readonly database: number;
   readonly stamp: bigint;
   readonly node: number;
-  /** Whole WRITE frames. */
+  /** Complete encoded WRITE frames. */
   readonly writes: readonly Uint8Array[];
 }
 
@@ -107,10 +128,10 @@ export interface FloorFrame {
   readonly node: number;
 }
 
-/** Length of the frame that begins at `at`. */
+/** Returns the length of the frame that starts at `at`. */
 export const frameLength = (bytes: Uint8Array, at: number): number => u32At(bytes, at);
 
-/** Length of the frame that begins at `at`, its type, its flags and its database. */
+/** Decodes the header of the frame that starts at `at`. */
 export function frameHead(bytes: Uint8Array, at = 0) {
   return {
     length: frameLength(bytes, at),
@@ -121,7 +142,7 @@ export function frameHead(bytes: Uint8Array, at = 0) {
   };
 }
 
-/** A new frame of `length` bytes with its header written. */
+/** Allocates a frame of `length` bytes and writes its header. */
 export function newFrame(length: number, type: number, flagsAndDatabase = 0): Uint8Array {
   const frame = new Uint8Array(length);
   setU32(frame, 0, length);
@@ -139,7 +160,10 @@ export function encodeWrite(write: WriteFrame): Uint8Array {
   return frame;
 }
 
-/** Reads a WRITE or NEWER frame; key and value are views of it. Throws RingletError BAD_FRAME. */
+/**
+ * Decodes a WRITE or NEWER frame. The key and value are views of the frame. Throws RingletError
+ * BAD_FRAME.
+ */
 export function decodeWrite(frame: Uint8Array): WriteFrame {
   const keyLength = keyLengthOf(frame, "WRITE");
   const { flags, database } = frameHead(frame);
@@ -159,7 +183,10 @@ export function decodeWrite(frame: Uint8Array): WriteFrame {
   };
 }
 
-/** The key of a frame that has one where WRITE has it: a view. Throws RingletError BAD_FRAME. */
+/**
+ * Returns a view of the key of any frame that has the same key layout as WRITE. Throws RingletError
+ * BAD_FRAME.
+ */
 export function frameKey(frame: Uint8Array): Uint8Array {
   return frame.subarray(FRAME_BYTES.key, FRAME_BYTES.key + keyLengthOf(frame, "WRITE"));
 }
@@ -177,7 +204,10 @@ export function encodeRead(read: ReadFrame): Uint8Array {
   return frame;
 }
 
-/** Reads a READ or OLDER frame; key and elements are views of it. Throws RingletError BAD_FRAME. */
+/**
+ * Decodes a READ or OLDER frame. The key and elements are views of the frame. Throws RingletError
+ * BAD_FRAME.
+ */
 export function decodeRead(frame: Uint8Array): ReadFrame {
   const keyEnd = FRAME_BYTES.key + keyLengthOf(frame, "READ");
   const { flags, database } = frameHead(frame);
@@ -208,14 +238,19 @@ function readElements(frame: Uint8Array, at: number): Uint8Array[] {
   }
 }
 
-/** OLDER: what a replica holds of a key, older than what a READ asked about. */
+/**
+ * Encodes an OLDER frame, which reports that the replica's version of a key is older than the
+ * version in a READ.
+ */
 export function encodeOlder(held: Omit<ReadFrame, "digest" | "flags">): Uint8Array {
   const frame = encodeRead({ ...held, flags: 0, digest: undefined, elements: undefined });
   frame[4] = FRAME.older;
   return frame;
 }
 
-/** STALE: a replica refuses a WRITE frame for what it holds. */
+/**
+ * Encodes a STALE frame, which rejects a WRITE frame because of the version that the replica holds.
+ */
 export function encodeStale(
   held: { readonly stamp: bigint; readonly node: number },
   write: Uint8Array,
@@ -240,7 +275,9 @@ export function encodeBatch({ database, stamp, node, writes }: BatchFrame): Uint
   return frame;
 }
 
-/** Reads a BATCH frame; its WRITE frames are views of it. Throws RingletError BAD_FRAME. */
+/**
+ * Decodes a BATCH frame. The WRITE frames are views of the batch. Throws RingletError BAD_FRAME.
+ */
 export function decodeBatch(frame: Uint8Array): BatchFrame {
   if (frame.length < FRAME_BYTES.batch) throw badFrame("BATCH", frame);
   const data = view(frame);
@@ -272,7 +309,7 @@ export function encodeFloor({ database, stamp, node }: FloorFrame): Uint8Array {
   return frame;
 }
 
-/** Throws RingletError BAD_FRAME. */
+/** Decodes a FLOOR frame. Throws RingletError BAD_FRAME. */
 export function decodeFloor(frame: Uint8Array): FloorFrame {
   if (frame.length !== FRAME_BYTES.floor) throw badFrame("FLOOR", frame);
   const data = view(frame);
@@ -306,7 +343,7 @@ function keyLengthOf(frame: Uint8Array, type: string): number {
   return keyLength;
 }
 
-/** The error of a frame that is cut, or says lengths that it does not have. */
+/** Returns the error for a frame that is truncated or has inconsistent lengths. */
 export function badFrame(type: string, frame: Uint8Array): RingletError {
   return new RingletError(
     "BAD_FRAME",

@@ -1,4 +1,7 @@
-/** The capabilities that a program registers for its node: how they are read, and what they are where the program does not say. */
+/**
+ * Validates the capabilities that an application registers for its node, and fills in their
+ * defaults.
+ */
 import { areEqualBytes } from "../base/compare-bytes.ts";
 import { type OptionReader, readOptions, wrongOption } from "../base/options/options.ts";
 import { callable, text } from "../base/options/readers.ts";
@@ -16,27 +19,39 @@ import {
   OWN_PREFIX,
 } from "./capability.ts";
 
-/** Something that a program can do in one or several ways, and agrees on with the programs of the other members. */
+/**
+ * A feature that an application supports in one or more variants. The node negotiates a value with
+ * the application on each of the other members.
+ */
 // biome-ignore lint/suspicious/noExplicitAny: a list has capabilities of many types, and each function gets the values of its own
 export interface GivenCapability<Value = any> {
-  /** ASCII, at most 256 characters, the same on all members. Names that begin with "ringlet_" are those of nodes. */
+  /**
+   * An ASCII name of up to 256 characters, identical on all members. The prefix "ringlet_" is
+   * reserved.
+   */
   readonly name: string;
-  /** At least one, lowest preference first. The first holds where nothing is agreed on. */
+  /**
+   * At least one value, from least to most preferred. The first value applies if two members have
+   * no value in common.
+   */
   readonly supportedValues: readonly Value[];
   /**
-   * The best of the values that the other member supports, too; undefined where there is none. Both sides must come to the same one. By
-   * default that of both which stands last in `supportedValues`.
+   * Returns the best value that the peer also supports, or undefined if there is none. Both sides
+   * must reach the same result. The default picks the last value in `supportedValues` that both
+   * sides support.
    */
   readonly merge?: (peer: readonly Value[]) => Value | undefined;
-  /** A value as at most 16,384 bytes; JSON by default. */
+  /** Encodes a value in at most 16,384 bytes. Defaults to JSON. */
   readonly encode?: (value: Value) => Uint8Array;
-  /** The value of bytes; undefined for bytes that are none, which are passed over. */
+  /**
+   * Decodes a value. Returns undefined for invalid bytes, which are then ignored. Defaults to JSON.
+   */
   readonly decode?: (bytes: Uint8Array) => Value | undefined;
 }
 
 type AnyCapability = Capability<unknown>;
 
-/** Reads the option `capabilities`. Throws SettingError for what cannot be agreed on. */
+/** Parses the `capabilities` option. Throws SettingError if a capability is invalid. */
 export const capabilityList: OptionReader<readonly AnyCapability[]> = (given, at) => {
   if (!Array.isArray(given)) throw wrongOption(at, "a list of capabilities", given);
   if (given.length > CAP_MAX_ENTRIES) {
@@ -54,9 +69,12 @@ export const capabilityList: OptionReader<readonly AnyCapability[]> = (given, at
   });
 };
 
-/** The capabilities of a program, for connections of its own. */
+/** A capability registry that an application can use to negotiate on its own connections. */
 export class ProgramCapabilities extends CapabilityRegistry {
-  /** Throws SettingError as capabilityList() does. `fault` hears what the functions of a capability throw later. */
+  /**
+   * Throws SettingError if a capability is invalid. `fault` receives errors that the capabilities'
+   * functions throw later.
+   */
   constructor(given: readonly GivenCapability[], fault?: CapabilityFault) {
     super(capabilityList(given, "capabilities"), fault);
   }
@@ -91,7 +109,10 @@ function capabilityOf(given: unknown, at: string): AnyCapability {
   return capability;
 }
 
-/** An object of a class has more than options, and its functions need it. */
+/**
+ * Converts a class instance to a plain options object. An instance may have extra properties, and
+ * its methods must stay bound to it.
+ */
 function partsOf(given: unknown): unknown {
   if (typeof given !== "object" || given === null || Array.isArray(given)) return given;
   const prototype: unknown = Object.getPrototypeOf(given);
@@ -121,7 +142,10 @@ function checkName(name: string, at: string): void {
   }
 }
 
-/** Has each value written and read once: what fails in a link would only be seen there. */
+/**
+ * Encodes, decodes and merges the values once, so that errors appear at startup rather than during
+ * a handshake.
+ */
 function checkValues({ supportedValues, merge, encode, decode }: AnyCapability, at: string): void {
   if (supportedValues.length > CAP_MAX_VALUES) {
     const reason = `there are ${supportedValues.length}, and at most ${CAP_MAX_VALUES} may be`;
@@ -147,7 +171,7 @@ function checkValues({ supportedValues, merge, encode, decode }: AnyCapability, 
   }
 }
 
-/** What a function of the program returns. Throws SettingError for what it throws. */
+/** Calls an application's function, and converts anything that it throws to a SettingError. */
 function tried<T>(at: string, run: () => T): T {
   try {
     return run();
@@ -176,7 +200,7 @@ const encodeJson = (value: unknown): Uint8Array => {
   return new TextEncoder().encode(json);
 };
 
-/** Two programs may write the members of an object in another order. */
+/** Sorts object keys, because two applications may list them in different orders. */
 const inOrder = (_: string, value: unknown): unknown =>
   typeof value === "object" && value !== null && !Array.isArray(value)
     ? Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)))

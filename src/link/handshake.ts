@@ -1,16 +1,18 @@
 /**
- * How a connection becomes a session, as a machine without a socket: bytes of the peer in, bytes to send and the end out.
+ * The handshake that turns a connection into a session. This is a state machine without I/O: it
+ * consumes the peer's bytes and returns the bytes to send and the outcome.
  *
- *   dialler                                     acceptor
- *   advertisement, probe ─────────────────────>                       (framing 1, opening.ts)
- *                 <──────────────────────────── advertisement, marker, HELLO
- *   marker, HELLO, PROOF ─────────────────────>                       (framing 2, control-frame.ts)
- *                 <──────────────────────────── PROOF                 the acceptor's session is open
- *   the dialler's session is open
+ *   dialler                          acceptor
+ *   advertisement, probe ──────────>                                (framing 1, opening.ts)
+ *                        <────────── advertisement, marker, HELLO
+ *   marker, HELLO, PROOF ──────────>                                (framing 2, control-frame.ts)
+ *                        <────────── PROOF                          acceptor's session is open
+ *   dialler's session is open
  *
- * Where an advertisement did not have room for all, CAPABILITIES stands in front of HELLO. Either may send REFUSE in the place of what it
- * would send next. With a secret and ringlet_aead "aes-256-gcm", what each side sends
- * behind its PROOF is encrypted (records.ts). An acceptor proves nothing to a dialler that has not proven the secret.
+ * If the capabilities do not all fit in the advertisement, a CAPABILITIES frame precedes HELLO.
+ * Either side can send REFUSE instead of its next message. If there is a secret and ringlet_aead is
+ * "aes-256-gcm", each side encrypts everything after its PROOF (records.ts). The acceptor sends its
+ * proof only after the dialler has proven that it knows the secret.
  */
 import { RingletError } from "../base/errors.ts";
 import type { CapabilityEntry } from "../codec/capabilities.ts";
@@ -35,7 +37,7 @@ import {
 import { deriveKeys, type LinkKeys } from "./proof.ts";
 import { AEAD_NAMES, FRAMING, MORE_CAPABILITIES } from "./ringlet-capabilities.ts";
 
-/** Codes of refusals: those of the handshake itself, and those of who admits peers (hub.ts). */
+/** The refusal codes of the handshake and of admission (admission.ts). */
 export const REFUSAL_CODES = [
   "BAD_HELLO",
   "REFLECTED",
@@ -49,10 +51,10 @@ export const REFUSAL_CODES = [
   "DUPLICATE",
 ] as const;
 
-/** Why a peer is refused, or refuses. */
+/** The reason that one side refuses the other. */
 export interface Refusal {
   readonly code: (typeof REFUSAL_CODES)[number] | "UNKNOWN";
-  /** A sentence that both sides can read. */
+  /** A message that makes sense in the logs of both nodes. */
   readonly text: string;
 }
 
@@ -61,42 +63,50 @@ export interface HandshakeOptions {
   readonly codec: LinkCodec;
   readonly crypto: LinkCrypto;
   readonly registry: CapabilityRegistry;
-  /** The cluster secret; empty: none. */
+  /** The cluster secret. Empty if there is none. */
   readonly secret: Uint8Array;
-  /** Refuses a peer with which the session could not be encrypted. */
+  /** If true, a peer is refused unless the session can be encrypted. */
   readonly requireEncryption: boolean;
   readonly limits: LinkLimits;
-  /** A peer that speaks no more than version 1 is served: what is no opening is its traffic. */
+  /**
+   * True if dnode peers are served. Input that is not an opening is then treated as dnode traffic.
+   */
   readonly servesDnode?: boolean;
-  /** What this node says of itself; called once, when it says it. */
+  /** Returns this node's hello. Called once, just before the hello is sent. */
   hello(): Hello;
-  /** Which link the peer gets, or why none. The dialler asks before the peer has proven the secret, the acceptor afterwards. */
+  /**
+   * Returns the peer's link number, or the reason for refusing it. The dialler calls this before
+   * the peer has proven the secret, and the acceptor calls it afterwards.
+   */
   admit(hello: Hello): { readonly link: number } | Refusal;
 }
 
-/** How a handshake ends. */
+/** The outcome of a handshake. */
 export type HandshakeEnd =
   | {
       readonly kind: "proven";
       readonly link: number;
       readonly hello: Hello;
       readonly agreed: AgreedCapabilities;
-      /** Keys of what this side and the other send from now on; undefined: in the clear. */
+      /**
+       * The keys for outgoing (`seal`) and incoming (`open`) records. Undefined if the session is
+       * unencrypted.
+       */
       readonly records: { readonly seal: Uint8Array; readonly open: Uint8Array } | undefined;
-      /** What has come behind the handshake. */
+      /** The bytes received after the handshake. */
       readonly rest: Uint8Array;
     }
-  /** This node refuses; the peer is told by what is to be sent. */
+  /** This node refuses the peer. The bytes to send include the refusal. */
   | { readonly kind: "refusing"; readonly refusal: Refusal; readonly hello: Hello | undefined }
-  /** The peer refuses. */
+  /** The peer refused this node. */
   | { readonly kind: "refused"; readonly refusal: Refusal }
-  /** The peer speaks framing version 1 only. */
+  /** The peer speaks only dnode (framing version 1). */
   | { readonly kind: "dnode" }
-  /** What came is no handshake. */
+  /** The input is not a valid handshake. */
   | { readonly kind: "broken"; readonly reason: string };
 
 export interface HandshakeStep {
-  /** Bytes to send, in one write; none: undefined. */
+  /** The bytes to send in a single write, if any. */
   readonly send: Uint8Array | undefined;
   readonly end: HandshakeEnd | undefined;
 }
@@ -110,7 +120,7 @@ export class Handshake {
   #peerAdvertisement:
     | { readonly data: Uint8Array; readonly entries: readonly CapabilityEntry[] }
     | undefined;
-  /** The bodies of the CAPABILITIES frames that were sent, and have come. */
+  /** The bodies of the CAPABILITIES frames sent and received. */
   #more: Uint8Array | undefined;
   #peerMore: Uint8Array | undefined;
   #agreed: AgreedCapabilities | undefined;
@@ -121,7 +131,7 @@ export class Handshake {
   #send: Uint8Array[] = [];
   #end: HandshakeEnd | undefined;
 
-  /** Throws RingletError ADVERTISEMENT_TOO_LONG. */
+  /** Throws RingletError ADVERTISEMENT_TOO_LONG if the capabilities are too large to advertise. */
   constructor(options: HandshakeOptions) {
     const { codec, limits, registry } = options;
     this.#options = options;
@@ -132,23 +142,29 @@ export class Handshake {
     this.#advertisement = advertisementOf(codec, registry.advertisement());
   }
 
-  /** Whether the peer has said that it speaks more than version 1. */
+  /** True if the peer has sent an advertisement, which Dynomite never does. */
   get hasAdvertisement(): boolean {
     return this.#peerAdvertisement !== undefined;
   }
 
-  /** What has come and is no part of a handshake, when it has ended with "dnode" or no byte has come. */
+  /**
+   * The received bytes that are not part of the handshake. Meaningful if the outcome is "dnode" or
+   * nothing has been received.
+   */
   get unread(): Uint8Array {
     return this.#opening.unread;
   }
 
-  /** What to send before anything has come: the dialler's advertisement, and its probe. */
+  /**
+   * Returns the first bytes to send: the advertisement and probe for a dialler, and nothing for an
+   * acceptor.
+   */
   start(): Uint8Array | undefined {
     const { role, codec } = this.#options;
     return role === "dialler" ? concat([this.#advertisement.frame, probeFrame(codec)]) : undefined;
   }
 
-  /** Takes what the peer sent. Nothing may come after the end. */
+  /** Processes bytes from the peer. Must not be called after the handshake has ended. */
   received(bytes: Uint8Array): HandshakeStep {
     this.#send = [];
     if (this.#framing === 1) this.#receivedOpening(bytes);
@@ -239,7 +255,7 @@ export class Handshake {
 
   #moreCame(body: Uint8Array): void {
     const { codec, registry } = this.#options;
-    // What nodes themselves must agree on before this is not told here.
+    // Built-in capabilities must be negotiated before this frame, so ignore any that appear in it.
     const more = codec.decodeCapabilities(body).filter(({ name }) => !name.startsWith(OWN_PREFIX));
     this.#peerMore = body;
     this.#agreed = registry.agree([...this.#peerAdvertisement!.entries, ...more]);
@@ -307,7 +323,7 @@ export class Handshake {
     };
   }
 
-  /** Whether the session will be encrypted, as far as both have said what they can. */
+  /** True if the session will be encrypted, based on the capabilities exchanged so far. */
   get #encrypts(): boolean {
     const { secret, crypto } = this.#options;
     return (
@@ -363,7 +379,8 @@ export class Handshake {
 
   #refuse(code: Refusal["code"], text: string): void {
     const hello = this.#peer?.hello;
-    // An acceptor that has the dialler's proof may read records already: there is no place for a REFUSE any more.
+    // Once the acceptor has the dialler's proof, it may already expect encrypted records, so the
+    // dialler can no longer send REFUSE.
     const isHeard = this.#options.role === "acceptor" || this.#hello === undefined;
     if (isHeard || this.#options.secret.length === 0) {
       this.#sendMarker();
@@ -375,7 +392,10 @@ export class Handshake {
 
 const NOTHING = new Uint8Array(0);
 
-/** The peer's words. A code that this build does not know counts as UNKNOWN: counters must not grow by what peers make up. */
+/**
+ * Parses a peer's refusal. Unknown codes become UNKNOWN, so that peers cannot create an unlimited
+ * number of counters.
+ */
 function refusalOf(words: string): Refusal {
   const code = REFUSAL_CODES.find((one) => words.startsWith(`${one} `));
   return code === undefined

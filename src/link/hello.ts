@@ -1,8 +1,12 @@
 /**
- * What each side of a link says of itself, as JSON:
+ * Encodes and decodes the hello, the JSON message in which each side of a link identifies itself:
  *
- *   { "who": "dialler" | "acceptor", "nonce": 64 hex digits, "secured": whether it has a cluster secret,
- *     "boot": [wall clock of its start in ms, 16 hex digits], "attempt": number of its dial (acceptor: 0), "facts": HelloFacts }
+ *   who       "dialler" or "acceptor"
+ *   nonce     64 hex digits
+ *   secured   true if the sender has a cluster secret
+ *   boot      [wall clock time at startup in ms, 16 hex digits]
+ *   attempt   the sequence number of the dial, or 0 for the acceptor
+ *   facts     HelloFacts
  */
 import { toHex } from "../base/hex.ts";
 import { parseObject } from "./host-frame.ts";
@@ -10,7 +14,7 @@ import type { HelloFacts } from "./link.ts";
 
 export type LinkRole = "dialler" | "acceptor";
 
-/** One run of a process: newer than another where it began later. */
+/** Identifies one run of a process. The run with the later start time is the newer run. */
 export interface Boot {
   readonly startedAt: number;
   readonly id: string;
@@ -25,9 +29,9 @@ export interface Hello {
   readonly facts: HelloFacts;
 }
 
-/** Bytes of a nonce in a hello. */
+/** Length of the nonce in a hello. */
 export const HELLO_NONCE_BYTES = 32;
-/** Bytes of the identity of a boot. */
+/** Length of the random ID of a Boot. */
 export const BOOT_ID_BYTES = 8;
 
 export function encodeHello(hello: Hello): Uint8Array {
@@ -36,7 +40,7 @@ export function encodeHello(hello: Hello): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(wire));
 }
 
-/** Undefined for bytes that are no hello. Members that this build does not know are passed over. */
+/** Decodes a hello, ignoring unknown properties. Returns undefined if the body is invalid. */
 export function decodeHello(body: Uint8Array): Hello | undefined {
   const wire = parseObject(body);
   if (wire === undefined) return undefined;

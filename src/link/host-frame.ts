@@ -1,13 +1,16 @@
-/** Frames that the host of one node writes for that of another: REQUEST, RESPONSE, STATUS and MEMBERS. frame.ts draws them. */
+/**
+ * Encodes and decodes the frames that the host handles rather than the kernel: REQUEST, RESPONSE,
+ * STATUS and MEMBERS. frame.ts documents the layouts.
+ */
 import { setU32, u32At } from "../base/little-endian.ts";
 import { badFrame, FRAME, FRAME_BYTES, newFrame, view } from "./frame.ts";
 
-/** Status of a RESPONSE. */
+/** The status values of a RESPONSE frame. */
 export const RESPONSE_STATUS = { ok: 0, error: 1 } as const;
 
 export interface RequestFrame {
   readonly id: number;
-  /** Time until the asker stops waiting, in ms; 0: nobody waits, and no response is sent. */
+  /** Time until the requester gives up, in ms. 0 means that no response is sent. */
   readonly timeoutMs: number;
   readonly kind: number;
   readonly body: Uint8Array;
@@ -27,7 +30,9 @@ export function encodeRequest({ id, timeoutMs, kind, body }: RequestFrame): Uint
   return frame;
 }
 
-/** Makes a REQUEST frame of bytes that have its body behind FRAME_BYTES.request. */
+/**
+ * Writes a REQUEST header into a buffer that already holds the body at offset FRAME_BYTES.request.
+ */
 export function writeRequestHead(frame: Uint8Array, kind: number, id = 0, timeoutMs = 0): void {
   setU32(frame, 0, frame.length);
   setU32(frame, 4, FRAME.request);
@@ -36,7 +41,7 @@ export function writeRequestHead(frame: Uint8Array, kind: number, id = 0, timeou
   setU32(frame, 16, kind);
 }
 
-/** Reads a REQUEST frame; the body is a view of it. Throws RingletError BAD_FRAME. */
+/** Decodes a REQUEST frame. The body is a view of the frame. Throws RingletError BAD_FRAME. */
 export function decodeRequest(frame: Uint8Array): RequestFrame {
   if (frame.length < FRAME_BYTES.request) throw badFrame("REQUEST", frame);
   return {
@@ -56,7 +61,7 @@ export function encodeResponse({ id, status, body }: ResponseFrame): Uint8Array 
   return frame;
 }
 
-/** Reads a RESPONSE frame; the body is a view of it. Throws RingletError BAD_FRAME. */
+/** Decodes a RESPONSE frame. The body is a view of the frame. Throws RingletError BAD_FRAME. */
 export function decodeResponse(frame: Uint8Array): ResponseFrame {
   if (frame.length < FRAME_BYTES.response) throw badFrame("RESPONSE", frame);
   const data = view(frame);
@@ -67,7 +72,7 @@ export function decodeResponse(frame: Uint8Array): ResponseFrame {
   };
 }
 
-/** A STATUS frame: what a node says of itself. */
+/** Encodes a STATUS frame, in which a node reports its own state. */
 export function encodeStatus(state: Readonly<Record<string, unknown>>): Uint8Array {
   const body = new TextEncoder().encode(JSON.stringify(state));
   const frame = newFrame(FRAME_BYTES.status + body.length, FRAME.status);
@@ -75,21 +80,21 @@ export function encodeStatus(state: Readonly<Record<string, unknown>>): Uint8Arr
   return frame;
 }
 
-/** Throws RingletError BAD_FRAME for a body that is no JSON object. */
+/** Decodes a STATUS frame. Throws RingletError BAD_FRAME if the body is not a JSON object. */
 export function decodeStatus(frame: Uint8Array): Record<string, unknown> {
   const state = parseObject(frame.subarray(FRAME_BYTES.status));
   if (state === undefined) throw badFrame("STATUS", frame);
   return state;
 }
 
-/** A MEMBERS frame around a message. */
+/** Wraps a membership message in a MEMBERS frame. */
 export function encodeMembers(message: Uint8Array): Uint8Array {
   const frame = newFrame(FRAME_BYTES.members + message.length, FRAME.members);
   frame.set(message, FRAME_BYTES.members);
   return frame;
 }
 
-/** The JSON object in `bytes`; undefined for anything else. */
+/** Parses `bytes` as a JSON object. Returns undefined for any other input. */
 export function parseObject(bytes: Uint8Array): Record<string, unknown> | undefined {
   try {
     const text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);

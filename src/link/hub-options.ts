@@ -1,4 +1,4 @@
-/** What a node gives the hub of its links. */
+/** The options and dependencies of LinkHub. */
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Transport } from "../transport/transport.ts";
@@ -18,25 +18,42 @@ export interface LinkHubOptions {
   readonly crypto: LinkCrypto;
   readonly log: Logger;
   readonly events: LinkEvents;
-  /** Link number of this node. */
+  /** This node's link number. */
   readonly self: number;
-  /** Whom to dial; peers that are not among them are taken in if events.admit() does. */
+  /** The peers to dial. Other peers can still connect if events.admit() accepts them. */
   readonly peers: readonly LinkPeer[];
-  /** The cluster secret: at least 16 random characters, the same on all nodes. Empty or left out: none. */
+  /**
+   * The cluster secret: at least 16 random characters, identical on all nodes. If empty or omitted,
+   * there is no secret.
+   */
   readonly secret?: string;
-  /** Refuses peers with which a session could not be encrypted; without it, such a session is open, with a warning. */
+  /**
+   * If true, a peer is refused unless the session can be encrypted. Otherwise the session opens
+   * with a warning.
+   */
   readonly requireEncryption?: boolean;
-  /** Speaks version 1 alone with every peer; both of dnodePeers and version1 are needed then. */
+  /** If true, only dnode is used with every peer. Requires both `dnodePeers` and `dnode`. */
   readonly onlyDnode?: boolean;
-  /** What this node advertises; by default all that this build has, and what its program has registered. */
+  /**
+   * The capabilities to advertise. Defaults to the built-in capabilities plus those in `program`.
+   */
   readonly capabilities?: CapabilityRegistry;
-  /** What the program has registered. */
+  /** The capabilities registered by the application. */
   readonly program?: readonly Capability<unknown>[] | undefined;
   readonly limits?: Partial<LinkLimits>;
-  /** What dnodePeers and version1 need; left out: this program has no code for such peers. */
+  /**
+   * Creates the dnode support that `dnodePeers` and `dnode` need. Omitted in bundles that do not
+   * include the dnode code.
+   */
   readonly dnodeConnections?: MakeHubConnections | undefined;
-  /** Dials peers that speak no more than version 1, too; left out: it gives such connections up. */
+  /**
+   * Enables outgoing connections to peers that speak only dnode. If omitted, such connections are
+   * closed.
+   */
   readonly dnodePeers?: DnodePeers | undefined;
-  /** Serves peers that dial this node and speak no more than version 1; left out: nobody does. */
+  /**
+   * Enables incoming connections from peers that speak only dnode. If omitted, such peers are not
+   * served.
+   */
   readonly dnode?: ServedConnectionsOptions | undefined;
 }

@@ -1,5 +1,6 @@
 /**
- * All links of a node: it listens for peers, dials them, and keeps one session with each, again and again.
+ * Manages all links of a node. The hub listens for peers, dials them, and maintains one session
+ * with each peer, reconnecting whenever a session ends.
  */
 import { despiteTrap } from "../base/despite-trap.ts";
 import { toHex } from "../base/hex.ts";
@@ -37,7 +38,7 @@ export class LinkHub {
   readonly counters: LinkCounters = newLinkCounters();
   readonly limits: LinkLimits;
   readonly #options: LinkHubOptions;
-  /** What it agrees on with each peer. */
+  /** The capabilities that this node negotiates with each peer. */
   readonly capabilities: CapabilityRegistry;
   readonly #secret: Uint8Array;
   readonly #boot: Boot;
@@ -50,7 +51,10 @@ export class LinkHub {
   readonly #ticks: Timer;
   #isClosed = false;
 
-  /** Throws RingletError ADVERTISEMENT_TOO_LONG, BAD_CAPABILITY, CodecError CAP_… */
+  /**
+   * Throws RingletError ADVERTISEMENT_TOO_LONG or BAD_CAPABILITY, or a CodecError with a CAP_ code,
+   * if the capabilities are invalid.
+   */
   constructor(options: LinkHubOptions) {
     const { runtime, crypto, codec, secret = "", log, program = [] } = options;
     this.#options = options;
@@ -101,7 +105,10 @@ export class LinkHub {
     });
   }
 
-  /** Takes peers in at an address (port 0: any that is free). Rejects with what the transport throws. */
+  /**
+   * Listens for peers on an address. Port 0 selects a free port. Rejects if the transport fails to
+   * listen.
+   */
   async listen(address: PeerAddress): Promise<Listener> {
     const accept = (stream: ByteStream) => this.#accept(stream);
     const refused = (connection: RefusedStream) => this.#refusedStream(connection);
@@ -111,12 +118,12 @@ export class LinkHub {
     return listener;
   }
 
-  /** Begins to dial peers. */
+  /** Starts dialling peers. */
   start(): void {
     this.#dialler.start();
   }
 
-  /** Dials these peers from now on. Sessions with others stay until they end. */
+  /** Replaces the list of peers to dial. Existing sessions with other peers stay open. */
   setPeers(peers: readonly LinkPeer[]): void {
     for (const peer of this.#peers.all()) peer.address = undefined;
     for (const { link, address } of peers) {
@@ -130,7 +137,7 @@ export class LinkHub {
     }
   }
 
-  /** Dials a peer at another address from now on. A connection with it stays until it ends. */
+  /** Changes the address at which a peer is dialled. An existing connection stays open. */
   moveTo(link: number, address: PeerAddress): void {
     const peer = this.#peers.at(link);
     peer.address = address;
@@ -139,7 +146,10 @@ export class LinkHub {
     this.#dialler.dialLater(peer);
   }
 
-  /** A peer of version 1 has said that it goes: its connection ends, and it is dialled again in `ms`, or when moveTo() says where. */
+  /**
+   * Closes the connection to a dnode peer that has announced its shutdown. The peer is dialled
+   * again after `ms`, or when moveTo() provides a new address.
+   */
   rest(link: number, ms: number): void {
     const peer = this.#peers.at(link);
     peer.restsUntil = this.#options.runtime.monotonic() + ms;
@@ -147,32 +157,35 @@ export class LinkHub {
     this.#dialler.dialLater(peer);
   }
 
-  /** Changes how much may wait for a peer, also of the sessions that are open. */
+  /** Changes the send queue limit for all sessions, including open ones. */
   setMaxQueueBytes(maxLinkQueueBytes: number): void {
     Object.assign(this.limits, { maxLinkQueueBytes });
   }
 
-  /** The open session with a peer. */
+  /** Returns the open session with a peer, if there is one. */
   session(link: number): LinkSession | undefined {
     return this.#peers.find(link)?.session;
   }
 
-  /** All open sessions. */
+  /** Returns all open sessions. */
   sessions(): LinkSession[] {
     return this.#peers.sessions();
   }
 
-  /** Whether every peer that is to be dialled has a connection, or a dial of it has failed. */
+  /** True once every peer to be dialled is connected or has had a failed dial. */
   get hasTriedAll(): boolean {
     return this.#peers.hasTriedAll;
   }
 
-  /** Every peer, for operators. */
+  /** Returns the state of the link to every peer, for monitoring. */
   describe(): LinkState[] {
     return this.#peers.describe();
   }
 
-  /** Ends the session with a peer ("held down"), and has none with it until release(). */
+  /**
+   * Closes the session with a peer with the reason "held down", and prevents new sessions until
+   * release() is called.
+   */
   hold(link: number): void {
     const peer = this.#peers.at(link);
     peer.isHeld = true;
@@ -181,7 +194,7 @@ export class LinkHub {
     peer.failure = HELD_DOWN.text;
   }
 
-  /** Ends hold(). */
+  /** Allows sessions with a peer again after hold(). */
   release(link: number): void {
     const peer = this.#peers.at(link);
     if (!peer.isHeld) return;
@@ -189,12 +202,12 @@ export class LinkHub {
     this.#dialler.dialLater(peer);
   }
 
-  /** Ends the session with a peer ("reset"); the next one is made at once. */
+  /** Closes the session with a peer with the reason "reset", and reconnects immediately. */
   reset(link: number): void {
     this.#peers.at(link).session?.close("reset");
   }
 
-  /** Ends every session ("stopped"), stops dialling and listening. */
+  /** Closes all sessions with the reason "stopped", and stops dialling and listening. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -205,7 +218,7 @@ export class LinkHub {
     this.#dialler.stop();
     for (const peer of this.#peers.all()) {
       despiteTrap(() => peer.session?.close("stopped"));
-      // After a trap, a node with a disk cannot send its last frame.
+      // After a WebAssembly trap, a node with persistence cannot send its final frame.
       peer.session?.abort("stopped");
       despiteTrap(() => peer.dnode?.close("stopped"));
     }
@@ -229,7 +242,7 @@ export class LinkHub {
     });
   }
 
-  /** The transport has not let a peer in. */
+  /** Handles a connection that the transport has rejected. */
   #refusedStream({ remoteAddress, reason }: RefusedStream): void {
     countOne(this.counters.refusals, "NOT_TRUSTED");
     const host = hostOf(remoteAddress);
@@ -377,7 +390,7 @@ export class LinkHub {
     const host = hostOf(remoteAddress);
     if (dialled !== undefined) {
       dialled.isDialling = false;
-      // Who has said nothing yet looks like a peer of version 1.
+      // A peer that has sent nothing yet looks like a dnode peer, but may only be slow.
       if (failure.kind === "timeout" || failure.kind === "dnode") {
         dialled.timeoutFactor = longerTimeoutFactor(dialled.timeoutFactor);
       }
@@ -388,9 +401,9 @@ export class LinkHub {
     if (said !== undefined) this.#said.say(`host ${host}`, said.reason, said.message);
   }
 
-  /** A dial came to nothing. */
+  /** Records a failed dial and schedules the next attempt. */
   #failed(peer: KnownPeer, said: FailureWords | undefined): void {
-    // Where a session has opened meanwhile, it was not needed.
+    // The failure is irrelevant if a session has opened meanwhile.
     if (said !== undefined && peer.session === undefined) {
       peer.failure = said.message;
       this.#said.say(`link ${peer.link}`, said.reason, said.message);

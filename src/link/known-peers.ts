@@ -1,6 +1,4 @@
-/**
- * What a hub keeps of each peer: where it is, the session with it, and how dialling it goes.
- */
+/** The hub's state for each peer: its address, its session, and the progress of dialling it. */
 import type { Timer } from "../base/runtime.ts";
 import type { PeerAddress } from "../transport/transport.ts";
 import { Backoff } from "./backoff.ts";
@@ -15,45 +13,48 @@ export interface KnownPeer {
   readonly link: number;
   address: PeerAddress | undefined;
   session: OpenLinkSession | undefined;
-  /** A connection that it is to prove itself on as a version 1 peer, or has. */
+  /** The dnode connection to the peer, either established or still being verified. */
   dnode: DialledConnection | undefined;
   readonly backoff: Backoff;
-  /** How many times as long as the limits say its next connection may take to become a session. */
+  /** Multiplier for the handshake timeouts of the next connection. */
   timeoutFactor: number;
-  /** Before the first dial, and before the first after a session that lived. */
+  /** True before the first dial, and before the first dial after a stable session. */
   isFresh: boolean;
   isDialling: boolean;
-  /** Until the next dial. */
+  /** The timer for the next dial. */
   wait: Timer | undefined;
   failure: string | undefined;
-  /** An operator holds the link down. */
+  /** True if an operator has disabled the link. */
   isHeld: boolean;
-  /** It is not dialled before this, in ms of Runtime.monotonic(). */
+  /** The earliest Runtime.monotonic() time for the next dial, in ms. */
   restsUntil: number;
 }
 
-/** A connection that is no session yet. */
+/** A connection that has not completed its handshake. */
 export interface PendingConnection {
-  /** Whom this node has dialled; undefined: the connection was taken in. */
+  /** The peer that this node dialled. Undefined for an incoming connection. */
   readonly dialled: KnownPeer | undefined;
   readonly attempt: number;
-  /** The peer's wall clock minus this node's when its hello came, in ms. */
+  /** The peer's wall clock minus this node's wall clock when the hello arrived, in ms. */
   helloOffsetMs: number;
-  /** Of a dial: the run of the peer that this node has sent its proof to. It may have opened its session since. */
+  /**
+   * For an outgoing connection, the run of the peer that this node has sent its proof to. The peer
+   * may already have opened its session.
+   */
   provenTo: Boot | undefined;
 }
 
-/** A peer and how the link to it is. */
+/** The state of the link to one peer. */
 export interface LinkState {
   readonly link: number;
   readonly address: PeerAddress | undefined;
   readonly session: LinkSession | undefined;
-  /** Why there is no session, as far as this node knows. */
+  /** The last known reason that there is no session. */
   readonly failure: string | undefined;
 }
 
 export class KnownPeers {
-  /** Connections that are no sessions yet. */
+  /** Connections that have not completed their handshake. */
   readonly pending = new Map<Connection, PendingConnection>();
   readonly #limits: LinkLimits;
   readonly #byLink = new Map<number, KnownPeer>();
@@ -62,12 +63,12 @@ export class KnownPeers {
     this.#limits = limits;
   }
 
-  /** The peer with this link number, if it is known. */
+  /** Returns the peer with this link number, or undefined if it is unknown. */
   find(link: number): KnownPeer | undefined {
     return this.#byLink.get(link);
   }
 
-  /** The peer with this link number; it is known from now on. */
+  /** Returns the peer with this link number, creating its entry if necessary. */
   at(link: number): KnownPeer {
     let peer = this.#byLink.get(link);
     if (peer === undefined) {
@@ -94,21 +95,24 @@ export class KnownPeers {
     return this.#byLink.values();
   }
 
-  /** All open sessions. */
+  /** Returns all open sessions. */
   sessions(): OpenLinkSession[] {
     const sessions: OpenLinkSession[] = [];
     for (const { session } of this.all()) if (session !== undefined) sessions.push(session);
     return sessions;
   }
 
-  /** The longest patience with any of them: one that dials this node does not say at first who it is. */
+  /**
+   * The largest timeout factor of any peer. It applies to incoming connections, because their peer
+   * is not known at first.
+   */
   get maxTimeoutFactor(): number {
     let most = 1;
     for (const { timeoutFactor } of this.all()) if (timeoutFactor > most) most = timeoutFactor;
     return most;
   }
 
-  /** Whether every peer that is to be dialled has a connection that is in use, or a dial of it has failed. */
+  /** True once every peer to be dialled has a usable connection or has had a failed dial. */
   get hasTriedAll(): boolean {
     return [...this.all()].every(
       ({ address, session, dnode, isDialling, isHeld, failure }) =>
@@ -120,7 +124,7 @@ export class KnownPeers {
     );
   }
 
-  /** Every peer, for operators. */
+  /** Returns the state of the link to every peer, for monitoring. */
   describe(): LinkState[] {
     return [...this.all()].map(({ link, address, session, failure }) => ({
       link,

@@ -1,44 +1,59 @@
-/** The limits of links: each with its unit, all of them options of LinkHub. */
+/** Timeouts and size limits for links. The `limits` option of LinkHub can override each of them. */
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
 export interface LinkLimits {
-  /** How long a connection may take to be made, in ms. */
+  /** Timeout for establishing a connection, in ms. */
   readonly dialTimeoutMs: number;
-  /** How long the peer may take to say that it speaks more than version 1, in ms. */
+  /** Time to wait for the peer's advertisement before treating it as a dnode peer, in ms. */
   readonly advertisementTimeoutMs: number;
-  /** How long a connection may take to become a session or to fail, in ms. */
+  /** Timeout for the whole handshake, in ms. */
   readonly handshakeTimeoutMs: number;
-  /** How often an open session is pinged, in ms; more often where it would be less than twice in linkTimeoutMs. */
+  /**
+   * Interval between pings, in ms. It is shortened if necessary to fit two pings in linkTimeoutMs.
+   */
   readonly pingIntervalMs: number;
-  /** A session closes when no byte has come for so long, in ms; counted in beats, so that a pause of this process does not count. */
+  /**
+   * A session closes after receiving nothing for this long, in ms. The time is counted in beats
+   * (beat.ts), so pauses of this process are excluded.
+   */
   readonly linkTimeoutMs: number;
-  /** How long a session may be silent that another connection of its peer has put in doubt, in ms. */
+  /**
+   * Time that an existing session has to show activity after its peer opens a second connection, in
+   * ms.
+   */
   readonly probeTimeoutMs: number;
-  /** The first wait before dialling again lasts at most this, in ms; each further one up to twice as long. */
+  /** Upper bound of the first reconnect delay, in ms. The bound doubles with each failure. */
   readonly reconnectMinMs: number;
-  /** No wait before dialling again is longer, in ms. */
+  /** Maximum reconnect delay, in ms. */
   readonly reconnectMaxMs: number;
-  /** A session that has lived so long lets the waits begin anew, in ms. */
+  /** A session that lasts this long resets the reconnect backoff, in ms. */
   readonly stableAfterMs: number;
-  /** How long the node with the higher link number leaves the first dial to the other, in ms. */
+  /**
+   * Time that the node with the higher link number waits for the other node to dial first, in ms.
+   */
   readonly yieldMs: number;
-  /** How long a connection that was ended may take to send what is left, in ms. */
+  /** Time that a closing connection has to flush its remaining data, in ms. */
   readonly closeGraceMs: number;
-  /** Longest frame, in bytes, its header included. */
+  /** Maximum frame length in bytes, including the header. */
   readonly maxFrameBytes: number;
-  /** Bytes that may wait in a session, beside the longest frames, when more are sent; beyond them it closes with the reason "overflow". */
+  /**
+   * Maximum size of a session's send queue in bytes, not counting the longest frames. Sending to a
+   * fuller queue closes the session with the reason "overflow".
+   */
   readonly maxLinkQueueBytes: number;
-  /** Longest hello, in bytes, and longest of every other frame before a session is open, but for CAPABILITIES. */
+  /**
+   * Maximum length of a hello, and of every other handshake frame except CAPABILITIES, in bytes.
+   */
   readonly maxHelloBytes: number;
-  /** Bytes of version 1 that may come before framing version 2 begins. */
+  /** Maximum number of version 1 bytes before framing version 2 starts. */
   readonly maxOpeningBytes: number;
-  /** Accepted connections that are no sessions yet; the next one is closed. */
+  /** Maximum number of incoming connections in the handshake. Further connections are closed. */
   readonly maxPendingHandshakes: number;
-  /** Records that one key encrypts; then the next key follows from it. */
+  /** Number of records encrypted with one key before the next key is derived from it. */
   readonly rekeyAfterRecords: number;
-  /** Requests of the host that may wait for a response on one session, and those of the peer that may run. */
+  /** Maximum number of host requests in flight on one session, in each direction. */
   readonly maxRequestsPerLink: number;
 }
 

@@ -1,97 +1,137 @@
 /**
- * What the layers above see of the links between nodes: one session for each pair of nodes that can talk.
+ * The interfaces that the link layer offers to the layers above it. Each pair of connected nodes
+ * shares one session.
  */
 import type { PeerAddress } from "../transport/transport.ts";
 import type { AgreedCapabilities } from "./capability.ts";
 
-/** What a node says of itself in the hello; both sides check it before a session opens. */
+/**
+ * The identity and state that a node sends in its hello. Both sides check them before a session
+ * opens.
+ */
 export interface HelloFacts {
-  /** Name of the cluster. */
+  /** The cluster name. */
   readonly cluster: string;
-  /** The member that it is: datacenter, rack, tokens in decimal. */
+  /** The member's identity: its datacenter, its rack, and its tokens in decimal. */
   readonly datacenter: string;
   readonly rack: string;
   readonly tokens: readonly string[];
-  /** Identity of this process' data: changes when data was lost. */
+  /** Identifies the node's data set. The value changes when the node has lost its data. */
   readonly epoch: string;
-  /** Its wall clock, ms since the epoch. */
+  /** The node's wall clock time, in ms since the Unix epoch. */
   readonly now: number;
-  /** What the layer above adds: JSON. */
+  /** Additional JSON data from the layer above. */
   readonly state: Readonly<Record<string, unknown>>;
 }
 
-/** An open session with a peer: both sides have proven the secret and agreed on capabilities. */
+/**
+ * An open session with a peer. Both sides have proven the secret and negotiated their capabilities.
+ */
 export interface LinkSession {
-  /** Link number: index of the member in the topology. */
+  /** The link number, which is the member's index in the topology. */
   readonly link: number;
-  /** What the peer said of itself when the session opened. */
+  /** The metadata from the peer's hello. */
   readonly peer: HelloFacts;
-  /** Where the peer is, as the transport tells it. */
+  /** The peer's address, as reported by the transport. */
   readonly remoteAddress: string;
-  /** Whether this node opened the connection. */
+  /** True if this node opened the connection. */
   readonly isDialled: boolean;
-  /** Whether what is sent is encrypted by the link itself. */
+  /** True if the traffic is encrypted, by the link itself or by the transport. */
   readonly isEncrypted: boolean;
-  /** False from close() or closed() on; nothing is sent any more. */
+  /** False once close() or LinkEvents.closed() has been called. A closed session sends nothing. */
   readonly isOpen: boolean;
-  /** Time that a ping takes to come back, in ms: the shortest of the last ones. Undefined until the first has. */
+  /**
+   * The shortest round-trip time of recent pings, in ms. Undefined until the first ping returns.
+   */
   readonly rttMs: number | undefined;
-  /** For how long a ping has not come back, in ms, in whole times between pings: how far behind the link is. */
+  /**
+   * The lag of the link in ms: how long the oldest ping has been outstanding, in whole ping
+   * intervals.
+   */
   readonly lagMs: number;
-  /** Chunks of bytes that have come: another number is a sign of life. */
+  /** Number of chunks received. A change in this number shows that the peer is alive. */
   readonly chunksIn: number;
-  /** All that was sent before this has reached the peer, in ms of Runtime.monotonic(). */
+  /** Everything sent before this Runtime.monotonic() time has reached the peer. */
   readonly reachedAt: number;
-  /** Estimate of the peer's wall clock minus this node's, in ms: from the hello first, from pings then. */
+  /**
+   * The estimated wall clock of the peer minus that of this node, in ms. It is based on the hello
+   * at first, and on pings later.
+   */
   readonly clockOffsetMs: number;
-  /** What both sides have agreed on. */
+  /** The negotiated capabilities. */
   readonly agreed: AgreedCapabilities;
-  /** The agreed value of a capability, by its name; undefined for one that this node does not know. */
+  /**
+   * Returns the negotiated value of a capability, or undefined if this node does not know the name.
+   */
   capability(name: string): unknown;
   /**
-   * Sends whole frames; the bytes are the caller's again at return. Call once per turn and link: each call is one write.
-   * Where more than `maxLinkQueueBytes` wait already beside the longest frames, nothing is sent and the session closes with the
-   * reason "overflow" before this returns (closed() is called from within).
+   * Sends complete frames. The caller may reuse the buffer after the call. Each call is one write,
+   * so batch the frames into one call per link and event loop turn.
+   *
+   * If the queue already exceeds `maxLinkQueueBytes`, not counting the longest frames, nothing is
+   * sent and the session closes with the reason "overflow". LinkEvents.closed() is then called
+   * before this method returns.
    */
   send(frames: Uint8Array): void;
-  /** Bytes that were sent and have not left. */
+  /** Number of bytes waiting in the send queue. */
   readonly bufferedBytes: number;
-  /** The same without the longest of what waits: one long value is no sign of a slow link. */
+  /**
+   * Like `bufferedBytes`, but excluding the longest write, because one large value does not
+   * indicate a slow link.
+   */
   readonly queuedBytes: number;
-  /** Calls `task` once when what waits has left. Only where more waits than a stream takes at once; not when the session ends. */
+  /**
+   * Calls `task` once when the send queue has drained. Use this only when more is queued than the
+   * stream accepts at once. `task` is not called if the session closes.
+   */
   whenDrained(task: () => void): void;
-  /** Handles a frame of the link's own types (0x00–0x0f) that came among the others. */
+  /** Handles a control frame (types 0x00–0x0f) found in the received data. */
   control(frame: Uint8Array): void;
-  /** Stops and starts reading. */
+  /** Pauses reading until resume() is called. */
   pause(): void;
   resume(): void;
-  /** What came is no frame, or one that is too long: counts it, says so in the log once, closes with the reason "rejected". */
+  /**
+   * Reports an invalid or oversized frame. Counts it, logs it once, and closes the session with the
+   * reason "rejected".
+   */
   reject(what: string): void;
-  /** Ends the session; the reason, a short word, is told to the peer where that is possible. closed() is called before it returns. */
+  /**
+   * Closes the session and, if possible, sends the short `reason` to the peer. LinkEvents.closed()
+   * is called before this method returns.
+   */
   close(reason: string): void;
 }
 
-/** Who hears of sessions. */
+/** The callbacks through which the hub reports to the layer above. */
 export interface LinkEvents {
-  /** What this node says in a hello now. */
+  /** Returns the current metadata for this node's hello. */
   facts(): HelloFacts;
   /**
-   * Which link a peer that says this is, or why it is refused (a sentence that both sides read). It is asked before the session opens,
-   * also about a peer that has not proven the secret yet, and may be asked again: it must change nothing.
+   * Returns the link number of the peer with this metadata, or a refusal message that both nodes
+   * log. This method must have no side effects: it is called before the session opens, possibly
+   * more than once, and possibly before the peer has proven the secret.
    */
   admit(facts: HelloFacts): { readonly link: number } | { readonly refusal: string };
   opened(session: LinkSession): void;
-  /** Bytes of frames came, cut anywhere; they are there until this returns. */
+  /**
+   * Called with received frame data, which may be split at any byte. `bytes` is valid only during
+   * the call.
+   */
   received(session: LinkSession, bytes: Uint8Array): void;
   /**
-   * The session is over, and `reason` says why: "overflow", "timeout" (no byte came), "lost" (the connection broke), "replaced" (by a
-   * newer connection of the same peer, whose opened() follows), "duplicate", "rejected", "undecryptable", "stopped" (the hub
-   * closed), "peer: …" (the peer closed it, in its words), or what close() was given.
+   * Called when a session has closed. `reason` is the argument of close() or one of these:
+   * - "overflow": the send queue was full.
+   * - "timeout": nothing was received in time.
+   * - "lost": the connection broke.
+   * - "replaced": a newer connection to the same peer took over, and opened() follows.
+   * - "stopped": the hub was closed.
+   * - "peer: …": the peer closed the session and gave this reason.
+   * - "duplicate", "rejected" or "undecryptable".
    */
   closed(session: LinkSession, reason: string): void;
 }
 
-/** A peer to keep a session with. */
+/** A peer that the hub maintains a session with. */
 export interface LinkPeer {
   readonly link: number;
   readonly address: PeerAddress;

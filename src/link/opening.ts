@@ -1,13 +1,16 @@
 /**
- * How a link opens: in framing version 1, with frames that a version 1 peer passes over (type 6, flags 0, no payload), and a question
- * that only such a peer answers.
+ * The opening of a link, which uses dnode framing (version 1) to detect what the peer speaks. It
+ * consists of frames that a dnode peer ignores (type 6, flags 0, no payload) and a probe that only
+ * a dnode peer replies to.
  *
- *   dialler   "   $2014$ 0 6 0 1 1 *" length " " advertisement (CAP version 1) " *0" CR LF
- *             "   $2014$ 0 3 0 1 1 *1 d *14" CR LF and PING as a command: the probe
- *   acceptor  its advertisement, once it has read the dialler's
- *   each      "   $2014$ 1 6 0 1 1 *8 RINGLET2 *0" CR LF      the marker: every byte behind it is framing version 2
+ *   advertisement   "   $2014$ 0 6 0 1 1 *" length " " advertisement (CAP version 1) " *0" CRLF
+ *   probe           "   $2014$ 0 3 0 1 1 *1 d *14" CRLF, followed by a PING command
+ *   marker          "   $2014$ 1 6 0 1 1 *8 RINGLET2 *0" CRLF
  *
- * The marker is sent to nobody who has not advertised ringlet_framing 2. Anything else is a peer that only speaks version 1.
+ * The dialler sends its advertisement and the probe. The acceptor sends its advertisement after
+ * reading the dialler's. Each side then sends the marker, and every later byte uses framing version
+ * 2. The marker is sent only to a peer that has advertised ringlet_framing 2. Any other peer speaks
+ * only version 1.
  */
 import { RingletError } from "../base/errors.ts";
 import type { CapabilitiesFace, CapabilityEntry } from "../codec/capabilities.ts";
@@ -15,15 +18,21 @@ import { concat } from "../codec/concat.ts";
 import { DNODE_TYPE, type DnodeFace } from "../codec/dnode.ts";
 import { OWN_PREFIX } from "./capability.ts";
 
-/** What of the codec a link uses. */
+/** The codec functions that a link uses. */
 export type LinkCodec = Pick<
   DnodeFace & CapabilitiesFace,
   "parseDnode" | "parseDnodes" | "writeDnode" | "encodeCapabilities" | "decodeCapabilities"
 >;
 
-/** An advertisement with its header has at most so many bytes: what Dynomite was seen to pass over. */
+/**
+ * Maximum length of an advertisement frame, including its header. Dynomite has been observed to
+ * ignore frames up to this size.
+ */
 export const MAX_ADVERTISEMENT_BYTES = 400;
-/** What does not fit into it, the capabilities of programs, has at most so many bytes: anybody can send as many. */
+/**
+ * Maximum size of the application capabilities that do not fit in the advertisement. Any
+ * unauthenticated peer can send this many bytes.
+ */
 export const MAX_MORE_BYTES = 256 * 1024;
 
 const NOTHING = new Uint8Array(0);
@@ -32,17 +41,22 @@ const CAP = new TextEncoder().encode("CAP");
 const PROBE_DATA = new TextEncoder().encode("d");
 const PING = new TextEncoder().encode("*1\r\n$4\r\nPING\r\n");
 
-/** What a node advertises, as it is sent. */
+/** A node's encoded advertisement. */
 export interface Advertisement {
   readonly data: Uint8Array;
   readonly frame: Uint8Array;
-  /** Body of the CAPABILITIES frame that follows where the peer takes one; undefined: all is in the first. */
+  /**
+   * The body of the CAPABILITIES frame that follows if the peer supports it. Undefined if all
+   * entries fit in the first frame.
+   */
   readonly more: Uint8Array | undefined;
 }
 
 /**
- * Has all entries in the first frame, or where that would be too long those of nodes alone (OWN_PREFIX), and the others in the second.
- * Throws RingletError ADVERTISEMENT_TOO_LONG, CodecError CAP_…
+ * Encodes an advertisement. If the entries do not fit in one frame, the first frame holds only the
+ * built-in capabilities (OWN_PREFIX) and `more` holds the rest.
+ *
+ * Throws RingletError ADVERTISEMENT_TOO_LONG, or a CodecError with a CAP_ code.
  */
 export function advertisementOf(
   codec: LinkCodec,
@@ -70,12 +84,12 @@ function tooLong({ length }: Uint8Array, limit: number): RingletError {
   );
 }
 
-/** The frame behind which framing version 2 begins. */
+/** Returns the marker frame, after which framing version 2 starts. */
 export function markerFrame(codec: LinkCodec): Uint8Array {
   return openingFrame(codec, 1n, MARKER);
 }
 
-/** Whether a frame is an advertisement, the first that a link opens with. */
+/** Returns true if the frame is an advertisement, which is the first frame of a link. */
 export function isAdvertisement(frame: {
   readonly type: number;
   readonly flags: number;
@@ -86,7 +100,10 @@ export function isAdvertisement(frame: {
   );
 }
 
-/** Whom a dialler has advertised to, it asks this: a peer of version 1 answers at once, one of version 2 passes over it. */
+/**
+ * Returns the PING that a dialler sends after its advertisement. A dnode peer replies immediately,
+ * and a version 2 peer ignores it.
+ */
 export function probeFrame(codec: LinkCodec): Uint8Array {
   const type = DNODE_TYPE.request;
   return codec.writeDnode({
@@ -104,27 +121,27 @@ function openingFrame(codec: LinkCodec, id: bigint, data: Uint8Array): Uint8Arra
   return codec.writeDnode({ id, type, flags: 0, sameDc: true, data, payload: NOTHING });
 }
 
-/** What TLS begins with: a record of its handshake (RFC 8446, 5.1). */
+/** The first byte of a TLS connection: the record type of a handshake (RFC 8446, section 5.1). */
 const TLS_HANDSHAKE = 0x16;
 const NO_FRAME = "it sent something that is not a frame between nodes";
 const SPEAKS_TLS =
   "it uses TLS between members, and this node does not: give --peer-tls-cert-file to all members, or to none";
 
-/** What the peer's side of the opening holds. */
+/** An item parsed from the peer's opening. */
 export type OpeningEvent =
   | {
       readonly kind: "advertisement";
       readonly data: Uint8Array;
       readonly entries: readonly CapabilityEntry[];
     }
-  /** Framing version 2 begins; `rest` are its first bytes. */
+  /** Framing version 2 starts. `rest` holds its first bytes. */
   | { readonly kind: "marker"; readonly rest: Uint8Array }
-  /** Traffic of version 1. */
+  /** The peer is sending ordinary dnode traffic. */
   | { readonly kind: "dnode" }
-  /** No node at all. */
+  /** The input is neither a valid opening nor dnode traffic. */
   | { readonly kind: "broken"; readonly reason: string };
 
-/** Reads the opening of a peer, wherever it is cut. */
+/** Parses a peer's opening. The input may be split at any byte. */
 export class OpeningReader {
   readonly #codec: LinkCodec;
   readonly #maxBytes: number;
@@ -132,25 +149,34 @@ export class OpeningReader {
   #kept: Uint8Array = NOTHING;
   #hasAdvertisement = false;
 
-  /** `skipsJunk`: what is no opening is taken for version 1, which passes over what is no frame. */
+  /**
+   * If `skipsJunk` is true, input that is not an opening is treated as dnode traffic, in which
+   * bytes outside frames are skipped.
+   */
   constructor(codec: LinkCodec, maxBytes: number, skipsJunk = false) {
     this.#codec = codec;
     this.#maxBytes = maxBytes;
     this.#skipsJunk = skipsJunk;
   }
 
-  /** What has come and is no part of the opening: with "dnode", the first bytes of that traffic. */
+  /**
+   * The received bytes that are not part of the opening. After a "dnode" event, these are the first
+   * bytes of that traffic.
+   */
   get unread(): Uint8Array {
     return this.#kept;
   }
 
-  /** What came with these bytes, in order. Nothing may be pushed after a marker, "dnode" or "broken". */
+  /**
+   * Returns the events that these bytes complete, in order. Must not be called after a "marker",
+   * "dnode" or "broken" event.
+   */
   push(bytes: Uint8Array): OpeningEvent[] {
     const input = this.#kept.length === 0 ? bytes : concat([this.#kept, bytes]);
     const events: OpeningEvent[] = [];
     let at = 0;
     while (at < input.length) {
-      // A frame of the opening is short: what lies behind is not looked at before the marker.
+      // Opening frames are short, so limit how far the parser looks ahead before the marker.
       const window = input.subarray(0, at + this.#maxBytes);
       const result = this.#codec.parseDnode(window, at);
       const isJunk = result.status === "error" || result.skipped > 0;

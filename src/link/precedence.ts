@@ -1,19 +1,26 @@
-/** Which of two connections between the same two nodes stays, decided alike on both sides. */
+/**
+ * The tie-break between two connections of the same pair of nodes. Both nodes reach the same
+ * result.
+ */
 import { type Boot, isNewerBoot, isSameBoot } from "./hello.ts";
 
-/** A connection between this node and a peer, proven. */
+/** An authenticated connection between this node and a peer. */
 export interface Contender {
   readonly dialledBy: "self" | "peer";
-  /** Number of the dial, of whoever dialled. */
+  /** The sequence number of the dial, assigned by the side that dialled. */
   readonly attempt: number;
-  /** The peer's run of its process. */
+  /** The run of the peer's process. */
   readonly peerBoot: Boot;
 }
 
 /**
- * Whether `candidate` takes the place of `present`. A newer run of the peer's process does; an older one does not. A later dial of
- * the same node does, because it only dials when it has no session. Of the dials of both nodes that of the lower link number
- * stays. (Dials that both have begun at once do not come here: see LinkHub.)
+ * Returns true if `candidate` should replace `present`. The rules apply in this order:
+ * 1. The connection to the newer run of the peer's process wins.
+ * 2. If the same node dialled both, the later dial wins, because a node dials only when it has no
+ *    session.
+ * 3. Otherwise the dial of the node with the lower link number wins.
+ *
+ * Simultaneous dials are resolved before this function is called. See Admission.
  */
 export function takesPlace(
   candidate: Contender,

@@ -1,26 +1,29 @@
 /**
- * How two nodes prove to each other that they know the cluster secret, and the keys that follow from it.
+ * Derives the proofs with which two nodes show that they know the cluster secret, and the keys that
+ * encrypt their session.
  *
- *   prk        = HKDF-Extract(salt = nonce of the dialler, nonce of the acceptor; secret, empty where there is none)
+ *   prk        = HKDF-Extract(salt = dialler's nonce, acceptor's nonce; secret, or empty if none)
  *   key(x)     = HKDF-Expand(prk, "ringlet link 2 " x, 32 bytes)
- *   transcript = each with its length as u32 before it: advertisement of the dialler, of the acceptor, hello of the dialler, of the acceptor;
- *                where one has sent CAPABILITIES, those of the dialler and of the acceptor, too
+ *   transcript = dialler's advertisement, acceptor's advertisement, dialler's hello, acceptor's
+ *                hello and, if either side sent CAPABILITIES, the dialler's and the acceptor's
+ *                CAPABILITIES; each part is prefixed with its length as a u32
  *   proof      = HMAC-SHA-256(key(role "'s proof"), transcript)
- *   records    = AES-256-GCM under key(role "'s records")
+ *   records    = AES-256-GCM with key(role "'s records")
  *
- * The role is in every key, so that nothing a node says can be used against itself; the advertisements are in the transcript, so
- * that nobody on the way can take capabilities from them. Without a secret the proof only shows that both read the same.
+ * Every key includes the role, so a node's messages cannot be reflected back to it. The transcript
+ * includes the advertisements, so an attacker on the path cannot remove capabilities. Without a
+ * secret, the proof shows only that both sides saw the same handshake.
  */
 import { concat } from "../codec/concat.ts";
 import { hkdfExpandKey, hkdfExtract, type LinkCrypto } from "./crypto.ts";
 import { view } from "./frame.ts";
 import type { LinkRole } from "./hello.ts";
 
-/** What both sides have said before the proof. */
+/** The messages that both sides exchanged before the proof. */
 export interface Transcript {
   /** The data fields of the advertisements. */
   readonly advertisements: Readonly<Record<LinkRole, Uint8Array>>;
-  /** The bodies of the CAPABILITIES frames, empty where there was none. */
+  /** The bodies of the CAPABILITIES frames. Empty for a side that sent none. */
   readonly more: Readonly<Record<LinkRole, Uint8Array>>;
   /** The bodies of the HELLO frames. */
   readonly hellos: Readonly<Record<LinkRole, Uint8Array>>;
@@ -29,7 +32,7 @@ export interface Transcript {
 
 export interface LinkKeys {
   readonly proofs: Readonly<Record<LinkRole, Uint8Array>>;
-  /** Keys of what each side sends after its proof. */
+  /** The keys that encrypt each side's traffic after its proof. */
   readonly records: Readonly<Record<LinkRole, Uint8Array>>;
 }
 
@@ -42,7 +45,7 @@ export function deriveKeys(
   const prk = hkdfExtract(crypto, salt, secret);
   const key = (label: string) => hkdfExpandKey(crypto, prk, `ringlet link 2 ${label}`);
   const said = [advertisements.dialler, advertisements.acceptor, hellos.dialler, hellos.acceptor];
-  // Who knows of no such frames has the other parts alone.
+  // Omit these parts if both are empty, to match peers that do not know the CAPABILITIES frame.
   if (more.dialler.length + more.acceptor.length > 0) said.push(more.dialler, more.acceptor);
   const transcript = concat(said.flatMap((part) => [lengthOf(part), part]));
   const proof = (role: LinkRole) => crypto.hmacSha256(key(`${role}'s proof`), transcript);

@@ -1,11 +1,12 @@
 /**
- * What an encrypted session sends behind the proofs, in each direction under a key of its own:
+ * The record layer of an encrypted session, used after the proofs. Each direction has its own key.
  *
- *   record   0 u32 length of what follows   4 ciphertext (1 byte to 64 KiB)   tag, 16 bytes
+ *   record   0 u32 length of the rest   4 ciphertext (1 byte to 64 KiB)   16-byte tag
  *
- * AES-256-GCM; the length is authenticated too. The nonce is 4 zero bytes and a u64 that counts the records of the key. After
- * `rekeyAfterRecords` the next key follows from the one before (HKDF-Expand(key, "ringlet link 2 next")) and the count begins anew,
- * so that no nonce comes twice.
+ * The cipher is AES-256-GCM, and the length is authenticated too. The nonce is 4 zero bytes
+ * followed by a u64 record counter. After `rekeyAfterRecords` records, the next key is derived as
+ * HKDF-Expand(key, "ringlet link 2 next") and the counter restarts, so a nonce is never reused with
+ * the same key.
  */
 import { RingletError } from "../base/errors.ts";
 import {
@@ -17,15 +18,15 @@ import {
 } from "./crypto.ts";
 import { view } from "./frame.ts";
 
-/** Most bytes that one record encrypts. */
+/** Maximum plaintext length of a record. */
 export const MAX_RECORD_BYTES = 64 * 1024;
 
 const LENGTH_BYTES = 4;
 const OVERHEAD_BYTES = LENGTH_BYTES + TAG_BYTES;
-/** Memory that a direction keeps for records. */
+/** Maximum size of the output buffer that a RecordSealer retains between calls. */
 const KEPT_BYTES = 4 * (MAX_RECORD_BYTES + OVERHEAD_BYTES);
 
-/** The key of a direction and its nonces. */
+/** The current key and nonce counter of one direction. */
 class RecordKey {
   readonly #crypto: LinkCrypto;
   readonly #rekeyAfter: number;
@@ -41,7 +42,7 @@ class RecordKey {
     this.#cipher = cipherOf(crypto, key);
   }
 
-  /** Cipher and nonce of the next record. */
+  /** Returns the cipher and nonce for the next record, rekeying if necessary. */
   next(): { readonly cipher: AeadCipher; readonly nonce: Uint8Array } {
     if (this.#records === this.#rekeyAfter) {
       this.#key = hkdfExpandKey(this.#crypto, this.#key, "ringlet link 2 next");
@@ -53,7 +54,7 @@ class RecordKey {
   }
 }
 
-/** Encrypts what one side sends. */
+/** Encrypts outgoing data into records. */
 export class RecordSealer {
   readonly #key: RecordKey;
   #out = new Uint8Array(0);
@@ -62,7 +63,7 @@ export class RecordSealer {
     this.#key = new RecordKey(crypto, key, rekeyAfter);
   }
 
-  /** `plain` as records, valid until the next call. */
+  /** Encrypts `plain` into one or more records. The result is valid until the next call. */
   seal(plain: Uint8Array): Uint8Array {
     const count = Math.ceil(plain.length / MAX_RECORD_BYTES);
     const total = plain.length + count * OVERHEAD_BYTES;
@@ -89,11 +90,11 @@ export class RecordSealer {
   }
 }
 
-/** Decrypts what the other side sends, wherever it is cut. */
+/** Decrypts incoming records. The input may be split at any byte. */
 export class RecordOpener {
   readonly #key: RecordKey;
   readonly #plain = new Uint8Array(MAX_RECORD_BYTES);
-  /** A record of which a part has come. */
+  /** The buffer for an incomplete record. */
   readonly #part = new Uint8Array(MAX_RECORD_BYTES + OVERHEAD_BYTES);
   #filled = 0;
 
@@ -102,8 +103,10 @@ export class RecordOpener {
   }
 
   /**
-   * Gives what each whole record holds to `take`, which has it until it returns and answers false to stop. Throws RingletError
-   * UNDECRYPTABLE; nothing can be read any more then.
+   * Passes the plaintext of each complete record to `take`, which can return false to stop. The
+   * plaintext is valid only during that call.
+   *
+   * Throws RingletError UNDECRYPTABLE, after which the stream cannot be read any further.
    */
   push(bytes: Uint8Array, take: (plain: Uint8Array) => boolean): void {
     let at = 0;
@@ -142,7 +145,7 @@ export class RecordOpener {
   }
 }
 
-/** Length of the record whose first bytes are at `at`. */
+/** Reads and validates the length field of the record at `at`. */
 function lengthAt(bytes: Uint8Array, at: number): number {
   const length = view(bytes).getUint32(at, true);
   if (length <= TAG_BYTES || length > MAX_RECORD_BYTES + TAG_BYTES) {

@@ -1,7 +1,10 @@
-/** A log of what repeats at every retry: a line only where it is another one than the last about the same thing. */
+/**
+ * Suppresses warnings that would repeat on every retry. A warning is logged only if it differs from
+ * the previous warning on the same topic.
+ */
 import type { Logger } from "../base/logger.ts";
 
-/** Things that are remembered; the one heard of longest ago is forgotten first. */
+/** Maximum number of topics tracked. The least recently used topic is evicted first. */
 const MAX_TOPICS = 1024;
 
 export class RepeatedLog {
@@ -12,7 +15,10 @@ export class RepeatedLog {
     this.#log = log;
   }
 
-  /** Says `message` about `topic`, unless `reason` is that of the last one. Numbers in a reason do not make it another. */
+  /**
+   * Logs `message` unless `reason` matches the previous reason for `topic`. Numbers are ignored
+   * when reasons are compared.
+   */
   say(topic: string, reason: string, message: string): void {
     const kind = reason.replace(/\d+/g, "#");
     const isNews = this.#last.get(topic) !== kind;
@@ -27,7 +33,7 @@ export class RepeatedLog {
     if (isNews) this.#log.warn(message);
   }
 
-  /** It is over: when it happens again, it is said again. */
+  /** Marks a problem as resolved, so that it is logged again if it recurs. */
   forget(topic: string): void {
     this.#last.delete(topic);
   }

@@ -1,4 +1,7 @@
-/** Requests between the hosts of two nodes, and their responses: ids, deadlines, and what a lost link means for each. */
+/**
+ * Request-response messaging between the hosts of two nodes. Matches responses to requests by ID,
+ * enforces deadlines, and fails pending requests when a link is lost.
+ */
 import { RingletError } from "../base/errors.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import { FRAME } from "./frame.ts";
@@ -12,40 +15,46 @@ import {
 import { LINK_LIMITS } from "./limits.ts";
 import type { LinkSession } from "./link.ts";
 
-/** Answers a request: body of the response. Throws RingletError: its code and message reach the asker. */
+/**
+ * Handles a request and returns the response body. If the handler throws a RingletError, the
+ * requester receives its code and message.
+ */
 export type LinkRequestHandler = (request: {
   readonly link: number;
   readonly body: Uint8Array;
-  /** When the asker stops waiting, in ms of Runtime.monotonic(). */
+  /** The Runtime.monotonic() time at which the requester gives up, in ms. */
   readonly deadline: number;
 }) => Uint8Array | Promise<Uint8Array>;
 
-/** A request that waits for its response. */
+/** A request that is waiting for its response. */
 interface Waiting {
   readonly resolve: (body: Uint8Array) => void;
   readonly reject: (error: Error) => void;
   readonly timer: Timer;
 }
 
-/** The requests of one session, in both directions. */
+/** The state of one session's requests, in both directions. */
 interface Exchange {
   nextId: number;
   readonly waiting: Map<number, Waiting>;
   running: number;
-  /** Long frames that wait until the link has sent what it has. */
+  /** Long frames that are waiting for the send queue to drain. */
   readonly held: HeldFrame[];
   heldBytes: number;
 }
 
 interface HeldFrame {
   readonly frame: Uint8Array;
-  /** Whether somebody still waits for what it asks. */
+  /** Returns false if the frame is no longer needed because its requester has given up. */
   readonly isWanted: () => boolean;
 }
 
-/** From this length on, one frame at a time goes to a link: what is short must not wait behind many of them. */
+/**
+ * Frames of at least this length are sent one at a time, so that short frames do not queue behind
+ * many long ones.
+ */
 const LONG_FRAME_BYTES = 1024 * 1024;
-/** Bytes of long frames that may wait for one link. */
+/** Maximum total size of the long frames waiting for one link. */
 const MAX_HELD_BYTES = 256 * 1024 * 1024;
 
 export class LinkRequests {
@@ -53,7 +62,7 @@ export class LinkRequests {
   readonly #maxPerLink: number;
   readonly #handlers = new Map<number, LinkRequestHandler>();
   readonly #exchanges = new Map<LinkSession, Exchange>();
-  /** Kinds whose handlers need a body until they return. */
+  /** The request kinds whose handlers do not use the body after they return. */
   readonly #brief = new Set<number>();
 
   constructor(runtime: Runtime, maxRequestsPerLink = LINK_LIMITS.maxRequestsPerLink) {
@@ -61,18 +70,24 @@ export class LinkRequests {
     this.#maxPerLink = maxRequestsPerLink;
   }
 
-  /** Answers requests of a kind from now on. `isBrief`: the handler needs the body until it returns; left out: it may keep it. */
+  /**
+   * Registers the handler for a kind of request. Set `isBrief` if the handler does not use the body
+   * after it returns. By default, a handler may retain the body.
+   */
   onRequest(kind: number, handler: LinkRequestHandler, isBrief = false): void {
     this.#handlers.set(kind, handler);
     if (isBrief) this.#brief.add(kind);
   }
 
-  /** Whether the frame at `at` is needed only until handle() returns; false where too little of it has come to tell. */
+  /**
+   * Returns true if the frame at `at` is not needed after handle() returns. Returns false if too
+   * little of the frame has arrived to decide.
+   */
   isBrief(bytes: Uint8Array, at: number): boolean {
     return bytes[at + 4] === FRAME.request && this.#brief.has(bytes[at + 16]!);
   }
 
-  /** Requests that wait for a response, of all sessions. */
+  /** Number of requests waiting for a response, across all sessions. */
   get waiting(): number {
     let waiting = 0;
     for (const exchange of this.#exchanges.values()) waiting += exchange.waiting.size;
@@ -80,8 +95,12 @@ export class LinkRequests {
   }
 
   /**
-   * Sends a request and resolves to the body of its response. Rejects with RingletError: LINK_DOWN (it was not sent), LINK_BUSY (the
-   * same: too many wait already), LINK_LOST (it was sent; whether it ran is unknown), DEADLINE (the same), or the peer's own code.
+   * Sends a request and resolves to the response body. Rejects with a RingletError that has the
+   * peer's error code or one of these:
+   * - LINK_DOWN: there is no link. The request was not sent.
+   * - LINK_BUSY: too many requests are waiting. The request was not sent.
+   * - LINK_LOST: the link closed. The request may or may not have run.
+   * - DEADLINE: the request timed out. It may or may not have run.
    */
   request(
     session: LinkSession | undefined,
@@ -125,12 +144,18 @@ export class LinkRequests {
     });
   }
 
-  /** Sends a request that gets no response. It is lost where there is no link, and where too many long ones wait for it. */
+  /**
+   * Sends a one-way request. The request is dropped if there is no link or if too many long frames
+   * are waiting.
+   */
   tell(session: LinkSession | undefined, kind: number, body: Uint8Array): void {
     this.tellFrame(session, encodeRequest({ id: 0, timeoutMs: 0, kind, body }));
   }
 
-  /** The same for one that is a frame already: see writeRequestHead(). Its bytes are the caller's again when this returns. */
+  /**
+   * Sends a one-way request that is already encoded (see writeRequestHead()). The caller may reuse
+   * the buffer after the call.
+   */
   tellFrame(session: LinkSession | undefined, frame: Uint8Array): void {
     if (session === undefined || !session.isOpen) return;
     if (frame.length < LONG_FRAME_BYTES) session.send(frame);
@@ -142,8 +167,8 @@ export class LinkRequests {
   }
 
   /**
-   * Takes a REQUEST or RESPONSE frame that came over a session. Unless isBrief() says so, it must not change afterwards: handlers and
-   * those who wait for a response get parts of it.
+   * Handles a received REQUEST or RESPONSE frame. Unless isBrief() is true for the frame, the
+   * caller must not modify it afterwards, because handlers and requesters receive views of it.
    */
   handle(session: LinkSession, frame: Uint8Array): void {
     try {
@@ -155,7 +180,10 @@ export class LinkRequests {
     }
   }
 
-  /** A session is over: what waits on it fails, and responses to what runs go nowhere. */
+  /**
+   * Fails the pending requests of a closed session. Responses to requests that are still running
+   * are discarded.
+   */
   closed(session: LinkSession): void {
     const exchange = this.#exchanges.get(session);
     if (exchange === undefined) return;
@@ -226,14 +254,17 @@ export class LinkRequests {
     );
   }
 
-  /** Has a request handled that nobody waits for, not even to hear of an error. */
+  /** Runs the handler of a one-way request. Errors are ignored, because no requester is waiting. */
   #hear({ link }: LinkSession, kind: number, body: Uint8Array): void {
     try {
       this.#handlers.get(kind)!({ link, body, deadline: this.#runtime.monotonic() });
     } catch {}
   }
 
-  /** Sends a frame, a long one when those before it have left; false: too many of those wait. */
+  /**
+   * Sends a frame. A long frame waits until the earlier long frames have been sent. Returns false
+   * if too many long frames are waiting.
+   */
   #send(session: LinkSession, exchange: Exchange, held: HeldFrame): boolean {
     const { length } = held.frame;
     if (length < LONG_FRAME_BYTES) session.send(held.frame);
@@ -262,7 +293,7 @@ export class LinkRequests {
     const { id, status, body } = decodeResponse(frame);
     const exchange = this.#exchanges.get(session);
     const waiting = exchange?.waiting.get(id);
-    // Its deadline has passed, or the peer answers what nobody asked.
+    // The request has timed out, or the peer responded to a request that was never sent.
     if (exchange === undefined || waiting === undefined) return;
     exchange.waiting.delete(id);
     waiting.timer.cancel();

@@ -1,14 +1,14 @@
-/** The capabilities of this build. Each is advertised only as far as it is true of the node that does. */
+/** The built-in capabilities. A node advertises only the values that it can actually use. */
 import type { Capability } from "./capability.ts";
 
-/** Framing between nodes. 1 is what a link opens in; links carry data in 2. */
+/** The framing version between nodes. A link opens in version 1 and carries data in version 2. */
 export const FRAMING = numbers("ringlet_framing", [1, 2]);
 
-/** Encryption of a session by the link itself, under keys of the cluster secret. */
+/** The ciphers for link-level encryption, whose keys are derived from the cluster secret. */
 export const AEAD_NAMES = ["none", "aes-256-gcm"] as const;
 export type AeadName = (typeof AEAD_NAMES)[number];
 
-/** Whether frames that change records carry the stamp of the change. */
+/** True if frames that modify records carry the stamp of the change. */
 export const VALUE_STAMPS: Capability<boolean> = {
   name: "ringlet_value_stamps",
   supportedValues: [false, true],
@@ -18,41 +18,64 @@ export const VALUE_STAMPS: Capability<boolean> = {
     rest.length === 0 && (byte === 0 || byte === 1) ? byte === 1 : undefined,
 };
 
-/** Compression of frames. */
+/** The compression methods for frames. */
 export const COMPRESSION_NAMES = ["none"] as const;
 
-/** The value of ANTI_ENTROPY from which on replicas compare digests of their ranges. */
+/** The lowest ANTI_ENTROPY value at which replicas compare digests of their ranges. */
 export const COMPARES_RANGES = 2;
 
-/** How replicas compare and copy what they hold. 0: not at all. 1: pages of records of a range (range copy). 2: digests too. */
+/**
+ * Support for comparing and copying data between replicas. 0: none. 1: copying a range in pages of
+ * records. 2: also comparing digests.
+ */
 export const ANTI_ENTROPY = numbers("ringlet_anti_entropy", [0, 1, COMPARES_RANGES]);
 
-/** The value of MEMBERS from which on members may join and leave while the cluster runs (ring/membership/messages.ts). */
+/**
+ * The lowest MEMBERS value at which members can join and leave a running cluster
+ * (ring/membership/messages.ts).
+ */
 export const MEMBERS_CHANGE = 2;
 
-/** Messages about members (MEMBERS frames). 0: none. 1: records, gossip and pings as in members/member-messages.ts. 2: topologies, too. */
+/**
+ * Support for MEMBERS frames. 0: none. 1: member records, gossip and pings
+ * (members/member-messages.ts). 2: also topologies.
+ */
 export const MEMBERS = numbers("ringlet_members", [0, 1, MEMBERS_CHANGE]);
 
-/** Capabilities that did not fit into the advertisement. 0: they are not told. 1: a CAPABILITIES frame in front of the hello has them. */
+/**
+ * Support for capabilities that do not fit in the advertisement. 0: they are not sent. 1: they are
+ * sent in a CAPABILITIES frame before the hello.
+ */
 export const MORE_CAPABILITIES = numbers("ringlet_more", [0, 1]);
 
-/** AEAD as a node has it: encryption takes a cluster secret and a runtime that can. */
+/**
+ * Returns the encryption capability of a node. Encryption requires a cluster secret and a runtime
+ * that supports the cipher.
+ */
 export function aead(canEncrypt: boolean): Capability<AeadName> {
   return names("ringlet_aead", AEAD_NAMES, canEncrypt ? AEAD_NAMES : ["none"]);
 }
 
 export const COMPRESSION = names("ringlet_compression", COMPRESSION_NAMES, COMPRESSION_NAMES);
 
-/** Whether a READ may ask about some elements of an object alone (frame.ts). 0: no. 1: yes. */
+/**
+ * Support for READ frames that request only some elements of an object (frame.ts). 0: no. 1: yes.
+ */
 export const PART_READS = numbers("ringlet_part_reads", [0, 1]);
 
-/** The value of MESSAGES from which on a member says which messages of scripts its own come behind. */
+/**
+ * The lowest MESSAGES value at which a member states which script messages its own messages must be
+ * delivered after.
+ */
 export const MESSAGES_FOLLOW = 2;
 
-/** Messages of clients, and who listens to them (ring/messages/records.ts). 0: no. 1: yes. 2: with what they follow. */
+/**
+ * Support for pub/sub messages and subscriptions (ring/messages/records.ts). 0: no. 1: yes. 2: also
+ * ordering dependencies.
+ */
 export const MESSAGES = numbers("ringlet_messages", [0, 1, MESSAGES_FOLLOW]);
 
-/** Everything that a node of this build advertises. */
+/** Returns all built-in capabilities that a node advertises. */
 export function ringletCapabilities(canEncrypt: boolean): Capability<unknown>[] {
   return [
     FRAMING,
@@ -67,7 +90,7 @@ export function ringletCapabilities(canEncrypt: boolean): Capability<unknown>[] 
   ];
 }
 
-/** A capability whose values are numbers; the greatest common one is agreed on. */
+/** Creates a capability with numeric values. The highest common value wins. */
 export function numbers(name: string, supportedValues: readonly number[]): Capability<number> {
   return {
     name,
@@ -88,7 +111,7 @@ export function numbers(name: string, supportedValues: readonly number[]): Capab
   };
 }
 
-/** A capability whose values are names; the common one that comes last in `order` is agreed on. */
+/** Creates a capability with named values. The common value that comes last in `order` wins. */
 export function names<Name extends string>(
   name: string,
   order: readonly Name[],

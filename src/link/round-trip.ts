@@ -1,18 +1,21 @@
-/** What pings tell: how long the way is, and how far apart the wall clocks are. */
+/** Estimates a link's round-trip time and the offset between the two wall clocks from pings. */
 
-/** Pings of which the quickest is believed. */
+/** Number of recent pings from which the fastest is chosen. */
 const WINDOW = 8;
 
 /**
- * Peers' wall clocks are noted against this node's monotonic clock: when the wall clock of this node jumps, the offset has changed at
- * once, without another ping.
+ * Records the peer's wall clock relative to this node's monotonic clock. If this node's wall clock
+ * jumps, the offset therefore reflects the jump immediately, without another ping.
  */
 export class RoundTrip {
-  /** The peer's wall clock less this node's monotonic clock, by ping. */
+  /** One sample per ping. `aheadMs` is the peer's wall clock minus this node's monotonic clock. */
   readonly #samples: { readonly rttMs: number; readonly aheadMs: number }[] = [];
   readonly #helloAheadMs: number;
 
-  /** `helloWallMs`: the peer's clock, as its hello told it, when the monotonic clock of this node showed `monotonicMs`. */
+  /**
+   * `helloWallMs` is the peer's wall clock according to its hello, at the local monotonic time
+   * `monotonicMs`.
+   */
   constructor(helloWallMs: number, monotonicMs: number) {
     this.#helloAheadMs = helloWallMs - monotonicMs;
   }
@@ -21,18 +24,24 @@ export class RoundTrip {
     return this.#best()?.rttMs;
   }
 
-  /** The peer's wall clock less this node's, whose clocks show these times. */
+  /** Returns the peer's wall clock minus this node's wall clock, given the current local times. */
   clockOffsetMs(wallMs: number, monotonicMs: number): number {
     return (this.#best()?.aheadMs ?? this.#helloAheadMs) + monotonicMs - wallMs;
   }
 
-  /** A ping came back after `rttMs`, when the peer's wall clock and the monotonic clock of this node showed these times. */
+  /**
+   * Records a ping with its round-trip time, the peer's wall clock in the PONG, and the local
+   * monotonic time of arrival.
+   */
   add(rttMs: number, peerWallMs: number, monotonicMs: number): void {
     this.#samples.push({ rttMs, aheadMs: peerWallMs + rttMs / 2 - monotonicMs });
     if (this.#samples.length > WINDOW) this.#samples.shift();
   }
 
-  /** The quickest knows the offset best: at most half of its time is in doubt. */
+  /**
+   * Returns the fastest sample. It gives the most accurate offset, because the error is at most
+   * half of the round-trip time.
+   */
   #best() {
     let best = this.#samples[0];
     for (const sample of this.#samples)

@@ -1,4 +1,4 @@
-/** An open session over one stream: what is sent, what comes, pings, and its end. */
+/** An open session on one stream. Handles sending, receiving, pings, timeouts and closing. */
 import { RingletError } from "../base/errors.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
@@ -19,21 +19,21 @@ export interface SessionOptions {
   readonly hello: Hello;
   readonly agreed: AgreedCapabilities;
   readonly stream: ByteStream;
-  /** The dial that made the connection, of whoever dialled. */
+  /** The side that dialled. `attempt` is that side's sequence number for the dial. */
   readonly dialledBy: "self" | "peer";
   readonly attempt: number;
-  /** The peer's wall clock minus this node's, as its hello told it, in ms. */
+  /** The peer's wall clock minus this node's wall clock according to the hello, in ms. */
   readonly helloOffsetMs: number;
-  /** Both or none. */
+  /** `sealer` and `opener` are either both set or both undefined. */
   readonly sealer: RecordSealer | undefined;
   readonly opener: RecordOpener | undefined;
   readonly runtime: Runtime;
   readonly limits: LinkLimits;
   readonly log: Logger;
   readonly counters: LinkCounters;
-  /** Frames came. */
+  /** Called with received frame data, after decryption. */
   received(session: OpenLinkSession, bytes: Uint8Array): void;
-  /** The session is over; called once. */
+  /** Called once, when the session has closed. */
   closed(session: OpenLinkSession, reason: string): void;
 }
 
@@ -43,24 +43,24 @@ export class OpenLinkSession implements LinkSession {
   readonly hello: Hello;
   readonly dialledBy: "self" | "peer";
   readonly attempt: number;
-  /** Runtime.monotonic() when it opened. */
+  /** The Runtime.monotonic() time at which the session opened. */
   readonly openedAt: number;
   readonly #options: SessionOptions;
   readonly #stream: ByteStream;
   readonly #roundTrip: RoundTrip;
   readonly #take = (plain: Uint8Array) => this.#deliver(plain);
   readonly #beat: Beat;
-  /** Beats since it opened, and since a byte came. */
+  /** Beats since the session opened, and beats since data was last received. */
   #beats = 0;
   #silentBeats = 0;
   #chunksIn = 0;
-  /** Pings that have not come back. */
+  /** Number of unanswered pings. */
   #pingsOut = 0;
-  /** When the last of them that did was sent. */
+  /** The time at which the most recently answered ping was sent. */
   #reachedAt = Number.NEGATIVE_INFINITY;
   #isOpen = true;
   #isPaused = false;
-  /** Bytes of the longest that was sent since nothing waited. */
+  /** Length of the longest write since the send queue was last empty. */
   #longestBytes = 0;
   #onDrained: (() => void)[] = [];
   #probe: Timer | undefined;
@@ -129,7 +129,7 @@ export class OpenLinkSession implements LinkSession {
     const { counters, sealer } = this.#options;
     const waiting = this.#stream.bufferedBytes;
     if (waiting === 0) this.#longestBytes = 0;
-    // What waits already is what counts: the longest frame must get through an empty queue.
+    // Check only the data already queued, so that an empty queue accepts a frame of any valid size.
     if (waiting > this.#maxQueueBytes()) {
       this.abort("overflow");
       return;
@@ -139,7 +139,10 @@ export class OpenLinkSession implements LinkSession {
     this.#stream.write(sealer === undefined ? frames : sealer.seal(frames));
   }
 
-  /** Two long values may wait for a peer, of one frame at most together, and all else beside them. */
+  /**
+   * Returns the queue limit, plus an allowance for two long values. The allowance is at most the
+   * size of one maximum frame.
+   */
   #maxQueueBytes(): number {
     const { maxLinkQueueBytes, maxFrameBytes } = this.#options.limits;
     return maxLinkQueueBytes + Math.min(2 * this.#longestBytes, maxFrameBytes);
@@ -149,7 +152,7 @@ export class OpenLinkSession implements LinkSession {
     this.#onDrained.push(task);
   }
 
-  /** What was sent has left. */
+  /** Called when the send queue has drained. */
   drained(): void {
     for (const task of this.#onDrained.splice(0)) task();
   }
@@ -177,7 +180,7 @@ export class OpenLinkSession implements LinkSession {
         const { wallMs, opaque } = readPing(frame);
         const monotonicMs = runtime.monotonic();
         const rttMs = monotonicMs - Number(opaque) / 1000;
-        // A number that this session never sent says nothing.
+        // Ignore a timestamp that this session cannot have sent.
         if (rttMs >= 0 && Number(opaque) / 1000 >= this.openedAt - 1) {
           this.#pingsOut = Math.max(0, this.#pingsOut - 1);
           this.#reachedAt = Math.max(this.#reachedAt, Number(opaque) / 1000 - 1);
@@ -224,14 +227,14 @@ export class OpenLinkSession implements LinkSession {
     this.#endStream();
   }
 
-  /** Ends the session without a word to the peer: what waits is dropped. */
+  /** Closes the session without notifying the peer, and discards queued data. */
   abort(reason: string): void {
     if (!this.#isOpen) return;
     this.#finish(reason);
     this.#stream.destroy();
   }
 
-  /** A beat has passed. */
+  /** Advances the session by one beat: checks the timeout and sends a ping if one is due. */
   tick(): void {
     if (!this.#isOpen) return;
     if (this.#isPaused) this.#silentBeats = 0;
@@ -249,7 +252,10 @@ export class OpenLinkSession implements LinkSession {
     this.send(pingFrame(CONTROL.ping, { wallMs: runtime.now(), opaque }));
   }
 
-  /** Another connection of the peer puts this one in doubt: if no byte comes soon, it is over. */
+  /**
+   * Checks that the session is still alive after the peer has opened a second connection. The
+   * session closes unless data arrives within probeTimeoutMs.
+   */
   probe(): void {
     const { runtime, limits } = this.#options;
     if (!this.#isOpen || this.#isPaused || this.#probe !== undefined) return;
@@ -257,7 +263,7 @@ export class OpenLinkSession implements LinkSession {
     this.ping();
   }
 
-  /** Bytes of the stream. */
+  /** Processes bytes received from the stream. */
   receivedBytes(bytes: Uint8Array): void {
     if (!this.#isOpen) return;
     this.#silentBeats = 0;
@@ -279,12 +285,12 @@ export class OpenLinkSession implements LinkSession {
     }
   }
 
-  /** The peer sends nothing more, or the stream is gone. */
+  /** Called when the peer has stopped sending or the stream has closed. */
   lost(): void {
     this.abort("lost");
   }
 
-  /** The stream is gone: nothing has to be done about it any more. */
+  /** Called when the stream has closed. Cancels the timer that would have destroyed it. */
   streamClosed(): void {
     this.#grace?.cancel();
     this.lost();
@@ -302,7 +308,7 @@ export class OpenLinkSession implements LinkSession {
     this.#options.closed(this, reason);
   }
 
-  /** Sends what is left, but not for ever. */
+  /** Ends the stream gracefully, and destroys it if it has not flushed within closeGraceMs. */
   #endStream(): void {
     const { runtime, limits } = this.#options;
     this.#grace = runtime.after(limits.closeGraceMs, () => this.#stream.destroy());

@@ -1,15 +1,16 @@
 /**
- * How long the other side of a connection may take before there is a session, in turns of this process: where that has too much to do, what has come
- * is read before its time is over. So a large cluster that starts at once on a slow machine comes up.
+ * Handshake timeouts that tolerate overload. A timeout spans several event loop turns, so a busy
+ * process reads pending input before the timeout fires. This lets a large cluster start all at once
+ * on a slow machine.
  */
 import type { Runtime, Timer } from "../base/runtime.ts";
 
-/** Turns that a time has at least. */
+/** Minimum number of event loop turns in a timeout. */
 const TURNS = 8;
-/** How much longer the time of a peer gets at most that has been too slow again and again. */
+/** Maximum timeout multiplier for a peer that is repeatedly too slow. */
 const MOST = 4;
 
-/** Runs `task` after so many ms, and no sooner than in the eighth turn from now. */
+/** Runs `task` after `ms` milliseconds, but no sooner than eight event loop turns from now. */
 export function afterTurns(runtime: Pick<Runtime, "after">, ms: number, task: () => void): Timer {
   let turns = 0;
   let timer: Timer;
@@ -23,6 +24,6 @@ export function afterTurns(runtime: Pick<Runtime, "after">, ms: number, task: ()
   return { cancel: () => timer.cancel() };
 }
 
-/** How many times as long as the limits say a peer gets the next time, when it was too slow with `patience` times. */
+/** Returns the timeout multiplier for a peer's next attempt after it has timed out. */
 export const longerTimeoutFactor = (timeoutFactor: number): number =>
   Math.min(MOST, timeoutFactor * 2);

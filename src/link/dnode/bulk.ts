@@ -1,29 +1,39 @@
 /**
- * What makes and answers the frames of a connection in the clear many at a time, without an object for each: lent to the machines by who
- * can. Each takes frames in their usual form alone and leaves everything else to the machine that has called it.
+ * Interfaces for the bulk fast path of unencrypted dnode connections, which handles many frames per
+ * call without allocating an object for each. An implementation accepts only frames in their usual
+ * form and leaves the rest to the calling state machine.
  */
 
-/** How many frames were taken, and where they end. */
+/** The number of frames consumed, and the offset after the last of them. */
 export interface Taken {
   readonly count: number;
   readonly end: number;
 }
 
-/** Makes requests of a connection that this node has dialled: their ids go up by one, and their answers come in order. */
+/**
+ * Produces requests in bulk for an outgoing connection. The requests have consecutive IDs, and
+ * their replies arrive in order.
+ */
 export interface BulkRequests {
   /**
-   * Takes answers in front of `input` to the oldest requests without one: up to `most`, the first of them with the id `firstId`.
+   * Consumes up to `most` replies from the start of `input`. They belong to the oldest outstanding
+   * requests, starting with ID `firstId`.
    */
   takeAnswers(input: Uint8Array, firstId: bigint, most: number): Taken;
-  /** The answer to the oldest request. */
+  /** Delivers the reply to the oldest outstanding request. */
   answer(payload: Uint8Array): void;
-  /** The `count` oldest requests will have none. */
+  /** Reports that the `count` oldest requests will never get a reply. */
   unanswered(count: number): void;
-  /** Another request is about to be sent: what is made already must leave before it. */
+  /**
+   * Sends any buffered bulk requests. Called before an ordinary request is sent, to preserve order.
+   */
   flush(): void;
-  /** It was, and the next id is this. */
+  /** Sets the ID of the next bulk request. Called after an ordinary request has used an ID. */
   continueAt(id: bigint): void;
 }
 
-/** Runs requests in front of what a peer has sent and gives their answers to `send`, good during the call. */
+/**
+ * Executes the requests at the start of `input` and passes their replies to `send`. The reply bytes
+ * are valid only during that call.
+ */
 export type AnswerMany = (input: Uint8Array, send: (answers: Uint8Array) => void) => Taken;

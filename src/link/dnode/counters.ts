@@ -1,26 +1,29 @@
-/** What the version 1 connections of a node have done, for metrics. */
+/** Counters for a node's dnode connections, reported as metrics. */
 
-/** Numbers only grow while the node lives, but for `open`. */
+/** Except for `open`, the counters only increase during the lifetime of the node. */
 export interface DnodeCounters {
-  /** Connections of peers that are open now. */
+  /** Incoming connections that are currently open. */
   open: number;
-  /** Requests of peers, and answers of this node to them. */
+  /** Requests received from peers, and replies sent to them. */
   requestsIn: number;
   answersOut: number;
-  /** Requests of this node to peers, their answers, and requests that no answer came for while later ones were answered. */
+  /**
+   * Requests sent to peers, replies received, and requests that a peer skipped by replying to a
+   * later request.
+   */
   requestsOut: number;
   answersIn: number;
   unanswered: number;
-  /** Gossip that came, what of it was none, and what was sent. */
+  /** Gossip messages received, rejected as invalid, and sent. */
   gossipIn: number;
   gossipRefused: number;
   gossipOut: number;
-  /** Bytes that belonged to no frame and were passed over. */
+  /** Bytes skipped because they were not part of any frame. */
   skippedBytes: number;
-  /** Frames of types that nothing is done with, and answers that came too late. */
+  /** Frames of unhandled types, and replies that arrived too late. */
   ignoredFrames: number;
   decryptFailures: number;
-  /** Connections that were closed for what the peer sent, by code. */
+  /** Connections closed because of invalid input, by error code. */
   closed: Record<string, number>;
 }
 

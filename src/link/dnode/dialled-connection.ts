@@ -1,6 +1,7 @@
 /**
- * A connection that this node has dialled to a peer that shows no more than version 1, on its stream. It is proven by the answer to a
- * PING: a peer that is only slow, and one that speaks version 2, answer by their opening first.
+ * An outgoing connection to a peer that appears to speak only dnode (framing version 1). A reply to
+ * PING proves that it is a dnode peer. A Ringlet peer that was merely slow sends its version 2
+ * opening before any reply.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
@@ -12,16 +13,19 @@ import { NO_DATA } from "./frame-reader.ts";
 import type { MessageRate } from "./message-rate.ts";
 import { DnodeOutbound, type DnodeOutboundOptions } from "./outbound.ts";
 
-/** The way to a version 1 peer, while it is open. */
+/** An established connection to a dnode peer. */
 export interface DnodeSession {
-  /** Link number: index of the member in the topology. */
+  /** The link number, which is the member's index in the topology. */
   readonly link: number;
   readonly isOpen: boolean;
   readonly remoteAddress: string;
   /**
-   * Sends a command as its RESP bytes; `isForwarded`: as REQ_FORWARD. `deadlineMs` of Runtime.monotonic(). Resolves to the reply's
-   * bytes; rejects with RingletError LINK_DOWN (it was not sent), LINK_LOST (whether it ran is unknown) or DEADLINE (the same).
-   * A request that is late fails alone; the connection ends when Dynomite would give it up, which for `writes` is later.
+   * Sends a RESP-encoded command and resolves to the encoded reply. If `isForwarded` is true, the
+   * frame type is REQ_FORWARD. `deadlineMs` is a Runtime.monotonic() time.
+   *
+   * Rejects with RingletError LINK_DOWN if the request was not sent, and with LINK_LOST or DEADLINE
+   * if it may or may not have run. A missed deadline fails only that request. The connection is
+   * closed when Dynomite would close it, which is later if `writes` is true.
    */
   request(
     payload: Uint8Array,
@@ -30,17 +34,27 @@ export interface DnodeSession {
     writes?: boolean,
   ): Promise<Uint8Array>;
   /**
-   * The peer would pass a REQ on to the other racks, as a client's: from now on all requests go as REQ_FORWARD, which it runs by itself.
+   * Sends all further requests as REQ_FORWARD, which the peer executes locally. Use this for a peer
+   * that would replicate a REQ to the other racks like a client's request.
    */
   sendRouted(): void;
-  /** Sends gossip, which has no answer, in the clear: nothing where the connection is encrypted. `type`: of the frame. */
+  /**
+   * Sends an unencrypted gossip frame of the given type, which gets no reply. Does nothing on an
+   * encrypted connection.
+   */
   tell(type: number, payload: Uint8Array): void;
   readonly isEncrypted: boolean;
-  /** Bytes that wait to leave. */
+  /** Number of bytes waiting to be sent. */
   readonly bufferedBytes: number;
-  /** Has requests made in bulk from now on; it is told the next id. Not where it is encrypted. */
+  /**
+   * Enables bulk requests and passes the next request ID to `bulk`. The connection must be
+   * unencrypted.
+   */
   makeInBulk(bulk: BulkRequests): void;
-  /** Sends `count` requests that were made in bulk; `deadlineMs` as for request(), and Dynomite's patience is that for reads. */
+  /**
+   * Sends `count` requests that were encoded in bulk. `deadlineMs` is as for request(), and
+   * Dynomite's timeout for reads applies.
+   */
   sendBulk(frames: Uint8Array, count: number, deadlineMs: number): void;
 }
 
@@ -48,15 +62,18 @@ export interface DialledConnectionOptions extends DnodeOutboundOptions {
   readonly link: number;
   readonly stream: ByteStream;
   readonly runtime: Runtime;
-  /** How long the PING may take, in ms. */
+  /** Timeout for the initial PING, in ms. */
   readonly proofTimeoutMs: number;
-  /** Bytes that may wait to leave when more are sent; beyond them the connection is closed. */
+  /**
+   * Returns the maximum size of the send queue, in bytes. The connection is closed if the queue is
+   * larger when more is sent.
+   */
   readonly maxQueueBytes: () => number;
-  /** What leaves in a second at most; undefined: there is no bound. */
+  /** The rate limit for requests. Undefined if there is no limit. */
   readonly rate?: MessageRate | undefined;
-  /** The peer has answered as a version 1 peer does. Called once. */
+  /** Called once, when the peer has replied like a dnode peer. */
   proven(connection: DialledConnection): void;
-  /** The connection is over. Called once. */
+  /** Called once, when the connection has closed. */
   closed(connection: DialledConnection, reason: string, wasProven: boolean): void;
 }
 
@@ -67,20 +84,23 @@ interface Waiting {
 }
 
 const PING = new TextEncoder().encode("*1\r\n$4\r\nPING\r\n");
-/** A request that may not leave yet. */
+/** A request delayed by the rate limit. */
 interface Held extends Waiting {
   readonly payload: Uint8Array;
   readonly isForwarded: boolean;
   readonly writes: boolean;
 }
 
-/** How much longer than its deadline Dynomite waits for an answer before it closes the connection, in ms. */
+/**
+ * Time after a request's deadline at which Dynomite closes the connection, in ms: within a
+ * datacenter, across datacenters, and in addition for writes.
+ */
 const NEAR_TIMEOUT_MS = 200;
 const FAR_TIMEOUT_MS = 5000;
 const WRITES_TIMEOUT_MS = 20_000;
-/** How long what is held back waits at least, in ms. */
+/** Minimum delay before rate-limited requests are sent, in ms. */
 const RELEASE_MS = 5;
-/** How often is looked for answers that are late, in ms. */
+/** Interval between checks for overdue replies, in ms. */
 const LATE_CHECK_MS = 100;
 
 export class DialledConnection implements StreamHandler, DnodeSession {
@@ -89,10 +109,10 @@ export class DialledConnection implements StreamHandler, DnodeSession {
   readonly #outbound: DnodeOutbound;
   readonly #waiting = new Map<bigint, Waiting>();
   readonly #timer: Timer;
-  /** What the rate does not let leave yet, in the order of the requests. */
+  /** Requests delayed by the rate limit, in order. */
   #held: Held[] = [];
   #release: Timer | undefined;
-  /** Whether the peer has sent anything. */
+  /** True if the peer has sent any data. */
   #isHeard = false;
   #bulk: BulkRequests | undefined;
   #sendsRouted = false;
@@ -127,14 +147,14 @@ export class DialledConnection implements StreamHandler, DnodeSession {
     return this.#options.stream.bufferedBytes;
   }
 
-  /** Sends the PING whose answer proves what the peer is. */
+  /** Sends the PING whose reply proves that the peer speaks dnode. */
   prove(): void {
     const { runtime, proofTimeoutMs, proven } = this.#options;
     const answered = (): void => {
       this.#isProven = true;
       proven(this);
     };
-    // Whatever it answers: a node whose server is down says so.
+    // Any reply counts, because a node whose backend is down replies with an error.
     this.request(PING, false, runtime.monotonic() + proofTimeoutMs).then(answered, () =>
       this.close("timeout"),
     );
@@ -158,7 +178,7 @@ export class DialledConnection implements StreamHandler, DnodeSession {
         this.#send(one);
         return;
       }
-      // The transport may use its memory again.
+      // Copy the payload, because the transport may reuse its buffer.
       this.#held.push({ ...one, payload: payload.slice() });
       this.#releaseLater();
     });
@@ -189,7 +209,7 @@ export class DialledConnection implements StreamHandler, DnodeSession {
     this.#closeOverflowing();
   }
 
-  /** The same requests as REQ_FORWARD. */
+  /** Re-encodes request frames as REQ_FORWARD. */
   #routed(frames: Uint8Array): Uint8Array {
     const { codec } = this.#options;
     const requests = codec.parseDnodes(frames).frames;
@@ -212,7 +232,7 @@ export class DialledConnection implements StreamHandler, DnodeSession {
     stream.write(send);
   }
 
-  /** Sends what is held back as soon as the rate allows it. */
+  /** Schedules the delayed requests to be sent as soon as the rate limit allows. */
   #releaseLater(): void {
     const { rate, runtime } = this.#options;
     if (rate === undefined || this.#release !== undefined) return;
@@ -227,7 +247,7 @@ export class DialledConnection implements StreamHandler, DnodeSession {
     });
   }
 
-  /** Fails each request that is late; later ones may still be answered. */
+  /** Fails every request that has missed its deadline. Later requests can still succeed. */
   #checkLate(nowMs: number): void {
     for (const [id, { deadlineMs, reject }] of this.#waiting) {
       if (deadlineMs > nowMs) continue;
@@ -281,7 +301,7 @@ export class DialledConnection implements StreamHandler, DnodeSession {
     this.close("lost");
   }
 
-  /** Closes it; requests without an answer fail. */
+  /** Closes the connection and fails all outstanding requests. */
   close(reason: string): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;

@@ -1,4 +1,7 @@
-/** The connections that this node has dialled to peers that show no more than version 1: which are proven, and who hears of them. */
+/**
+ * Sets up outgoing connections to peers that appear to speak only dnode, and reports when they are
+ * established or closed.
+ */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { ByteStream } from "../../transport/stream.ts";
@@ -10,15 +13,18 @@ import { DNODE_LIMITS } from "./limits.ts";
 import { MessageRate } from "./message-rate.ts";
 import type { DialledKey } from "./payload-cipher.ts";
 
-/** What becomes of peers that speak no more than version 1. */
+/** Settings and callbacks for peers that speak only dnode. */
 export interface DnodePeers {
-  /** What encrypts a connection to a member, if anything does; undefined: it must not be spoken to in version 1. */
+  /**
+   * Returns the encryption key for a connection to a member, if one is needed. Returns undefined if
+   * dnode must not be used with this member.
+   */
   means(link: number): { readonly key: DialledKey | undefined } | undefined;
-  /** Whether a member is in this node's datacenter. */
+  /** Returns true if the member is in this node's datacenter. */
   isNear(link: number): boolean;
-  /** How many requests a second may be sent to a member in another datacenter; 0: there is no bound. */
+  /** Maximum requests per second to a member in another datacenter. 0 means no limit. */
   readonly farMessagesPerSecond: number;
-  /** Why a member must not speak version 1, as a sentence; undefined: it may. */
+  /** Returns a sentence that explains why the member must not use dnode, or undefined if it may. */
   refusal(link: number): string | undefined;
   opened(session: DnodeSession): void;
   closed(session: DnodeSession, reason: string): void;
@@ -31,18 +37,18 @@ export interface DialledConnectionsOptions {
   readonly peers: DnodePeers;
 }
 
-/** How a connection ended. */
+/** The reason that a connection ended. */
 export type DialledEnd =
-  /** The peer has not answered as a Dynomite node does; `isHeard`: it has sent something. */
+  /** The peer never replied like a Dynomite node. `isHeard` is true if it sent any data. */
   | { readonly kind: "unproven"; readonly isHeard: boolean }
-  /** It has, and was refused, with the words of an operator. */
+  /** The peer is a Dynomite node, but was refused. `message` is the log message for operators. */
   | { readonly kind: "refused"; readonly reason: string; readonly message: string }
-  /** It was in use. */
+  /** The connection was established and later closed. */
   | { readonly kind: "lost"; readonly reason: string };
 
-/** Who made a connection. */
+/** Callbacks for the code that opened the connection. */
 export interface DialledBy {
-  /** The peer is a Dynomite node, and may be sent requests. */
+  /** Called when the peer is confirmed to be a Dynomite node and can receive requests. */
   proven(): void;
   ended(end: DialledEnd): void;
 }
@@ -57,7 +63,10 @@ export class DialledConnections {
     this.#counters = counters;
   }
 
-  /** Takes over a stream that reads already, and has the peer prove itself; undefined: it must not. */
+  /**
+   * Takes over a stream that is already reading, and checks that the peer speaks dnode. Returns
+   * undefined if dnode must not be used with this peer.
+   */
   take(link: number, stream: ByteStream, by: DialledBy): DialledConnection | undefined {
     const { codec, runtime, peers, log } = this.#options;
     const means = peers.means(link);

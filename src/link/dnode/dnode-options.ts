@@ -1,9 +1,16 @@
-/** What Dynomite's keys of a configuration say about the members of its kind. */
+// Options for communicating with Dynomite members.
+
+/** Settings for Dynomite members, taken from the Dynomite keys of a configuration file. */
 export interface DnodeOptions {
-  /** How often gossip is sent to them, in ms; undefined: never. */
+  /**
+   * Interval at which gossip is sent to Dynomite members, in ms. If undefined, no gossip is sent.
+   */
   readonly gossipIntervalMs?: number | undefined;
-  /** How many requests a second may be sent to one of them in another datacenter; undefined: there is no bound. */
+  /**
+   * Maximum requests per second to a Dynomite member in another datacenter. If undefined, there is
+   * no limit.
+   */
   readonly farMessagesPerSecond?: number;
-  /** Their buffers, in bytes; the same on all nodes. */
+  /** Dynomite's buffer size (`mbuf_size`), in bytes. It must be the same on all nodes. */
   readonly mbufBytes?: number;
 }

@@ -1,4 +1,7 @@
-/** Frames of framing version 1 out of a stream, wherever it is cut; what lies between them is passed over. */
+/**
+ * Extracts dnode frames from a stream that may be split at any byte. Bytes between frames are
+ * skipped.
+ */
 import { CodecError } from "../../codec/codec-error.ts";
 import { joined } from "../../codec/concat.ts";
 import {
@@ -13,31 +16,34 @@ import { countOne } from "../counters.ts";
 import type { DnodeCounters } from "./counters.ts";
 import type { PayloadCipher } from "./payload-cipher.ts";
 
-/** What the machines of version 1 use of the codec. */
+/** The codec functions that the dnode state machines use. */
 export type DnodeCodec = Pick<DnodeFace, "parseDnode" | "parseDnodes" | "writeDnode">;
 
-/** The one code for a payload that cannot be decrypted. */
+/** The single error code for any payload that cannot be decrypted. */
 export const DECRYPT_FAILED = "DECRYPT_FAILED";
 const BAD_PAYLOAD = "DNODE_BAD_PAYLOAD";
-/** Data field of frames that carry nothing in it. */
+/** The placeholder for a data field that carries no information. */
 export const NO_DATA = new TextEncoder().encode("d");
 
-/** What requests and answers are in; "either": each request shows it by itself. */
+/** The protocol of the payloads. With "either", the protocol is detected for each request. */
 export type PayloadKind = DnodeOptions["payload"] | "either";
 
-/** Takes whole frames in front of what has come, as many as it can at once; where they end. */
+/**
+ * Consumes as many complete frames as possible from the start of `input`, and returns the offset
+ * after them.
+ */
 export type TakeMany = (input: Uint8Array) => number;
 
 export class FrameReader {
   readonly #codec: DnodeCodec;
   #options: DnodeOptions;
-  /** What a payload may be that is none of the kind that the last one was. */
+  /** The protocol to try if a payload does not parse in the protocol of the previous payload. */
   #other: DnodeOptions["payload"] | undefined;
   readonly #counters: DnodeCounters;
-  /** The beginning of a frame whose rest has not come. */
+  /** The buffered start of an incomplete frame. */
   #kept: Uint8Array[] = [];
   #keptBytes = 0;
-  /** So many bytes must be there before it is worth looking again. */
+  /** Parsing is not retried until this many bytes are buffered. */
   #wantedBytes = 0;
 
   constructor(
@@ -52,9 +58,11 @@ export class FrameReader {
   }
 
   /**
-   * Hands over every frame that has come whole, until `take` says by a code why no more may follow. Data and payload are views that
-   * are good during the call. `takeMany` is asked first. Returns the code of what makes the stream unreadable from here on, and counts
-   * it.
+   * Offers the input to `takeMany`, then passes each remaining complete frame to `take` until
+   * `take` returns an error code. A frame's data and payload are views that are valid only during
+   * the call.
+   *
+   * If the stream cannot be read any further, counts and returns the error code.
    */
   push(
     bytes: Uint8Array,
@@ -64,7 +72,7 @@ export class FrameReader {
     this.#kept.push(bytes);
     this.#keptBytes += bytes.length;
     if (this.#keptBytes < this.#wantedBytes) {
-      // The transport may use its memory again.
+      // Copy the bytes, because the transport may reuse its buffer.
       this.#kept[this.#kept.length - 1] = bytes.slice();
       return undefined;
     }
@@ -105,7 +113,10 @@ export class FrameReader {
     return code;
   }
 
-  /** A frame's payload, decrypted, in memory of its own; undefined where it cannot be, whatever is wrong, which is counted. */
+  /**
+   * Returns a decrypted copy of a frame's payload. If decryption fails for any reason, counts the
+   * failure and returns undefined.
+   */
   open(frame: DnodeFrameRead, cipher: PayloadCipher | undefined): Uint8Array | undefined {
     const { type, flags, payload } = frame;
     if (flags !== DNODE_ENCRYPTED) return payload.slice();
@@ -121,7 +132,10 @@ export class FrameReader {
     return undefined;
   }
 
-  /** Whether bytes are one whole request or answer: what a plain frame of the type would end with. */
+  /**
+   * Returns true if `plain` is exactly one request or reply. The check parses it as the payload of
+   * an unencrypted frame.
+   */
   #isOneMessage(type: number, plain: Uint8Array): boolean {
     const frame = { id: 0n, type, flags: 0, sameDc: true, data: NO_DATA, payload: plain };
     const bytes = this.#codec.writeDnode(frame);

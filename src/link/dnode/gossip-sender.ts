@@ -1,27 +1,34 @@
 /**
- * Gossip on its way to a Dynomite node. It takes a gossip frame as soon as the header is there, and crashes when the rest has not
- * come with it: so each goes over a connection of its own, in one write that fits into one segment and into one of its buffers.
+ * Sends gossip to Dynomite nodes. Dynomite processes a gossip frame as soon as the header arrives,
+ * and crashes if the rest has not arrived with it. Each frame is therefore sent on a new
+ * connection, in a single write that fits in one TCP segment and in one Dynomite buffer.
  */
 import { DNODE_TYPE, type DnodeFace } from "../../codec/dnode.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import type { PeerAddress, Transport } from "../../transport/transport.ts";
 import type { DnodeCounters } from "./counters.ts";
 
-/** Data field of gossip. */
+/** The data field of a gossip frame. */
 const GOSSIP_DATA = new TextEncoder().encode("a");
-/** Longest gossip text, in bytes: with its header and those of TCP it fits into a packet of 1,280 bytes, which every path takes. */
+/**
+ * Maximum length of gossip text, in bytes. With the frame and TCP headers, it fits in a 1,280-byte
+ * packet, which every network path supports.
+ */
 const MAX_SEGMENT_BYTES = 1100;
-/** Room for the header of a frame, in bytes. */
+/** Space reserved for the frame header, in bytes. */
 const HEADER_BYTES = 100;
-/** What a buffer of Dynomite keeps for itself, in bytes. */
+/** Bytes of each buffer that Dynomite reserves for its own use. */
 const BUFFER_OVERHEAD_BYTES = 64;
 
-/** Longest gossip text that is sent to nodes whose buffers have `mbufBytes`. */
+/** Returns the maximum length of gossip text for nodes whose buffer size is `mbufBytes`. */
 export function maxGossipBytes(mbufBytes: number): number {
   return Math.min(MAX_SEGMENT_BYTES, mbufBytes - BUFFER_OVERHEAD_BYTES - HEADER_BYTES);
 }
 
-/** Gossip text as its frame, in the clear also where all else is encrypted: a Dynomite node cannot read it otherwise. */
+/**
+ * Wraps gossip text in a frame. Gossip is never encrypted, because Dynomite cannot read encrypted
+ * gossip.
+ */
 export function gossipFrame(
   codec: Pick<DnodeFace, "writeDnode">,
   text: Uint8Array,
@@ -41,7 +48,7 @@ export interface GossipSenderOptions {
 
 export class GossipSender {
   readonly #options: GossipSenderOptions;
-  /** Of the next frame: gossip has ids of its own, from 0. */
+  /** ID of the next frame. Gossip has its own ID sequence, starting at 0. */
   #id = 0n;
   readonly #open = new Set<ByteStream>();
   #isClosed = false;
@@ -50,7 +57,10 @@ export class GossipSender {
     this.#options = options;
   }
 
-  /** Sends a text that writeGossip() has made. Whether it has come is not known: a Dynomite node answers nothing. */
+  /**
+   * Sends text produced by writeGossip(). Delivery is not confirmed, because Dynomite does not
+   * reply to gossip.
+   */
   async send(text: Uint8Array, to: PeerAddress, sameDc: boolean): Promise<void> {
     const { transport, codec, dialTimeoutMs, counters } = this.#options;
     const stream = await transport.dial(to, dialTimeoutMs).catch(() => undefined);

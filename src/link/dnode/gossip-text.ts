@@ -1,25 +1,26 @@
 /**
- * What Dynomite nodes tell each other of the members: records joined by "|", each
+ * Encodes and decodes Dynomite's gossip text, a list of member records separated by "|":
  *
  *   datacenter "$" rack "$" token "," timestamp "," state "," host
  *
- * with the member's first token, the timestamp in seconds since the epoch, both decimal, and the host without its port. A Dynomite node that
- * is sent anything else crashes; so what would be anything else is not written.
+ * `token` is the member's first token and `timestamp` is a Unix time in seconds, both in decimal.
+ * `host` has no port. A Dynomite node crashes on malformed gossip, so records that do not fit this
+ * format are never written.
  */
 
-/** What is told of a member. */
+/** The gossip record of one member. */
 export interface GossipRecord {
   readonly datacenter: string;
   readonly rack: string;
-  /** One 32-bit word. */
+  /** The member's first token, a single 32-bit word. */
   readonly token: number;
-  /** When it was so, in seconds since the epoch. */
+  /** Time at which the state was observed, in seconds since the epoch. */
   readonly timestamp: number;
   readonly state: number;
   readonly host: string;
 }
 
-/** The states that a member may have, by Dynomite's numbers. */
+/** Member states, by Dynomite's state number. */
 export const GOSSIP_STATES = {
   0: "INIT",
   1: "STANDBY",
@@ -36,23 +37,25 @@ export const GOSSIP_NORMAL = 4;
 export const GOSSIP_JOINING = 7;
 export const GOSSIP_DOWN = 8;
 
-/** The timestamp of a member that the teller has never heard of. */
+/** The timestamp used for a member that the sender has never heard from. */
 export const NEVER_HEARD_OF = 1_010_101;
 
-/** Longest record, in bytes: a Dynomite node has 256 for each, its separator among them. */
+/**
+ * Maximum record length, in bytes. Dynomite allows 256 bytes per record, including the separator.
+ */
 const MAX_RECORD_BYTES = 255;
-/** Most records that are read of one text, and its length: as many as a cluster has members. */
+/** Maximum number of records read from one message, which is the maximum cluster size. */
 const MAX_RECORDS = 1024;
 const MAX_TEXT_BYTES = MAX_RECORDS * (MAX_RECORD_BYTES + 1);
 const MAX_TOKEN = 0xffffffff;
-/** Latest time that is taken for one: the end of the year 9999. */
+/** The latest valid timestamp: the end of the year 9999. */
 const MAX_TIMESTAMP = 253_402_300_799;
 
 const NAME = /^[^\s|$,\p{Cc}]+$/u;
 const HOST = /^[A-Za-z0-9._:-]+$/;
 const NUMBER = /^\d{1,12}$/;
 
-/** A record as text; undefined where it cannot be one. */
+/** Formats a record. Returns undefined if the text would not parse back to the same record. */
 function recordText(record: GossipRecord): string | undefined {
   const { datacenter, rack, token, timestamp, state, host } = record;
   const text = `${datacenter}$${rack}$${token},${timestamp},${state},${host}`;
@@ -64,8 +67,9 @@ function recordText(record: GossipRecord): string | undefined {
 }
 
 /**
- * The records in the order given, as many as fit into `maxBytes`; those that cannot be told are left out. Undefined: none is left, and
- * nothing may be sent.
+ * Encodes as many records as fit in `maxBytes`, in the order given. Records that cannot be
+ * represented are omitted. Returns undefined if no record remains, in which case nothing may be
+ * sent.
  */
 export function writeGossip(
   records: readonly GossipRecord[],
@@ -85,7 +89,7 @@ export function writeGossip(
   return texts.length === 0 ? undefined : encoder.encode(texts.join("|"));
 }
 
-/** The records of a text; undefined where it is none, whatever part of it is wrong. */
+/** Parses gossip text. Returns undefined if any part of it is invalid. */
 export function readGossip(text: Uint8Array): GossipRecord[] | undefined {
   if (text.length === 0 || text.length > MAX_TEXT_BYTES) return undefined;
   const decoded = decode(text);

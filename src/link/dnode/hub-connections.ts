@@ -1,4 +1,4 @@
-/** The version 1 connections of a hub: it serves peers that speak no more than that, and dials such peers. */
+/** Adds dnode support to a LinkHub: serves and dials peers that speak only framing version 1. */
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
 import type { LinkCounters } from "../counters.ts";
 import { countFailure, describeFailure, type FailureWords, hostOf } from "../failure.ts";
@@ -14,18 +14,18 @@ import {
 import { LATE_OPENING } from "./inbound.ts";
 import { ServedConnections, type ServedConnectionsOptions } from "./served-connections.ts";
 
-/** What the hub does for them. */
+/** The parts of the hub that dnode connections use. */
 export interface HubOfConnections {
   readonly limits: LinkLimits;
   readonly counters: LinkCounters;
   readonly said: RepeatedLog;
   isClosed(): boolean;
   dialLater(peer: KnownPeer): void;
-  /** A dial came to nothing; `said`: what operators are told. */
+  /** Reports a failed dial, with the message to log for operators. */
   failed(peer: KnownPeer, said: FailureWords | undefined): void;
 }
 
-/** As LinkHubOptions says. */
+/** See LinkHubOptions. */
 export interface HubConnectionsOptions extends Omit<DialledConnectionsOptions, "peers"> {
   readonly dnode?: ServedConnectionsOptions | undefined;
   readonly dnodePeers?: DnodePeers | undefined;
@@ -50,25 +50,31 @@ export class HubConnections {
       peers && new DialledConnections({ runtime, codec, log, peers }, hub.limits, counters);
   }
 
-  /** Whether peers are served that speak no more than version 1. */
+  /** True if incoming dnode connections are served. */
   get isServing(): boolean {
     return this.#served?.isServing === true;
   }
 
-  /** A connection that was taken in speaks no more than version 1. Undefined: it is not served. */
+  /**
+   * Takes over an incoming connection that speaks only dnode. Returns undefined if the connection
+   * is not served.
+   */
   serve(stream: ByteStream): StreamHandler | undefined {
     const host = hostOf(stream.remoteAddress);
     return this.#served?.take(stream, (code) => {
-      // A late opening comes again: its peer dials anew.
+      // A late opening is not worth logging, because the peer reconnects and sends it again.
       if (code === undefined || code === LATE_OPENING) return;
       const words = `Closed a connection of a version 1 peer at ${host} (${code}): what it sent could not be served.`;
       this.#hub.said.say(`version 1 ${host}`, code, words);
     });
   }
 
-  /** A connection that this node has dialled shows no more than version 1. Undefined: it is given up. */
+  /**
+   * Takes over an outgoing connection whose peer appears to speak only dnode. Returns undefined if
+   * the connection should be closed.
+   */
   dial(stream: ByteStream, peer: KnownPeer): StreamHandler | undefined {
-    // A session that has opened meanwhile is proof enough that the peer speaks version 2.
+    // If a session has opened meanwhile, the peer evidently speaks version 2.
     if (this.#hub.isClosed() || peer.session !== undefined) return undefined;
     const dnode = this.#dialled?.take(peer.link, stream, {
       proven: () => {
@@ -98,7 +104,7 @@ export class HubConnections {
     this.#hub.failed(peer, end.kind === "refused" ? end : words);
   }
 
-  /** Closes those that are served; the hub closes those that it has dialled with their peers. */
+  /** Closes the incoming connections. The hub closes the outgoing connections with their peers. */
   close(): void {
     this.#served?.close();
   }

@@ -1,7 +1,9 @@
 /**
- * A version 1 connection that a peer has dialled, as a machine without a socket: it only brings requests and gossip, and gets
- * answers. Each request is answered once, in the order in which the requests came, or the connection ends: a Dynomite node takes an answer
- * out of order for a failure of all before it.
+ * The state machine of an incoming dnode connection. It performs no I/O.
+ *
+ * The peer sends requests and gossip, and receives only replies. Each request gets exactly one
+ * reply, in request order, or else the connection is closed. The order matters because Dynomite
+ * treats an out-of-order reply as a failure of all earlier requests.
  */
 import { joined } from "../../codec/concat.ts";
 import { DNODE_ENCRYPTED, DNODE_TYPE, type DnodeFrameRead } from "../../codec/dnode.ts";
@@ -18,13 +20,14 @@ import {
 import type { DnodeLimits } from "./limits.ts";
 import type { PayloadCipher, UnwrapKey } from "./payload-cipher.ts";
 
-/** A request of the peer. */
+/** A request received from the peer. */
 export interface DnodeRequest {
-  /** What its answer is given with: the number of requests before it on this connection. */
+  /** The request's sequence number on this connection, starting at 0. Pass it to answer(). */
   readonly ticket: number;
   /**
-   * REQ_FORWARD from another datacenter: the other racks of this one are to get it from this node. Within a datacenter its sender has chosen
-   * the replicas, and it is for this node alone, as a REQ.
+   * True for a REQ_FORWARD from another datacenter, which this node must replicate to the other
+   * racks of its datacenter. Within a datacenter, the sender has already chosen the replicas, so a
+   * REQ_FORWARD runs only on this node, like a REQ.
    */
   readonly isForwarded: boolean;
   /** The client's command, decrypted. */
@@ -34,14 +37,17 @@ export interface DnodeRequest {
 export type InboundEvent =
   | { readonly kind: "request"; readonly request: DnodeRequest }
   | { readonly kind: "gossip"; readonly type: number; readonly payload: Uint8Array }
-  /** Nothing more may be read: the connection is to be closed. Requests before it may still be answered. */
+  /**
+   * The stream cannot be read any further, and the connection must be closed. Earlier requests can
+   * still be answered.
+   */
   | { readonly kind: "end"; readonly code: string };
 
-/** What answering has brought. */
+/** The result of answer(). */
 export interface AnswerStep {
-  /** Frames that may leave now; may be empty. */
+  /** The frames that can be sent now. May be empty. */
   readonly send: Uint8Array;
-  /** No further answer can leave: the connection is to be closed behind these. */
+  /** True if no more replies can be sent. The connection must be closed after `send` is written. */
   readonly isOver: boolean;
 }
 
@@ -50,17 +56,23 @@ export interface DnodeInboundOptions {
   readonly payload: PayloadKind;
   readonly limits: DnodeLimits;
   readonly counters: DnodeCounters;
-  /** Left out: this node has no key, and closes connections that are encrypted. */
+  /** Decrypts session keys. If omitted, the node has no key and closes encrypted connections. */
   readonly unwrapKey?: UnwrapKey | undefined;
-  /** Runs and answers simple requests in front of what has come, while no other waits; left out: each is handed over. */
+  /**
+   * Executes and answers simple requests at the start of the input while no other request is
+   * outstanding. If omitted, every request is returned as an event.
+   */
   readonly answerMany?: ((input: Uint8Array) => Taken) | undefined;
-  /** Passes over what links of version 2 open with, as a Dynomite node does; left out: closes connections that bring it. */
+  /**
+   * If true, the opening frames of a version 2 link are ignored, as Dynomite ignores them.
+   * Otherwise they close the connection.
+   */
   readonly passesOpenings?: boolean | undefined;
-  /** Closes connections whose payloads are in the clear, as those that cannot be decrypted. */
+  /** If true, an unencrypted payload closes the connection like a payload that fails to decrypt. */
   readonly mustEncrypt?: boolean | undefined;
 }
 
-/** A request that has no answer yet, or one that may not leave before it. */
+/** A request that has no reply yet, or whose reply must wait for an earlier reply. */
 interface Waiting {
   readonly id: bigint;
   readonly sameDc: boolean;
@@ -69,7 +81,10 @@ interface Waiting {
 
 const NOTHING = new Uint8Array(0);
 
-/** A peer that has advertised more than version 1 was slow to say so: served as it is, it would take this node for one of C. */
+/**
+ * Error code for a version 2 advertisement that arrived too late. If the connection were served as
+ * dnode, the peer would mistake this node for a Dynomite node.
+ */
 export const LATE_OPENING = "LATE_OPENING";
 
 export class DnodeInbound {
@@ -77,7 +92,7 @@ export class DnodeInbound {
   readonly #reader: FrameReader;
   #cipher: PayloadCipher | undefined;
   readonly #waiting: Waiting[] = [];
-  /** Ticket of the first of them. */
+  /** The ticket of the first request in `#waiting`. */
   #firstTicket = 0;
   #isOver = false;
 
@@ -87,12 +102,12 @@ export class DnodeInbound {
     this.#reader = new FrameReader(codec, { payload, ...limits }, counters);
   }
 
-  /** How many requests have no answer that has left. */
+  /** Number of requests whose reply has not been sent. */
   get outstanding(): number {
     return this.#waiting.length;
   }
 
-  /** Takes what the peer sent. Nothing may come after "end". */
+  /** Processes bytes from the peer. Must not be called after an "end" event. */
   received(bytes: Uint8Array): InboundEvent[] {
     const events: InboundEvent[] = [];
     const code = this.#reader.push(
@@ -105,8 +120,9 @@ export class DnodeInbound {
   }
 
   /**
-   * Answers a request. Nothing at all: the peer expects no answer, and gets none. "none": it has none though the peer waits for it, so the
-   * connection ends where it would be.
+   * Sets the reply to a request. An empty reply means that the peer expects none, so no frame is
+   * sent. "none" means that the peer expects a reply but there is none, so the connection ends at
+   * that point in the reply order.
    */
   answer(ticket: number, answer: Uint8Array | "none"): AnswerStep {
     const waiting = this.#waiting[ticket - this.#firstTicket];
@@ -124,7 +140,10 @@ export class DnodeInbound {
     return { send, isOver: this.#isOver };
   }
 
-  /** Has simple requests in front of `input` answered at once, where none waits and nothing is encrypted; where they end. */
+  /**
+   * Runs the bulk fast path on the start of `input`, provided that no request is outstanding and
+   * the connection is unencrypted. Returns the offset after the consumed requests.
+   */
   #takeMany(input: Uint8Array): number {
     const { answerMany, mustEncrypt, counters } = this.#options;
     if (answerMany === undefined || mustEncrypt === true || this.#cipher !== undefined) return 0;
@@ -135,7 +154,7 @@ export class DnodeInbound {
     return end;
   }
 
-  /** Returns why nothing more can be read. */
+  /** Handles one frame. Returns an error code if the connection must be closed. */
   #take(frame: DnodeFrameRead, events: InboundEvent[]): string | undefined {
     const { counters } = this.#options;
     const { type } = frame;

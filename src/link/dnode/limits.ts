@@ -1,11 +1,14 @@
-/** The limits of version 1 connections, each with its unit. */
+/** Limits for dnode connections. */
 
 const MIB = 1024 * 1024;
 
 export interface DnodeLimits {
-  /** Longest payload of a frame, in bytes. */
+  /** Maximum payload length of a frame, in bytes. */
   readonly maxPayloadBytes: number;
-  /** Requests that may wait for their answers on one connection; with more, the connection is closed, as in Dynomite. */
+  /**
+   * Maximum number of outstanding requests on one connection. As in Dynomite, exceeding the limit
+   * closes the connection.
+   */
   readonly maxOutstanding: number;
 }
 

@@ -1,4 +1,9 @@
-/** How many messages a second may leave over one connection: a bucket that fills evenly, and holds those of one second. */
+// Rate limiting for outgoing dnode requests.
+
+/**
+ * A token bucket for one connection. It refills continuously and holds one second's worth of
+ * messages.
+ */
 export class MessageRate {
   readonly #perSecond: number;
   #left: number;
@@ -9,7 +14,10 @@ export class MessageRate {
     this.#left = perSecond;
   }
 
-  /** Takes room for one message; false: it must wait for `waitMs()`. `nowMs` never goes back. */
+  /**
+   * Takes a token for one message. Returns false if the message must wait for `waitMs()`. `nowMs`
+   * must never decrease.
+   */
   take(nowMs: number): boolean {
     this.#fill(nowMs);
     if (this.#left < 1) return false;
@@ -17,7 +25,7 @@ export class MessageRate {
     return true;
   }
 
-  /** How long until there is room for one, in ms. */
+  /** Returns the time until the next token is available, in ms. */
   waitMs(nowMs: number): number {
     this.#fill(nowMs);
     return this.#left >= 1 ? 0 : Math.ceil(((1 - this.#left) * 1000) / this.#perSecond);

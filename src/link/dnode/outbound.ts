@@ -1,7 +1,8 @@
 /**
- * A version 1 connection that this node has dialled, as a machine without a socket: it sends requests, and only gets answers, in
- * the order of the requests. A Dynomite node may leave a request without an answer and answer the next; so an answer fails
- * those that it overtakes.
+ * The state machine of an outgoing dnode connection. It performs no I/O.
+ *
+ * This side sends requests and receives only replies, in request order. Dynomite may skip a request
+ * and reply to the next one, so a reply fails all earlier requests that are still outstanding.
  */
 import {
   DNODE_ENCRYPTED,
@@ -17,11 +18,14 @@ import type { DialledKey } from "./payload-cipher.ts";
 
 export type OutboundEvent =
   | { readonly kind: "answer"; readonly id: bigint; readonly payload: Uint8Array }
-  /** A later request was answered: none will come for this one. */
+  /** The peer replied to a later request, so this request will never get a reply. */
   | { readonly kind: "unanswered"; readonly id: bigint }
-  /** A frame such as links of version 2 open with. */
+  /** The peer sent an opening frame of a version 2 link. */
   | { readonly kind: "opening" }
-  /** Nothing more may be read: the connection is to be closed, and what is outstanding has failed. */
+  /**
+   * The stream cannot be read any further. The connection must be closed, and all outstanding
+   * requests have failed.
+   */
   | { readonly kind: "end"; readonly code: string };
 
 export interface DnodeOutboundOptions {
@@ -29,25 +33,28 @@ export interface DnodeOutboundOptions {
   readonly payload: DnodeOptions["payload"];
   readonly limits: DnodeLimits;
   readonly counters: DnodeCounters;
-  /** Whether the peer is in this node's datacenter. */
+  /** True if the peer is in this node's datacenter. */
   readonly sameDc: boolean;
-  /** Takes `count` ids (1 if left out) in a row, higher than all before on this connection, and returns the first. */
+  /**
+   * Allocates `count` consecutive IDs (default 1) and returns the first. They are higher than all
+   * earlier IDs on this connection.
+   */
   nextId(count?: number): bigint;
-  /** Left out: the connection is in the clear. */
+  /** The encryption key. If omitted, the connection is unencrypted. */
   readonly key?: DialledKey | undefined;
 }
 
-/** A request without an answer, or a run of those that were made in bulk. */
+/** An outstanding request, or a run of outstanding bulk requests. */
 interface Outstanding {
-  /** Of the oldest of them. */
+  /** ID of the oldest request in the run. */
   id: bigint;
   count: number;
-  /** Runtime.monotonic() by which their answers must have come, in ms. */
+  /** The Runtime.monotonic() time by which the replies must arrive, in ms. */
   readonly deadlineMs: number;
   readonly isBulk: boolean;
 }
 
-/** First bytes of the replies that there are between nodes: RESP 2. */
+/** The valid first bytes of a reply between nodes, which always use RESP2. */
 const RESP2_TYPES = new TextEncoder().encode("+-:$*");
 
 export class DnodeOutbound {
@@ -64,19 +71,19 @@ export class DnodeOutbound {
     this.#reader = new FrameReader(codec, { payload, ...limits }, counters);
   }
 
-  /** Ids of the requests without an answer, the oldest first. */
+  /** IDs of the outstanding requests, oldest first. */
   get outstanding(): readonly bigint[] {
     return this.#outstanding.flatMap(({ id, count }) =>
       Array.from({ length: count }, (_, i) => id + BigInt(i)),
     );
   }
 
-  /** Whether no further request may be sent before an answer has come. */
+  /** True if no more requests may be sent until a reply arrives. */
   get isFull(): boolean {
     return this.#outstandingCount >= this.#options.limits.maxOutstanding;
   }
 
-  /** A request as its frame, from now on outstanding; not to be called while `isFull`. */
+  /** Encodes a request and records it as outstanding. Must not be called while `isFull` is true. */
   request(
     payload: Uint8Array,
     deadlineMs: number,
@@ -91,12 +98,12 @@ export class DnodeOutbound {
     return { id, send: this.#frame(id, type, payload) };
   }
 
-  /** Who makes requests in bulk over this connection, which must be in the clear. */
+  /** Sets the producer of bulk requests. The connection must be unencrypted. */
   makeInBulk(bulk: BulkRequests): void {
     this.#bulk = bulk;
   }
 
-  /** `count` requests were made in bulk, with the next ids, and are outstanding from now on. */
+  /** Records `count` bulk requests, which use the next IDs, as outstanding. */
   requested(count: number, deadlineMs: number): void {
     const { nextId, counters } = this.#options;
     this.#outstanding.push({ id: nextId(count), count, deadlineMs, isBulk: true });
@@ -104,7 +111,7 @@ export class DnodeOutbound {
     counters.requestsOut += count;
   }
 
-  /** Takes what the peer sent. Nothing may come after "end". */
+  /** Processes bytes from the peer. Must not be called after an "end" event. */
   received(bytes: Uint8Array): OutboundEvent[] {
     const events: OutboundEvent[] = [];
     const code = this.#reader.push(
@@ -116,12 +123,17 @@ export class DnodeOutbound {
     return events;
   }
 
-  /** Whether an answer has not come in time: the connection is to be closed, since a later answer could not be told from it. */
+  /**
+   * Returns true if a reply is overdue. The connection must then be closed, because the overdue
+   * reply could be confused with a later one.
+   */
   isLate(nowMs: number): boolean {
     return this.#outstanding.some(({ deadlineMs }) => deadlineMs <= nowMs);
   }
 
-  /** Takes the answers in front of `input` that are those of bulk requests; where they end. */
+  /**
+   * Consumes replies to bulk requests from the start of `input`, and returns the offset after them.
+   */
   #takeBulk(input: Uint8Array): number {
     let at = 0;
     for (;;) {
@@ -135,7 +147,7 @@ export class DnodeOutbound {
     }
   }
 
-  /** The `count` oldest of the first run are not outstanding any more. */
+  /** Removes the `count` oldest requests of the first outstanding run. */
   #passHead(count: number): void {
     const head = this.#outstanding[0]!;
     head.id += BigInt(count);
@@ -144,7 +156,7 @@ export class DnodeOutbound {
     if (head.count === 0) this.#outstanding.shift();
   }
 
-  /** Returns why nothing more can be read. */
+  /** Handles one frame. Returns an error code if the connection must be closed. */
   #take(frame: DnodeFrameRead, events: OutboundEvent[]): string | undefined {
     const { counters, key } = this.#options;
     const { id, type } = frame;
@@ -158,7 +170,8 @@ export class DnodeOutbound {
     );
     if (at === -1) {
       const head = this.#outstanding[0];
-      // To a Dynomite node, too, a second answer is no news. One from the future would kill it; here it ends the connection.
+      // Ignore a duplicate reply, as Dynomite does. A reply to a request that was never sent would
+      // crash Dynomite; here it only closes the connection.
       if (head !== undefined && id > head.id) return "UNKNOWN_ID";
       counters.ignoredFrames++;
       return undefined;
@@ -178,7 +191,7 @@ export class DnodeOutbound {
     return undefined;
   }
 
-  /** The `count` oldest of the first run will have no answer. */
+  /** Fails the `count` oldest requests of the first run, which the peer has skipped. */
   #passUnanswered(count: number, events: OutboundEvent[]): void {
     if (count === 0) return;
     const { id, isBulk } = this.#outstanding[0]!;

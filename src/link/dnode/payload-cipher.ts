@@ -1,28 +1,40 @@
-/** How payloads of one version 1 connection are encrypted, as its two machines are lent it. */
+/** Payload encryption for one dnode connection, used by DnodeInbound and DnodeOutbound. */
 import { type AesFace, decryptFailed } from "../../codec/aes.ts";
 import { CodecError } from "../../codec/codec-error.ts";
 import type { DnodeCipherFace } from "../../codec/dnode-cipher.ts";
 
-/** Encrypts and decrypts the payloads of a connection, in both directions: answers have the key of who dialled. */
+/**
+ * Encrypts and decrypts the payloads of a connection. Both directions use the session key of the
+ * side that dialled.
+ */
 export interface PayloadCipher {
   seal(plain: Uint8Array): Uint8Array;
-  /** `isWhole` says whether a candidate is one whole message. Throws CodecError DECRYPT_FAILED. */
+  /**
+   * Decrypts a payload. `isWhole` returns true if a candidate plaintext is exactly one message.
+   * Throws CodecError DECRYPT_FAILED.
+   */
   open(sealed: Uint8Array, isWhole: (plain: Uint8Array) => boolean): Uint8Array;
 }
 
-/** What encrypts a connection that this node dials. */
+/** The key material for an encrypted outgoing connection. */
 export interface DialledKey {
   readonly cipher: PayloadCipher;
-  /** The data field of the first frame: the session key, encrypted for the peer. */
+  /** The session key, encrypted for the peer. It is sent in the data field of the first frame. */
   readonly wrapped: Uint8Array;
 }
 
-/** The cipher whose session key a peer has sent, wrapped, in the data field of a frame; undefined where it cannot be had. */
+/**
+ * Decrypts the session key in a frame's data field and returns its cipher. Returns undefined if the
+ * key cannot be decrypted.
+ */
 export type UnwrapKey = (wrapped: Uint8Array) => PayloadCipher | undefined;
 
 /**
- * Dynomite's cipher under a session key (see `DnodeCipherFace`): the first half is both key and iv. Others take the second half for the iv,
- * and make one chunk of a payload: who sends such a payload gets such answers.
+ * Creates Dynomite's cipher for a session key (see `DnodeCipherFace`), which uses the first half of
+ * the session key as both key and IV.
+ *
+ * Other implementations use the second half as the IV and encrypt each payload as a single chunk.
+ * If the peer sends a payload in that form, the cipher switches to it for replies as well.
  */
 export function sessionCipher(
   codec: DnodeCipherFace & AesFace,

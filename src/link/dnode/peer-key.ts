@@ -1,19 +1,30 @@
-/** The RSA key that all nodes of a ring with Dynomite nodes share (`pem_key_file`), as a runtime lends it. */
+// The RSA key that protects the session keys of dnode connections.
+
+/**
+ * The RSA key (`pem_key_file`) shared by all nodes of a ring that includes Dynomite nodes. The
+ * runtime supplies the implementation.
+ */
 
 export interface PeerKey {
-  /** Its length. */
+  /** The key length in bits. */
   readonly bits: number;
-  /** Encrypts a session key for whoever has the same key: RSA-OAEP with SHA-1, as Dynomite does. */
+  /**
+   * Encrypts a session key for peers that hold the same RSA key. Uses RSA-OAEP with SHA-1, as
+   * Dynomite does.
+   */
   wrap(sessionKey: Uint8Array): Uint8Array;
-  /** Undefined where this is no session key that was encrypted for this key, whatever is wrong. */
+  /** Decrypts a session key. Returns undefined on any failure. */
   unwrap(wrapped: Uint8Array): Uint8Array | undefined;
-  /** What only those know who have the private key. */
+  /** A secret known only to holders of the private key. */
   readonly secret: string;
 }
 
-/** Bytes of a session key; the cipher uses the first half. */
+/** Length of a session key. The cipher uses the first half. */
 export const SESSION_KEY_BYTES = 32;
-/** The only length of a key that Dynomite nodes survive: their buffers are made for it. */
+/**
+ * The only key length that Dynomite supports. Its buffers are sized for this length, and other
+ * lengths crash it.
+ */
 export const BITS_OF_C = 1024;
-/** Keys of fewer bits can be broken. */
+/** Keys shorter than this are considered breakable. */
 export const SAFE_BITS = 2048;

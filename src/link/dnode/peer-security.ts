@@ -1,4 +1,4 @@
-// Encryption as Dynomite has it: an RSA key that all nodes share, and for whom it is used.
+// Dynomite-compatible encryption: the shared RSA key, and the rules for which peers it applies to.
 
 import type { Logger } from "../../base/logger.ts";
 import type { AesFace } from "../../codec/aes.ts";
@@ -6,7 +6,10 @@ import type { DnodeCipherFace } from "../../codec/dnode-cipher.ts";
 import { type DialledKey, sessionCipher, type UnwrapKey } from "./payload-cipher.ts";
 import { BITS_OF_C, type PeerKey, SAFE_BITS } from "./peer-key.ts";
 
-/** Which peers what is sent is encrypted for: none, those of other racks, of other datacenters, all. */
+/**
+ * Selects the peers whose traffic is encrypted: none, those in other racks, those in other
+ * datacenters, or all.
+ */
 export const SECURE_SERVER_OPTIONS = ["none", "rack", "datacenter", "all"] as const;
 
 export type SecureServerOption = (typeof SECURE_SERVER_OPTIONS)[number];
@@ -14,21 +17,25 @@ export type SecureServerOption = (typeof SECURE_SERVER_OPTIONS)[number];
 export interface PeerSecurity {
   readonly key: PeerKey;
   /**
-   * For Dynomite nodes. Members of this kind encrypt everything between each other: with the secret of the cluster, or where
-   * there is none, with one that is made of the key.
+   * Selects the Dynomite peers whose traffic is encrypted. Ringlet members always encrypt traffic
+   * between each other, using the cluster secret or, if there is none, a secret derived from the
+   * key.
    */
   readonly option: Exclude<SecureServerOption, "none">;
-  /** The buffers of Dynomite, of which encrypted chunks are made; the same on all nodes. */
+  /**
+   * Dynomite's buffer size in bytes, which determines the size of encrypted chunks. It must be the
+   * same on all nodes.
+   */
   readonly mbufBytes: number;
 }
 
-/** Where a member is. */
+/** The location of a member. */
 interface Place {
   readonly datacenter: string;
   readonly rack: string;
 }
 
-/** What decrypts connections that peers of version 1 dial. */
+/** Returns the function that decrypts the session keys of incoming dnode connections. */
 export function unwrapWith(
   { key, mbufBytes }: PeerSecurity,
   codec: DnodeCipherFace & AesFace,
@@ -39,25 +46,29 @@ export function unwrapWith(
   };
 }
 
-/** Whether what this node sends to a Dynomite member is encrypted. */
+/** Returns true if traffic from this node to a Dynomite member must be encrypted. */
 export function encryptsFor({ option }: PeerSecurity, self: Place, member: Place): boolean {
   if (option === "all" || member.datacenter !== self.datacenter) return true;
   return option === "rack" && member.rack !== self.rack;
 }
 
-/** What is kept free of one buffer of Dynomite for all around the arguments of a relayed command, in bytes. */
+/** Bytes of a Dynomite buffer reserved for everything except the arguments of a relayed command. */
 const RELAY_MARGIN_BYTES = 384;
 
 /**
- * Arguments of a command with more bytes than these a Dynomite node loses between two encrypted connections: when a peer of
- * another datacenter has it give them to its own.
+ * Returns the maximum size of a command's arguments, in bytes, that Dynomite can relay between two
+ * encrypted connections. Dynomite loses larger commands when it relays them from another datacenter
+ * to its own.
  */
 export function maxRelayedBytes(security: PeerSecurity | undefined): number {
   if (security === undefined || security.option === "datacenter") return Number.POSITIVE_INFINITY;
   return Math.max(0, security.mbufBytes - RELAY_MARGIN_BYTES);
 }
 
-/** What encrypts a connection that this node dials; `sessionKey`: random, of that connection alone. */
+/**
+ * Creates the key material for an outgoing connection. `sessionKey` must be random and unique to
+ * the connection.
+ */
 export function dialledKey(
   { key, mbufBytes }: PeerSecurity,
   codec: DnodeCipherFace & AesFace,
@@ -66,7 +77,7 @@ export function dialledKey(
   return { cipher: sessionCipher(codec, sessionKey, mbufBytes), wrapped: key.wrap(sessionKey) };
 }
 
-/** Says what the length of the key means. */
+/** Logs a warning if the key is too short to be safe or too long for Dynomite. */
 export function warnOfKeyLength({ key: { bits } }: PeerSecurity, log: Logger): void {
   if (bits < SAFE_BITS) {
     log.warn(

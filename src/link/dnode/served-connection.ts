@@ -1,37 +1,55 @@
-/** A version 1 connection that a peer has dialled, on its stream: requests are handed over, and their answers go back in order. */
+/**
+ * Serves an incoming dnode connection: passes each request to a handler and writes the replies in
+ * request order.
+ */
 import { concat } from "../../codec/concat.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
 import type { AnswerMany } from "./bulk.ts";
 import { DnodeInbound, type DnodeInboundOptions, type DnodeRequest } from "./inbound.ts";
 
-/** An answer as the bytes of a reply, none where the peer expects none; "none": there is none, and the connection is closed in its place. */
+/**
+ * An encoded reply, which is empty if the peer expects no reply. "none" means that no reply is
+ * possible, and the connection is closed instead.
+ */
 export type DnodeAnswer = Uint8Array | "none";
 
-/** Runs a peer's request. What it promises must be kept: a promise that stays open keeps all later answers back. */
+/**
+ * Executes a peer's request. A returned promise must settle, because it blocks all later replies
+ * until it does.
+ */
 export type ServeRequest = (request: DnodeRequest) => DnodeAnswer | Promise<DnodeAnswer>;
 
 export interface ServedConnectionOptions extends Omit<DnodeInboundOptions, "answerMany"> {
   readonly stream: ByteStream;
   readonly serve: ServeRequest;
-  /** Takes gossip; left out: it is passed over. */
+  /** Handles gossip. If omitted, gossip is ignored. */
   gossip?(text: Uint8Array, type: number): void;
-  /** Runs simple requests many at a time; left out: all go to `serve`. */
+  /** Executes simple requests in bulk. If omitted, all requests go to `serve`. */
   readonly answerMany?: AnswerMany | undefined;
-  /** Nothing is read while more bytes of answers than these wait to leave, or more bytes of requests wait for their answers. */
+  /**
+   * Reading pauses while either the unsent replies or the unanswered requests exceed this many
+   * bytes.
+   */
   readonly maxWaitingBytes: number;
-  /** The connection is over; `code` where it was closed for what the peer sent. Called once. */
+  /**
+   * Called once, when the connection has closed. `code` is set if the peer's input caused the
+   * close.
+   */
   closed(connection: ServedConnection, code: string | undefined): void;
 }
 
 export class ServedConnection implements StreamHandler {
   readonly #options: ServedConnectionOptions;
   readonly #inbound: DnodeInbound;
-  /** Bytes of requests that have no answer yet. */
+  /** Total size of the requests that have no reply yet, in bytes. */
   #waitingBytes = 0;
-  /** Answers that may leave. */
+  /** Replies that are ready to be written. */
   readonly #leaving: Uint8Array[] = [];
   #isPaused = false;
-  /** No further request will be read: once all have their answers, the connection is over. */
+  /**
+   * True if no more requests will be read. The connection closes once all requests have been
+   * answered.
+   */
   #isEnding = false;
   #code: string | undefined;
   #isOver = false;
@@ -48,7 +66,7 @@ export class ServedConnection implements StreamHandler {
     });
   }
 
-  /** Whether anything has come over it. */
+  /** True if the peer has sent any data. */
   get hasSpoken(): boolean {
     return this.#hasSpoken;
   }
@@ -64,7 +82,7 @@ export class ServedConnection implements StreamHandler {
     this.#settle();
   }
 
-  /** The peer sends nothing more; what it has asked is still answered. */
+  /** Handles the end of the peer's input. Outstanding requests are still answered. */
   ended(): void {
     this.#isEnding = true;
     this.#settle();
@@ -78,7 +96,7 @@ export class ServedConnection implements StreamHandler {
     this.#finish();
   }
 
-  /** Closes it now. */
+  /** Closes the connection immediately. */
   destroy(): void {
     this.#options.stream.destroy();
     this.#finish();
@@ -112,7 +130,7 @@ export class ServedConnection implements StreamHandler {
     this.#isEnding = true;
   }
 
-  /** Sends the answers of this turn, stops and starts reading, and ends the connection when nothing is left to do. */
+  /** Writes pending replies, applies backpressure, and closes the connection if no work remains. */
   #settle(): void {
     if (this.#isOver) return;
     const { stream, maxWaitingBytes, limits } = this.#options;

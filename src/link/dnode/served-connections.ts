@@ -1,4 +1,7 @@
-/** All version 1 connections that peers have dialled. Dynomite nodes keep theirs open and silent, and say nothing of who they are. */
+/**
+ * Tracks all incoming dnode connections. Dynomite nodes keep idle connections open and do not
+ * identify themselves.
+ */
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
 import type { AnswerMany } from "./bulk.ts";
 import type { DnodeCounters } from "./counters.ts";
@@ -11,15 +14,18 @@ export interface ServedConnectionsOptions
   extends Pick<DnodeInboundOptions, "unwrapKey" | "mustEncrypt" | "passesOpenings"> {
   readonly codec: DnodeCodec;
   readonly serve: ServeRequest;
-  /** What requests are in; "redis" by default. */
+  /** The protocol of requests. Defaults to "redis". */
   readonly payload?: PayloadKind;
-  /** Takes gossip, whatever it is, with the type of its frame; false: it is none. Left out: it is passed over. */
+  /**
+   * Handles the payload of a gossip frame of the given type, and returns false if it is invalid. If
+   * omitted, gossip is ignored.
+   */
   gossip?(text: Uint8Array, type: number): boolean;
   readonly answerMany?: AnswerMany | undefined;
   readonly limits?: Partial<DnodeLimits>;
   /** See ServedConnectionOptions. */
   readonly maxWaitingBytes: () => number;
-  /** Connections that may be open at a time; 0: no peer is served. */
+  /** Returns the maximum number of open connections. 0 disables serving dnode peers. */
   readonly maxConnections: () => number;
 }
 
@@ -33,12 +39,15 @@ export class ServedConnections {
     this.#counters = counters;
   }
 
-  /** Whether peers that speak no more than version 1 are served. */
+  /** True if incoming dnode connections are served. */
   get isServing(): boolean {
     return this.#options.maxConnections() > 0;
   }
 
-  /** Takes over a stream that reads already; undefined: too many are open, none of them silent. */
+  /**
+   * Takes over a stream that is already reading. Returns undefined if the connection limit is
+   * reached and no silent connection can be evicted.
+   */
   take(stream: ByteStream, closed: (code: string | undefined) => void): StreamHandler | undefined {
     if (!this.#makeRoom()) return undefined;
     const { codec, unwrapKey, mustEncrypt, passesOpenings, answerMany } = this.#options;
@@ -72,7 +81,10 @@ export class ServedConnections {
     for (const connection of [...this.#open]) connection.destroy();
   }
 
-  /** Where too many are open, the oldest that has never said anything goes: its peer may be long gone. */
+  /**
+   * Returns true if another connection can be accepted. At the limit, evicts the oldest connection
+   * that has never sent data, because its peer may be long gone.
+   */
   #makeRoom(): boolean {
     if (this.#open.size < this.#options.maxConnections()) return true;
     for (const connection of this.#open) {
