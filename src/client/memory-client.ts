@@ -81,8 +81,7 @@ export class MemoryClient extends PipelinedClient implements ByteStream {
     return isConnected;
   }
 
-  // ---- ByteStream, called by the door
-  // ------------------------------------------------------------
+  // ---- ByteStream, called by the door -----------------------------------------------------------
 
   start(handler: StreamHandler): void {
     this.#handler = handler;

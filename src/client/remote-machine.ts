@@ -60,8 +60,7 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
     this.#whenHere.catch(() => undefined);
   }
 
-  // ---- Called by applications
-  // --------------------------------------------------------------------
+  // ---- Called by applications -------------------------------------------------------------------
 
   /**
    * Resolves when the machine is usable. Rejects with the member's error or the signal's reason.
@@ -101,8 +100,7 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
     return () => this.#listeners.delete(listener);
   }
 
-  // ---- Called by RemoteGroup
-  // ---------------------------------------------------------------------
+  // ---- Called by RemoteGroup --------------------------------------------------------------------
 
   /** True if a caller is opening or watching the machine. */
   get isUsed(): boolean {

@@ -87,8 +87,7 @@ export class StreamClient extends PipelinedClient implements StreamHandler {
     this.#closed?.(error);
   }
 
-  // ---- StreamHandler
-  // -----------------------------------------------------------------------------
+  // ---- StreamHandler ----------------------------------------------------------------------------
 
   received(bytes: Uint8Array): void {
     this.take(bytes);
