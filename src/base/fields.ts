@@ -47,7 +47,8 @@ export class FieldWriter {
 
   /** Writes a non-negative safe integer as a u64. */
   integer(value: number): this {
-    if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`no such field: ${value}`);
+    if (!Number.isSafeInteger(value) || value < 0)
+      throw new RangeError(`field value is not a non-negative safe integer: ${value}`);
     const at = this.#out.take(8);
     // Write two halves to avoid allocating a BigInt. A message has many such fields.
     this.#out.view.setUint32(at, value, true);
@@ -204,5 +205,5 @@ export class FieldReader {
 const malformed = (): RingletError =>
   new RingletError(
     "MALFORMED_REQUEST",
-    "a request from another node cannot be read, and was not run. Do both nodes run the same version?",
+    "a request from another node is malformed and was not run. Check that both nodes run the same version",
   );

@@ -69,11 +69,13 @@ export class MetricRegistry {
   add(family: MetricFamily): void {
     const { name } = family;
     const unit = family.type === "info" ? undefined : family.unit;
-    if (!FAMILY_NAME.test(name)) throw badMetric(name, "is not snake case behind ringlet_");
+    if (!FAMILY_NAME.test(name))
+      throw badMetric(name, "must be snake case with the prefix ringlet_");
     if (/_(total|info|created|bucket|count|sum)$/.test(name))
-      throw badMetric(name, "ends as only a sample may");
-    if (unit !== undefined && !name.endsWith(`_${unit}`)) throw badMetric(name, `lacks _${unit}`);
-    if (this.#families.has(name)) throw badMetric(name, "is there already");
+      throw badMetric(name, "ends with a suffix that is reserved for samples");
+    if (unit !== undefined && !name.endsWith(`_${unit}`))
+      throw badMetric(name, `must end with _${unit}`);
+    if (this.#families.has(name)) throw badMetric(name, "is already registered");
     this.#families.set(name, family);
   }
 

@@ -33,7 +33,7 @@ export function nearest(word: string, words: Iterable<string>): string | undefin
 /** Returns a suggestion to append to an error message, or an empty string if no choice is close. */
 export function nearestOf(value: string, choices: readonly string[]): string {
   const near = nearest(value, choices);
-  return near === undefined ? "" : `; ${near} is the nearest`;
+  return near === undefined ? "" : `; the closest match is ${near}`;
 }
 
 const lettersOf = (word: string): string => word.toLowerCase().replace(/(?<=[a-z\d])[-_\s]+/g, "");

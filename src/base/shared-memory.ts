@@ -29,7 +29,7 @@ export class SharedMemory {
     if (taken + FIRST_BYTES > limitBytes) {
       throw new RingletError(
         "MEMORY_SHARED",
-        `nothing was started: ${this.#shares.size} nodes share the memory of this isolate and use ${taken} of ${limitBytes} bytes (isolateMemoryBytes). Try again when some have ended, or give each less memory (maxMemoryBytes)`,
+        `nothing was started: ${this.#shares.size} nodes share the memory of this isolate and use ${taken} of ${limitBytes} bytes (isolateMemoryBytes). Try again after some have stopped, or lower maxMemoryBytes`,
       );
     }
     this.#shares.add(share);

@@ -3,7 +3,7 @@
 /** Returns a phrase such as "undefined", "an array" or "a Date". Never throws. */
 export function typeName(value: unknown): string {
   if (value === null || value === undefined) return String(value);
-  if (typeof value === "string") return "text";
+  if (typeof value === "string") return "a string";
   if (typeof value !== "object") return withArticle(typeof value);
   try {
     if (Array.isArray(value)) return "an array";

@@ -57,7 +57,7 @@ export function readOptions<Options extends object>(
   const names = Object.keys(readers) as (string & keyof Options)[];
   const other = Object.keys(given).find((name) => !Object.hasOwn(readers, name));
   if (other !== undefined && given[other as keyof Options] !== undefined) {
-    throw badArgument(`there is no option "${other}": use ${names.join(", ")}`);
+    throw badArgument(`unknown option "${other}": use ${names.join(", ")}`);
   }
   const read: Partial<Options> = {};
   for (const name of names) {
@@ -81,7 +81,7 @@ export function readNumber(given: unknown, name: string): number {
 export function readDatabase(given: unknown, name: string): number {
   const database = readNumber(given, name);
   if (Number.isInteger(database) && database >= 0 && database < DATABASES) return database;
-  throw badArgument(`there is no database ${database}: there are 0 to ${DATABASES - 1}`);
+  throw badArgument(`invalid database ${database}: the range is 0 to ${DATABASES - 1}`);
 }
 
 export function readSignal(given: unknown, name: string): AbortSignal {
@@ -96,7 +96,7 @@ function readConsistency(given: unknown): ConsistencyLevel {
   const level = typeof given === "string" ? parseLevel(given) : undefined;
   if (level !== undefined) return level;
   const shown = typeof given === "string" ? given : typeName(given);
-  throw badArgument(`there is no consistency level ${shown}: use one of ${LEVELS.join(", ")}`);
+  throw badArgument(`unknown consistency level ${shown}: use one of ${LEVELS.join(", ")}`);
 }
 
 export const READY_OPTIONS: OptionReaders<ReadyOptions> = { signal: readSignal };

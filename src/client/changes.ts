@@ -37,7 +37,7 @@ export function readChangesOptions(options: ChangesOptions): FollowedChanges {
   const read = readOptions<FollowedChanges>(options as FollowedChanges, READERS);
   const { prefix = [], keys = [] } = read;
   if (prefix.length + keys.length === 0) {
-    throw badArgument("give a prefix or keys to follow");
+    throw badArgument("the prefix or keys option is required");
   }
   return read;
 }

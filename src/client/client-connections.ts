@@ -123,7 +123,11 @@ export class ClientConnections {
     try {
       password = this.#parts.password();
     } catch (cause) {
-      fail(new RingletError("NO_PASSWORD", "password() has thrown; nothing was sent", { cause }));
+      fail(
+        new RingletError("NO_PASSWORD", "the password function threw an error; nothing was sent", {
+          cause,
+        }),
+      );
       return;
     }
     if (password !== "") connection.send(["AUTH", password], mustBe, fail);

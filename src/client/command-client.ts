@@ -149,7 +149,7 @@ export class CommandClient {
         );
       };
       const late = () => {
-        const text = `the command had no reply within ${timeoutMs} ms; it may have been run`;
+        const text = `the command timed out after ${timeoutMs} ms; it may have been run`;
         stop(new RingletError("TIMEOUT", text));
       };
       const made = (reply: Reply) => {

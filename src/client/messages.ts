@@ -37,7 +37,7 @@ export function readSubscribeOptions(
   const { channels, patterns, signal } = readOptions<SubscribeOptions>(options, READERS);
   const read = { channels: [channels ?? []].flat(), patterns: [patterns ?? []].flat(), signal };
   if (read.channels.length + read.patterns.length === 0) {
-    throw badArgument("give a channel or a pattern to subscribe to");
+    throw badArgument("at least one channel or pattern is required");
   }
   return read;
 }
@@ -46,7 +46,7 @@ function readNames(given: unknown, name: string): readonly string[] {
   const names: unknown[] = Array.isArray(given) ? given : [given];
   const other = names.find((each) => typeof each !== "string");
   if (other === undefined) return names as string[];
-  throw badArgument(`${name} must be text, not ${typeName(other)}`);
+  throw badArgument(`${name} must be a string, not ${typeName(other)}`);
 }
 
 const READERS: OptionReaders<SubscribeOptions> = {

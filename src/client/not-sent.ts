@@ -14,8 +14,8 @@ export function notSent(cause: unknown): RingletError {
   if (cause instanceof CodecError) {
     return new RingletError(LONG.has(cause.code) ? "TOO_LONG" : "BAD_ARGUMENT", cause.message);
   }
-  const why = cause instanceof Error ? cause.message : "it cannot be read";
-  return badArgument(`the command cannot be written: ${why}`, { cause });
+  const why = cause instanceof Error ? cause.message : "an argument cannot be read";
+  return badArgument(`the command cannot be encoded: ${why}`, { cause });
 }
 
 /** Returns true if the command would fail on any connection. */

@@ -290,7 +290,7 @@ export abstract class PipelinedClient {
       if (this.isClosed) return;
     }
     if (status === "error") {
-      this.fail(new RingletError("BAD_REPLY", "the node has sent something that is not a reply"));
+      this.fail(new RingletError("BAD_REPLY", "the node sent an invalid reply"));
       return;
     }
     if (this.#answered < COMPACT_FROM) return;

@@ -218,7 +218,10 @@ const isSame = (one: RemoteIdentity, other: RemoteIdentity): boolean =>
   one.kind === other.kind && one.type === other.type && one.group === other.group;
 
 const isAnother = (name: string): GroupError =>
-  new GroupError("GROUP_TYPE_MISMATCH", `${name} is open here as something else`);
+  new GroupError(
+    "GROUP_TYPE_MISMATCH",
+    `${name} is already open on this client with a different kind, type or group`,
+  );
 
 const closed = (): GroupError =>
-  new GroupError("GROUP_CLOSED", "the connection to the group was closed here");
+  new GroupError("GROUP_CLOSED", "the client has closed its connection to the group");

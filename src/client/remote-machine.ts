@@ -216,7 +216,7 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
     if (at.index < this.#at.index) {
       throw new GroupError(
         "GROUP_BAD_STATE",
-        `a member has sent an older state (entry ${at.index}) than this program has (entry ${this.#at.index}): nothing was changed`,
+        `a member sent an older state (entry ${at.index}) than this client has (entry ${this.#at.index}): nothing was changed`,
       );
     }
     change?.();

@@ -34,18 +34,18 @@ export type Way = "shared" | "own" | "parted";
 export function wayOf(command: readonly CommandArgument[]): Way {
   if (!Array.isArray(command)) {
     throw badArgument(
-      `a command must be an array of words, as in ["GET", "key"], not ${typeName(command)}`,
+      `a command must be an array of arguments, as in ["GET", "key"], not ${typeName(command)}`,
     );
   }
   const [given, second] = command as readonly CommandArgument[];
   if (typeof given !== "string" || given === "") {
-    throw badArgument("a command begins with its name, which is text");
+    throw badArgument("the first element of a command must be its name, as a string");
   }
   const name = given.toLowerCase();
   if (OF_THE_CONNECTION.has(name) || OF_THE_CONNECTION.has(`${name} ${wordOf(second)}`)) {
     throw new RingletError(
       "CONNECTION_STATE",
-      `${given} is about a connection, and many callers share this one; nothing was sent. Use the options of execute(), or a Redis client`,
+      `${given} depends on connection state, but this connection is shared; nothing was sent. Use the options of execute(), or a Redis client`,
     );
   }
   if (ABOUT_WRITES.has(name)) return "parted";

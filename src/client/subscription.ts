@@ -114,7 +114,7 @@ export class Subscription implements AsyncIterableIterator<Message> {
     this.#wanted.signal?.removeEventListener("abort", this.#abort);
     this.#parts.closed(this);
     this.#connection.hangUp();
-    this.#settle?.reject(failure ?? new RingletError("CLOSED", "the subscription was ended"));
+    this.#settle?.reject(failure ?? new RingletError("CLOSED", "the subscription was closed"));
     this.#queue.end(failure);
   }
 
@@ -162,7 +162,7 @@ export class Subscription implements AsyncIterableIterator<Message> {
     this.#waitingBytes += message.message.length;
     this.#queue.push(message);
     if (this.#queue.size <= MAX_WAITING && this.#waitingBytes <= MAX_WAITING_BYTES) return;
-    const text = `more than ${MAX_WAITING} messages, or ${MAX_WAITING_BYTES} bytes, waited for the program; later ones are missed`;
+    const text = `more than ${MAX_WAITING} messages or ${MAX_WAITING_BYTES} bytes were unread, so the subscription was closed; later messages are lost. Read messages faster, or use onMessage()`;
     this.#end(new RingletError("SUBSCRIBER_SLOW", text));
   }
 

@@ -34,7 +34,7 @@ export function readEdgeOptions(options: unknown, others: OptionTable): EdgeOpti
   if (foreign !== undefined) {
     throw new RingletError(
       "EDGE_CANNOT",
-      `an edge node has no "${foreign}": it dials a member, which keeps the data. ${WHO_CAN}`,
+      `an edge node does not support "${foreign}": it connects to a member, which stores the data. ${WHO_CAN}`,
     );
   }
   const read = readOptions({ ...READERS, ...others }, options ?? {}, NAMING);
@@ -42,7 +42,7 @@ export function readEdgeOptions(options: unknown, others: OptionTable): EdgeOpti
   if (role === undefined || connect === undefined) {
     throw new RingletError(
       "EDGE_CANNOT",
-      `here a node can only be at the edge: { role: "edge", connect: "wss://…" }. ${WHO_CAN}`,
+      `only an edge node can be created here: { role: "edge", connect: "wss://…" }. ${WHO_CAN}`,
     );
   }
   if (connect.length === 0) throw badUrl("[]");
@@ -65,10 +65,10 @@ const OF_MEMBERS =
   /^(listen|\w+Listen|cluster|tokens|backend|data|dataFolder|log|logLevel|shutdown)$/;
 
 const WHO_CAN =
-  "A member listens, owns tokens, votes and keeps data: createNode() of ringlet/node, ringlet/deno and ringlet/bun, or memberObject() of ringlet/workers";
+  "To create a member, which listens, owns tokens, votes and stores data, use createNode() from ringlet/node, ringlet/deno or ringlet/bun, or memberObject() from ringlet/workers";
 
 const badUrl = (address: string): RingletError =>
   new RingletError(
     "BAD_URL",
-    `${address} is not the address of a member: give ws://host:port, or wss://`,
+    `${address} is not a valid member address: use ws://host:port or wss://host:port`,
   );

@@ -244,7 +244,7 @@ function readTexts(given: unknown, name: string): readonly string[] {
   const texts: readonly unknown[] = Array.isArray(given) ? [...given] : [given];
   const at = texts.findIndex((text) => typeof text !== "string");
   if (at === -1) return texts as readonly string[];
-  throw badArgument(`${name} is text, or an array of it, and this is ${typeName(texts[at])}`);
+  throw badArgument(`${name} must be a string or an array of strings, not ${typeName(texts[at])}`);
 }
 
 const READERS: OptionReaders<FollowOptions> = {
@@ -263,5 +263,5 @@ const textOf = (reply: Reply): string =>
 const tooMuch = (maxBytes: number): RingletError =>
   new RingletError(
     "FOLLOWED_TOO_MUCH",
-    `the keys and their values take more than ${maxBytes} bytes, and are no longer followed: follow fewer, or give maxBytes`,
+    `the keys and their values exceed ${maxBytes} bytes and are no longer followed: follow fewer keys, or raise maxBytes`,
   );

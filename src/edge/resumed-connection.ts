@@ -111,7 +111,7 @@ export class ResumedConnection implements NodeConnection {
     const isFull = this.#waiting.size === MAX_WAITING.commands || bytes > MAX_WAITING.bytes;
     if (isFull && this.#waiting.size !== 0) {
       failed(
-        new RingletError("BUSY", "too many commands already wait for the member; nothing was sent"),
+        new RingletError("BUSY", "too many commands are waiting for the member; nothing was sent"),
       );
       return;
     }
@@ -180,7 +180,7 @@ export class ResumedConnection implements NodeConnection {
 
   #expectAnswer(client: StreamClient, timeoutMs: number): void {
     this.#ping = this.#parts.runtime.after(timeoutMs, () =>
-      client.fail(new RingletError("CLOSED", "the member does not answer")),
+      client.fail(new RingletError("CLOSED", "the member is not responding")),
     );
   }
 
@@ -308,15 +308,18 @@ function cannotWait({ kind, wasSent, number, deadline }: EdgeRequest, now: numbe
 }
 
 const closed = (): RingletError =>
-  new RingletError("CLOSED", "the node is closed; nothing more is sent");
+  new RingletError("CLOSED", "the node is closed; no further commands are sent");
 
 const otherRun = (): RingletError =>
-  new RingletError("CLOSED", "the member that it was sent to was restarted, or is another one");
+  new RingletError(
+    "CLOSED",
+    "the member that received it has restarted, or the node has connected to another member",
+  );
 
 const outcomeUnknown = (cause: RingletError): RingletError =>
   new RingletError(
     "OUTCOME_UNKNOWN",
-    `it is unknown whether the write was done (${cause.message}): read before you write again`,
+    `the write may or may not have been applied (${cause.message}): read the data before you retry`,
     { cause },
   );
 

@@ -50,7 +50,7 @@ export class ServerBehind {
     if (settings.get("clusterEnabled")) {
       throw new SettingError(
         "clusterEnabled",
-        "in proxy mode the backend answers INFO and PUBSUB, so the node cannot act as a Redis Cluster node: leave out --cluster-enabled",
+        "in proxy mode the backend answers INFO and PUBSUB, so the node cannot act as a Redis Cluster node: remove --cluster-enabled",
       );
     }
     const backend = new Backend({
@@ -68,7 +68,7 @@ export class ServerBehind {
     this.#runtime = runtime;
     if (topology === undefined || topology.members.length === 1) {
       if (parts.options.kind !== "redis") return;
-      const meanwhile = "clients get its errors until it is well again";
+      const meanwhile = "clients receive its errors until it recovers";
       this.#health = new ServerHealth({ backend, runtime, log, meanwhile, changed: () => {} });
       return;
     }

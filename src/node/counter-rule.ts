@@ -15,13 +15,13 @@ export function requireUseOfCounters(
   if (!node.isMember) {
     throw new SettingError(
       "counters",
-      "a node that is alone loses no increment of any key: leave it out, or give --tokens too",
+      "a standalone node never loses increments, so this setting has no effect: remove it, or set --tokens to run a ring member",
     );
   }
   if (node.isBehind) {
     throw new SettingError(
       "counters",
-      "the server behind the node keeps the data, which has no such keys: leave it out, or set data_store: embedded",
+      "counters are not supported in proxy mode: remove this setting, or set data_store: embedded",
     );
   }
 }

@@ -12,13 +12,13 @@ export function requireMeansToEncrypt(
   if (secret === undefined || secret === "") {
     throw new SettingError(
       "requireEncryption",
-      "links are encrypted with the secret of the cluster, and this node has none: give all members the same one (--cluster-secret-file, or RINGLET_CLUSTER_SECRET), or certificates (--peer-tls-cert-file)",
+      "encrypted links need a cluster secret, but this node has none: set the same secret on all members (--cluster-secret-file or RINGLET_CLUSTER_SECRET), or use TLS certificates (--peer-tls-cert-file)",
     );
   }
   if (aes256Gcm === undefined) {
     throw new SettingError(
       "requireEncryption",
-      "this runtime has no AES-256-GCM that links could use: run the node on Node.js, or leave the setting out",
+      "this runtime has no AES-256-GCM to encrypt links with: run the node on Node.js, or remove this setting",
     );
   }
 }

@@ -16,7 +16,7 @@ export function holdEvictionRule(settings: Settings): void {
     if (strictDatabasesIn(settings.get("strictDatabases")).size === DATABASES) return;
     throw new SettingError(
       "maxMemoryPolicy",
-      `${policy} makes the replicas of a ring differ: start all members with --cache yes if the ring is a cache, or use noeviction`,
+      `${policy} makes the replicas of a ring diverge: start all members with --cache yes if the ring is a cache, or use noeviction`,
     );
   };
   check(settings.get("maxMemoryPolicy"));

@@ -99,7 +99,10 @@ export class Membership {
     const { security, secret = security?.key.secret } = options;
     requireMeansToEncrypt(settings, secret, crypto);
     if (settings.get("linkFraming") === "1" && parts.dynomite === undefined) {
-      throw new SettingError("linkFraming", "nodes in Workers speak version 2 only: leave it out");
+      throw new SettingError(
+        "linkFraming",
+        "nodes in Workers support only protocol version 2: remove this setting",
+      );
     }
     if (security !== undefined) warnOfKeyLength(security, log);
     this.#parts = parts;

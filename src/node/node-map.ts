@@ -185,22 +185,23 @@ export class NodeMap {
   }
 }
 
-const CANNOT_DIAL = "this runtime has no TCP connections, so programs cannot be told the map";
+const CANNOT_DIAL =
+  "this runtime has no TCP connections, so it cannot send the map to gossip JSON peers";
 
 function dialled(peer: AddressOption): HostPort {
   const found = address(peer, "peer");
   if (found.port !== 0) return found;
-  throw new SettingError(
-    "peer",
-    "port 0 cannot be dialled: give the port that the program listens on",
-  );
+  throw new SettingError("peer", "cannot connect to port 0: use the port that the peer listens on");
 }
 
 /** Returns the `mapName` setting, or undefined if it is not set. */
 function givenName(settings: Settings): string | undefined {
   const name = settings.get("mapName");
   if (fitsMap(name, MAX_MAP_WRITER_BYTES)) return name === "" ? undefined : name;
-  throw new SettingError("mapName", `give text of up to ${MAX_MAP_WRITER_BYTES} bytes in UTF-8`);
+  throw new SettingError(
+    "mapName",
+    `expected a string of at most ${MAX_MAP_WRITER_BYTES} bytes in UTF-8`,
+  );
 }
 
 /** The default writer name of a standalone node. */

@@ -67,7 +67,7 @@ function openTable(disk: Disk, parts: Keeping): PersistedStore {
   const ms = Math.round(runtime.monotonic() - startedAt);
   const { records, tableBytes, changedBytes } = restored;
   const bytes = tableBytes + changedBytes;
-  if (bytes !== 0) log.info("The data was read from the disk.", { records, bytes, ms });
+  if (bytes !== 0) log.info("Loaded the data from disk.", { records, bytes, ms });
   const ranges = topology?.origin ?? topology?.digest;
   const member = memberFacts(restored, ranges);
   const table = new PersistedTable(

@@ -16,6 +16,6 @@ export function requireTimeToSettle(settings: Settings): void {
   if (settings.get("repairSettleMs") >= least) return;
   throw new SettingError(
     "repairSettleMs",
-    `it must be ${least} ms at least, ${LEAST_RATIO} times maxStampAheadMs, or deleted keys could come back`,
+    `must be at least ${least} ms (${LEAST_RATIO} times maxStampAheadMs), or deleted keys could reappear`,
   );
 }

@@ -40,7 +40,7 @@ export function restoredTable(parts: TableParts): RestoredTable {
     if (!isBackedUp) throw error;
     setAside(disk);
     log.error(
-      "The data of this node is damaged, so the node copies everything from the other members. The damaged files are now called *.damaged: remove them when the node is well again.",
+      "The data of this node is damaged, so the node copies everything from the other members. The damaged files were renamed to *.damaged. Delete them after the node has recovered.",
       { reason: error.what },
     );
     return { store: emptyStore(parts), restored: NOTHING };

@@ -192,5 +192,5 @@ async function askServer(backend: Backend, command: readonly string[]): Promise<
 const inMemcached = (option: string): RingletError =>
   new RingletError(
     "ENTROPY_BEHIND",
-    `the data of this node is in a memcached server, which cannot list it, so there is nothing to take snapshots of: leave out --entropy-listen and --entropy-peers, or give ${option} in a program`,
+    `snapshots are not supported with a memcached backend, because memcached cannot list its keys: remove --entropy-listen and --entropy-peers, or pass ${option} to createNode()`,
   );

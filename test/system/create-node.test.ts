@@ -65,7 +65,7 @@ it("starts nothing with an option that there is not", async () => {
   const wrong = { requirepas: "x" } as CreateNodeOptions;
   await expect(createNode(wrong)).rejects.toMatchObject({
     code: "BAD_SETTING",
-    message: "requirepas: there is no such option: write requirepass",
+    message: "requirepas: unknown option: use requirepass",
   });
   await expect(createNode(null as never)).rejects.toMatchObject({ code: "BAD_SETTING" });
 });

@@ -35,22 +35,25 @@ describe("one line and exit code 2 for", () => {
   it.each<[string[], RegExp]>([
     [[...serve, "--data", "file"], /ENOTDIR: file is a file, not a directory; give --data/],
     [[...serve, "--data", "file/in/it"], /ENOTDIR: file is a file, not a directory; give --data/],
-    [[...serve, "--conf-file", "none"], /configuration file none .* there is no none/],
+    [[...serve, "--conf-file", "none"], /configuration file none .* none does not exist/],
     [[...serve, "--conf-file", "directory"], /directory is a directory, not a file/],
     [[...serve, "--ticket-keys", "directory"], /--ticket-keys: .* directory is a directory/],
-    [[...serve, "--tls-cert-file", "none/a.pem"], /--tls-cert-file: .* there is no none\n/],
+    [[...serve, "--tls-cert-file", "none/a.pem"], /--tls-cert-file: .* none does not exist\n/],
     [[...serve, "--tls-cert-file", "file", "--tls-key-file", "none"], /--tls-key-file: .* no none/],
     [[...serve, ...peers, "--peer-tls-cert-file", "none"], /--peer-tls-cert-file: .* no none/],
-    [[...serve, ...peers, "--cluster-secret-file", "directory"], /the secret .* is a directory/],
+    [
+      [...serve, ...peers, "--cluster-secret-file", "directory"],
+      /the cluster secret .* is a directory/,
+    ],
     [
       [...serve, "--entropy-listen", ":0", "--recon-key-file", "none", "--recon-iv-file", "file"],
-      /key material .* there is no none/,
+      /key material .* none does not exist/,
     ],
     [["status", "--cacert", "none"], /none cannot be read/],
     [["status", "--cert", "directory", "--key", "none"], /directory cannot be read/],
     [["snapshot", "export", "--file", "directory", ...plain], /--file .* is a directory/],
-    [["snapshot", "export", "--file", "none/snap", ...plain], /--file .* there is no none\n/],
-    [["snapshot", "import", "--file", "none", ...plain], /--file .* there is no none/],
+    [["snapshot", "export", "--file", "none/snap", ...plain], /--file .* none does not exist\n/],
+    [["snapshot", "import", "--file", "none", ...plain], /--file .* none does not exist/],
     [
       [
         "snapshot",
@@ -84,7 +87,11 @@ it.runIf(status === 0).each([
   ["locked/new", [...serve, "--data", "locked/new"]],
   ["locked/a/b", [...serve, "--data", "locked/a/b"]],
 ])("a directory that this user may not write to: %s", async (_, args) => {
-  await refused(args, /EACCES: this user may not use locked; give --data/, asSomebody);
+  await refused(
+    args,
+    /EACCES: this user has no permission to access locked; set --data/,
+    asSomebody,
+  );
   expect(readdirSync(join(folder, "locked"))).toEqual([]);
 });
 

@@ -141,7 +141,7 @@ it("are refused where they are not what is there, or the node is not in them", a
   await expect(cellIn(secret).writer(nodes[0]!)).rejects.toThrow(refused(/--group-ticket/));
   const bad = expect.objectContaining({ code: "BAD_SETTING" });
   expect(() => cellIn({ name: "x", voters: 9 })).toThrow(bad);
-  expect(() => cellIn({ name: "x", voter: 3 } as never)).toThrow(/write voters/);
+  expect(() => cellIn({ name: "x", voter: 3 } as never)).toThrow(/use voters/);
   expect(() => cellIn("x".repeat(65))).toThrow(expect.objectContaining({ code: "GROUP_BAD_NAME" }));
   expect(() => cellIn({ name: "x", members: Array(40).fill("dc/rack0") })).toThrow(/255 at most/);
   const nobody = { name: "nobody", readers: "dc" };

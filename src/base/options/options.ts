@@ -50,9 +50,9 @@ export function readOptions<Table extends OptionTable>(
       const names = Object.keys(table);
       const called = Object.keys(alsoCalled).find((one) => isSameWord(one, name));
       const other = called === undefined ? nearest(name, names) : alsoCalled[called];
-      const remedy = other === undefined ? (hint ?? `there are ${names.join(", ")}`) : other;
-      const verb = other === undefined ? "" : "write ";
-      throw new SettingError(path, `there is no such option: ${verb}${remedy}`);
+      const remedy = other === undefined ? (hint ?? `the options are ${names.join(", ")}`) : other;
+      const verb = other === undefined ? "" : "use ";
+      throw new SettingError(path, `unknown option: ${verb}${remedy}`);
     }
     const value = given[name];
     if (value !== undefined) found[name] = read(value, path);
@@ -72,7 +72,7 @@ const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
  * secret.
  */
 export function wrongOption(at: string, wanted: string, value: unknown): SettingError {
-  return new SettingError(at, `give ${wanted}, not ${typeName(value)}`);
+  return new SettingError(at, `expected ${wanted}, not ${typeName(value)}`);
 }
 
 /** Returns true if two words differ only in case, hyphens and underscores. */

@@ -15,13 +15,13 @@ export type AddressOption = string | { readonly host?: string | undefined; reado
 
 export const text: OptionReader<string> = (value, at) => {
   if (typeof value === "string") return value;
-  throw wrongOption(at, "text", value);
+  throw wrongOption(at, "a string", value);
 };
 
 /** Accepts a string or an array of strings. */
 export const texts: OptionReader<readonly string[]> = (value, at) => {
   if (typeof value === "string") return [value];
-  if (!Array.isArray(value)) throw wrongOption(at, "text, or a list of texts", value);
+  if (!Array.isArray(value)) throw wrongOption(at, "a string or an array of strings", value);
   return value.map((each, i) => text(each, `${at}[${i}]`));
 };
 
@@ -35,7 +35,7 @@ export function wholeNumber(min: number, max: number): OptionReader<number> {
     const wanted = `a whole number from ${min} to ${max}`;
     if (typeof value !== "number") throw wrongOption(at, wanted, value);
     if (Number.isInteger(value) && value >= min && value <= max) return value;
-    throw new SettingError(at, `give ${wanted}, not ${value}`);
+    throw new SettingError(at, `expected ${wanted}, not ${value}`);
   };
 }
 
@@ -47,7 +47,7 @@ export function choice<Choice extends string>(choices: readonly Choice[]): Optio
     if (found !== undefined) return found;
     const wanted = `one of ${choices.join(", ")}`;
     if (typeof value !== "string") throw wrongOption(at, wanted, value);
-    throw new SettingError(at, `give ${wanted}${nearestOf(value, choices)}`);
+    throw new SettingError(at, `expected ${wanted}${nearestOf(value, choices)}`);
   };
 }
 
@@ -71,7 +71,7 @@ export function callable<T>(...methods: readonly string[]): OptionReader<T> {
 export const passwordOf: OptionReader<() => string> = (value, at) => {
   if (typeof value === "string") return () => value;
   if (typeof value === "function") return value as () => string;
-  throw wrongOption(at, "text, or a function that returns it", value);
+  throw wrongOption(at, "a string or a function that returns one", value);
 };
 
 /** Accepts a nested options object. */
@@ -88,12 +88,12 @@ export const address: OptionReader<HostPort> = (value, at) => {
   if (typeof value === "string") {
     const found = parseAddress(value);
     if (found !== undefined) return found;
-    throw new SettingError(at, `${JSON.stringify(value)} is not an address: give ${wanted}`);
+    throw new SettingError(at, `${JSON.stringify(value)} is not an address: expected ${wanted}`);
   }
   if (typeof value !== "object" || value === null) throw wrongOption(at, wanted, value);
   const { host = "", port } = readOptions(ADDRESS_PARTS, value, { at });
   if (port === undefined)
-    throw new SettingError(`${at}.port`, "give it, too: 0 takes any that is free");
+    throw new SettingError(`${at}.port`, "a port is required: use 0 for any free port");
   return { host: host.replace(/^\[(.*)\]$/, "$1") || LOCAL_HOST, port };
 };
 

@@ -10,7 +10,7 @@ export const CLIENT_SETTINGS = {
     redisNames: ["requirepass"],
     atRunTime: true,
     description:
-      "Password that clients must send with AUTH or HELLO before any command. Empty: none.",
+      "Password that clients must send with AUTH or HELLO before any other command. If empty, no password is required.",
   },
   ticketKeysFile: {
     type: "text",
@@ -19,7 +19,7 @@ export const CLIENT_SETTINGS = {
     flag: "ticket-keys",
     atRunTime: false,
     description:
-      "File with the keys that sign tickets (JSON Web Tokens): a JSON Web Key Set, or one secret. Clients may send a ticket in place of the password. SIGHUP reads the file again.",
+      "File with the keys that verify tickets (JSON Web Tokens): a JSON Web Key Set or a single secret. Clients can send a ticket instead of the password. SIGHUP reloads the file.",
   },
   clientAddress: {
     type: "text",
@@ -28,7 +28,7 @@ export const CLIENT_SETTINGS = {
     flag: "advertise",
     atRunTime: false,
     description:
-      "Where clients reach this node, as host:port or host, if that is not where it listens (Docker, NAT). CLUSTER and SENTINEL tell clients of all members. Empty: the address of --listen, or the host of --dyn-advertise if --listen is 0.0.0.0.",
+      "Address at which clients reach this node (host:port or host), if it differs from the listen address, as with Docker or NAT. CLUSTER and SENTINEL report it on all members. If empty, the node uses --listen, or the host of --dyn-advertise if --listen is 0.0.0.0.",
   },
   clusterEnabled: {
     type: "boolean",
@@ -37,7 +37,7 @@ export const CLIENT_SETTINGS = {
     redisNames: ["cluster-enabled"],
     atRunTime: false,
     description:
-      "Answer as a Redis Cluster node, for clients that add up the replies of all masters: INFO reports cluster_enabled:1, and DBSIZE, KEYS, SCAN, RANDOMKEY and PUBSUB cover only the share of this member. Set it on all members.",
+      "Behave as a Redis Cluster node, for clients that combine the replies of all masters. INFO reports cluster_enabled:1, and DBSIZE, KEYS, SCAN, RANDOMKEY and PUBSUB cover only this member's share. Set it on all members.",
   },
   maxClients: {
     type: "integer",
@@ -48,7 +48,8 @@ export const CLIENT_SETTINGS = {
     flag: "maxclients",
     redisNames: ["maxclients"],
     atRunTime: true,
-    description: "Most client connections at a time. Further ones get an error and are closed.",
+    description:
+      "Maximum number of client connections. Further connections receive an error and are closed.",
   },
   clientsPerAddress: {
     type: "integer",
@@ -59,7 +60,7 @@ export const CLIENT_SETTINGS = {
     flag: "maxclients-per-address",
     atRunTime: true,
     description:
-      "Most client connections from one address. Further ones get an error and are closed. 0: only --maxclients limits them.",
+      "Maximum number of client connections from one address. Further connections receive an error and are closed. With 0, only --maxclients applies.",
   },
   clientCommandsPerSecond: {
     type: "integer",
@@ -70,7 +71,7 @@ export const CLIENT_SETTINGS = {
     flag: "client-commands-per-second",
     atRunTime: true,
     description:
-      "Commands that a client may send each second, over all its connections. The node reads more slowly from a client that sends more. The client is the owner (sub) of a ticket, or an address. 0: no limit.",
+      "Rate limit per client, in commands per second across all its connections. The node throttles a client that exceeds it by reading more slowly. A client is identified by the subject (sub) of its ticket, or by its address. 0 disables the limit.",
   },
   clientBytesPerSecond: {
     type: "bytes",
@@ -79,7 +80,8 @@ export const CLIENT_SETTINGS = {
     max: MOST,
     flag: "client-bytes-per-second",
     atRunTime: true,
-    description: "The same in bytes of commands.",
+    description:
+      "Rate limit per client, in bytes of commands per second. It works like --client-commands-per-second. 0 disables the limit.",
   },
   clientBurstMs: {
     type: "integer",
@@ -90,7 +92,7 @@ export const CLIENT_SETTINGS = {
     flag: "client-burst-ms",
     atRunTime: true,
     description:
-      "How much a client may send at once: the amount that its limits allow in this time.",
+      "Burst allowance of the client rate limits. A client can send at once as much as its limits allow in this time.",
   },
   maxBulkBytes: {
     type: "bytes",
@@ -100,7 +102,7 @@ export const CLIENT_SETTINGS = {
     flag: "proto-max-bulk-len",
     redisNames: ["proto-max-bulk-len"],
     atRunTime: true,
-    description: "Longest argument of a command, and longest string value.",
+    description: "Maximum size of a command argument and of a string value.",
   },
   maxRequestBytes: {
     type: "bytes",
@@ -111,7 +113,7 @@ export const CLIENT_SETTINGS = {
     redisNames: ["client-query-buffer-limit"],
     atRunTime: true,
     description:
-      "Longest command with all its arguments, and most bytes that a client may queue between MULTI and EXEC.",
+      "Maximum size of a command with all its arguments, and of all commands queued between MULTI and EXEC.",
   },
   outputLimitBytes: {
     type: "bytes",
@@ -122,7 +124,7 @@ export const CLIENT_SETTINGS = {
     redisNames: ["client-output-buffer-limit"],
     atRunTime: true,
     description:
-      "Bytes of replies that may wait for one client. Beyond them, the node runs nothing more of this client until they have left, and closes the connection if the client takes none for --stalled-request-ms. 0: no limit.",
+      "Maximum size of the unsent replies of one client. Above it, the node pauses the client's commands until the replies are sent, and disconnects the client if it reads nothing for --stalled-request-ms. 0 disables the limit.",
   },
   subscriberLimitBytes: {
     type: "bytes",
@@ -132,7 +134,7 @@ export const CLIENT_SETTINGS = {
     flag: "subscriber-limit",
     atRunTime: true,
     description:
-      "Bytes of messages that may wait for one client that has subscribed to channels. Beyond them, the node closes its connection. 0: no limit.",
+      "Maximum size of the unsent Pub/Sub messages of one subscriber. Above it, the node disconnects the subscriber. 0 disables the limit.",
   },
   keyspaceEvents: {
     type: "text",
@@ -141,7 +143,7 @@ export const CLIENT_SETTINGS = {
     flag: "notify-keyspace-events",
     atRunTime: true,
     description:
-      "Which events of keys are told in Redis's channels, in Redis's letters: KEA for most, Ex for keys that expire. Empty: none.",
+      "Keyspace notifications to publish, with the same letters as in Redis: KEA for most events, or Ex for expired keys. If empty, notifications are disabled.",
   },
   inFlightBudgetBytes: {
     type: "bytes",
@@ -151,7 +153,7 @@ export const CLIENT_SETTINGS = {
     flag: "in-flight-budget",
     atRunTime: false,
     description:
-      "Bytes that incomplete commands and waiting replies of all clients may take together. Beyond them, the node stops reading from the clients that hold most.",
+      "Total memory for the incomplete commands and unsent replies of all clients. Above it, the node stops reading from the clients that use the most.",
   },
   stalledRequestMs: {
     type: "integer",
@@ -162,7 +164,7 @@ export const CLIENT_SETTINGS = {
     flag: "stalled-request-ms",
     atRunTime: true,
     description:
-      "How long a client over --output-limit or --in-flight-budget may take none of its replies before the node closes the connection. Over the budget, this also applies to the client that holds most and makes no progress.",
+      "How long a client that exceeds --output-limit or --in-flight-budget can go without reading replies before it is disconnected. While the budget is exceeded, this timeout also applies to the client that uses the most memory and makes no progress.",
   },
   idleTimeoutSeconds: {
     type: "integer",
@@ -175,7 +177,8 @@ export const CLIENT_SETTINGS = {
     confKey: "idle_timeout",
     redisNames: ["timeout"],
     atRunTime: true,
-    description: "The node closes a client that sends nothing for this time. 0: never.",
+    description:
+      "Close a client connection after it has been idle for this time. 0 disables the timeout.",
   },
   tcpKeepalive: {
     type: "integer",
@@ -188,7 +191,7 @@ export const CLIENT_SETTINGS = {
     redisNames: ["tcp-keepalive"],
     atRunTime: true,
     description:
-      "After this time without a byte, the system checks whether the client is still there, and closes the connection if it does not answer. Applies to new connections. 0: never.",
+      "Idle time after which the operating system sends TCP keepalive probes, and closes the connection if the client does not respond. Changes apply to new connections. 0 disables keepalive.",
   },
   protectedMode: {
     type: "boolean",
@@ -196,8 +199,7 @@ export const CLIENT_SETTINGS = {
     flag: "protected-mode",
     redisNames: ["protected-mode"],
     atRunTime: true,
-    description:
-      "Refuse clients on other machines while neither a password nor --ticket-keys is set.",
+    description: "Reject clients from other machines unless a password or --ticket-keys is set.",
   },
   tlsCertFile: {
     type: "text",
@@ -206,7 +208,7 @@ export const CLIENT_SETTINGS = {
     flag: "tls-cert-file",
     atRunTime: false,
     description:
-      "File with the node's certificate and those between it and its CA (PEM). With it, clients must use TLS: Redis, memcached, HTTP, WebSockets and gossip JSON.",
+      "PEM file with the node's certificate and any intermediate certificates. If set, all clients must use TLS: Redis, memcached, HTTP, WebSocket and gossip JSON.",
   },
   tlsKeyFile: {
     type: "text",
@@ -214,7 +216,8 @@ export const CLIENT_SETTINGS = {
     secret: false,
     flag: "tls-key-file",
     atRunTime: false,
-    description: "File with the key of --tls-cert-file (PEM, without a passphrase).",
+    description:
+      "PEM file with the private key for --tls-cert-file. The key must not have a passphrase.",
   },
   tlsCaFile: {
     type: "text",
@@ -222,7 +225,7 @@ export const CLIENT_SETTINGS = {
     secret: false,
     flag: "tls-ca-cert-file",
     atRunTime: false,
-    description: "File with the certificates of the CAs that sign clients' certificates.",
+    description: "File with the CA certificates that are used to verify client certificates.",
   },
   tlsAuthClients: {
     type: "choice",
@@ -231,7 +234,7 @@ export const CLIENT_SETTINGS = {
     flag: "tls-auth-clients",
     atRunTime: false,
     description:
-      "Whether TLS clients must show a certificate. optional: they need not, but one that they show must be valid.",
+      "Whether TLS clients must present a certificate. With optional, a certificate is not required, but it must be valid if the client presents one.",
   },
   statsTls: {
     type: "boolean",
@@ -239,7 +242,7 @@ export const CLIENT_SETTINGS = {
     flag: "stats-tls",
     atRunTime: false,
     description:
-      "Serve --stats-listen over HTTPS, with the certificates of --tls-cert-file and the flags beside it.",
+      "Serve --stats-listen over HTTPS, using --tls-cert-file and the related TLS flags.",
   },
   drainTimeoutMs: {
     type: "integer",
@@ -250,7 +253,7 @@ export const CLIENT_SETTINGS = {
     flag: "drain-timeout-ms",
     atRunTime: true,
     description:
-      "How long a node that stops waits for replies to leave before it closes connections.",
+      "How long the node waits for pending replies to be sent during shutdown before it closes the connections.",
   },
   statsToken: {
     type: "text",
@@ -259,7 +262,7 @@ export const CLIENT_SETTINGS = {
     flag: "stats-token",
     atRunTime: true,
     description:
-      "Token (Authorization: Bearer …) that HTTP requests from other machines need to change the node. Empty: only programs on this machine can change it.",
+      "Token (Authorization: Bearer …) that administrative HTTP requests from other machines must send. If empty, only requests from this machine can change the node.",
   },
   httpKeepAliveSeconds: {
     type: "integer",
@@ -270,7 +273,7 @@ export const CLIENT_SETTINGS = {
     flag: "http-keep-alive-seconds",
     atRunTime: false,
     description:
-      "How long a connection to --web-listen or --stats-listen stays open for its next request. A load balancer must close first: this must be longer than its own time, which is 60 s for most.",
+      "Keep-alive timeout of connections to --web-listen and --stats-listen. It must be longer than the idle timeout of your load balancer, which is usually 60 s, so that the load balancer closes connections first.",
   },
   webOrigins: {
     type: "text",
@@ -279,7 +282,7 @@ export const CLIENT_SETTINGS = {
     flag: "web-origins",
     atRunTime: true,
     description:
-      "Web pages that may use --web-listen, by their origin (https://example.org), separated by commas. *: all. Other programs are not restricted.",
+      "Comma-separated origins of the web pages that may use --web-listen, such as https://example.org, or * for all origins. Clients other than browsers are not restricted.",
   },
   webMessageBytes: {
     type: "bytes",
@@ -289,6 +292,6 @@ export const CLIENT_SETTINGS = {
     flag: "web-message-bytes",
     atRunTime: false,
     description:
-      "Longest body of a request to --web-listen, and longest message over a WebSocket. Longer ones are refused (413, or close code 1009).",
+      "Maximum size of an HTTP request body or WebSocket message on --web-listen. Larger ones are rejected (status 413 or close code 1009).",
   },
 } as const satisfies Readonly<Record<string, Setting>>;

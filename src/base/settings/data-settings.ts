@@ -10,7 +10,7 @@ export const DATA_SETTINGS = {
     redisNames: ["dir"],
     atRunTime: false,
     description:
-      "Directory for the node's data, which is there again after a restart or crash. No other node may use it. The node makes it if it is missing. Without it, the data is in memory only.",
+      "Directory in which the node persists its data across restarts and crashes. It is created if necessary, and cannot be shared with another node. If not set, the data is held in memory only.",
   },
   strictDatabases: {
     type: "text",
@@ -19,7 +19,7 @@ export const DATA_SETTINGS = {
     flag: "strict",
     atRunTime: false,
     description:
-      "Databases whose commands a majority of the members agrees on: all, or numbers such as 0,1. They have every command of a node alone, and are linearizable. The same on all members.",
+      "Databases to replicate with Raft: all, or a list of numbers such as 0,1. Strict databases are linearizable and support every command of a standalone node. Must be the same on all members.",
   },
   fsync: {
     type: "choice",
@@ -29,7 +29,7 @@ export const DATA_SETTINGS = {
     redisNames: ["appendfsync"],
     atRunTime: true,
     description:
-      "When --data is safe from a loss of power. always: before the reply. everysec: within a second. no: when the system writes it. A crash of the process never loses an answered write.",
+      "When writes to --data are synced to disk, which protects them from a power loss. always: before the reply. everysec: within a second. no: when the operating system decides. A process crash never loses an acknowledged write.",
   },
   changesBufferBytes: {
     type: "bytes",
@@ -39,7 +39,7 @@ export const DATA_SETTINGS = {
     flag: "changes-buffer",
     atRunTime: true,
     description:
-      "Bytes of latest changes that the node remembers for programs that follow them (RINGLET CHANGES). A program that is further behind must read the keys again.",
+      "Size of the buffer of recent key changes for change streams (RINGLET CHANGES). A client that lags further behind must read its keys again.",
   },
   rewriteMinBytes: {
     type: "bytes",
@@ -50,7 +50,7 @@ export const DATA_SETTINGS = {
     redisNames: ["auto-aof-rewrite-min-size"],
     atRunTime: true,
     description:
-      "The node rewrites --data when its changes take more than this, and more than the data itself.",
+      "Minimum size of the change log in --data before it is compacted. The node rewrites the files when the log exceeds both this size and the size of the data.",
   },
   diskReserveBytes: {
     type: "bytes",
@@ -60,7 +60,7 @@ export const DATA_SETTINGS = {
     flag: "disk-reserve",
     atRunTime: false,
     description:
-      "Bytes that the node keeps free in --data. When the disk is full, writes that have already happened go there; later ones are refused.",
+      "Disk space that the node reserves in --data. When the disk is full, writes that were already applied are saved in this space, and later writes are rejected.",
   },
   acceptDataLoss: {
     type: "boolean",
@@ -68,7 +68,7 @@ export const DATA_SETTINGS = {
     flag: "accept-data-loss",
     atRunTime: false,
     description:
-      "Start although files in --data are damaged or missing: the node goes on with what it can still read, and the rest is lost. Give it for one start only.",
+      "Start even if files in --data are damaged or missing. The node loads whatever is still readable, and the rest is lost. Use this flag for one start only.",
   },
   maxMemoryBytes: {
     type: "bytes",
@@ -79,7 +79,7 @@ export const DATA_SETTINGS = {
     redisNames: ["maxmemory"],
     atRunTime: true,
     description:
-      "Bytes that the data may take: keys, values and index. 0: only --memory-ceiling limits it.",
+      "Memory limit for the data, including keys, values and the index. With 0, only --memory-ceiling applies.",
   },
   maxMemoryPolicy: {
     type: "choice",
@@ -96,7 +96,7 @@ export const DATA_SETTINGS = {
     redisNames: ["maxmemory-policy"],
     atRunTime: true,
     description:
-      "What happens at --maxmemory or --memory-ceiling. noeviction: refuse writes. allkeys-lru, allkeys-random: evict any key. volatile-lru, volatile-random, volatile-ttl: evict keys that have an expiry.",
+      "What to do when --maxmemory or --memory-ceiling is reached. noeviction: reject writes. allkeys-lru, allkeys-random: evict any key. volatile-lru, volatile-random, volatile-ttl: evict only keys that have an expiry.",
   },
   cache: {
     type: "boolean",
@@ -104,7 +104,7 @@ export const DATA_SETTINGS = {
     flag: "cache",
     atRunTime: false,
     description:
-      "The cluster is a cache: its members may evict keys. Each evicts by itself, so replicas differ, and nothing makes them equal again.",
+      "Declare the cluster a cache, which allows its members to evict keys. Each member evicts independently, so replicas diverge and are not repaired.",
   },
   counters: {
     type: "text",
@@ -113,7 +113,7 @@ export const DATA_SETTINGS = {
     flag: "counters",
     atRunTime: false,
     description:
-      "Keys that count without loss while members cannot reach each other: names separated by commas. * at the end of a name stands for all keys that begin so. The same on all members.",
+      "Comma-separated names of keys that are counters, which lose no increments during a network partition. A trailing * matches all keys with that prefix. Must be the same on all members.",
   },
   ceilingBytes: {
     type: "bytes",
@@ -123,14 +123,14 @@ export const DATA_SETTINGS = {
     flag: "memory-ceiling",
     atRunTime: false,
     description:
-      "Bytes of WebAssembly memory that the node may take. The most is 4 GiB less 1 MiB. With --data or --strict, an eighth (at most 256 MiB) is reserved for persistence.",
+      "Hard limit on the node's WebAssembly memory, up to 4 GiB minus 1 MiB. With --data or --strict, one eighth (at most 256 MiB) is reserved for persistence.",
   },
   activeExpiry: {
     type: "boolean",
     default: true,
     atRunTime: true,
     description:
-      "Whether the background work removes what has expired; a command that looks it up always does (DEBUG SET-ACTIVE-EXPIRE).",
+      "Whether expired keys are removed in the background. A command that accesses an expired key always removes it (DEBUG SET-ACTIVE-EXPIRE).",
   },
   hashListpackEntries: {
     type: "integer",
@@ -141,7 +141,7 @@ export const DATA_SETTINGS = {
     flag: "hash-max-listpack-entries",
     redisNames: ["hash-max-listpack-entries", "hash-max-ziplist-entries"],
     atRunTime: true,
-    description: "Fields up to which a hash has the compact encoding.",
+    description: "Maximum number of fields in a hash that uses the compact listpack encoding.",
   },
   hashListpackValueBytes: {
     type: "bytes",
@@ -151,7 +151,8 @@ export const DATA_SETTINGS = {
     flag: "hash-max-listpack-value",
     redisNames: ["hash-max-listpack-value", "hash-max-ziplist-value"],
     atRunTime: true,
-    description: "Length of a field or value up to which a hash has the compact encoding.",
+    description:
+      "Maximum length of a field or value in a hash that uses the compact listpack encoding.",
   },
   streamNodeEntries: {
     type: "integer",
@@ -163,7 +164,7 @@ export const DATA_SETTINGS = {
     redisNames: ["stream-node-max-entries"],
     atRunTime: true,
     description:
-      "Entries that MAXLEN ~ and MINID ~ remove from streams at a time; 0: as many as by default.",
+      "Number of stream entries that MAXLEN ~ and MINID ~ remove at a time. 0 selects the default.",
   },
   setIntsetEntries: {
     type: "integer",
@@ -174,7 +175,8 @@ export const DATA_SETTINGS = {
     flag: "set-max-intset-entries",
     redisNames: ["set-max-intset-entries"],
     atRunTime: true,
-    description: "Members up to which a set of whole numbers has the most compact encoding.",
+    description:
+      "Maximum number of members in a set of integers that uses the most compact encoding, intset.",
   },
   setListpackEntries: {
     type: "integer",
@@ -185,7 +187,7 @@ export const DATA_SETTINGS = {
     flag: "set-max-listpack-entries",
     redisNames: ["set-max-listpack-entries"],
     atRunTime: true,
-    description: "Members up to which a set has the compact encoding.",
+    description: "Maximum number of members in a set that uses the compact listpack encoding.",
   },
   setListpackValueBytes: {
     type: "bytes",
@@ -195,7 +197,7 @@ export const DATA_SETTINGS = {
     flag: "set-max-listpack-value",
     redisNames: ["set-max-listpack-value"],
     atRunTime: true,
-    description: "Length of a member up to which a set has the compact encoding.",
+    description: "Maximum length of a member in a set that uses the compact listpack encoding.",
   },
   zsetListpackEntries: {
     type: "integer",
@@ -206,7 +208,8 @@ export const DATA_SETTINGS = {
     flag: "zset-max-listpack-entries",
     redisNames: ["zset-max-listpack-entries", "zset-max-ziplist-entries"],
     atRunTime: true,
-    description: "Members up to which a sorted set has the compact encoding.",
+    description:
+      "Maximum number of members in a sorted set that uses the compact listpack encoding.",
   },
   zsetListpackValueBytes: {
     type: "bytes",
@@ -216,7 +219,8 @@ export const DATA_SETTINGS = {
     flag: "zset-max-listpack-value",
     redisNames: ["zset-max-listpack-value", "zset-max-ziplist-value"],
     atRunTime: true,
-    description: "Length of a member up to which a sorted set has the compact encoding.",
+    description:
+      "Maximum length of a member in a sorted set that uses the compact listpack encoding.",
   },
   listListpackSize: {
     type: "integer",
@@ -228,7 +232,7 @@ export const DATA_SETTINGS = {
     redisNames: ["list-max-listpack-size", "list-max-ziplist-size"],
     atRunTime: true,
     description:
-      "Elements up to which a list has the compact encoding; -1 to -5 are 4, 8, 16, 32 and 64 KiB.",
+      "Maximum number of elements in a list that uses the compact listpack encoding. The values -1 to -5 set a size limit of 4, 8, 16, 32 or 64 KiB instead.",
   },
   sparseSketchBytes: {
     type: "bytes",
@@ -238,6 +242,7 @@ export const DATA_SETTINGS = {
     flag: "hll-sparse-max-bytes",
     redisNames: ["hll-sparse-max-bytes"],
     atRunTime: true,
-    description: "Bytes up to which a HyperLogLog is sparse. A dense one has 12 KiB.",
+    description:
+      "Maximum size of a HyperLogLog that uses the sparse encoding. The dense encoding takes 12 KiB.",
   },
 } as const satisfies Readonly<Record<string, Setting>>;

@@ -14,7 +14,7 @@ export const ENTROPY_SETTINGS = {
     flag: "recon-key-file",
     atRunTime: false,
     description:
-      "File with the key of the entropy channel: its first 16 bytes, of text or of a PEM block.",
+      "File with the encryption key for snapshots (the entropy channel). The key is the first 16 bytes of the text or PEM block.",
   },
   reconIvFile: {
     type: "text",
@@ -22,7 +22,8 @@ export const ENTROPY_SETTINGS = {
     secret: false,
     flag: "recon-iv-file",
     atRunTime: false,
-    description: "File with the IV of the entropy channel: its first 16 bytes.",
+    description:
+      "File with the initialization vector (IV) for encrypted snapshots. The first 16 bytes are used.",
   },
   entropyAllowPlain: {
     type: "boolean",
@@ -30,7 +31,7 @@ export const ENTROPY_SETTINGS = {
     flag: "entropy-allow-plain",
     atRunTime: false,
     description:
-      "Accept snapshots that are not encrypted, and send them so if there is no --recon-key-file.",
+      "Accept unencrypted snapshots, and send snapshots unencrypted if --recon-key-file is not set.",
   },
   entropyPeers: {
     type: "text",
@@ -39,7 +40,7 @@ export const ENTROPY_SETTINGS = {
     flag: "entropy-peers",
     atRunTime: false,
     description:
-      "Entropy channels (host:port, separated by commas) that get a snapshot when the node starts, and then every --entropy-interval-ms.",
+      "Comma-separated addresses (host:port) to which the node sends a snapshot at startup and then every --entropy-interval-ms.",
   },
   entropyFormat: {
     type: "choice",
@@ -48,7 +49,7 @@ export const ENTROPY_SETTINGS = {
     flag: "entropy-format",
     atRunTime: true,
     description:
-      "What the snapshots of this node hold. records: all that Ringlet nodes need. commands: Redis commands as in an append-only file, for other receivers. A node with a Redis server behind it always sends commands.",
+      "Format of outgoing snapshots. records: the complete format for Ringlet nodes. commands: Redis commands, as in an append-only file, for other receivers. A node with a Redis backend always sends commands.",
   },
   entropySendAddress: {
     type: "text",
@@ -57,7 +58,7 @@ export const ENTROPY_SETTINGS = {
     flag: "entropy-send-address",
     atRunTime: false,
     description:
-      "Address of this machine (host, or host:port) that snapshots are sent from. Without it, the system chooses.",
+      "Local address (host or host:port) from which snapshots are sent. If not set, the operating system chooses.",
   },
   entropyIntervalMs: {
     type: "integer",
@@ -67,7 +68,7 @@ export const ENTROPY_SETTINGS = {
     max: 2_147_483_647,
     flag: "entropy-interval-ms",
     atRunTime: true,
-    description: "How often --entropy-peers get a snapshot.",
+    description: "Interval between the snapshots that are sent to --entropy-peers.",
   },
   entropyTimeoutMs: {
     type: "integer",
@@ -78,7 +79,7 @@ export const ENTROPY_SETTINGS = {
     flag: "entropy-timeout-ms",
     atRunTime: true,
     description:
-      "How long the other side may take for each step: to connect, to send or take a chunk, to take in a whole stream.",
+      "Timeout for each step of a snapshot transfer: connecting, sending or receiving a chunk, and applying a complete stream.",
   },
   entropyStreamBytes: {
     type: "bytes",
@@ -87,7 +88,8 @@ export const ENTROPY_SETTINGS = {
     max: MOST_STREAM_BYTES,
     flag: "entropy-stream",
     atRunTime: true,
-    description: "Bytes of one stream of a snapshot. A longer snapshot goes in several streams.",
+    description:
+      "Maximum size of an outgoing snapshot stream. A larger snapshot is split into several streams.",
   },
   entropyBufferBytes: {
     type: "integer",
@@ -97,7 +99,8 @@ export const ENTROPY_SETTINGS = {
     max: MOST_BUFFER_BYTES,
     flag: "entropy-buffer-bytes",
     atRunTime: false,
-    description: "Bytes of one chunk of a stream. Encrypted streams need a multiple of 16.",
+    description:
+      "Size of each chunk of a snapshot stream, in bytes. Encrypted streams require a multiple of 16.",
   },
   entropyHeaderBytes: {
     type: "integer",
@@ -107,7 +110,7 @@ export const ENTROPY_SETTINGS = {
     max: 1024,
     flag: "entropy-header-bytes",
     atRunTime: false,
-    description: "Bytes of the header of a stream, with its padding.",
+    description: "Size of the header of a snapshot stream in bytes, including padding.",
   },
   entropyMaxStreamBytes: {
     type: "bytes",
@@ -116,7 +119,7 @@ export const ENTROPY_SETTINGS = {
     max: MOST_STREAM_BYTES,
     flag: "entropy-max-stream",
     atRunTime: true,
-    description: "Longest stream that the node accepts.",
+    description: "Maximum size of an incoming snapshot stream.",
   },
   entropyMaxStagedBytes: {
     type: "bytes",
@@ -126,7 +129,7 @@ export const ENTROPY_SETTINGS = {
     flag: "entropy-max-staged",
     atRunTime: true,
     description:
-      "Bytes that incomplete streams may take together. The node applies a stream only when it is complete.",
+      "Maximum total size of incomplete incoming streams. The node applies a stream only after receiving all of it.",
   },
   entropyFolder: {
     type: "text",
@@ -135,7 +138,7 @@ export const ENTROPY_SETTINGS = {
     flag: "entropy-folder",
     atRunTime: false,
     description:
-      "Folder where a stream of more than 64 MiB waits until it is complete. Without it, the system's folder for temporary files.",
+      "Directory in which streams larger than 64 MiB are staged until they are complete. If not set, the system's temporary directory is used.",
   },
   entropyMaxConnections: {
     type: "integer",
@@ -145,6 +148,7 @@ export const ENTROPY_SETTINGS = {
     max: 65_535,
     flag: "entropy-max-connections",
     atRunTime: true,
-    description: "Most connections for incoming streams at a time. Further ones are refused.",
+    description:
+      "Maximum number of connections for incoming snapshot streams. Further connections are rejected.",
   },
 } as const satisfies Readonly<Record<string, Setting>>;

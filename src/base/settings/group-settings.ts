@@ -11,7 +11,7 @@ export const GROUP_SETTINGS = {
     flag: "group-voters",
     atRunTime: false,
     description:
-      "Members that vote in a new group, from different racks if possible. All others get its log. The same on all members.",
+      "Number of voters in a new Raft group. They are chosen from different racks if possible. All other members receive the log without voting. Must be the same on all members.",
   },
   groupReaders: {
     type: "text",
@@ -20,7 +20,7 @@ export const GROUP_SETTINGS = {
     flag: "group-readers",
     atRunTime: false,
     description:
-      "Members that only read: they get the logs of groups, and never vote or lead. Datacenters (dc2), racks (dc1/rack3) or members (dc1/rack1/0), separated by commas. The same on all members.",
+      "Read-only members, which receive the Raft logs but never vote or become leader. A comma-separated list of datacenters (dc2), racks (dc1/rack3) or members (dc1/rack1/0). Must be the same on all members.",
   },
   groupTicketFile: {
     type: "text",
@@ -29,7 +29,7 @@ export const GROUP_SETTINGS = {
     flag: "group-ticket",
     atRunTime: false,
     description:
-      "File with the ticket that this node shows to enter groups with tickets. A fresh one in the file is used at once.",
+      "File with the ticket (JWT) that this node presents to join groups that require tickets. A new ticket in the file takes effect immediately.",
   },
   groupTicketKeysFile: {
     type: "text",
@@ -38,7 +38,7 @@ export const GROUP_SETTINGS = {
     flag: "group-ticket-keys",
     atRunTime: false,
     description:
-      "File with the keys that the tickets of members are signed with, in the form of --ticket-keys. SIGHUP reads it again.",
+      "File with the keys that verify the tickets of members, in the same format as --ticket-keys. SIGHUP reloads the file.",
   },
   groupHeartbeatMs: {
     type: "integer",
@@ -48,7 +48,7 @@ export const GROUP_SETTINGS = {
     max: 60_000,
     flag: "group-heartbeat",
     atRunTime: false,
-    description: "How often the leader of a group sends a sign of life.",
+    description: "Interval between the heartbeats of a Raft leader.",
   },
   groupElectionMs: {
     type: "integer",
@@ -59,7 +59,7 @@ export const GROUP_SETTINGS = {
     flag: "group-election",
     atRunTime: false,
     description:
-      "How long a voter waits without a sign of life before it stands for election. Each wait is random, up to twice this time.",
+      "Raft election timeout: how long a voter waits for a heartbeat before it starts an election. Each wait is randomized, up to twice this value.",
   },
   groupTimeoutMs: {
     type: "integer",
@@ -69,8 +69,7 @@ export const GROUP_SETTINGS = {
     max: 3_600_000,
     flag: "group-timeout",
     atRunTime: true,
-    description:
-      "How long a change of a collection, or a linearizable read, may wait for a majority.",
+    description: "How long a write to a collection, or a linearizable read, waits for a quorum.",
   },
   groupMaxCommandBytes: {
     type: "bytes",
@@ -79,7 +78,7 @@ export const GROUP_SETTINGS = {
     max: 64 * MIB,
     flag: "group-max-command",
     atRunTime: false,
-    description: "Longest change of a collection. A longer one is refused.",
+    description: "Maximum size of one write to a collection. Larger writes are rejected.",
   },
   groupMaxWaitingBytes: {
     type: "bytes",
@@ -89,7 +88,7 @@ export const GROUP_SETTINGS = {
     flag: "group-max-waiting",
     atRunTime: false,
     description:
-      "Bytes of changes of this node that may wait for a group. Further ones are refused.",
+      "Maximum total size of this node's pending writes to a Raft group. Further writes are rejected.",
   },
   groupMaxCollections: {
     type: "integer",
@@ -100,7 +99,7 @@ export const GROUP_SETTINGS = {
     flag: "group-max-collections",
     atRunTime: true,
     description:
-      "Most collections of a group. This node makes no more, neither for its program nor for clients. A group keeps each for good.",
+      "Maximum number of collections in a group. At the limit, this node creates no further collections for its application or its clients. A group never deletes a collection.",
   },
   groupSnapshotEntries: {
     type: "integer",
@@ -111,7 +110,7 @@ export const GROUP_SETTINGS = {
     flag: "group-snapshot-entries",
     atRunTime: false,
     description:
-      "Entries of a group's log after which a snapshot replaces them. The same on all members.",
+      "Number of Raft log entries after which the log is compacted into a snapshot. Must be the same on all members.",
   },
   groupSyncBatchBytes: {
     type: "bytes",
@@ -121,7 +120,7 @@ export const GROUP_SETTINGS = {
     flag: "group-sync-batch",
     atRunTime: true,
     description:
-      "Bytes of a group's state that a member which lacks it asks of each other member at a time. Parts have 256 KiB.",
+      "Amount of a group's snapshot that a member requests from each other member at a time while it catches up. Snapshots are sent in parts of 256 KiB.",
   },
   groupSyncRetryMs: {
     type: "integer",
@@ -132,7 +131,7 @@ export const GROUP_SETTINGS = {
     flag: "group-sync-retry",
     atRunTime: true,
     description:
-      "How long a member may take to send a part of a state, before another one is asked.",
+      "How long to wait for a part of a group's snapshot before requesting it from another member.",
   },
   groupSyncTimeoutMs: {
     type: "integer",
@@ -143,7 +142,7 @@ export const GROUP_SETTINGS = {
     flag: "group-sync-timeout",
     atRunTime: true,
     description:
-      "How long no part of a state may come, before the member asks the leader for a newer state.",
+      "How long a snapshot transfer can make no progress before the member asks the leader for a newer snapshot.",
   },
   groupSyncKeepMs: {
     type: "integer",
@@ -153,6 +152,7 @@ export const GROUP_SETTINGS = {
     max: 3_600_000,
     flag: "group-sync-keep",
     atRunTime: true,
-    description: "How long a member keeps a state for others that nobody asks for.",
+    description:
+      "How long a member retains a snapshot for other members after the last request for it.",
   },
 } as const satisfies Readonly<Record<string, Setting>>;

@@ -11,7 +11,7 @@ export const LINK_SETTINGS = {
     flag: "max-link-pending-requests",
     atRunTime: false,
     description:
-      "Requests that another member may leave unanswered. Beyond them, it gets only what has no quorum without it, and the rest later.",
+      "Maximum number of unanswered requests to one member. Above it, that member receives only the requests that need it for a quorum, and receives the other writes later.",
   },
   linkFraming: {
     type: "choice",
@@ -20,7 +20,7 @@ export const LINK_SETTINGS = {
     flag: "link-framing",
     atRunTime: false,
     description:
-      "Highest version of the protocol between members. 1: this node speaks Dynomite's protocol with all members, and copies nothing from them.",
+      "Highest protocol version to use between members. With 1, this node uses Dynomite's protocol with all members and does not copy data from them.",
   },
   peerTransport: {
     type: "choice",
@@ -29,7 +29,7 @@ export const LINK_SETTINGS = {
     flag: "peer-transport",
     atRunTime: false,
     description:
-      "What links between members use. websocket is for networks that let only HTTP through. The same on all members.",
+      "Transport for links between members. Use websocket on networks that allow only HTTP. Must be the same on all members.",
   },
   maxVersion1Connections: {
     type: "integer",
@@ -40,7 +40,7 @@ export const LINK_SETTINGS = {
     flag: "max-version-1-connections",
     atRunTime: true,
     description:
-      "Connections of Dynomite nodes that may be open at a time. 0: none. With a cluster secret, only encrypted ones are accepted (secure_server_option).",
+      "Maximum number of connections from Dynomite nodes. 0 rejects all of them. With a cluster secret, only encrypted connections are accepted (secure_server_option).",
   },
   maxLinkQueueBytes: {
     type: "bytes",
@@ -50,7 +50,7 @@ export const LINK_SETTINGS = {
     flag: "max-link-queue",
     atRunTime: true,
     description:
-      "Bytes that may wait for another member, besides the longest value. From half of them on, it gets less and the rest later; beyond them, the link is closed.",
+      "Maximum size of the send queue to one member, not counting the largest value. From half of this size, the node sends the member less and delivers the rest later. Above it, the link is closed.",
   },
   maxFrameBytes: {
     type: "bytes",
@@ -60,7 +60,7 @@ export const LINK_SETTINGS = {
     flag: "max-frame",
     atRunTime: false,
     description:
-      "Longest message between members, which limits the records of a cluster. A longer one closes the link.",
+      "Maximum size of a message between members, which also limits the size of a record in a cluster. A larger message closes the link.",
   },
   pingIntervalMs: {
     type: "integer",
@@ -71,7 +71,7 @@ export const LINK_SETTINGS = {
     flag: "ping-interval-ms",
     atRunTime: false,
     description:
-      "How often the node asks each member for a sign of life: at least twice in --link-timeout-ms.",
+      "Interval between pings to each member. The node always pings at least twice within --link-timeout-ms.",
   },
   linkTimeoutMs: {
     type: "integer",
@@ -81,7 +81,7 @@ export const LINK_SETTINGS = {
     max: 3_600_000,
     flag: "link-timeout-ms",
     atRunTime: false,
-    description: "A member that sends nothing for this time is down.",
+    description: "A member is considered down if nothing is received from it for this time.",
   },
   dialTimeoutMs: {
     type: "integer",
@@ -91,7 +91,7 @@ export const LINK_SETTINGS = {
     max: 3_600_000,
     flag: "dial-timeout-ms",
     atRunTime: false,
-    description: "How long opening a connection to a member may take.",
+    description: "Timeout for connecting to a member.",
   },
   handshakeTimeoutMs: {
     type: "integer",
@@ -102,7 +102,7 @@ export const LINK_SETTINGS = {
     flag: "handshake-timeout-ms",
     atRunTime: false,
     description:
-      "How long the greeting of two members may take, and the TLS handshake of a client. Then the connection is closed.",
+      "Timeout for the handshake between two members and for a client's TLS handshake. When it expires, the connection is closed.",
   },
   reconnectMinMs: {
     type: "integer",
@@ -112,7 +112,8 @@ export const LINK_SETTINGS = {
     max: 3_600_000,
     flag: "reconnect-min-ms",
     atRunTime: false,
-    description: "First wait before a lost member is dialled again. It doubles with each failure.",
+    description:
+      "Initial delay before reconnecting to a member. The delay doubles after each failed attempt.",
   },
   reconnectMaxMs: {
     type: "integer",
@@ -122,7 +123,7 @@ export const LINK_SETTINGS = {
     max: 3_600_000,
     flag: "reconnect-max-ms",
     atRunTime: false,
-    description: "Longest wait before a lost member is dialled again.",
+    description: "Maximum delay before reconnecting to a member.",
   },
   requireEncryption: {
     type: "boolean",
@@ -130,7 +131,7 @@ export const LINK_SETTINGS = {
     flag: "require-encryption",
     atRunTime: false,
     description:
-      "Refuse members with which a link cannot be encrypted. Without it, such a link is open, and the log warns. Needs a cluster secret or --peer-tls-cert-file.",
+      "Reject members whose link cannot be encrypted. Otherwise such a link is unencrypted, and the node logs a warning. Requires a cluster secret or --peer-tls-cert-file.",
   },
   peerTlsCertFile: {
     type: "text",
@@ -139,7 +140,7 @@ export const LINK_SETTINGS = {
     flag: "peer-tls-cert-file",
     atRunTime: false,
     description:
-      "File with this member's certificate (PEM). With it, links between members use TLS. All members need one.",
+      "PEM file with this member's certificate. If set, links between members use TLS, and every member needs a certificate.",
   },
   peerTlsKeyFile: {
     type: "text",
@@ -147,7 +148,8 @@ export const LINK_SETTINGS = {
     secret: false,
     flag: "peer-tls-key-file",
     atRunTime: false,
-    description: "File with the key of --peer-tls-cert-file (PEM, without a passphrase).",
+    description:
+      "PEM file with the private key for --peer-tls-cert-file. The key must not have a passphrase.",
   },
   peerTlsCaFile: {
     type: "text",
@@ -156,7 +158,7 @@ export const LINK_SETTINGS = {
     flag: "peer-tls-ca-cert-file",
     atRunTime: false,
     description:
-      "File with the certificates of the CAs that sign members' certificates. Anyone with a certificate of these CAs can be a member.",
+      "File with the CA certificates that are used to verify members. Anyone who holds a certificate from these CAs can become a member.",
   },
   peerTlsAuthClients: {
     type: "choice",
@@ -165,6 +167,6 @@ export const LINK_SETTINGS = {
     flag: "peer-tls-auth-clients",
     atRunTime: false,
     description:
-      "Whether a member that connects to this one must show a certificate. This one always shows its own.",
+      "Whether members that connect to this node must present a certificate. This node always presents its own.",
   },
 } as const satisfies Readonly<Record<string, Setting>>;

@@ -5,7 +5,7 @@ import type { Flag } from "./flag.ts";
 export const LOG_LEVEL = {
   name: "log-level",
   value: LOG_LEVELS.join("|"),
-  description: "How much is logged, as lines of JSON on standard error.",
+  description: "Minimum level to log. Logs are written to standard error as JSON lines.",
   default: "info",
 } as const satisfies Flag;
 
@@ -14,40 +14,40 @@ export const LISTEN_FLAGS = [
   {
     name: "listen",
     value: "host:port",
-    description: "Address for Redis clients. Port 0 takes any free port.",
+    description: "Address for Redis clients. Port 0 selects any free port.",
     default: "127.0.0.1:8102",
     alsoCalled: ["port", "host", "bind", "address"],
   },
   {
     name: "memcached-listen",
     value: "host:port",
-    description: "Address for memcached clients (text protocol). They see database 0.",
+    description: "Address for memcached clients (text protocol). They use database 0.",
     default: "off",
   },
   {
     name: "gossip-json-listen",
     value: "host:port",
-    description: "Address for programs that write to the cluster-wide map (gossip JSON).",
+    description: "Address for applications that write to the cluster-wide map (gossip JSON).",
     default: "off",
   },
   {
     name: "web-listen",
     value: "host:port",
     description:
-      "Address for clients without TCP: JSON over HTTP (POST /, /pipeline, /multi-exec), and RESP over a WebSocket. With --tls-cert-file, it serves HTTPS.",
+      "Address for web clients: JSON over HTTP (POST /, /pipeline, /multi-exec) and RESP over WebSockets. Uses HTTPS if --tls-cert-file is set.",
     default: "off",
   },
   {
     name: "stats-listen",
     value: "host:port",
     description:
-      "Address for operators: /healthz, /readyz, /metrics (OpenMetrics), /info, /ring, /map and /cluster_describe (JSON).",
+      "Address of the HTTP endpoints for operators: /healthz, /readyz, /metrics (OpenMetrics), /info, /ring, /map and /cluster_describe (JSON).",
     default: "off",
   },
   {
     name: "entropy-listen",
     value: "host:port",
-    description: "Address for incoming snapshots, also those of `ringlet snapshot import`.",
+    description: "Address for incoming snapshots, including those from `ringlet snapshot import`.",
     default: "off",
   },
 ] as const satisfies readonly Flag[];

@@ -9,7 +9,7 @@ export const MAP_SETTINGS = {
     flag: "map-name",
     atRunTime: false,
     description:
-      "Name of this node as a writer of the cluster-wide map, and in gossip JSON. Every node needs another one. Default: its place, as in dc1/rack1/0, or alone.",
+      "Name of this node as a writer of the cluster-wide map and in gossip JSON. It must be unique. If empty, a member uses its position, such as dc1/rack1/0, and a standalone node uses the name alone.",
   },
   mapMaxEntries: {
     type: "integer",
@@ -20,7 +20,7 @@ export const MAP_SETTINGS = {
     flag: "map-max-entries",
     atRunTime: true,
     description:
-      "Keys of the cluster-wide map, deleted ones included. Further ones are refused. The same on all members.",
+      "Maximum number of keys in the cluster-wide map, including deleted keys. Further keys are rejected. Must be the same on all members.",
   },
   mapMaxVersionAhead: {
     type: "integer",
@@ -31,7 +31,7 @@ export const MAP_SETTINGS = {
     flag: "map-max-version-ahead",
     atRunTime: true,
     description:
-      "How far the version of an entry from gossip JSON may be ahead of all that the node has seen, and of the present time in nanoseconds. The node refuses higher versions, since no later write could replace them.",
+      "How far the version of a gossip JSON entry may exceed both the highest version seen and the current time in nanoseconds. Higher versions are rejected, because no later write could replace them.",
   },
   gossipJsonPeers: {
     type: "text",
@@ -40,7 +40,7 @@ export const MAP_SETTINGS = {
     flag: "gossip-json-peers",
     atRunTime: true,
     description:
-      "Programs that get the cluster-wide map by gossip JSON (host:port, separated by commas).",
+      "Comma-separated addresses (host:port) of applications that receive the cluster-wide map over gossip JSON.",
   },
   gossipJsonIntervalMs: {
     type: "integer",
@@ -50,7 +50,8 @@ export const MAP_SETTINGS = {
     max: 60_000,
     flag: "gossip-json-interval",
     atRunTime: true,
-    description: "How often some of --gossip-json-peers get what is new to them.",
+    description:
+      "Interval between gossip rounds, in which some of the --gossip-json-peers receive the updates that they are missing.",
   },
   gossipJsonFanout: {
     type: "choice",
@@ -59,7 +60,7 @@ export const MAP_SETTINGS = {
     flag: "gossip-json-fanout",
     atRunTime: true,
     description:
-      "How many of --gossip-json-peers are told at a time, chosen at random. bounded: --gossip-json-fanout-bound; sqrt: the square root of their number; unbounded: all; auto: all up to 32, then sqrt.",
+      "Number of --gossip-json-peers that are chosen at random for each round. bounded: --gossip-json-fanout-bound. sqrt: the square root of the number of peers. unbounded: all peers. auto: all if there are at most 32, otherwise sqrt.",
   },
   gossipJsonFanoutBound: {
     type: "integer",
@@ -69,7 +70,7 @@ export const MAP_SETTINGS = {
     max: 65_535,
     flag: "gossip-json-fanout-bound",
     atRunTime: true,
-    description: "How many peers are told at a time with --gossip-json-fanout bounded.",
+    description: "Number of peers per round if --gossip-json-fanout is bounded.",
   },
   gossipJsonMaxMessageBytes: {
     type: "bytes",
@@ -78,7 +79,7 @@ export const MAP_SETTINGS = {
     max: 16 * MIB,
     flag: "gossip-json-max-message",
     atRunTime: true,
-    description: "Longest message of gossip JSON. A longer one closes the connection.",
+    description: "Maximum size of a gossip JSON message. A larger message closes the connection.",
   },
   gossipJsonMaxConnections: {
     type: "integer",
@@ -88,6 +89,6 @@ export const MAP_SETTINGS = {
     max: 65_535,
     flag: "gossip-json-max-connections",
     atRunTime: true,
-    description: "Most connections of gossip JSON at a time. Further ones are closed.",
+    description: "Maximum number of gossip JSON connections. Further connections are closed.",
   },
 } as const satisfies Readonly<Record<string, Setting>>;

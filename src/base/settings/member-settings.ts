@@ -10,7 +10,8 @@ export const MEMBER_SETTINGS = {
     max: 60_000,
     flag: "member-gossip-ms",
     atRunTime: true,
-    description: "How often a member compares its knowledge of the others with two of them.",
+    description:
+      "Interval at which a member compares its membership information with two other members.",
   },
   memberFanout: {
     type: "choice",
@@ -19,7 +20,7 @@ export const MEMBER_SETTINGS = {
     flag: "member-fanout",
     atRunTime: true,
     description:
-      "To how many members a member passes on news at once. bounded: --member-fanout-bound; sqrt: the square root of their number; unbounded: all.",
+      "Number of members to which a membership update is forwarded immediately. bounded: --member-fanout-bound. sqrt: the square root of the number of members. unbounded: all members.",
   },
   memberFanoutBound: {
     type: "integer",
@@ -29,7 +30,7 @@ export const MEMBER_SETTINGS = {
     max: 1023,
     flag: "member-fanout-bound",
     atRunTime: true,
-    description: "How many members get news at once with --member-fanout bounded.",
+    description: "Number of members to which an update is forwarded if --member-fanout is bounded.",
   },
   memberProbeMs: {
     type: "integer",
@@ -40,6 +41,6 @@ export const MEMBER_SETTINGS = {
     flag: "member-probe-ms",
     atRunTime: true,
     description:
-      "How often each member is pinged. One that answers nobody for a little more than twice this time is declared dead: it is asked last, and still counts in quorums.",
+      "Interval at which the failure detector pings each member. A member that responds to nobody for slightly more than twice this time is declared dead. A dead member is tried last, but still counts towards the quorum size.",
   },
 } as const satisfies Readonly<Record<string, Setting>>;

@@ -22,7 +22,7 @@ export const RING_SETTINGS = {
     choices: CONSISTENCY_LEVELS,
     flag: "read-consistency",
     atRunTime: true,
-    description: "Level at which new connections read.",
+    description: "Default consistency level for reads on new connections.",
   },
   writeConsistency: {
     type: "choice",
@@ -30,7 +30,7 @@ export const RING_SETTINGS = {
     choices: CONSISTENCY_LEVELS,
     flag: "write-consistency",
     atRunTime: true,
-    description: "Level at which new connections write.",
+    description: "Default consistency level for writes on new connections.",
   },
   requestTimeoutMs: {
     type: "integer",
@@ -41,7 +41,7 @@ export const RING_SETTINGS = {
     flag: "request-timeout-ms",
     atRunTime: true,
     description:
-      "How long a command may wait for other members, or for the server behind the node. Then it ends with an error.",
+      "How long a command waits for other members or for the backend before it fails with an error.",
   },
   speculativeRetryMs: {
     type: "integer",
@@ -52,7 +52,7 @@ export const RING_SETTINGS = {
     flag: "speculative-retry-ms",
     atRunTime: true,
     description:
-      "How long a read waits for one replica before the node asks the next one, too. 0: a sixteenth of --request-timeout-ms.",
+      "How long a read waits for one replica before the node also sends it to the next replica. 0 selects one sixteenth of --request-timeout-ms.",
   },
   blockedRetryMs: {
     type: "integer",
@@ -63,7 +63,7 @@ export const RING_SETTINGS = {
     flag: "blocked-retry-ms",
     atRunTime: true,
     description:
-      "In a ring of Redis servers: how often the node looks for what waiting clients (BLPOP, XREAD with BLOCK …) wait for.",
+      "Polling interval for blocking commands, such as BLPOP and XREAD BLOCK, in a ring with Redis backends.",
   },
   rememberedWrites: {
     type: "integer",
@@ -74,7 +74,7 @@ export const RING_SETTINGS = {
     flag: "remembered-writes",
     atRunTime: true,
     description:
-      "Replies that the node keeps of writes that it has run for other members. If one of these is sent again, the node answers it without running it again.",
+      "Number of replies that the node caches for writes forwarded by other members. If such a write is retried, the node returns the cached reply instead of running it again.",
   },
   maxStampAheadMs: {
     type: "integer",
@@ -85,7 +85,7 @@ export const RING_SETTINGS = {
     flag: "max-stamp-ahead-ms",
     atRunTime: false,
     description:
-      "How far clocks of members may differ. The node refuses members whose clock is further off, and writes from further in the future. The same on all members.",
+      "Maximum clock skew between members. The node rejects members whose clock differs by more, and writes with a timestamp further in the future. Must be the same on all members.",
   },
   maxPendingRequests: {
     type: "integer",
@@ -95,7 +95,8 @@ export const RING_SETTINGS = {
     max: 16_777_216,
     flag: "max-pending-requests",
     atRunTime: false,
-    description: "Commands that may wait for other members at a time. Further ones get an error.",
+    description:
+      "Maximum number of commands that are waiting for other members. Further commands fail with an error.",
   },
   copyPageBytes: {
     type: "bytes",
@@ -104,7 +105,7 @@ export const RING_SETTINGS = {
     max: 16 * MIB,
     flag: "copy-page",
     atRunTime: true,
-    description: "Bytes of records that are sent at a time to a member that catches up.",
+    description: "Size of each batch of records that is sent to a member that is catching up.",
   },
   copyParallel: {
     type: "integer",
@@ -115,7 +116,7 @@ export const RING_SETTINGS = {
     flag: "copy-parallel",
     atRunTime: true,
     description:
-      "From how many members of its own datacenter, and from how many others, a member copies at the same time when it catches up. The second mostly holds the same as the first.",
+      "Number of members from which a member copies concurrently while it catches up. The limit applies separately to its own datacenter and to other datacenters. A second source usually holds the same data as the first.",
   },
   moveBytesPerSecond: {
     type: "bytes",
@@ -125,7 +126,7 @@ export const RING_SETTINGS = {
     flag: "move-bytes-per-second",
     atRunTime: true,
     description:
-      "Bytes of records that a member copies each second when it takes over keys of others. It copies at half its speed while clients wait for other members.",
+      "Rate limit, in bytes per second, at which a member copies records when it takes over keys from other members. It copies at half speed while clients are waiting for other members.",
   },
   leaveOnStop: {
     type: "boolean",
@@ -133,7 +134,7 @@ export const RING_SETTINGS = {
     flag: "leave-on-stop",
     atRunTime: true,
     description:
-      "Have the member leave the cluster when it is told to stop, so that it hands over its data first. For groups that scale by themselves; not for restarts.",
+      "Leave the cluster on shutdown, after handing this member's data over to the others. Use it with autoscaling groups, not for restarts.",
   },
   leaveTimeoutMs: {
     type: "integer",
@@ -144,7 +145,7 @@ export const RING_SETTINGS = {
     flag: "leave-timeout-ms",
     atRunTime: true,
     description:
-      "How long leaving may take with --leave-on-stop. The member stops then, and the others copy the rest from each other.",
+      "Timeout for leaving the cluster with --leave-on-stop. When it expires, the member stops and the other members copy the remaining data from each other.",
   },
   hintWindowMs: {
     type: "integer",
@@ -155,7 +156,7 @@ export const RING_SETTINGS = {
     flag: "hint-window-ms",
     atRunTime: true,
     description:
-      "How long the node keeps writes for a member that is away. A member that is away for longer copies what it missed.",
+      "How long the node queues writes (hints) for an unreachable member. A member that is away for longer copies the data that it missed.",
   },
   hintBytes: {
     type: "bytes",
@@ -165,7 +166,7 @@ export const RING_SETTINGS = {
     flag: "hint-bytes",
     atRunTime: true,
     description:
-      "Bytes of writes that the node keeps for members that are away. They must copy what goes beyond. 0: the node keeps none, until a restart.",
+      "Maximum total size of the writes (hints) queued for unreachable members. Those members must copy any writes that do not fit. 0 disables hints until the next restart.",
   },
   hintBytesPerMember: {
     type: "bytes",
@@ -174,7 +175,7 @@ export const RING_SETTINGS = {
     max: MOST,
     flag: "hint-bytes-per-member",
     atRunTime: true,
-    description: "How many of --hint-bytes one member may take.",
+    description: "Maximum share of --hint-bytes for a single member.",
   },
   hintBytesPerSecond: {
     type: "bytes",
@@ -184,7 +185,7 @@ export const RING_SETTINGS = {
     flag: "hint-bytes-per-second",
     atRunTime: true,
     description:
-      "Bytes of kept writes that a member gets each second when it is back. It gets a fraction while clients wait for other members.",
+      "Rate limit, in bytes per second, for delivering hints to a member that has returned. Only a fraction of this rate is used while clients are waiting for other members.",
   },
   repairIntervalMs: {
     type: "integer",
@@ -195,7 +196,7 @@ export const RING_SETTINGS = {
     flag: "repair-interval-ms",
     atRunTime: true,
     description:
-      "How often replicas compare their data, and exchange what one of them lacks. 0: only when `ringlet repair` asks for it; tombstones then stay until that.",
+      "Interval between anti-entropy repairs, in which replicas compare their data and exchange the differences. With 0, repairs run only on `ringlet repair`, and tombstones are retained until then.",
   },
   repairBytesPerSecond: {
     type: "bytes",
@@ -205,7 +206,7 @@ export const RING_SETTINGS = {
     flag: "repair-bytes-per-second",
     atRunTime: true,
     description:
-      "Bytes that comparison and repair with one other replica may take each second, in both directions.",
+      "Rate limit, in bytes per second, for comparing and repairing data with one other replica, in both directions.",
   },
   repairParallel: {
     type: "integer",
@@ -215,7 +216,7 @@ export const RING_SETTINGS = {
     max: 128,
     flag: "repair-parallel",
     atRunTime: true,
-    description: "Replicas with which a member compares its data at the same time.",
+    description: "Number of replicas with which a member compares its data concurrently.",
   },
   repairSettleMs: {
     type: "integer",
@@ -226,6 +227,6 @@ export const RING_SETTINGS = {
     flag: "repair-settle-ms",
     atRunTime: false,
     description:
-      "How long a tombstone stays after a deletion at least. It goes when all replicas are known to hold it. At least four times --max-stamp-ahead-ms. If members differ in it, tombstones stay.",
+      "Minimum time for which the tombstone of a deleted key is retained. It is purged once all replicas are known to have it. Must be at least four times --max-stamp-ahead-ms. If members have different values, tombstones are not purged.",
   },
 } as const satisfies Readonly<Record<string, Setting>>;

@@ -12,7 +12,7 @@ export const SCRIPT_SETTINGS = {
     redisNames: ["busy-reply-threshold", "lua-time-limit"],
     atRunTime: true,
     description:
-      "A script may run for so long before other clients are answered BUSY and can end it with SCRIPT KILL. 0: they wait however long it takes.",
+      "How long a script can run before other clients receive a BUSY error and can stop it with SCRIPT KILL. With 0, other clients wait until the script finishes.",
   },
   scriptMemoryBytes: {
     type: "bytes",
@@ -22,6 +22,6 @@ export const SCRIPT_SETTINGS = {
     flag: "script-memory",
     atRunTime: false,
     description:
-      "Memory that scripts may use together. A script that needs more ends with an error.",
+      "Total memory limit for Lua scripts. A script that exceeds it fails with an error.",
   },
 } as const satisfies Readonly<Record<string, Setting>>;

@@ -57,7 +57,7 @@ export function settingsAmong(options: Readonly<Record<string, unknown>>): Parti
     if (setting === undefined) continue;
     const other = givenAs.get(setting);
     if (other !== undefined) {
-      throw new SettingError(option, `it is the same setting as ${other}: leave one of them out`);
+      throw new SettingError(option, `duplicates ${other}: set only one of them`);
     }
     givenAs.set(setting, option);
     settings[setting] = value;
@@ -85,6 +85,9 @@ function bytes(min: number, max: number): OptionReader<number> {
   return (value, at) => {
     const meant = typeof value === "string" ? parseBytes(value) : undefined;
     if (meant === undefined) return read(value, at);
-    throw new SettingError(at, `give a number of bytes, not text: ${meant} for "${value}"`);
+    throw new SettingError(
+      at,
+      `expected a number of bytes, not a string: use ${meant} for "${value}"`,
+    );
   };
 }

@@ -78,7 +78,7 @@ export function confKeyOf({ confKey, flag }: Setting): string | undefined {
 export function wantedBy(setting: Setting, value: string): string {
   switch (setting.type) {
     case "bytes":
-      return `a number of bytes from ${setting.min} to ${setting.max}, with a unit if you like, as in 100mb`;
+      return `a number of bytes from ${setting.min} to ${setting.max}, with an optional unit, as in 100mb`;
     case "integer":
       return `a whole number from ${setting.min} to ${setting.max}`;
     case "boolean":

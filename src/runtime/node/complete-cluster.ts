@@ -41,7 +41,7 @@ export async function completeCluster(
     runtime: nodeRuntime,
     log,
   });
-  log.info("The seed provider has named the members.", { members: asked.length });
+  log.info("Received the member list from the seed provider.", { members: asked.length });
   return { ...options, seeds: [...new Set([...(options.seeds ?? []), ...asked])] };
 }
 
@@ -64,5 +64,5 @@ function withKey({ keyFile, ...security }: SecurityFile): PeerSecurity {
 
 function readSecret(path: string): string {
   // Editors add a trailing newline, which is not part of the secret.
-  return readNamedFile(path, "SECRET_UNREADABLE", "the secret of the cluster").trim();
+  return readNamedFile(path, "SECRET_UNREADABLE", "the cluster secret").trim();
 }

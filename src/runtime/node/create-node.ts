@@ -186,7 +186,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
   if (folder !== "" && backend !== undefined) {
     throw new RingletError(
       "DATA_BEHIND",
-      "the server behind the node keeps the data: leave out --data, or the server",
+      "in proxy mode the backend stores the data: remove either --data or the backend",
     );
   }
   const data =
@@ -354,7 +354,10 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
       onMember: (listener) => node.ring?.onMembers(listener) ?? (() => {}),
       capability: (member, name) => {
         if (node.ring !== undefined) return node.ring.capabilities.of(member, name);
-        throw new RingletError("BAD_ARGUMENT", "this node is alone: there are no other members");
+        throw new RingletError(
+          "BAD_ARGUMENT",
+          "this is a standalone node, so there are no other members",
+        );
       },
       onCapability: (listener) => node.ring?.capabilities.onChange(listener) ?? (() => {}),
       address: addressOf((redis ?? memcached)!),
@@ -438,7 +441,7 @@ async function ticketKeysOf(
   if (backend !== undefined) {
     throw new RingletError(
       "TICKETS_BEHIND",
-      "a node with a server behind it cannot check what a ticket allows: leave out --ticket-keys, or the server",
+      "a node in proxy mode cannot enforce the permissions of tickets: remove either --ticket-keys or the backend",
     );
   }
   const { loadTicketKeys } = await import("./ticket-keys.ts");
@@ -449,7 +452,7 @@ function checkBackend({ kind }: BackendOptions, { memcachedListen }: NodeOptions
   if (kind === "memcached" && memcachedListen !== undefined) {
     throw new RingletError(
       "BACKEND_LISTEN",
-      "with a memcached server behind the node, memcached clients connect to --listen: leave out --memcached-listen",
+      "with a memcached backend, memcached clients connect to --listen: remove --memcached-listen",
     );
   }
 }

@@ -80,7 +80,7 @@ export async function openDataFolder(
   if (foreign !== undefined && !names.some((name) => OURS.test(name))) {
     throw new RingletError(
       "DATA_FOREIGN",
-      `${folder} contains ${foreign}, which is not from a node; nothing was changed. Give the node an empty directory, or one that does not exist`,
+      `${folder} contains ${foreign}, which is not a Ringlet data file; nothing was changed. Use an empty directory, or one that does not exist yet`,
     );
   }
   const lock = await lockDirectory(folder).catch((cause) => {
@@ -114,7 +114,7 @@ function unusable(folder: string, cause: unknown): unknown {
   if (!(cause instanceof Error && "syscall" in cause)) return cause;
   return new RingletError(
     "DISK_FAILED",
-    `${folder} cannot be used for data: ${whyNot(folder, cause)}; give --data a directory that this user may write to`,
+    `${folder} cannot be used for data: ${whyNot(folder, cause)}; set --data to a directory that this user can write to`,
     { cause },
   );
 }
@@ -206,11 +206,11 @@ function tellOfMissingTable(folder: string, log: Logger, mayGoOn: boolean): void
   if (!mayGoOn) {
     throw new DataDamage(
       "DATA_CORRUPT",
-      `the files with the keys of a node are missing in ${folder}`,
+      `the data files with the node's keys are missing from ${folder}`,
     );
   }
   log.warn(
-    "The files with the keys are missing in this directory, which a node has used before. The node starts without keys, and copies them from the other members if it is in a ring. To restore them yourself, stop the node and replace the directory by a complete copy.",
+    "The data files with the keys are missing from this previously used directory. The node starts without keys, and copies them from the other members if it is in a ring. To restore them yourself, stop the node and replace the directory with a complete copy.",
     { folder },
   );
 }

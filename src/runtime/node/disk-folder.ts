@@ -189,6 +189,8 @@ const FULL: ReadonlySet<string> = new Set(["ENOSPC", "EDQUOT", "EFBIG"]);
 function reasonOf(path: string, cause: unknown): RingletError {
   const { code = "", message } = cause as NodeJS.ErrnoException;
   return FULL.has(code)
-    ? new RingletError("DISK_FULL", `there is no room for ${path}; nothing was written`, { cause })
+    ? new RingletError("DISK_FULL", `there is no disk space for ${path}; nothing was written`, {
+        cause,
+      })
     : new RingletError("DISK_FAILED", `${path}: ${message}`, { cause });
 }

@@ -59,7 +59,7 @@ function faultOf({ code, message }: NodeJS.ErrnoException, maxHeadBytes: number)
         reason: `path and headers are longer than ${maxHeadBytes} bytes: send long values in the body`,
       };
     case "ERR_HTTP_REQUEST_TIMEOUT":
-      return { status: 408, reason: "the rest of the request did not come in time" };
+      return { status: 408, reason: "timed out waiting for the rest of the request" };
     case "HPE_INVALID_URL":
       return { status: 400, reason: "the path has characters that must be percent-encoded" };
     default:

@@ -271,7 +271,7 @@ function refusalOf(incoming: IncomingMessage, maxBodyBytes: number): HttpRefusal
     return { status: 405, reason: `${method} is not accepted here` };
   }
   if (!URL.canParse(`http://localhost${targetOf(incoming)}`)) {
-    return { status: 400, reason: "this path is not understood here" };
+    return { status: 400, reason: "the request path is invalid" };
   }
   return undefined;
 }

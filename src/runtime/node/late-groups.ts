@@ -79,6 +79,6 @@ export class LateGroups implements GroupsOfNode {
 
   get #begun(): Groups {
     if (this.#groups !== undefined) return this.#groups;
-    throw new Error("the groups of this node have not begun");
+    throw new Error("the groups of this node have not started");
   }
 }

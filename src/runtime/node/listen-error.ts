@@ -28,7 +28,7 @@ export function listenError(host: string, port: number, error: SystemError): Lis
     case "EACCES":
       return new ListenError(
         "LISTEN_DENIED",
-        `this user may not listen on ${at}; choose a port above 1023`,
+        `this user is not permitted to listen on ${at}; choose a port above 1023`,
         { cause: error },
       );
     case "EADDRNOTAVAIL":
@@ -36,7 +36,7 @@ export function listenError(host: string, port: number, error: SystemError): Lis
     case "EAI_AGAIN":
       return new ListenError(
         "LISTEN_NO_ADDRESS",
-        `${host} is not an address of this machine; use 127.0.0.1, 0.0.0.0 or one that it has`,
+        `${host} is not an address of this machine; use 127.0.0.1, 0.0.0.0 or the address of a local interface`,
         { cause: error },
       );
     default:

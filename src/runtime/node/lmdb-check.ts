@@ -29,7 +29,10 @@ export function checkLmdb(path: string, least: number): number {
     const used = usedOf(headers);
     walk(pages, used);
     if (used.transaction < least) {
-      throw new BrokenPage(used.at, `it has ${used.transaction} transactions, and had ${least}`);
+      throw new BrokenPage(
+        used.at,
+        `it has ${used.transaction} transactions, but should have at least ${least}`,
+      );
     }
     return headers[2].transaction;
   } catch (error) {
@@ -98,7 +101,7 @@ function usedOf([first, second, synced]: Headers): Header {
     // The machine has not rebooted since the last write, so no write was lost.
     const isInTurn =
       newest.transaction - other.transaction === 1 && synced.transaction <= newest.transaction;
-    if (!isInTurn) throw new BrokenPage(newest.at, "its headers do not follow each other");
+    if (!isInTurn) throw new BrokenPage(newest.at, "its headers are not consecutive");
     return newest;
   }
   if ([other, synced].some((header) => header.boot === boot)) {

@@ -73,8 +73,8 @@ export class BrokenPage extends Error {
   }
 }
 
-export const NO_HEADER = "it has no header of LMDB";
-export const CUT_OFF = "the file has been cut off";
+export const NO_HEADER = "it has no LMDB header";
+export const CUT_OFF = "the file is truncated";
 
 export class LmdbPages {
   readonly #file: number;
@@ -98,7 +98,7 @@ export class LmdbPages {
   headers(): Headers {
     const first = this.#header(0, true);
     const { pageBytes } = first;
-    if (!(pageBytes >= 512 && pageBytes <= 65536)) throw new BrokenPage(0, "its page size");
+    if (!(pageBytes >= 512 && pageBytes <= 65536)) throw new BrokenPage(0, "invalid page size");
     this.#pageBytes = pageBytes;
     const headers = [
       first,
@@ -160,7 +160,7 @@ export class LmdbPages {
     const at = number * this.#pageBytes;
     const data = this.read(at, bytes);
     if (data === undefined) throw new BrokenPage(at, CUT_OFF);
-    if (this.number(data, 0) !== number) throw new BrokenPage(at, "another page lies there");
+    if (this.number(data, 0) !== number) throw new BrokenPage(at, "wrong page number");
     return data;
   }
 

@@ -38,7 +38,7 @@ export async function openLmdb(directory: string): Promise<Persistence> {
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
   } catch (cause) {
-    throw failed(`${directory} cannot be made`, cause);
+    throw failed(`${directory} cannot be created`, cause);
   }
   const lock = await lockDirectory(directory);
   try {
@@ -164,7 +164,7 @@ class LmdbPersistence implements Persistence {
     // The package's `flushed` promise never settles after a failed transaction.
     return new Promise((resolve, reject) => {
       this.#database.sync((error) => {
-        if (error) reject(failed("the disk has not confirmed that it has all writes", error));
+        if (error) reject(failed("syncing the writes to disk failed", error));
         else resolve();
       });
     });
@@ -177,7 +177,7 @@ class LmdbPersistence implements Persistence {
     // LMDB reports a short write on a full disk as an I/O error, so check the free space.
     const { bavail, bsize } = await statfs(this.#directory);
     return bavail * bsize < 2 * bytes + MARGIN_BYTES
-      ? new RingletError("DISK_FULL", "there is no room on the disk; nothing was written", {
+      ? new RingletError("DISK_FULL", "the disk is full; nothing was written", {
           cause,
         })
       : failed("the disk failed; nothing was written", cause);

@@ -67,7 +67,7 @@ class Walk {
     this.#pages = pages;
     this.#header = header;
     const { lastPage, at } = header;
-    if (!(lastPage >= 1 && lastPage < MOST_PAGES)) throw new BrokenPage(at, "its last page");
+    if (!(lastPage >= 1 && lastPage < MOST_PAGES)) throw new BrokenPage(at, "invalid last page");
     this.#met = new Uint8Array(lastPage + 1);
     this.#met.fill(1, 0, 2);
   }
@@ -85,10 +85,10 @@ class Walk {
     );
     // Every transaction rewrites the root of at least one tree.
     if (newest !== transaction && transaction > 1) {
-      throw new BrokenPage(at, "its header is of another transaction than its pages");
+      throw new BrokenPage(at, "its header and its pages are from different transactions");
     }
     for (const list of lists) this.#meetFree(list);
-    if (this.#met[lastPage] === 0) throw new BrokenPage(at, "its last page");
+    if (this.#met[lastPage] === 0) throw new BrokenPage(at, "invalid last page");
   }
 
   readEntries(found: Found): void {
@@ -119,7 +119,7 @@ class Walk {
       counts.longPages === longPages &&
       counts.entries === entries &&
       (root !== undefined || depth === 0);
-    if (!isWhole) throw new BrokenPage(this.#header.at, "its header counts other pages");
+    if (!isWhole) throw new BrokenPage(this.#header.at, "its header has wrong page counts");
     return newest;
   }
 
@@ -131,12 +131,12 @@ class Walk {
     const wrong = (what: string) => new BrokenPage(number * pageBytes, what);
     const isLeaf = depth === 1;
     if (pages.u16(page, 18) !== (isLeaf ? PAGE_KIND.leaf : PAGE_KIND.branch) || depth < 1) {
-      throw wrong("it is a page of another kind");
+      throw wrong("wrong page type");
     }
     const writtenBy = pages.number(page, 8);
-    if (!(writtenBy >= 1 && writtenBy <= transaction)) throw wrong("its transaction");
+    if (!(writtenBy >= 1 && writtenBy <= transaction)) throw wrong("invalid transaction ID");
     const nodes = this.#nodes(page, isLeaf, wrong);
-    if (nodes.length === 0) throw wrong("it is empty");
+    if (nodes.length === 0) throw wrong("empty page");
     for (const [place, { key }] of nodes.entries()) {
       // The first key of a branch page is unused.
       if (!isLeaf && place === 0) continue;
@@ -145,7 +145,7 @@ class Walk {
         (before === undefined || this.#compare(before, key) < 0) &&
         (bounds.from === undefined || this.#compare(bounds.from, key) <= 0) &&
         (bounds.to === undefined || this.#compare(key, bounds.to) < 0);
-      if (!isInOrder) throw wrong("its keys are in no order");
+      if (!isInOrder) throw wrong("keys out of order");
     }
     if (isLeaf) {
       this.#counts.leaves++;
@@ -169,26 +169,26 @@ class Walk {
     const placesEnd = HEAD_BYTES + pages.u16(page, 20);
     const begin = HEAD_BYTES + pages.u16(page, 22);
     if (placesEnd % 2 !== 0 || placesEnd > begin || begin > page.byteLength)
-      throw wrong("its places");
+      throw wrong("invalid offset table");
     const nodes: Node[] = [];
     for (let place = HEAD_BYTES; place < placesEnd; place += 2) {
       const at = HEAD_BYTES + pages.u16(page, place);
-      if (at < begin || at + NODE_BYTES > page.byteLength) throw wrong("the place of an entry");
+      if (at < begin || at + NODE_BYTES > page.byteLength) throw wrong("invalid entry offset");
       const flags = pages.u16(page, at + 4);
       const isLong = isLeaf && flags === IS_LONG;
-      if (isLeaf && flags !== 0 && !isLong) throw wrong("the flags of an entry");
+      if (isLeaf && flags !== 0 && !isLong) throw wrong("invalid entry flags");
       const keyBytes = pages.u16(page, at + 6);
       const valueBytes = !isLeaf ? 0 : isLong ? LONG_BYTES : pages.u32(page, at);
       const end = at + NODE_BYTES + keyBytes + valueBytes;
-      if (end > page.byteLength) throw wrong("the length of an entry");
+      if (end > page.byteLength) throw wrong("invalid entry length");
       nodes.push({ at, end, key: new Uint8Array(page.buffer, at + NODE_BYTES, keyBytes) });
     }
     let next = begin;
     for (const { at, end } of [...nodes].sort((one, other) => one.at - other.at)) {
-      if (at !== next) throw wrong("the places of its entries");
+      if (at !== next) throw wrong("entries are not contiguous");
       next = end + (end % 2);
     }
-    if (next !== page.byteLength) throw wrong("the places of its entries");
+    if (next !== page.byteLength) throw wrong("entries are not contiguous");
     return nodes;
   }
 
@@ -208,14 +208,14 @@ class Walk {
     }
     const number = pages.number(page, valueAt);
     const count = pages.number(page, valueAt + 16);
-    if (count * pageBytes < HEAD_BYTES + bytes) throw wrong("the length of a long value");
+    if (count * pageBytes < HEAD_BYTES + bytes) throw wrong("invalid overflow value length");
     this.#meet(number, count);
     const head = pages.page(number, HEAD_BYTES);
     const isValue =
       pages.u16(head, 18) === PAGE_KIND.long &&
       pages.u32(head, 20) === count &&
       pages.number(head, 8) === pages.number(page, valueAt + 8);
-    if (!isValue) throw new BrokenPage(number * pageBytes, "it is no page of a long value");
+    if (!isValue) throw new BrokenPage(number * pageBytes, "invalid overflow page");
     if ((number + count) * pageBytes > pages.size) {
       throw new BrokenPage(number * pageBytes, CUT_OFF);
     }
@@ -232,7 +232,8 @@ class Walk {
     const wordAt = (place: number): number =>
       this.#numberIn(list.subarray(place * 8, place * 8 + 8));
     const count = words === 0 ? -1 : wordAt(0);
-    if (!(count >= 0 && count < words)) throw new BrokenPage(this.#header.at, "its free pages");
+    if (!(count >= 0 && count < words))
+      throw new BrokenPage(this.#header.at, "invalid free page list");
     for (let place = 1; place <= count; place++) {
       const word = wordAt(place);
       if (word > 0) this.#meet(word, 1);
@@ -245,13 +246,13 @@ class Walk {
     const end = number + count;
     const isThere = number >= 2 && count >= 1 && end <= met.length;
     if (!isThere || met.subarray(number, end).includes(1)) {
-      throw new BrokenPage(this.#header.at, `page ${number} is in use twice, or is none`);
+      throw new BrokenPage(this.#header.at, `page ${number} is used twice or is out of range`);
     }
     met.fill(1, number, end);
   }
 
   #numberIn(bytes: Uint8Array): number {
-    if (bytes.length !== 8) throw new BrokenPage(this.#header.at, "its free pages");
+    if (bytes.length !== 8) throw new BrokenPage(this.#header.at, "invalid free page list");
     return this.#pages.number(new DataView(bytes.buffer, bytes.byteOffset, 8), 0);
   }
 }

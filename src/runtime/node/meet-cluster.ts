@@ -30,7 +30,7 @@ export async function meetCluster(parts: MeetClusterParts): Promise<ClusterParts
   if (persisted !== undefined && persisted.document.cluster !== name) {
     throw new RingletError(
       "OTHER_CLUSTER",
-      `the directory for the data is that of a member of the cluster ${persisted.document.cluster}, and the node is started for ${name}: give --cluster-name, or another directory`,
+      `the data directory belongs to a member of the cluster ${persisted.document.cluster}, but the node was started for ${name}: correct --cluster-name, or use another directory`,
     );
   }
   if (persisted !== undefined || options.join === undefined) return { topology: persisted, votes };
@@ -53,7 +53,7 @@ function join(
   if (isAnywhere(address.host) || address.port === 0) {
     throw new RingletError(
       "CANNOT_JOIN",
-      `the other members cannot reach this node at ${formatHostPort(address)}: give --dyn-advertise with its address`,
+      `the other members cannot reach this node at ${formatHostPort(address)}: set --dyn-advertise to a reachable address`,
     );
   }
   const { security, secret = security?.key.secret } = options;
@@ -80,5 +80,5 @@ function join(
 function addressOf(text: string): HostPort {
   const address = parseHostPort(text);
   if (address !== undefined) return address;
-  throw new RingletError("CANNOT_JOIN", `${text} is no address of a member: write host:port`);
+  throw new RingletError("CANNOT_JOIN", `${text} is not a valid member address: use host:port`);
 }

@@ -31,7 +31,7 @@ export async function loadMemberTickets(
   if (ticket === "" || keys === "") {
     throw new SettingError(
       ticket === "" ? "groupTicketFile" : "groupTicketKeysFile",
-      "members show a ticket and check those of others: give both --group-ticket and --group-ticket-keys",
+      "members both present and verify tickets: set both --group-ticket and --group-ticket-keys",
     );
   }
   const file = await loadTicketKeys(keys, audiences, log, "--group-ticket-keys");

@@ -80,6 +80,6 @@ async function transportOf(settings: Settings, tls: TlsOptions | undefined): Pro
   if (!isWebSocket) return tlsTransport(tls);
   throw new SettingError(
     "peerTransport",
-    "links over WebSockets have no TLS: encrypt them with a cluster secret, and leave --peer-tls-cert-file out",
+    "WebSocket links do not support TLS: remove --peer-tls-cert-file, and encrypt them with a cluster secret",
   );
 }

@@ -15,13 +15,13 @@ export function readTextFile(path: string): string {
 
 /** An explanation for each system error code. */
 const REASONS: Readonly<Record<string, (path: string) => string>> = {
-  ENOENT: (path) => `there is no ${parts(path).missing}`,
+  ENOENT: (path) => `${parts(path).missing} does not exist`,
   ENOTDIR: (path) => `${parts(path).there} is a file, not a directory`,
   EISDIR: (path) => `${path} is a directory, not a file`,
-  EACCES: (path) => `this user may not use ${parts(path).there}`,
-  EPERM: (path) => `this user may not use ${parts(path).there}`,
-  EROFS: (path) => `${parts(path).there} is on a disk that can only be read`,
-  ENOSPC: (path) => `there is no room for ${path}`,
+  EACCES: (path) => `this user has no permission to access ${parts(path).there}`,
+  EPERM: (path) => `this user has no permission to access ${parts(path).there}`,
+  EROFS: (path) => `${parts(path).there} is on a read-only file system`,
+  ENOSPC: (path) => `there is no disk space for ${path}`,
   ENAMETOOLONG: () => "its name is too long",
 };
 

@@ -189,10 +189,10 @@ const NAMING = {
   alsoCalled: {
     ...REDIS_NAMES,
     ...Object.fromEntries(LISTEN_FLAGS[0].alsoCalled.map((name) => [name, "listen"])),
-    connect: 'role: "edge", too',
+    connect: 'role: "edge" together with connect',
     seeds: "dynSeeds",
   },
-  hint: "options are named as the flags of `ringlet serve --help all`, in camel case",
+  hint: "options are named after the flags of `ringlet serve --help all`, in camel case",
 };
 
 /**
@@ -206,7 +206,7 @@ function clusterAmong(options: FoundOptions): IncompleteCluster | undefined {
     const flat = optionOf(name);
     if (options[flat] === undefined) continue;
     if (cluster[option] !== undefined) {
-      throw new SettingError(flat, `it is the same as cluster.${option}: leave one of them out`);
+      throw new SettingError(flat, `duplicates cluster.${option}: set only one of them`);
     }
     cluster[option] = options[flat];
     first ??= flat;
@@ -215,10 +215,13 @@ function clusterAmong(options: FoundOptions): IncompleteCluster | undefined {
   const { secretFile, seedProvider, dnsServer, ...rest } = cluster as ClusterFound;
   const tokens = rest.tokens ?? (rest.join && TOKENS_TO_COME);
   if (tokens === undefined) {
-    throw new SettingError(first, 'a member of a cluster has tokens: give them, too, as in "0"');
+    throw new SettingError(
+      first,
+      'a cluster member needs tokens: also set tokens, for example to "0"',
+    );
   }
   if (secretFile !== undefined && rest.secret !== undefined) {
-    throw new SettingError("secretFile", "the secret itself is given, too: leave one of them out");
+    throw new SettingError("secretFile", "the secret is also set directly: set only one of them");
   }
   return {
     options: { ...rest, tokens, listen: rest.listen ?? DEFAULT_PEER_LISTEN },

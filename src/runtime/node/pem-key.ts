@@ -63,7 +63,7 @@ function parseKey(path: string, pem: string): KeyObject {
 function badKey(path: string, reason: string, cause?: unknown): RingletError {
   return new RingletError(
     "PEM_BAD_KEY",
-    `pem_key_file: ${path} cannot be used: ${reason}; give the private RSA key that all nodes share, in PEM form without a passphrase`,
+    `pem_key_file: ${path} cannot be used: ${reason}; use the RSA private key that all nodes share, in PEM format without a passphrase`,
     { cause },
   );
 }

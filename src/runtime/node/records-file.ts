@@ -43,7 +43,7 @@ export async function openRecords(options: RecordsOptions): Promise<Persistence>
     const persistence = await openLmdbFile(folder, closed);
     if (!acceptsLoss) {
       log.error(
-        "The file with the collections and the map is damaged. The node starts without them, and gets them from the other members. The damaged file is now called *.damaged: remove it when the node is well again.",
+        "The file with the collections and the map is damaged. The node starts without them, and gets them from the other members. The damaged file was renamed to *.damaged. Delete it after the node has recovered.",
         { reason },
       );
       return persistence;

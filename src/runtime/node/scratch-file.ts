@@ -32,7 +32,7 @@ export const scratchFiles = (folder: string) => async (): Promise<Scratch> => {
       const bytes = new Uint8Array(length);
       for (let done = 0; done < length; ) {
         const { bytesRead } = await file.read(bytes, done, length - done, at + done);
-        if (bytesRead === 0) throw new Error("the file has lost its end");
+        if (bytesRead === 0) throw new Error("the temporary file is truncated");
         done += bytesRead;
       }
       return bytes;

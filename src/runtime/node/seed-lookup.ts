@@ -39,16 +39,16 @@ function getText({ host, port }: HostPort, path: string): Promise<string> {
       request.destroy();
     };
     const request = get({ host, port, path, agent: false }, (response) => {
-      if (response.statusCode !== 200) giveUp(`the answer has status ${response.statusCode}`);
+      if (response.statusCode !== 200) giveUp(`the response has status ${response.statusCode}`);
       let body = "";
       response.setEncoding("utf8").on("data", (text: string) => {
         body += text;
-        if (body.length > MAX_BODY_LENGTH) giveUp("the answer is too long");
+        if (body.length > MAX_BODY_LENGTH) giveUp("the response is too long");
       });
       response.on("end", () => resolve(body));
       response.on("error", reject);
     });
-    const timer = setTimeout(() => giveUp(`no answer within ${TIMEOUT_MS} ms`), TIMEOUT_MS);
+    const timer = setTimeout(() => giveUp(`no response within ${TIMEOUT_MS} ms`), TIMEOUT_MS);
     request.on("error", reject);
     request.on("close", () => clearTimeout(timer));
   });

@@ -93,7 +93,8 @@ export async function sendSnapshot(
   options: SendSnapshotOptions,
 ): Promise<SentSnapshot> {
   const { to, sendAddress = "", ...rest } = readOptions(SEND_READERS, options);
-  if (to === undefined) throw new SettingError("to", 'say who takes it, as in "127.0.0.1:8105"');
+  if (to === undefined)
+    throw new SettingError("to", 'a destination address is required, as in "127.0.0.1:8105"');
   const source = { snapshot: () => snapshot };
   const channel = channelOf(rest, { source, sendAddress });
   try {
@@ -110,7 +111,7 @@ export async function receiveSnapshots(
 ): Promise<SnapshotReceiver> {
   const { listen, ...rest } = readOptions(RECEIVE_READERS, options);
   if (listen === undefined) {
-    throw new SettingError("listen", 'say where to listen, as in "127.0.0.1:8105"');
+    throw new SettingError("listen", 'a listen address is required, as in "127.0.0.1:8105"');
   }
   const channel = channelOf(rest, { sink: callable<SnapshotSink>("apply")(sink, "sink"), listen });
   await channel.start();
@@ -157,16 +158,19 @@ function cipherOf(
   const files = loadEntropyCipher(settings.get("reconKeyFile"), settings.get("reconIvFile"));
   if (key === undefined && iv === undefined) return files;
   if (files !== undefined) {
-    throw new SettingError("key", "files of the key are given, too: leave one of them out");
+    throw new SettingError(
+      "key",
+      "keyFile and ivFile are also set: use either the files or key and iv",
+    );
   }
   if (key !== undefined && iv !== undefined) return { key, iv } as EntropyCipher;
-  throw new EntropyError("ENTROPY_NO_KEY", "the entropy channel needs both, key and iv");
+  throw new EntropyError("ENTROPY_NO_KEY", "the entropy channel needs both key and iv");
 }
 
 const material: OptionReader<Uint8Array> = (value, at) => {
   if (!(value instanceof Uint8Array)) throw wrongOption(at, `${MATERIAL_BYTES} bytes`, value);
   if (value.length >= MATERIAL_BYTES) return value.slice(0, MATERIAL_BYTES);
-  throw new SettingError(at, `give ${MATERIAL_BYTES} bytes, not ${value.length}`);
+  throw new SettingError(at, `expected ${MATERIAL_BYTES} bytes, not ${value.length}`);
 };
 
 /** Maps each option to the node setting that it corresponds to. */

@@ -82,7 +82,7 @@ export class TlsIdentity {
     if (!certificate!.checkPrivateKey(this.#privateKey(key))) {
       throw new RingletError(
         "TLS_KEY_MISMATCH",
-        `the key in ${keyFile} is not that of the certificate in ${certFile}: give ${flags}-cert-file and ${flags}-key-file files that belong together`,
+        `the key in ${keyFile} does not match the certificate in ${certFile}: set ${flags}-cert-file and ${flags}-key-file to a matching pair`,
       );
     }
     const ca = caFile === "" ? undefined : this.#read("ca-cert-file", caFile);
@@ -100,7 +100,7 @@ export class TlsIdentity {
     } catch (error) {
       throw new RingletError(
         "TLS_BAD_CERT",
-        `the certificate in ${certFile} cannot be used: ${messageOf(error)}; give ${flags}-cert-file another`,
+        `the certificate in ${certFile} cannot be used: ${messageOf(error)}; set ${flags}-cert-file to another certificate`,
         { cause: error },
       );
     }
@@ -111,7 +111,7 @@ export class TlsIdentity {
     if (path === "") {
       throw new RingletError(
         "TLS_FILE_MISSING",
-        `TLS needs a certificate and its key: give ${flags}-${name} too`,
+        `TLS needs a certificate and its key: also set ${flags}-${name}`,
       );
     }
     return readNamedFile(path, "TLS_FILE_UNREADABLE", `${flags}-${name}: the file`);
@@ -121,12 +121,12 @@ export class TlsIdentity {
   #certificates(code: string, name: string, path: string, text: string): X509Certificate[] {
     const parts = text.match(PEM_CERTIFICATE) ?? [];
     try {
-      if (parts.length === 0) throw new Error("there is no certificate in it");
+      if (parts.length === 0) throw new Error("it contains no certificate");
       return parts.map((part) => new X509Certificate(part));
     } catch (error) {
       throw new RingletError(
         code,
-        `${this.#files.flags}-${name}: ${path} cannot be used: ${messageOf(error)}; give a file with certificates in PEM form`,
+        `${this.#files.flags}-${name}: ${path} cannot be used: ${messageOf(error)}; use a file with certificates in PEM format`,
         { cause: error },
       );
     }
@@ -139,7 +139,7 @@ export class TlsIdentity {
     } catch (error) {
       throw new RingletError(
         "TLS_BAD_KEY",
-        `${flags}-key-file: ${keyFile} cannot be used: ${messageOf(error)}; give a private key in PEM form without a passphrase`,
+        `${flags}-key-file: ${keyFile} cannot be used: ${messageOf(error)}; use a private key in PEM format without a passphrase`,
         { cause: error },
       );
     }
@@ -153,7 +153,7 @@ export class TlsIdentity {
     const now = Date.now();
     if (now >= Date.parse(validFrom) && now <= Date.parse(validTo)) return;
     this.#log.warn(
-      "The certificate of this node is not valid now, so clients and members that check it refuse the node. Renew it, or correct the clock.",
+      "The certificate of this node is expired or not yet valid, so clients and members that verify it will reject the node. Renew it, or correct the clock.",
       { file: this.#files.certFile, from: validFrom, to: validTo },
     );
   }

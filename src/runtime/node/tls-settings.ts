@@ -51,7 +51,7 @@ export function statsTls(
 ): TlsOptions | undefined {
   if (!settings.get("statsTls")) return undefined;
   if (doors !== undefined) return doors;
-  throw new SettingError("statsTls", "HTTPS needs a certificate: give --tls-cert-file too");
+  throw new SettingError("statsTls", "HTTPS needs a certificate: also set --tls-cert-file");
 }
 
 /**
@@ -86,6 +86,6 @@ function requireCa({ flags, ca }: Names, settings: Settings): void {
   const orNot = flags === "--tls" ? `, or ${flags}-auth-clients no` : "";
   throw new SettingError(
     ca,
-    `the other side must show a certificate, but no CA is trusted: give ${flags}-ca-cert-file${orNot}`,
+    `peers must present a certificate, but no CA is trusted: set ${flags}-ca-cert-file${orNot}`,
   );
 }

@@ -21,7 +21,7 @@ export function distrustOf(
 ): string | undefined {
   if (authentication === "no" || socket.authorized) return undefined;
   if (Object.keys(socket.getPeerCertificate()).length === 0) {
-    return authentication === "optional" ? undefined : "it has shown no certificate";
+    return authentication === "optional" ? undefined : "it presented no certificate";
   }
   const code = String(socket.authorizationError);
   return `its certificate ${TRUST_WORDS[code] ?? `is not from a CA in ${flags}-ca-cert-file`} (${code})`;
@@ -32,7 +32,7 @@ const TRUST_WORDS: Readonly<Record<string, string>> = {
   CERT_NOT_YET_VALID: "is not valid yet",
   CERT_REVOKED: "has been revoked",
   CERT_SIGNATURE_FAILURE: "has a wrong signature",
-  INVALID_PURPOSE: "is not meant for this (extended key usage)",
+  INVALID_PURPOSE: "is not valid for this purpose (extended key usage)",
 };
 
 /**
@@ -47,7 +47,7 @@ export function tlsFailure(
   if (NO_TLS.some((name) => code === name)) return "it does not speak TLS";
   const alert = /alert (.+?)(?:$|:)/.exec(message.replaceAll("\n", ""))?.[1];
   if (alert !== undefined) return `it does not accept this node's certificate or TLS (${alert})`;
-  return `TLS could not be agreed on (${code || message})`;
+  return `the TLS handshake failed (${code || message})`;
 }
 
 /** OpenSSL error codes for input that is not TLS. */

@@ -60,7 +60,7 @@ export function exchangeVerdicts(
       if (rest.length > 0 && !socket.destroyed) socket.unshift(rest);
     };
     const ended = () => end(broken("it closed the connection"));
-    const timer = setTimeout(() => end(broken("it said nothing in time")), timeoutMs);
+    const timer = setTimeout(() => end(broken("it did not respond in time")), timeoutMs);
     socket.on("data", read).on("end", ended).on("close", ended);
   });
 }

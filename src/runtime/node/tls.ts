@@ -118,7 +118,7 @@ async function listenSecured(
       return;
     }
     const timer = setTimeout(() => {
-      refused({ remoteAddress, reason: "it took too long to agree on TLS" });
+      refused({ remoteAddress, reason: "the TLS handshake timed out" });
       socket.destroy();
     }, handshakeTimeoutMs);
     pending.set(remoteAddress, timer);

@@ -59,7 +59,7 @@ export function clientMaker(loadCodec: () => ClientCodec): CreateClient {
     if (url === undefined) {
       throw new SettingError(
         "url",
-        "give the address of the node's --web-listen, as in ws://host:port",
+        "the node's --web-listen address is required, as in ws://host:port",
       );
     }
     const codec = loadCodec();

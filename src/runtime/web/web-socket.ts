@@ -54,13 +54,9 @@ export function dialWebSocket(
       remoteAddress = new URL(url).host;
       socket = new implementation(url);
     } catch (cause) {
-      throw new RingletError(
-        "BAD_URL",
-        `${url} is not the address of a WebSocket (ws://host:port)`,
-        {
-          cause,
-        },
-      );
+      throw new RingletError("BAD_URL", `${url} is not a valid WebSocket URL (ws://host:port)`, {
+        cause,
+      });
     }
     const stream = streamOver(socket, {
       remoteAddress,
@@ -84,7 +80,7 @@ export function dialWebSocket(
 export function noWebSocket(): RingletError {
   return new RingletError(
     "NO_WEBSOCKET",
-    "this runtime has no WebSocket: give the class of a package such as ws",
+    "this runtime has no WebSocket: pass a class from a package such as ws as the WebSocket option",
   );
 }
 

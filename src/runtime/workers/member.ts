@@ -62,7 +62,7 @@ export const memberObject = <Env>(
     if (cluster === undefined) {
       throw new RingletError(
         "OBJECT_NEEDS_CLUSTER",
-        "nothing was started: memberObject() needs the ring (cluster), and nodeObject() makes nodes that are alone",
+        "nothing was started: memberObject() needs the cluster option. Use nodeObject() for a standalone node",
       );
     }
     const groups = options.log === undefined ? collectionsThatWarn(console.warn) : collections;
@@ -75,7 +75,7 @@ function join(given: unknown, capabilities: unknown): MemberParts {
   if (advertise === undefined || tokens === undefined) {
     throw new SettingError(
       "cluster",
-      "give both tokens and advertise: where others reach this Worker",
+      "set both tokens and advertise, which is the address at which other members reach this Worker",
     );
   }
   const transport = new WorkerTransport();

@@ -236,7 +236,7 @@ async function answer(running: Running, request: Request): Promise<Response> {
 const openPipe = () => new IdentityTransformStream();
 
 function refuseMember(member: MemberParts | undefined, origin: string | null): string | undefined {
-  if (member === undefined) return `this node is alone: clients connect at ${CLIENT_PATH}`;
+  if (member === undefined) return `this is a standalone node: clients connect at ${CLIENT_PATH}`;
   return origin === null ? undefined : "only members connect here, not web pages";
 }
 

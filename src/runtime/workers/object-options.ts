@@ -55,13 +55,13 @@ export function readObjectOptions(given: unknown) {
   if (file !== undefined) {
     throw new SettingError(
       file,
-      "a Durable Object has no files, and keeps its data in its storage",
+      "a Durable Object has no files, and persists its data in its own storage: remove this option",
     );
   }
   if ((settings.strictDatabases ?? "") !== "") {
     throw new SettingError(
       "strict",
-      "a Durable Object has no strict databases; nothing was started. Leave the option out, or have members on Node.js, Deno or Bun",
+      "a Durable Object has no strict databases; nothing was started. Remove this option, or run the members on Node.js, Deno or Bun",
     );
   }
   return { ticketKeys, log, isolateMemoryBytes, settings };

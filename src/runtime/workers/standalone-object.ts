@@ -33,7 +33,7 @@ export const nodeObject = <Env>(
     if ("cluster" in options) {
       throw new RingletError(
         "OBJECT_IS_ALONE",
-        "nothing was started: a node of nodeObject() is alone, and memberObject() makes members of a ring (cluster)",
+        "nothing was started: nodeObject() creates standalone nodes. Use memberObject() for a ring member (cluster)",
       );
     }
     return { options, groups, kernel: types };

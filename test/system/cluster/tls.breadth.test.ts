@@ -110,6 +110,6 @@ it("does not start without a CA for members", async () => {
     ...["serve", "--listen", "127.0.0.1:0", "--dyn-listen", "127.0.0.1:0", "--tokens", "0"],
     ...["--peer-tls-cert-file", cert, "--peer-tls-key-file", key],
   ]);
-  expect(stderr).toMatch(/no CA is trusted: give --peer-tls-ca-cert-file/);
+  expect(stderr).toMatch(/no CA is trusted: set --peer-tls-ca-cert-file/);
   expect(code).toBe(2);
 });

@@ -38,11 +38,11 @@ describe("fields", () => {
       expect(new FieldReader(writer.clear().text(name).done()).name(names)).toBe(name);
     }
     const cut = writer.clear().text("ab").done().subarray(0, 5);
-    expect(() => new FieldReader(cut).name(names)).toThrow(/cannot be read/);
+    expect(() => new FieldReader(cut).name(names)).toThrow(/is malformed/);
   });
 
   it("are refused where an integer is longer than a number", () => {
     const reader = new FieldReader(new FieldWriter().u64(2n ** 53n).done());
-    expect(() => reader.integer()).toThrow("cannot be read");
+    expect(() => reader.integer()).toThrow("is malformed");
   });
 });

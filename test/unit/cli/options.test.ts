@@ -122,8 +122,11 @@ describe("a command line that is not understood gets one line that says what to 
     [["serve", "--dir", "x"], "there is no flag --dir. Did you mean --data?"],
     [["serve", "-p"], "there is no flag -p. ringlet serve --help all lists all flags"],
     [["stauts", "--stats", "a:1"], "there is no command stauts. Did you mean status?"],
-    [["serve", "--fsync", "allways"], "give one of always, everysec, no; always is the nearest"],
-    [["serve", "--log-level", "warning"], "info, warn, error, silent; warn is the nearest"],
+    [
+      ["serve", "--fsync", "allways"],
+      "give one of always, everysec, no; the closest match is always",
+    ],
+    [["serve", "--log-level", "warning"], "info, warn, error, silent; the closest match is warn"],
     [["serve", "--help=1"], "--help takes no value"],
     [["serve", "--listen"], "--listen needs a value: --listen <host:port>"],
     [["serve", "--listen", "--maxclients", "1"], "--listen needs a value: --listen <host:port>"],
@@ -149,7 +152,7 @@ describe("a command line that is not understood gets one line that says what to 
     ],
     [
       ["serve", "--maxmemory", "lots"],
-      '--maxmemory cannot be "lots": give a number of bytes from 0 to 9007199254740991, with a unit if you like, as in 100mb',
+      '--maxmemory cannot be "lots": give a number of bytes from 0 to 9007199254740991, with an optional unit, as in 100mb',
     ],
     [
       ["serve", "--maxclients", "-1"],

@@ -21,20 +21,24 @@ type Opened = Awaited<ReturnType<typeof open>>;
 
 it.each<[string, (opened: Opened) => unknown, string]>([
   ["a level", ({ map }) => map.read("a", { consistency: "linearisable" }), "linearizable"],
-  ["a level in capitals", ({ map }) => map.read("a", { consistency: "LINEARIZABLE" }), "nearest"],
-  ["its name", ({ map }) => map.read("a", { consistancy: "linearizable" }), "write consistency"],
-  ["what a list must hold", ({ list }) => list.remove(0, { expects: "b" }), "write expect"],
-  ["the same of replace()", ({ list }) => list.replace(0, "c", { expected: "b" }), "write expect"],
-  ["a place to go on from", ({ map }) => map.changes({ form: 1 }), "write from"],
+  [
+    "a level in capitals",
+    ({ map }) => map.read("a", { consistency: "LINEARIZABLE" }),
+    "closest match",
+  ],
+  ["its name", ({ map }) => map.read("a", { consistancy: "linearizable" }), "use consistency"],
+  ["what a list must hold", ({ list }) => list.remove(0, { expects: "b" }), "use expect"],
+  ["the same of replace()", ({ list }) => list.replace(0, "c", { expected: "b" }), "use expect"],
+  ["a place to go on from", ({ map }) => map.changes({ form: 1 }), "use from"],
   ["a time limit", ({ map }) => map.set("a", 2, { timeoutMs: 5 }), "timeoutMs"],
   ["a signal", ({ map }) => map.set("a", 2, { signal: new AbortController() }), "AbortSignal"],
-  ["when to wait", ({ map }) => map.when.online({ sginal: undefined }), "write signal"],
-  ["how to listen", ({ map }) => map.subscribe(() => {}, { imediate: true }), "write immediate"],
+  ["when to wait", ({ map }) => map.when.online({ sginal: undefined }), "use signal"],
+  ["how to listen", ({ map }) => map.subscribe(() => {}, { imediate: true }), "use immediate"],
   [
     "how to open",
     ({ node }) =>
       defineMap({ name: "m", type: "t" }).writer(node, { maybeOffline: true } as object),
-    "write mayBeOffline",
+    "use mayBeOffline",
   ],
 ])("%s that is misspelled is refused, and nothing is changed", async (_, call, message) => {
   const opened = await open();

@@ -119,7 +119,7 @@ describe("client.changes()", () => {
   });
 
   it("refuses to follow nothing", () => {
-    expect(() => follow({})).toThrow("give a prefix or keys to follow");
+    expect(() => follow({})).toThrow("the prefix or keys option is required");
   });
 });
 

@@ -37,7 +37,11 @@ describe("a call is refused, between two that are answered, for", () => {
       /^BAD_ARGUMENT a command must be an array/,
     ],
     ["no command", (c) => c.execute(), /^BAD_ARGUMENT a command must be an array/],
-    ["an empty command", (c) => c.execute([]), /^BAD_ARGUMENT a command begins with its name/],
+    [
+      "an empty command",
+      (c) => c.execute([]),
+      /^BAD_ARGUMENT the first element of a command must be its name/,
+    ],
     ["a value that is too long", (c) => c.set("k", long), /^TOO_LONG .*1048577 bytes.* 1048576 /],
     [
       "too much together",
@@ -140,7 +144,7 @@ it("what one caller does with its answer keeps nobody from theirs", async () => 
 
 describe("changes() refuses", () => {
   it.each<[string, unknown, RegExp]>([
-    ["no options", undefined, /give a prefix or keys/],
+    ["no options", undefined, /the prefix or keys option is required/],
     ["a prefix that is an object", { prefix: {} }, /argument 0 is an object/],
     ["an option that does not exist", { prefix: "", value: true }, /"value".*values/],
     ["values that are no boolean", { prefix: "", values: "yes" }, /values must be true or false/],

@@ -58,12 +58,12 @@ it("an object of a class keeps what its functions need", () => {
 });
 
 it.each([
-  ["no list", { name: "n" }, /^capabilities: give a list of capabilities, not an object$/],
-  ["no object", ["n"], /^capabilities\[0\]: give an object, as in { name, supportedValues }/],
+  ["no list", { name: "n" }, /^capabilities: expected a list of capabilities, not an object$/],
+  ["no object", ["n"], /^capabilities\[0\]: expected an object, as in { name, supportedValues }/],
   [
     "a misspelled part",
     [{ ...VALUES, supported: [1] }],
-    /capabilities\[0\].supported: there is no/,
+    /capabilities\[0\].supported: unknown option/,
   ],
   ["no name", [{ supportedValues: [1] }], /capabilities\[0\].name: give it, too/],
   ["an empty name", [{ ...VALUES, name: "" }], /at least one/],
@@ -82,7 +82,7 @@ it.each([
   [
     "an encoder of text",
     [{ ...VALUES, encode: () => "1", decode: (): number => 1 }],
-    /Uint8Array back, not text/,
+    /Uint8Array back, not a string/,
   ],
   [
     "a decoder that reads nothing",

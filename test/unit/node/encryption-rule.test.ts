@@ -11,7 +11,7 @@ it.each([undefined, ""])(
   "a node with the secret %j does not start where encryption is required",
   (secret) => {
     expect(() => requireMeansToEncrypt(required, secret, nodeLinkCrypto)).toThrow(
-      /^requireEncryption: .* this node has none: give all members the same one \(--cluster-secret-file/,
+      /^requireEncryption: .* this node has none: set the same secret on all members \(--cluster-secret-file/,
     );
   },
 );

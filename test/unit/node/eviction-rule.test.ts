@@ -10,7 +10,7 @@ describe("a member of a ring", () => {
   it.each(EVICTING)("does not start with %s", (maxMemoryPolicy) => {
     const settings = new Settings({ maxMemoryPolicy });
     expect(() => holdEvictionRule(settings)).toThrow(
-      `maxMemoryPolicy: ${maxMemoryPolicy} makes the replicas of a ring differ`,
+      `maxMemoryPolicy: ${maxMemoryPolicy} makes the replicas of a ring diverge`,
     );
   });
 

@@ -136,7 +136,7 @@ describe("a cell on a program that is no member", () => {
     machine.received(applied(6));
     const earlier: FeedMessage[] = [applied(5), { type: "state", at: { index: 4, term: 2 } }];
     for (const message of earlier) {
-      expect(() => machine.received(message)).toThrow("than this program has (entry 6)");
+      expect(() => machine.received(message)).toThrow("than this client has (entry 6)");
     }
     expect([machine.version, machine.machine.sum]).toEqual([6, 1]);
   });

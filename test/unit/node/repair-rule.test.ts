@@ -7,7 +7,7 @@ it("a member does not start that would let go of tombstones before clocks agree 
   expect(() => requireTimeToSettle(new Settings())).not.toThrow();
   const settings = { maxStampAheadMs: 1000, repairSettleMs: 3999 };
   expect(() => requireTimeToSettle(new Settings(settings))).toThrow(
-    "repairSettleMs: it must be 4000 ms at least",
+    "repairSettleMs: must be at least 4000 ms",
   );
   expect(() =>
     requireTimeToSettle(new Settings({ ...settings, repairSettleMs: 4000 })),

@@ -70,7 +70,7 @@ test("a file that was cut off is refused and stays as it is, and one that grows 
     await truncate(path, bytes);
     await expect(openLmdb(directory)).rejects.toMatchObject({
       code: "DISK_FAILED",
-      message: expect.stringContaining("has been cut off"),
+      message: expect.stringContaining("is truncated"),
     });
     expect((await stat(path)).size).toBe(bytes);
   }

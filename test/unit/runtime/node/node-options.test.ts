@@ -69,7 +69,7 @@ describe("a node that a program makes", () => {
       tokens: ["0"],
     };
     expect(readNodeOptions(options).settings.maxMemoryPolicy).toBe("allkeys-lru");
-    // @ts-expect-error: there is no such option
+    // @ts-expect-error: unknown option
     const unknown: CreateNodeOptions = { requirePass: "secret" };
     // @ts-expect-error: it is a number of bytes
     const mistyped: CreateNodeOptions = { maxmemory: "1gb" };
@@ -159,87 +159,108 @@ describe("a node that a program makes", () => {
 
 describe("of options that cannot be is said:", () => {
   const key = { bits: 1, secret: "", wrap: () => {}, unwrap: () => {} };
-  const ADDRESS = 'give "host:port", as in "127.0.0.1:8102", or { host, port }';
+  const ADDRESS = 'expected "host:port", as in "127.0.0.1:8102", or { host, port }';
 
   it.each<[unknown, string]>([
-    [{ requirepas: "x" }, "requirepas: there is no such option: write requirepass"],
-    [{ requirePass: "x" }, "requirePass: there is no such option: write requirepass"],
-    [{ Port: 7000 }, "Port: there is no such option: write listen"],
-    [{ pasword: "x" }, "pasword: there is no such option: write password"],
-    [{ dataDir: "./d" }, "dataDir: there is no such option: write data"],
-    [{ dir: "./d" }, "dir: there is no such option: write data"],
-    [
-      { "maxmemory-policy": "x" },
-      "maxmemory-policy: there is no such option: write maxmemoryPolicy",
-    ],
-    [{ port: 7000 }, "port: there is no such option: write listen"],
-    [{ connect: "ws://a:1" }, 'connect: there is no such option: write role: "edge", too'],
-    [{ banana: undefined }, "banana: there is no such option: options are named as the flags"],
-    [Object.create({ pasword: "x" }), "pasword: there is no such option"],
-    [JSON.parse('{"__proto__":1}'), "__proto__: there is no such option"],
-    [{ listen: { prot: 1 } }, "listen.prot: there is no such option: write port"],
-    [{ cluster: { tokens: "0", seds: [] } }, "cluster.seds: there is no such option: write seeds"],
+    [{ requirepas: "x" }, "requirepas: unknown option: use requirepass"],
+    [{ requirePass: "x" }, "requirePass: unknown option: use requirepass"],
+    [{ Port: 7000 }, "Port: unknown option: use listen"],
+    [{ pasword: "x" }, "pasword: unknown option: use password"],
+    [{ dataDir: "./d" }, "dataDir: unknown option: use data"],
+    [{ dir: "./d" }, "dir: unknown option: use data"],
+    [{ "maxmemory-policy": "x" }, "maxmemory-policy: unknown option: use maxmemoryPolicy"],
+    [{ port: 7000 }, "port: unknown option: use listen"],
+    [{ connect: "ws://a:1" }, 'connect: unknown option: use role: "edge" together with connect'],
+    [{ banana: undefined }, "banana: unknown option: options are named after the flags"],
+    [Object.create({ pasword: "x" }), "pasword: unknown option"],
+    [JSON.parse('{"__proto__":1}'), "__proto__: unknown option"],
+    [{ listen: { prot: 1 } }, "listen.prot: unknown option: use port"],
+    [{ cluster: { tokens: "0", seds: [] } }, "cluster.seds: unknown option: use seeds"],
     [
       { cluster: { tokens: "0", listen: { hots: "a", port: 1 } } },
-      "cluster.listen.hots: there is no such option: write host",
+      "cluster.listen.hots: unknown option: use host",
     ],
     [
       { cluster: { tokens: "0", version1: { mbufByte: 1 } } },
-      "cluster.version1.mbufByte: there is no such option: write mbufBytes",
+      "cluster.version1.mbufByte: unknown option: use mbufBytes",
     ],
     [
       { cluster: { tokens: "0", security: { key, optoin: "all" } } },
-      "cluster.security.optoin: there is no such option: write option",
+      "cluster.security.optoin: unknown option: use option",
     ],
     [
       { backend: { address: "a:1", conections: 2 } },
-      "backend.conections: there is no such option: write connections",
+      "backend.conections: unknown option: use connections",
     ],
-    ["127.0.0.1:7000", "options: give an object, as in { listen, memcachedListen }, not text"],
-    [null, "options: give an object, as in { listen, memcachedListen }, not null"],
-    [[], "options: give an object, as in { listen, memcachedListen }, not an array"],
+    [
+      "127.0.0.1:7000",
+      "options: expected an object, as in { listen, memcachedListen }, not a string",
+    ],
+    [null, "options: expected an object, as in { listen, memcachedListen }, not null"],
+    [[], "options: expected an object, as in { listen, memcachedListen }, not an array"],
     [
       new Map([["password", "x"]]),
-      "options: give an object, as in { listen, memcachedListen }, not a Map",
+      "options: expected an object, as in { listen, memcachedListen }, not a Map",
     ],
     [
       Promise.resolve({}),
-      "options: give an object, as in { listen, memcachedListen }, not a Promise",
+      "options: expected an object, as in { listen, memcachedListen }, not a Promise",
     ],
     [{ listen: 7000 }, `listen: ${ADDRESS}, not a number`],
     [{ listen: "7000" }, `listen: "7000" is not an address: ${ADDRESS}`],
-    [{ listen: ["a:1"] }, `listen: give an object, as in { host, port }, not an array`],
-    [{ listen: { host: "a" } }, "listen.port: give it, too: 0 takes any that is free"],
-    [{ listen: { port: "7000" } }, "listen.port: give a whole number from 0 to 65535, not text"],
-    [{ listen: { port: 65536 } }, "listen.port: give a whole number from 0 to 65535, not 65536"],
-    [{ password: 1234 }, "password: give text, not a number"],
-    [{ requirepass: null }, "requirepass: give text, not null"],
-    [{ maxclients: "10" }, "maxclients: give a whole number from 1 to 1000000, not text"],
-    [{ maxClients: 0 }, "maxClients: give a whole number from 1 to 1000000, not 0"],
-    [{ maxClients: 1.5 }, "maxClients: give a whole number from 1 to 1000000, not 1.5"],
-    [{ maxmemory: "1gb" }, 'maxmemory: give a number of bytes, not text: 1073741824 for "1gb"'],
-    [{ maxmemory: "lots" }, "maxmemory: give a whole number from 0 to 9007199254740991, not text"],
-    [{ protectedMode: "no" }, "protectedMode: give true or false, not text"],
-    [{ fsync: "alwys" }, "fsync: give one of always, everysec, no; always is the nearest"],
-    [{ fsync: true }, "fsync: give one of always, everysec, no, not a boolean"],
+    [{ listen: ["a:1"] }, `listen: expected an object, as in { host, port }, not an array`],
+    [{ listen: { host: "a" } }, "listen.port: a port is required: use 0 for any free port"],
+    [
+      { listen: { port: "7000" } },
+      "listen.port: expected a whole number from 0 to 65535, not a string",
+    ],
+    [
+      { listen: { port: 65536 } },
+      "listen.port: expected a whole number from 0 to 65535, not 65536",
+    ],
+    [{ password: 1234 }, "password: expected a string, not a number"],
+    [{ requirepass: null }, "requirepass: expected a string, not null"],
+    [{ maxclients: "10" }, "maxclients: expected a whole number from 1 to 1000000, not a string"],
+    [{ maxClients: 0 }, "maxClients: expected a whole number from 1 to 1000000, not 0"],
+    [{ maxClients: 1.5 }, "maxClients: expected a whole number from 1 to 1000000, not 1.5"],
+    [
+      { maxmemory: "1gb" },
+      'maxmemory: expected a number of bytes, not a string: use 1073741824 for "1gb"',
+    ],
+    [
+      { maxmemory: "lots" },
+      "maxmemory: expected a whole number from 0 to 9007199254740991, not a string",
+    ],
+    [{ protectedMode: "no" }, "protectedMode: expected true or false, not a string"],
+    [
+      { fsync: "alwys" },
+      "fsync: expected one of always, everysec, no; the closest match is always",
+    ],
+    [{ fsync: true }, "fsync: expected one of always, everysec, no, not a boolean"],
     [
       { logLevel: "wran" },
-      "logLevel: give one of debug, info, warn, error, silent; warn is the nearest",
+      "logLevel: expected one of debug, info, warn, error, silent; the closest match is warn",
     ],
-    [{ log: true }, "log: give an object with the methods debug, info, warn, error, not a boolean"],
-    [{ shutdown: "yes" }, "shutdown: give a function, not text"],
-    [{ cluster: { tokens: 0 } }, "cluster.tokens: give text, or a list of texts, not a number"],
-    [{ cluster: { tokens: [0] } }, "cluster.tokens[0]: give text, not a number"],
-    [{ cluster: {} }, 'cluster: a member of a cluster has tokens: give them, too, as in "0"'],
-    [{ rack: "r1" }, 'rack: a member of a cluster has tokens: give them, too, as in "0"'],
-    [{ backend: {} }, 'backend.address: say where the server is, as in "127.0.0.1:6379"'],
     [
-      { requirepass: "a", password: "a" },
-      "password: it is the same setting as requirepass: leave one of them out",
+      { log: true },
+      "log: expected an object with the methods debug, info, warn, error, not a boolean",
     ],
+    [{ shutdown: "yes" }, "shutdown: expected a function, not a string"],
+    [
+      { cluster: { tokens: 0 } },
+      "cluster.tokens: expected a string or an array of strings, not a number",
+    ],
+    [{ cluster: { tokens: [0] } }, "cluster.tokens[0]: expected a string, not a number"],
+    [
+      { cluster: {} },
+      'cluster: a cluster member needs tokens: also set tokens, for example to "0"',
+    ],
+    [{ rack: "r1" }, 'rack: a cluster member needs tokens: also set tokens, for example to "0"'],
+    [{ backend: {} }, 'backend.address: say where the server is, as in "127.0.0.1:6379"'],
+    [{ requirepass: "a", password: "a" }, "password: duplicates requirepass: set only one of them"],
     [
       { rack: "a", cluster: { tokens: "0", rack: "a" } },
-      "rack: it is the same as cluster.rack: leave one of them out",
+      "rack: duplicates cluster.rack: set only one of them",
     ],
   ])("%j", (options, message) => {
     const said = refusal(options);

@@ -14,16 +14,19 @@ const url = "ws://127.0.0.1:1";
 
 describe("createClient()", () => {
   it.each<[unknown, string]>([
-    [{ url, pasword: "x" }, "pasword: there is no such option: write password"],
-    [{ url, requirepass: "x" }, "requirepass: there is no such option: write password"],
-    [{ ulr: url }, "ulr: there is no such option: write url"],
-    [{ url, retries: 3 }, "retries: there is no such option: there are url, password, WebSocket"],
-    [{ url: 8104 }, "url: give text, not a number"],
-    [{ url, password: 1 }, "password: give text, or a function that returns it, not a number"],
-    [{ url, WebSocket: "ws" }, "WebSocket: give a function, not text"],
-    [{}, "url: give the address of the node's --web-listen, as in ws://host:port"],
-    [url, "options: give an object, as in { url, password }, not text"],
-    [undefined, "options: give an object, as in { url, password }, not undefined"],
+    [{ url, pasword: "x" }, "pasword: unknown option: use password"],
+    [{ url, requirepass: "x" }, "requirepass: unknown option: use password"],
+    [{ ulr: url }, "ulr: unknown option: use url"],
+    [{ url, retries: 3 }, "retries: unknown option: the options are url, password, WebSocket"],
+    [{ url: 8104 }, "url: expected a string, not a number"],
+    [
+      { url, password: 1 },
+      "password: expected a string or a function that returns one, not a number",
+    ],
+    [{ url, WebSocket: "ws" }, "WebSocket: expected a function, not a string"],
+    [{}, "url: the node's --web-listen address is required, as in ws://host:port"],
+    [url, "options: expected an object, as in { url, password }, not a string"],
+    [undefined, "options: expected an object, as in { url, password }, not undefined"],
   ])("refuses %j", (options, message) => {
     expect(() => createClient(options as CreateClientOptions)).toThrow(
       expect.objectContaining({ code: "BAD_SETTING", message }),
@@ -38,32 +41,32 @@ describe("createClient()", () => {
 
 describe("createNode() of an edge node", () => {
   it.each<[unknown, string, string]>([
+    [{ role: "edge", conect: url }, "BAD_SETTING", "conect: unknown option: use connect"],
+    [{ rol: "edge", connect: url }, "BAD_SETTING", "rol: unknown option: use role"],
     [
-      { role: "edge", conect: url },
+      { role: "egde", connect: url },
       "BAD_SETTING",
-      "conect: there is no such option: write connect",
+      "role: expected one of edge; the closest match is edge",
     ],
-    [{ rol: "edge", connect: url }, "BAD_SETTING", "rol: there is no such option: write role"],
-    [{ role: "egde", connect: url }, "BAD_SETTING", "role: give one of edge; edge is the nearest"],
     [
       { role: "edge", connect: url, requirepass: "x" },
       "BAD_SETTING",
-      "requirepass: there is no such option: write password",
+      "requirepass: unknown option: use password",
     ],
     [
       { role: "edge", connect: url, maxmemory: 1 },
       "BAD_SETTING",
-      "maxmemory: there is no such option: there are role, connect, password, WebSocket",
+      "maxmemory: unknown option: the options are role, connect, password, WebSocket",
     ],
-    [{ role: "edge", connect: [1] }, "BAD_SETTING", "connect[0]: give text, not a number"],
+    [{ role: "edge", connect: [1] }, "BAD_SETTING", "connect[0]: expected a string, not a number"],
     [
       { role: "edge", connect: url, webListen: ":0" },
       "EDGE_CANNOT",
-      'an edge node has no "webListen"',
+      'an edge node does not support "webListen"',
     ],
-    [{ role: "edge" }, "EDGE_CANNOT", "here a node can only be at the edge"],
-    [undefined, "EDGE_CANNOT", "here a node can only be at the edge"],
-    [url, "BAD_SETTING", "options: give an object"],
+    [{ role: "edge" }, "EDGE_CANNOT", "only an edge node can be created here"],
+    [undefined, "EDGE_CANNOT", "only an edge node can be created here"],
+    [url, "BAD_SETTING", "options: expected an object"],
   ])("refuses %j", async (options, code, message) => {
     const error = await createNode(options as never).catch((error: unknown) => error);
     expect(error).toMatchObject({ code, message: expect.stringContaining(message) });
