@@ -1,11 +1,14 @@
-/** Reads registers from every node when a run has healed, as a client does, one node after the other. */
+/**
+ * A minimal client that reads the final value of every register from each node after a run has
+ * healed.
+ */
 import type { ByteStream, StreamHandler } from "../transport/stream.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { ClientTarget } from "./client/client.ts";
 import { type Reply, ReplyReader } from "./client/replies.ts";
 import { encodeCommands } from "./client/requests.ts";
 
-/** Sends commands to one node and resolves to their replies. Rejects when the connection is lost. */
+/** Sends commands to one node and resolves to the replies. Rejects if the connection is lost. */
 export async function askNode(
   transport: Transport,
   target: ClientTarget,
@@ -48,7 +51,7 @@ class Asking implements StreamHandler {
     this.#askNext();
   }
 
-  /** One command at a time: many at once may be more than a node takes. */
+  /** Sends one command at a time, because a long pipeline could exceed the node's limits. */
   #askNext(): void {
     const next = this.#commands[this.#replies.length];
     if (next !== undefined) {

@@ -1,9 +1,12 @@
-/** Kernels that break one rule at their border with the host: what sabotages of the simulator put in the place of a whole one. */
+/**
+ * Kernel wrappers that each break one rule at the boundary with the host. Sabotages use them in
+ * place of the real kernel.
+ */
 import { FRAME } from "../link/frame.ts";
 import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
 import { LINK, LINK_FLAG, NO_LINK } from "../store/kernel/kernel-ring.ts";
 
-/** A set of the ring's tables, as assembly/kernel/ring/coordinate/route.ts draws it. */
+/** Layout of the ring's tables and replica sets. See assembly/kernel/ring/coordinate/route.ts. */
 const TABLES = { setCount: 4, setsOffset: 6 } as const;
 const SET_BYTES = 64;
 const SET = { flags: 0, n: 1, locals: 2, links: 8 } as const;
@@ -37,7 +40,10 @@ export function countReachable(kernel: KernelExports): KernelExports {
   return { ...kernel, linkSetFlags, linkDown, ringInstall };
 }
 
-/** Stamps of all nodes carry the same node, and their clocks go in steps: the same stamps come from several nodes. */
+/**
+ * Gives all nodes the same node index and a coarse clock, so that different nodes issue identical
+ * stamps.
+ */
 export function mintTwice(kernel: KernelExports): KernelExports {
   const setNodeIndex = () => kernel.setNodeIndex(0);
   const setNow = (ms: number) => kernel.setNow(ms - (ms % CLOCK_STEP_MS));
@@ -62,7 +68,7 @@ export function acknowledgeStale(kernel: KernelExports): KernelExports {
   return { ...kernel, linkSeal };
 }
 
-/** The frames with an acknowledgement of one request in the place of each STALE. */
+/** Returns the frames with each STALE replaced by an acknowledgement of one request. */
 function withoutStale(frames: Uint8Array): Uint8Array {
   const out = new Uint8Array(frames.length);
   const data = new DataView(frames.buffer, frames.byteOffset, frames.length);
@@ -84,7 +90,7 @@ function withoutStale(frames: Uint8Array): Uint8Array {
 
 const ACKS_BYTES = 12;
 
-/** Records that nobody waits for, as hints are, count as written when they come. */
+/** Gives records that no request is waiting for, such as hints, a new stamp when they arrive. */
 export function stampHints(kernel: KernelExports): KernelExports {
   const peerFeed = (context: number, link: number, input: number, length: number) => {
     const data = new DataView(kernel.memory.buffer, input >>> 0, length);
@@ -98,7 +104,7 @@ export function stampHints(kernel: KernelExports): KernelExports {
 
 const STAMP_AT = 8;
 
-/** Takes the links to members beside the replicas out of the tables; there is one datacenter. */
+/** Removes the future owners of a range from the routing tables. Assumes a single datacenter. */
 export function writeToPresentOwners(kernel: KernelExports): KernelExports {
   const ringInstall = (address: number) => {
     const data = new DataView(kernel.memory.buffer);
@@ -113,7 +119,7 @@ export function writeToPresentOwners(kernel: KernelExports): KernelExports {
   return { ...kernel, ringInstall };
 }
 
-/** Counts members beside the replicas as replicas: so many of all are a quorum as of the replicas alone. */
+/** Counts the future owners of a range as replicas, without increasing the quorum size. */
 export function countNextOwners(kernel: KernelExports): KernelExports {
   const ringInstall = (address: number) => {
     const data = new DataView(kernel.memory.buffer);
@@ -138,7 +144,10 @@ export function forgetReads(kernel: KernelExports): KernelExports {
   return { ...kernel, feed };
 }
 
-/** Where a connection has the keys whose reads may wait (assembly/kernel/connection.ts). */
+/**
+ * Offset of the connection field that tracks keys with pending reads
+ * (assembly/kernel/connection.ts).
+ */
 const READS_AT = 64;
 
 export function dropTombstones(kernel: KernelExports): KernelExports {
@@ -157,5 +166,5 @@ export function dropTombstones(kernel: KernelExports): KernelExports {
 
 const SWEEP_SLOTS = 65_536;
 const NEWEST_STAMP = -1n;
-/** More than a simulated node has. */
+/** An upper bound on the number of ranges of a simulated node. */
 const SWEPT_RANGES = 64;

@@ -1,35 +1,38 @@
+// The wall clock of a simulated process.
+
 /**
- * The clocks of a simulated process: a wall clock that may be off, drift and jump, over the world's time, which does neither.
+ * A wall clock that can be skewed, drift and jump relative to simulated time, which always advances
+ * evenly.
  */
 export class SimClock {
-  /** World time and wall time at which the present rate began, in ms. */
+  /** The simulated time and the wall time at which the current rate took effect, in ms. */
   #from = 0;
   #wall: number;
   #rate = 1;
 
-  /** `start`: wall time at world time 0, ms since the epoch. */
+  /** `start` is the wall time at simulated time 0, in ms since the epoch. */
   constructor(start: number) {
     this.#wall = start;
   }
 
-  /** The wall clock at a world time: whole ms since the epoch. */
+  /** Returns the wall time at a simulated time, in whole ms since the epoch. */
   wall(worldMs: number): number {
     return Math.floor(this.#exact(worldMs));
   }
 
-  /** Moves the wall clock by so many ms, forward or back. */
+  /** Moves the wall clock forwards or backwards by `byMs`. */
   jump(worldMs: number, byMs: number): void {
     this.#rebase(worldMs);
     this.#wall += byMs;
   }
 
-  /** From now on the wall clock goes `rate` times as fast as the world. */
+  /** Makes the wall clock run `rate` times as fast as simulated time from now on. */
   drift(worldMs: number, rate: number): void {
     this.#rebase(worldMs);
     this.#rate = rate;
   }
 
-  /** Sets the wall clock right, and its rate. */
+  /** Sets the wall clock to `wallMs` and removes any drift. */
   correct(worldMs: number, wallMs: number): void {
     this.#from = worldMs;
     this.#wall = wallMs;

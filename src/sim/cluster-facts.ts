@@ -1,4 +1,4 @@
-/** What a simulated cluster is made of, and what it says. */
+/** Types for the configuration and the log of a simulated cluster. */
 import type { LogFields } from "../base/logger.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
 import type { Codec } from "../codec/codec.ts";
@@ -10,36 +10,42 @@ import type { KernelExports } from "../store/kernel/kernel.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { NodePlace } from "./places.ts";
 
-/** What the runtime that the simulation runs on lends to it. */
+/** The services that the real runtime supplies to the simulation. */
 export interface SimPlatform {
-  /** A kernel for a node; it is given back by releaseKernel(), and what was done to it must not matter to whoever gets it next. */
+  /**
+   * Returns a kernel for a node. A kernel returned through releaseKernel() may be reused, but its
+   * earlier use must not affect the next node.
+   */
   takeKernel(): KernelExports;
   releaseKernel(kernel: KernelExports): void;
   readonly codec: Codec;
   readonly crypto: LinkCrypto;
 }
 
-/** What may be done to nodes that breaks a promise on purpose: proof that the checkers notice. */
+/**
+ * Hooks that deliberately break a guarantee on each node, to prove that the checkers detect the
+ * violation.
+ */
 export interface NodeSabotage {
   readonly kernel?: (kernel: KernelExports) => KernelExports;
   readonly transport?: (transport: Transport) => Transport;
-  /** Called with what keeps the table of each node that has a disk. */
+  /** Called with the persisted table of each node that has a disk. */
   readonly kept?: (kept: PersistedTable) => void;
-  /** Called with the ring of each node before it starts. */
+  /** Called with each node's ring before the node starts. */
   readonly ring?: (ring: Ring) => void;
 }
 
 export interface ClusterFacts {
-  /** One place: a node that is alone. */
+  /** The positions of the nodes. A single entry creates a standalone node. */
   readonly places: readonly NodePlace[];
   readonly settings: Partial<SettingValues>;
-  /** Whether each node has a disk that it keeps its data on. */
+  /** True if each node persists its data on a simulated disk. */
   readonly disks?: boolean | undefined;
-  /** Whether members come and go. */
+  /** True if members join and leave during the run. */
   readonly areChanging?: boolean | undefined;
-  /** Whether members are linked over WebSockets. */
+  /** True if the links between members use WebSockets. */
   readonly webSockets?: boolean | undefined;
-  /** What all nodes agree on besides their places. */
+  /** Cluster options shared by all nodes. */
   readonly cluster?: Pick<ClusterOptions, "hash" | "hashTag" | "distribution" | "secret">;
   readonly sabotage?: NodeSabotage | undefined;
 }

@@ -1,4 +1,4 @@
-/** A cluster in a simulated world: its nodes, and those that have left. */
+/** A simulated cluster: its current nodes and the nodes that have been removed. */
 import type { TopologyDocument } from "../ring/membership/document.ts";
 import type { ClusterFacts, LogLine, SimPlatform } from "./cluster-facts.ts";
 import type { Network } from "./network.ts";
@@ -16,11 +16,14 @@ export class SimCluster {
   readonly platform: SimPlatform;
   readonly facts: ClusterFacts;
   readonly nodes: SimNode[];
-  /** Nodes that are no members any more and run on, and since when, in ms of the world. */
+  /**
+   * Nodes that were removed but are still running, with the simulated time of their departure in
+   * ms.
+   */
   readonly departed = new Map<SimNode, number>();
-  /** What nodes have said that is more than debugging. */
+  /** Log lines of all nodes, except debug messages. */
   readonly log: LogLine[] = [];
-  /** Called with each node whose process is about to end. */
+  /** Called just before a node's process stops. */
   beforeEnd: (node: SimNode) => void = () => {};
 
   constructor(world: World, network: Network, platform: SimPlatform, facts: ClusterFacts) {
@@ -41,7 +44,7 @@ export class SimCluster {
     for (const node of this.nodes) node.start();
   }
 
-  /** Has a node join the cluster while that runs. */
+  /** Starts a new node that joins the running cluster. */
   join(place: NodePlace): SimNode {
     const node = new SimNode(this, place, true);
     this.nodes.push(node);
@@ -49,31 +52,33 @@ export class SimCluster {
     return node;
   }
 
-  /** A node is no member any more: it ends, and does not come back. */
+  /** Stops a node that has left the cluster. The node never restarts. */
   letGo(node: SimNode): void {
     node.end();
     node.hasLeft = true;
     this.nodes.splice(this.nodes.indexOf(node), 1);
   }
 
-  /** A node is no member any more, and its process goes on. */
+  /** Removes a node from the cluster's list but leaves its process running. */
   depart(node: SimNode): void {
     this.nodes.splice(this.nodes.indexOf(node), 1);
     this.departed.set(node, this.world.nowMs);
   }
 
-  /** The newest topology that a running node knows. */
+  /** The newest topology known to any running node. */
   get document(): TopologyDocument | undefined {
     const documents = this.nodes.flatMap(({ served }) => served?.node.ring?.keeper.document ?? []);
     return documents.sort((one, other) => other.version - one.version)[0];
   }
 
-  /** Whether every node runs, reaches all others, answers reads and takes clients' requests. */
+  /**
+   * True if every node is running, can reach all other nodes, and serves reads and client requests.
+   */
   get isWhole(): boolean {
     return this.nodes.every((node) => node.isWhole);
   }
 
-  /** Lets go of all nodes. */
+  /** Stops all nodes and releases their kernels. */
   end(): void {
     for (const node of [...this.nodes, ...this.departed.keys()]) node.end();
   }

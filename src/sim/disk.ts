@@ -1,44 +1,53 @@
 /**
- * A disk of the simulator. Its system keeps what was written through the death of a process, and forgets at a loss of power whatever
- * was not synced, or some of it: a file ends anywhere, has holes where it was written, or has not got its name yet.
+ * A simulated disk. Written data survives a process crash. A power failure loses some or all
+ * unsynced data: a file may be truncated anywhere, contain holes, or be missing from the directory.
  */
 import { RingletError } from "../base/errors.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Disk, DiskFile } from "../store/disk/disk.ts";
 import type { Random } from "./random.ts";
 
-/** A change of names that a loss of power may undo as a whole: whose each is then, undefined for nobody's. */
+/**
+ * A directory change that a power failure keeps or undoes atomically. Maps each name to its new
+ * file, or to undefined if the name was removed.
+ */
 type NameChange = ReadonlyMap<string, StoredFile | undefined>;
 
-/** Makes a change of the disk, unless the process has ended by then. */
+/** Applies a change to the disk, unless the process has already stopped. */
 type Change = (what: string, make: () => void) => void;
 
-/** What the dead wait for. */
+/** A promise that never resolves, which blocks the code of a killed process. */
 const NEVER = new Promise<void>(() => {});
 
-/** What a loss of power may leave as it was, or not, in one piece. */
+/** The unit of data that a power failure keeps or loses as a whole. */
 const BLOCK_BYTES = 512;
-/** How long a sync takes, in ms at most. */
+/** Maximum duration of a sync, in ms. */
 const SYNC_MS = 4;
 
 export class SimDisk {
   readonly #random: Random;
   #files = new Map<string, StoredFile>();
-  /** What surely outlives a loss of power, and what has changed since. */
+  /** The directory as of the last sync, and the changes since then. */
   #safeNames = new Map<string, StoredFile>();
   #changes: NameChange[] = [];
-  /** Most bytes of all files. May be changed. */
+  /** The capacity of the disk, in bytes. It can be changed during a run. */
   maxBytes = Number.POSITIVE_INFINITY;
-  /** Which time with power this is. */
+  /** The number of the current power cycle. */
   #power = 1;
-  /** Called before each change of the disk: the process may end there, and nothing of the change is done then. */
+  /**
+   * Called before each change to the disk. If the callback kills the process, the change is not
+   * applied.
+   */
   onChange: (what: string) => void = () => {};
 
   constructor(random: Random) {
     this.#random = random;
   }
 
-  /** The disk as one process has it: without effect from the moment on in which that has ended. */
+  /**
+   * Returns the Disk interface for one process. Its writes have no effect once the process has
+   * stopped.
+   */
   lend(runtime: Runtime, isAlive: () => boolean = () => true): Disk {
     const change: Change = (what, make) => {
       if (isAlive()) this.onChange(what);
@@ -86,17 +95,17 @@ export class SimDisk {
     };
   }
 
-  /** Bytes of all files. */
+  /** Total size of all files, in bytes. */
   get usedBytes(): number {
     let bytes = 0;
     for (const file of this.#files.values()) bytes += file.length;
     return bytes;
   }
 
-  /** The machine has lost its power. */
+  /** Simulates a power failure. */
   losePower(): void {
     this.#power++;
-    // Names change in their order, and any number of the last changes may be lost.
+    // Directory changes are persisted in order, so any number of the latest changes may be lost.
     const kept = this.#changes.slice(0, this.#random.below(this.#changes.length + 1));
     this.#files = this.#safeNames;
     for (const change of kept) setNames(this.#files, change);
@@ -105,26 +114,26 @@ export class SimDisk {
     for (const file of new Set(this.#files.values())) file.losePower(this.#random);
   }
 
-  /** All files as they are. */
+  /** Returns the current contents of all files. */
   readonly files = (): Readonly<Record<string, Uint8Array>> =>
     Object.fromEntries([...this.#files].map(([name, file]) => [name, file.content()]));
 
-  /** Turns bits of one byte of a file over: all of them by default. */
+  /** Flips bits in one byte of a file. By default, all eight bits are flipped. */
   damage(name: string, at: number, bits = 0xff): void {
     this.#file(name).damage(at, bits);
   }
 
-  /** Cuts a file off. */
+  /** Truncates a file. */
   shorten(name: string, length: number): void {
     this.#file(name).shorten(length);
   }
 
-  /** Takes all files away, for good. */
+  /** Permanently deletes all files. */
   empty(): void {
     for (const name of [...this.#files.keys()]) this.lose(name);
   }
 
-  /** Takes a file away, for good. */
+  /** Permanently deletes a file. */
   lose(name: string): void {
     this.#name(new Map([[name, undefined]]));
     this.#safeNames.delete(name);
@@ -224,7 +233,7 @@ class StoredFile {
 
   losePower(random: Random): void {
     this.#length = this.#synced + random.below(this.#length - this.#synced + 1);
-    // Blocks are written in any order: one that was not is empty.
+    // Blocks reach the disk in any order. A block that was not written reads as zeros.
     for (let at = this.#synced; at < this.#length; at += BLOCK_BYTES) {
       if (random.chance(0.2)) this.#bytes.fill(0, at, Math.min(at + BLOCK_BYTES, this.#length));
     }

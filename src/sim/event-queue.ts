@@ -1,6 +1,8 @@
-/** Events in the order of their time: a binary heap. Events of the same time are ordered by `tie`, then as they were added. */
+// The simulator's priority queue of events, implemented as a binary heap.
+
+/** A scheduled event. Events are ordered by `time`, then by `tie`, then by insertion order. */
 export interface SimEvent {
-  /** In whole microseconds of the world. */
+  /** Simulated time, in whole microseconds. */
   time: number;
   tie: number;
   sequence: number;
@@ -14,7 +16,7 @@ export class EventQueue<E extends SimEvent> {
     return this.#heap.length;
   }
 
-  /** The next event, without taking it. */
+  /** The next event, which stays in the queue. */
   get next(): E | undefined {
     return this.#heap[0];
   }
@@ -32,7 +34,7 @@ export class EventQueue<E extends SimEvent> {
     heap[at] = event;
   }
 
-  /** Takes the next event out. */
+  /** Removes and returns the next event. */
   pop(): E | undefined {
     const heap = this.#heap;
     const first = heap[0];

@@ -1,47 +1,52 @@
-/** What clients have asked and been told, as they saw it. */
+/** Records every request and reply as the clients observed them. */
 import type { ConsistencyLevel } from "../ring/quorum/levels.ts";
 import { isError, type Reply } from "./client/replies.ts";
 
 /**
- * How an operation ended: "ok": it was answered; "fail": the answer says that nothing was done; "unknown": it may have been done,
- * now or later.
+ * The outcome of an operation:
+ * - "ok": the operation succeeded.
+ * - "fail": the reply says that the operation had no effect.
+ * - "unknown": the operation may have taken effect, or may still do so.
  */
 export type Outcome = "ok" | "fail" | "unknown";
 
 export interface Operation {
   readonly id: number;
-  /** Who asked, on which connection of its, and which node. */
+  /** The client, its connection number, and the node that received the request. */
   readonly client: string;
   readonly connection: number;
   readonly node: string;
   readonly datacenter: string;
-  /** Levels of the connection. */
+  /** The consistency levels of the connection. */
   readonly read: ConsistencyLevel;
   readonly write: ConsistencyLevel;
   readonly command: readonly string[];
-  /** World time, ms. */
+  /** The simulated time at which the request was sent, in ms. */
   readonly invokedMs: number;
-  /** When the answer came, or when the client gave up; undefined: neither has happened. */
+  /**
+   * The time at which the reply arrived or the client gave up. Undefined if the operation is still
+   * pending.
+   */
   readonly endedMs: number | undefined;
   readonly outcome: Outcome;
   readonly reply: Reply | undefined;
-  /** Why it was given up: the connection was lost, or the client waited no longer. */
+  /** The reason that the client gave up: a lost connection or a timeout. */
   readonly givenUp: "lost" | "waited" | undefined;
 }
 
-/** An operation whose end is to be told. */
+/** A handle for recording the outcome of a pending operation. */
 export interface OpenOperation {
   readonly operation: Operation;
   answer(reply: Reply): void;
   giveUp(why: "lost" | "waited"): void;
 }
 
-/** Every operation of a run, in the order of their beginnings. */
+/** All operations of a run, ordered by start time. */
 export class History {
   readonly operations: Operation[] = [];
   readonly #now: () => number;
 
-  /** `now`: world time in ms. */
+  /** `now` returns the simulated time in ms. */
   constructor(now: () => number) {
     this.#now = now;
   }
@@ -82,15 +87,15 @@ export class History {
   }
 }
 
-/** What an error reply says of the operation. Only a text that rules it out makes it a failure. */
+/** Classifies an error reply. The outcome is "fail" only if the text rules out any effect. */
 export function outcomeOfError(text: string): Outcome {
   if (PARTLY.some((part) => text.includes(part))) return "unknown";
   return SURE_FAILURES.some((part) => text.includes(part)) ? "fail" : "unknown";
 }
 
-/** Parts of the errors of what was done, or may have been, in part or as a whole. */
+/** Fragments of errors that mean the operation did or may have taken effect, fully or partly. */
 const PARTLY = ["unknown", "have been written"];
-/** Parts of the errors of what surely was not done. */
+/** Fragments of errors that mean the operation definitely had no effect. */
 const SURE_FAILURES = [
   "Failed to achieve Quorum",
   "Peer Node is not connected",
@@ -100,7 +105,7 @@ const SURE_FAILURES = [
   "nothing was",
 ];
 
-/** How often each text was answered as an error, its numbers left out. */
+/** Counts error replies by their text, ignoring any numbers in it. */
 export function countErrors(operations: readonly Operation[]): Map<string, number> {
   const counts = new Map<string, number>();
   for (const { reply } of operations) {
@@ -111,7 +116,7 @@ export function countErrors(operations: readonly Operation[]): Map<string, numbe
   return counts;
 }
 
-/** How many times everything was flushed. */
+/** Counts the successful FLUSHALL commands. */
 export function countFlushes(operations: readonly Operation[]): number {
   return operations.filter(({ command, outcome }) => command[0] === "FLUSHALL" && outcome === "ok")
     .length;

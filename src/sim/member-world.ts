@@ -1,6 +1,7 @@
 /**
- * The machines of members alone, in virtual time: no kernel, no links, and messages that are delayed and lost each by itself. So a
- * thousand members run where whole nodes would be too many. Members crash, stand still, come back, and are told of by what they send.
+ * A lightweight simulation of the membership protocol, without kernels or links. Each message is
+ * delayed or lost independently. This scales to a thousand members, which would be too many for
+ * full nodes. Members can crash, pause and restart, and the traffic that they send is counted.
  */
 import type { Health } from "../members/failure-detector.ts";
 import type { Fanout } from "../members/fanout.ts";
@@ -12,19 +13,22 @@ import { Random } from "./random.ts";
 export interface MemberWorldOptions {
   readonly seed: string;
   readonly members: number;
-  /** Share of the messages that are lost. */
+  /** Fraction of messages that are lost. Defaults to 0. */
   readonly loss?: number;
-  /** The time that a message takes, in ms: anything between the two. */
+  /** Minimum and maximum message delay, in ms. Defaults to 1 and 20. */
   readonly delayMs?: readonly [least: number, most: number];
   readonly gossipMs?: number;
   readonly probeMs?: number;
   readonly fanout?: Fanout;
-  /** Each begins with the records of all others; by default it knows the first member alone. */
+  /**
+   * If true (the default), each member starts with the records of all other members. Otherwise it
+   * knows only the first member.
+   */
   readonly acquainted?: boolean;
   readonly onHealth?: (change: HealthChange) => void;
 }
 
-/** A member has found another to be otherwise. */
+/** Reports that member `by` changed its view of the health of member `of`. */
 export interface HealthChange {
   readonly by: number;
   readonly of: number;
@@ -32,15 +36,15 @@ export interface HealthChange {
   readonly before: Health;
 }
 
-/** One member of the world. */
+/** A simulated member. */
 export interface WorldMember {
   readonly index: number;
   readonly id: string;
   membership: Membership;
   isAlive: boolean;
-  /** It stands still until then, in ms of the world; what comes waits. */
+  /** The member is paused until this simulated time, in ms. Incoming messages wait until then. */
   stillUntil: number;
-  /** What it has sent, in bytes with the heads of frames, and messages. */
+  /** The bytes sent, including frame headers, and the number of messages sent. */
   sentBytes: number;
   sentMessages: number;
 }
@@ -49,11 +53,11 @@ interface WorldEvent extends SimEvent {
   readonly run: () => void;
 }
 
-/** How often a machine is told that time has passed, in ms. */
+/** Interval between ticks of each member's state machine, in ms. */
 const TICK_MS = 100;
-/** Bytes in front of each message on a link. */
+/** Length of the frame header that precedes each message on a link. */
 export const FRAME_HEAD_BYTES = 8;
-/** The wall clock when a world begins. */
+/** The wall clock time at the start of the simulation. */
 const BEGIN_MS = 1_700_000_000_000;
 
 export class MemberWorld {
@@ -63,7 +67,7 @@ export class MemberWorld {
   readonly #queue = new EventQueue<WorldEvent>();
   readonly #network: Random;
   readonly #random: Random;
-  /** Ways on which nothing arrives: sender and receiver. */
+  /** The blocked directions, each as a sender and a receiver. */
   readonly #cut = new Set<string>();
   #sequence = 0;
   #nowMs = 0;
@@ -88,7 +92,7 @@ export class MemberWorld {
     }
   }
 
-  /** Ms since the world began. */
+  /** Simulated time since the start, in ms. */
   get nowMs(): number {
     return this.#nowMs;
   }
@@ -97,7 +101,10 @@ export class MemberWorld {
     return { wallMs: BEGIN_MS + Math.floor(this.#nowMs), monotonicMs: this.#nowMs };
   }
 
-  /** Lets time pass, or as much of it as there is until `isDone` says so; answers whether it has. */
+  /**
+   * Advances time by up to `ms`, stopping early if `isDone` returns true. Returns true if it
+   * stopped early.
+   */
   run(ms: number, isDone: () => boolean = () => false): boolean {
     const end = this.#nowMs + ms;
     while (!isDone()) {
@@ -113,12 +120,15 @@ export class MemberWorld {
     return true;
   }
 
-  /** A member's process ends, without a word. */
+  /** Kills a member without notifying the others. */
   crash(index: number): void {
     this.members[index]!.isAlive = false;
   }
 
-  /** A process of that member starts, and remembers nothing but, if it is given, its incarnation. It knows one other member. */
+  /**
+   * Restarts a member with no state except the given incarnation. The member initially knows only
+   * member `knows`.
+   */
   restart(index: number, knows: number, changes: Partial<OwnFacts> = {}, incarnation = 1): void {
     const member = this.members[index]!;
     member.isAlive = true;
@@ -127,18 +137,18 @@ export class MemberWorld {
     this.#meet(member, this.members[knows]!);
   }
 
-  /** A member does nothing for so long; what comes in that time is handled afterwards. */
+  /** Pauses a member for `ms`. Messages that arrive in that time are handled afterwards. */
   pause(index: number, ms: number): void {
     this.members[index]!.stillUntil = this.#nowMs + ms;
   }
 
-  /** Nothing that one member sends to the other arrives any more, or, with `isCut` false, it does again. */
+  /** Drops all messages from one member to another. Pass false for `isCut` to restore delivery. */
   cut(from: number, to: number, isCut = true): void {
     if (isCut) this.#cut.add(`${from} ${to}`);
     else this.#cut.delete(`${from} ${to}`);
   }
 
-  /** Calls a method of a member's machine, and sends what follows from it. */
+  /** Calls `act` with a member's state machine, then sends the resulting messages. */
   let(index: number, act: (membership: Membership, moment: Moment) => void): void {
     const member = this.members[index]!;
     act(member.membership, this.moment);
@@ -209,7 +219,7 @@ export class MemberWorld {
     );
   }
 
-  /** Whoever a member hears of can be sent to, as far as anything can. */
+  /** Treats every newly discovered member as connected. */
   #reachTheNew({ id, membership }: WorldMember): void {
     membership.table.onChange((record, before) => {
       if (before === undefined && record.id !== id) membership.up(record.id, this.moment);
@@ -227,13 +237,15 @@ export class MemberWorld {
     for (const other of others) {
       membership.table.share(other.membership.table.held(other.id)!);
     }
-    // They have known each other for long, so nothing of this is sent: first while nobody is reached, since news for all are many.
+    // The members are meant to have known each other for a long time, so discard the resulting
+    // messages. Discard the updates before any peer is up, because sending them to all peers would
+    // be expensive.
     membership.take();
     for (const { id } of others) membership.up(id, this.moment);
     membership.take();
   }
 
-  /** Two members have a link from now on. */
+  /** Connects two members. */
   #meet(one: WorldMember, other: WorldMember): void {
     one.membership.up(other.id, this.moment);
     other.membership.up(one.id, this.moment);
@@ -263,7 +275,7 @@ export class MemberWorld {
   }
 }
 
-/** Sixteen digits, as those of real members, in no order that the indexes have. */
+/** Returns a 16-digit ID like those of real members. The IDs do not sort in index order. */
 function idOf(index: number): string {
   const mixed = Math.imul(index + 1, 0x9e3779b1) >>> 0;
   return mixed.toString(16).padStart(8, "0") + index.toString(16).padStart(8, "0");

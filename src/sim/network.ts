@@ -1,6 +1,6 @@
 /**
- * The simulated network: hosts with addresses, connections between them, and what can go wrong on the way. A Transport is
- * handed to each process; the faults are for whoever runs the simulation.
+ * The simulated network: hosts, the connections between them, and network faults. Each process gets
+ * a Transport, and the code that drives the simulation calls the fault methods.
  */
 import { RingletError } from "../base/errors.ts";
 import type { Timer } from "../base/runtime.ts";
@@ -13,11 +13,11 @@ import type { Random } from "./random.ts";
 import type { World } from "./world.ts";
 
 export interface NetworkOptions {
-  /** How each direction between two hosts behaves. */
+  /** Returns the latency and bandwidth model for one direction between two hosts. */
   readonly path: (from: string, to: string) => PathModel;
 }
 
-/** A network of a data centre, for tests that do not care. */
+/** A healthy datacenter network, for tests that do not depend on network behaviour. */
 export const CALM_PATH: PathModel = {
   latencyMs: 0.1,
   jitterMs: 0.1,
@@ -28,12 +28,12 @@ export const CALM_PATH: PathModel = {
   cutChance: 0,
 };
 
-/** How long a dialling side waits before it sends its first segment again, in ms; each next time twice as long. */
+/** Delay before a dial retransmits its first segment, in ms. The delay doubles with each retry. */
 const DIAL_RETRY_MS = 1000;
 const FIRST_FREE_PORT = 40_000;
 
 const BLOCK_BYTES = 64 * 1024;
-/** Longer pieces get memory of their own. */
+/** Data longer than this gets its own buffer. */
 const MOST_SHARED_BYTES = 4096;
 
 interface Place {
@@ -46,14 +46,17 @@ export class Network implements ConnectionNetwork {
   readonly #options: NetworkOptions;
   readonly #places = new Map<string, Place>();
   readonly #connections = new Set<Connection>();
-  /** Directions "from>to" that are blocked, and how often. */
+  /** The blocked directions, as "from>to", with the number of active blocks for each. */
   readonly #blocked = new Map<string, number>();
   readonly #down = new Set<string>();
   readonly #refusing = new Set<string>();
   #nextPort = FIRST_FREE_PORT;
   #nextId = 1;
   readonly #dials: Random;
-  /** What travels lies in blocks, since most of it is short; each byte of a block is used once. */
+  /**
+   * Most writes are short, so data in flight is copied into shared blocks. Each byte of a block is
+   * used only once.
+   */
   #block = new Uint8Array(0);
   #used = 0;
 
@@ -67,12 +70,12 @@ export class Network implements ConnectionNetwork {
     return this.#world.nowMs;
   }
 
-  /** Connections that are not over on both sides, in the order in which they were opened. */
+  /** The connections that are open on at least one side, oldest first. */
   get connections(): ReadonlySet<Connection> {
     return this.#connections;
   }
 
-  /** What a process on a host dials and listens with. */
+  /** Returns the transport with which a process on `host` dials and listens. */
   transport(process: SimProcess, host: string): Transport {
     return {
       dial: (address, timeoutMs) => this.#dial(process, host, address, timeoutMs),
@@ -80,7 +83,10 @@ export class Network implements ConnectionNetwork {
     };
   }
 
-  /** Lets nothing through from one host to another; as often as it was called, unblock() must be. */
+  /**
+   * Blocks all traffic from one host to another. Each call must be undone by its own call to
+   * unblock().
+   */
   block(from: string, to: string): void {
     const direction = `${from}>${to}`;
     this.#blocked.set(direction, (this.#blocked.get(direction) ?? 0) + 1);
@@ -97,15 +103,16 @@ export class Network implements ConnectionNetwork {
     for (const connection of this.between(from, to)) connection.wake();
   }
 
-  /** Whether a host refuses to be dialled. */
+  /** Sets whether a host refuses new connections. */
   setRefusing(host: string, refusing: boolean): void {
     if (refusing) this.#refusing.add(host);
     else this.#refusing.delete(host);
   }
 
   /**
-   * A machine loses its power: nobody is told, and nothing reaches it until powerUp(). What had left it still arrives, up to any
-   * byte. Its processes must be killed behind it.
+   * Cuts a machine's power. Its peers are not notified, and nothing reaches it until powerUp().
+   * Data that it has already sent still arrives, truncated at a random byte. The caller must kill
+   * the machine's processes afterwards.
    */
   powerDown(host: string): void {
     this.#down.add(host);
@@ -115,7 +122,7 @@ export class Network implements ConnectionNetwork {
     }
   }
 
-  /** The machine is there again; what is sent on connections from before is answered with a reset. */
+  /** Restores a machine's power. Data sent on its old connections is answered with a reset. */
   powerUp(host: string): void {
     this.#down.delete(host);
     for (const connection of [...this.#connections]) {
@@ -123,7 +130,7 @@ export class Network implements ConnectionNetwork {
     }
   }
 
-  /** The connections between two hosts. */
+  /** Returns the connections between two hosts. */
   between(one: string, other: string): Connection[] {
     return [...this.#connections].filter((connection) => {
       const hosts = [connection.dialler.side.host, connection.acceptor.side.host];
@@ -132,7 +139,7 @@ export class Network implements ConnectionNetwork {
   }
 
   isBlocked(from: string, to: string): boolean {
-    // Asked for with every segment, and mostly nothing is.
+    // Fast path: this is called for every segment, and usually nothing is blocked.
     if (this.#blocked.size === 0 && this.#down.size === 0) return false;
     return this.#blocked.has(`${from}>${to}`) || this.#down.has(to);
   }
@@ -231,7 +238,7 @@ export class Network implements ConnectionNetwork {
     });
   }
 
-  /** Opens a connection that the listening process hears of when it runs. */
+  /** Opens a connection. The listening process accepts it the next time that it runs. */
   #connect(process: SimProcess, host: string, to: PeerAddress, place: Place): Connection {
     const id = this.#nextId++;
     const dialler: Side = { process, host, port: this.#nextPort++ };

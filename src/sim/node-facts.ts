@@ -1,6 +1,8 @@
+// The process metadata and the command set of simulated nodes.
+
 import { allCommands } from "../server/all-commands.ts";
 
-/** What simulated nodes say of their processes. */
+/** Fixed values that simulated nodes report about their process. */
 const NODE_FACTS = {
   version: "0.0.0-sim",
   platform: "sim",

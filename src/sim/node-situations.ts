@@ -1,9 +1,9 @@
-/** Which of the situations that runs must meet a node has been in. */
+/** Collects coverage from a node: which of the expected situations it has been in. */
 import { RING_COUNTER } from "../store/kernel/kernel-ring.ts";
 import type { SimNode } from "./cluster.ts";
 import type { Sometimes } from "./sometimes.ts";
 
-/** Counts what a node has met, before it is gone. */
+/** Adds a node's counters to the coverage counts. Call this before the node stops. */
 export function countSituations(node: SimNode, sometimes: Sometimes): void {
   const { served } = node;
   if (served?.node.ring === undefined) return;
@@ -25,7 +25,7 @@ export function countSituations(node: SimNode, sometimes: Sometimes): void {
     sometimes.hit("a node was started again and copied its ranges");
 }
 
-/** Figures of the kernel that say that something rare has happened. */
+/** The kernel counters that indicate rare events, with the name of each situation. */
 const SITUATIONS = {
   staleRecords: "a replica refused a record that was older than its own",
   repairsSent: "a replica was repaired",

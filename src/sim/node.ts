@@ -1,6 +1,7 @@
 /**
- * A node in a simulated world: a real one with its kernel, doors and links, on a simulated process, clock and streams. It can be paused, killed and
- * started again; what it holds goes with it, unless it has a disk.
+ * A simulated node: the real node, with its kernel, listeners and links, running on a simulated
+ * process, clock and network. It can be paused, killed and restarted. A restart loses its data
+ * unless it has a disk.
  */
 import type { LogFields, Logger } from "../base/logger.ts";
 import { memberDoors } from "../doors/member-doors.ts";
@@ -34,7 +35,7 @@ import { CLIENT_PORT, type NodePlace, PEER_PORT, targetAt } from "./places.ts";
 import { type SimProcess, START_MS } from "./process.ts";
 import type { World } from "./world.ts";
 
-/** What a node needs of its cluster: see SimCluster. */
+/** The parts of SimCluster that a node uses. */
 interface NodeCluster {
   readonly world: World;
   readonly network: Network;
@@ -54,25 +55,33 @@ export class SimNode {
   #served: ServedNode | undefined;
   #kernel: KernelExports | undefined;
   #hasForgotten = true;
-  /** Its clock in the processes to come: they run on the same machine. */
+  /**
+   * The clock's offset and rate. They carry over to later processes, which run on the same machine.
+   */
   #clockOffMs = 0;
   #clockRate = 1;
-  /** When it was paused, if it is. */
+  /** The time at which the current pause started. Undefined if the node is not paused. */
   #pausedMs: number | undefined;
-  /** Times in which it did not run. */
+  /** The intervals in which the node was paused. */
   readonly pauses: { readonly fromMs: number; readonly toMs: number }[] = [];
-  /** How often it has been started. */
+  /** Number of times that the node has started. */
   starts = 0;
-  /** Whether it is no member any more. */
+  /** True if the node is no longer a member. */
   hasLeft = false;
   isDead = false;
-  /** No other member reaches it: what it holds is lost to them. */
+  /** True if no other member can reach this node, so that its data is unavailable to them. */
   isApart = false;
-  /** What outlives its process beside the keys, where members may change. */
+  /**
+   * Persistent membership state, which is stored separately from the keys. Present only if the
+   * membership can change.
+   */
   #records: MemoryPersistence | undefined;
   readonly #joins: boolean;
 
-  /** `joins`: it asks the members who they are, each time that it starts. */
+  /**
+   * If `joins` is true, the node asks the existing members for the topology whenever it starts
+   * without one.
+   */
   constructor(cluster: NodeCluster, place: NodePlace, joins = false) {
     this.#cluster = cluster;
     this.place = place;
@@ -91,7 +100,7 @@ export class SimNode {
     return targetAt(this.place);
   }
 
-  /** The node as it runs; undefined while it does not. */
+  /** The running node, or undefined if it is down. */
   get served(): ServedNode | undefined {
     return this.isRunning ? this.#served : undefined;
   }
@@ -100,7 +109,7 @@ export class SimNode {
     return this.#process;
   }
 
-  /** Whether its process lives, paused or not. */
+  /** True if the process is alive, even if it is paused. */
   get isRunning(): boolean {
     return this.#process?.isAlive === true;
   }
@@ -109,13 +118,16 @@ export class SimNode {
     return this.isRunning && this.#process!.isPaused;
   }
 
-  /** Whether it runs and lacks its state, whatever a sabotage has it say. */
+  /**
+   * True if the node is running but has not recovered its data. A sabotage cannot override this
+   * value.
+   */
   get isFenced(): boolean {
     const ring = this.served?.node.ring;
     return ring !== undefined && Reflect.get(Ring.prototype, "isFenced", ring);
   }
 
-  /** What it knows of the members; undefined where it does not run, or is alone. */
+  /** The node's view of the membership. Undefined if the node is down or standalone. */
   get membersView(): MembersView | undefined {
     const ring = this.served?.node.ring;
     if (ring === undefined) return undefined;
@@ -142,7 +154,7 @@ export class SimNode {
     return ring.refusal === undefined && members.every((member) => ring.isReadable(member));
   }
 
-  /** Starts its process, with what its disk holds. */
+  /** Starts the node's process with the data on its disk. */
   start(): void {
     if (this.hasLeft || this.isDead) return;
     this.end();
@@ -159,25 +171,25 @@ export class SimNode {
     });
   }
 
-  /** Its operator empties its disk, as a member must do that has left and is to join again. */
+  /** Stops the node and erases its disk, which a former member must do before it can rejoin. */
   empty(): void {
     this.end();
     this.disk?.empty();
     if (this.#records !== undefined) this.#records = new MemoryPersistence();
   }
 
-  /** Its machine is gone for good. */
+  /** Powers off the node's machine permanently. */
   die(): void {
     if (this.isRunning) this.crash("power");
     this.isDead = true;
   }
 
-  /** What it knows of the members from its last process. */
+  /** Reads the topology and votes that the previous process persisted. */
   async #persisted(records: Persistence): Promise<NonNullable<ClusterParts["persisted"]>> {
     return { topology: await readTopology(records), votes: await readVotes(records) };
   }
 
-  /** Asks one member after the other to take it in, until one does. */
+  /** Asks random members to admit this node until one of them does. */
   #askToJoin(): void {
     const { world, nodes } = this.#cluster;
     const { host, datacenter, rack } = this.place;
@@ -189,7 +201,7 @@ export class SimNode {
     asked?.served?.node.ring?.keeper.memberRequests.join({ address, datacenter, rack }).then(
       async (topology) => {
         if (!isCurrent()) return;
-        // As a node does: its files are those of this member from now on.
+        // Persist the topology as a real node does. The files now belong to this member.
         if (this.#records !== undefined) await keepTopology(this.#records, topology);
         if (isCurrent()) this.#begin({ topology, votes: undefined });
       },
@@ -237,18 +249,24 @@ export class SimNode {
     world.schedule(0, `start ${host}`, () => this.#guard(start()), process);
   }
 
-  /** Whether what it has acknowledged may be gone: it had no disk, or that had not got it, or it lacks it still. */
+  /**
+   * True if the node may be missing writes that it acknowledged, because they were not on a disk or
+   * have not been recovered yet.
+   */
   get hasForgotten(): boolean {
     return this.isApart || (this.isRunning ? this.isFenced : this.#hasForgotten);
   }
 
-  /** Whether it forgets when it ends in this way. */
+  /** Returns true if this kind of crash would lose acknowledged writes. */
   forgets(how: "process" | "power"): boolean {
     if (this.disk === undefined || this.hasForgotten) return true;
     return how === "power" && this.#cluster.facts.settings.fsync !== "always";
   }
 
-  /** Ends its process at once. "process": its system closes what it had open; "power": nobody is told. */
+  /**
+   * Kills the node's process. With "process", the operating system closes its sockets. With
+   * "power", peers are not notified.
+   */
   crash(how: "process" | "power"): void {
     this.#hasForgotten = this.forgets(how);
     if (this.isRunning) this.#cluster.beforeEnd(this);
@@ -272,7 +290,7 @@ export class SimNode {
     this.#process?.resume();
   }
 
-  /** Moves its clock by so many ms. */
+  /** Moves the node's clock by `byMs`. */
   jumpClock(byMs: number): void {
     this.#clockOffMs += byMs;
     this.#process?.clock.jump(this.#cluster.world.nowMs, byMs);
@@ -283,14 +301,14 @@ export class SimNode {
     this.#process?.clock.drift(this.#cluster.world.nowMs, rate);
   }
 
-  /** Sets its clock right. */
+  /** Resets the node's clock to the correct time and rate. */
   correctClock(): void {
     this.#clockOffMs = 0;
     this.#clockRate = 1;
     this.#setClock();
   }
 
-  /** Ends its process and gives its kernel back. */
+  /** Kills the node's process and releases its kernel. */
   end(): void {
     if (this.isRunning) this.#cluster.beforeEnd(this);
     this.#process?.kill();
@@ -346,5 +364,5 @@ export class SimNode {
   }
 }
 
-/** How long a node waits for an answer before it asks another member to take it in, in ms. */
+/** Time that a joining node waits for a reply before it asks another member, in ms. */
 const JOIN_MS = 400;

@@ -1,26 +1,29 @@
-/** Where the nodes of simulated clusters stand, and where they are reached. */
+/** The positions and network addresses of simulated nodes. */
 import type { ClientTarget } from "./client/client.ts";
 
 export const CLIENT_PORT = 8102;
 export const PEER_PORT = 8101;
 
-/** Where a node of a simulated cluster stands. */
+/** The position of a node in a simulated cluster. */
 export interface NodePlace {
-  /** Host in the simulated network, an IPv4 address. */
+  /** The node's IPv4 address in the simulated network. */
   readonly host: string;
   readonly datacenter: string;
   readonly rack: string;
   readonly tokens: string;
 }
 
-/** Where clients reach the node of a place, also before there is one. */
+/** Returns the address at which clients reach a node. The node does not have to exist yet. */
 export const targetAt = ({ host, datacenter }: NodePlace): ClientTarget => ({
   name: host,
   datacenter,
   address: { host, port: CLIENT_PORT },
 });
 
-/** Places for racks in datacenters, one node in each rack, each node owning all of its rack's keys. */
+/**
+ * Returns the positions for a cluster with the given number of racks per datacenter. Each rack has
+ * one node, which owns all keys.
+ */
 export function places(shape: { readonly [datacenter: string]: number }): NodePlace[] {
   return Object.entries(shape).flatMap(([datacenter, racks], d) =>
     Array.from({ length: racks }, (_, r) => ({

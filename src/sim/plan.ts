@@ -1,4 +1,6 @@
-/** What a run is made of, drawn from its seed: the cluster, the network, the clients, and the faults. */
+/**
+ * Generates the plan of a run from its seed: the cluster, the network, the clients and the faults.
+ */
 import type { SettingValues } from "../base/settings/setting-table.ts";
 import type { ClusterOptions } from "../ring/placement/cluster-options.ts";
 import { type ConsistencyLevel, LEVELS } from "../ring/quorum/levels.ts";
@@ -12,7 +14,7 @@ import { type CommandKind, drawWorkload, type Workload } from "./workload/comman
 
 export interface ClientPlan {
   readonly host: string;
-  /** Hosts of the nodes that it connects to. */
+  /** The hosts of the nodes that the client connects to. */
   readonly targets: readonly string[];
   readonly levels: { readonly read: ConsistencyLevel; readonly write: ConsistencyLevel };
   readonly thinkMs: number;
@@ -21,69 +23,76 @@ export interface ClientPlan {
   readonly roamChance: number;
 }
 
-/** All of it is data: a plan can be kept as JSON, and then means the same run whatever its seed draws later. */
+/**
+ * The description of a run. A plan is plain data, so it can be saved as JSON and replayed even
+ * after a later version generates a different plan from the same seed.
+ */
 export interface RunPlan {
   readonly places: readonly NodePlace[];
   readonly cluster: Pick<ClusterOptions, "hash" | "hashTag" | "distribution" | "secret">;
   readonly settings: Partial<SettingValues>;
-  /** Whether nodes keep their data on disks. */
+  /** True if nodes persist their data on disks. */
   readonly disks?: boolean;
-  /** Whether members are linked over WebSockets. */
+  /** True if the links between members use WebSockets. */
   readonly webSockets?: boolean;
-  /** Between nodes of one datacenter, between datacenters, and between clients and nodes. */
+  /** The network models within a datacenter, between datacenters, and between clients and nodes. */
   readonly paths: { readonly near: PathModel; readonly far: PathModel; readonly client: PathModel };
   readonly clients: readonly ClientPlan[];
   readonly workload: Workload;
-  /** How long clients send while faults happen, in ms. */
+  /** Length of the period in which clients send requests and faults occur, in ms. */
   readonly durationMs: number;
   readonly faults: readonly Fault[];
-  /** Members that join and leave meanwhile. */
+  /** The membership changes during the run. */
   readonly changes?: readonly MemberChange[];
-  /** How far each node's clock is off from the beginning, by host, in ms. */
+  /** The initial clock offset of each host, in ms. */
   readonly clocks: Readonly<Record<string, number>>;
-  /** Whether nodes may crash that are needed to keep what was acknowledged. */
+  /** If true, nodes may crash even if that loses acknowledged writes. */
   readonly mayLoseMajority: boolean;
 }
 
-/** What a run is to dwell on, in place of what is drawn. */
+/** Overrides for the random choices of a plan, to concentrate a run on one scenario. */
 export interface Focus {
-  /** The kinds of faults. */
+  /** The fault kinds to use. */
   readonly faults?: readonly FaultKind[];
-  /** How many times as many faults. */
+  /** Multiplier for the fault rate. */
   readonly intensity?: number;
-  /** Draws the faults, whatever their kinds. */
+  /** A custom fault generator, which replaces the default generator. */
   readonly drawFaults?: (random: Random, around: FaultSurroundings) => Fault[];
   readonly durationMs?: number;
-  /** How far clocks are off at most, in ms. */
+  /** Maximum initial clock offset, in ms. */
   readonly skewMs?: number;
   readonly level?: ConsistencyLevel;
   readonly settings?: Partial<SettingValues>;
   readonly disks?: boolean;
-  /** Of the paths between nodes of one datacenter. */
+  /** Overrides for the network model within a datacenter. */
   readonly path?: Partial<PathModel>;
-  /** How many clients, evenly spread over the nodes, and the mean time between two pipelines of any of them. */
+  /**
+   * The number of clients, spread evenly over the nodes, and the mean time between pipelines across
+   * all clients.
+   */
   readonly clients?: { readonly count: number; readonly thinkMs: number };
   readonly workload?: Partial<Omit<Workload, "weights">>;
-  /** The only commands. */
+  /** Restricts the workload to these commands. */
   readonly commands?: readonly CommandKind[];
-  /** Datacenters and their racks. */
+  /** The number of racks in each datacenter. */
   readonly shape?: Readonly<Record<string, number>>;
-  /** Each rack's keys are shared by two nodes. */
+  /** If true, each rack has two nodes that split its keys. */
   readonly sharedRacks?: boolean;
   /**
-   * Members come and go; clients do not use those that go. "plain": they join and leave, and nothing else. "removed": one is taken out that runs on, with its
+   * Enables membership changes. Clients do not connect to members that will leave. "plain" allows
+   * only joins and graceful leaves. "removed" removes one member that keeps running and keeps its
    * clients.
    */
   readonly changes?: boolean | "plain" | "removed";
 }
 
 export interface PlanOptions {
-  /** In place of what is drawn. */
+  /** Overrides the randomly chosen duration, in ms. */
   readonly durationMs?: number | undefined;
   readonly focus?: Focus | undefined;
 }
 
-/** The plan of a seed. */
+/** Generates the plan for a seed. */
 export function drawPlan(seed: string, options: PlanOptions = {}): RunPlan {
   const { focus = {} } = options;
   const random = new Random(seed).fork("plan");
@@ -136,7 +145,7 @@ function changesOf(
   return wanted ? drawChanges(random, at, durationMs, wanted === "plain") : [];
 }
 
-/** Clocks that are off, but not so far that nodes refuse each other. */
+/** Generates clock offsets that are small enough for the nodes to accept each other. */
 function drawClocks(
   random: Random,
   at: readonly NodePlace[],
@@ -147,7 +156,7 @@ function drawClocks(
   return Object.fromEntries(offs);
 }
 
-/** Two datacenters of three racks, mostly. */
+/** Generates the cluster layout. The most common is two datacenters with three racks each. */
 function drawPlaces(random: Random): NodePlace[] {
   const shape = random.pick([
     { east: 3, west: 3 },
@@ -162,7 +171,7 @@ function drawPlaces(random: Random): NodePlace[] {
   return random.chance(0.3) ? twoInEachRack(whole) : whole;
 }
 
-/** Each rack's keys shared by two nodes, so that no node has all keys. */
+/** Splits each rack between two nodes, so that no node has all keys. */
 function twoInEachRack(whole: readonly NodePlace[]): NodePlace[] {
   return whole.flatMap((place, i) => [
     { ...place, tokens: `${i * 1000}` },
@@ -179,12 +188,15 @@ function drawClusterOptions(random: Random): RunPlan["cluster"] {
   return random.chance(0.1) ? { hash, secret: "the secret of the simulation" } : { hash };
 }
 
-/** Whether there are several datacenters. */
+/** Returns true if there is more than one datacenter. */
 function isFar(at: readonly NodePlace[]): boolean {
   return new Set(at.map(({ datacenter }) => datacenter)).size > 1;
 }
 
-/** `far`: a request may take three rounds between datacenters, so that its deadline must be longer than those. */
+/**
+ * Generates node settings. If `far` is true, the request timeout must allow for three round trips
+ * between datacenters.
+ */
 function drawSettings(random: Random, far: boolean): Partial<SettingValues> {
   const settings: { -readonly [N in keyof SettingValues]?: SettingValues[N] } = {
     requestTimeoutMs: random.pick([far ? 1000 : 300, 1000, 3000]),
@@ -198,12 +210,15 @@ function drawSettings(random: Random, far: boolean): Partial<SettingValues> {
   };
   if (random.chance(0.2)) settings.maxLinkPendingRequests = random.pick([128, 1000]);
   if (random.chance(0.1)) settings.maxPendingRequests = random.pick([16, 100]);
-  // Off in half of the runs: what should become equal by itself must do so there.
+  // Anti-entropy repair is off in half of the runs, to check that replicas converge without it
+  // where they should.
   settings.repairIntervalMs = random.pick([0, 0, 100, 1000]);
   return settings;
 }
 
-/** Files that are so short that the whole table is written often. */
+/**
+ * Generates disk settings with a low rewrite threshold, so that the whole table is rewritten often.
+ */
 function drawDiskSettings(random: Random): Partial<SettingValues> {
   return {
     fsync: random.pick(["always", "everysec", "no"]),

@@ -1,34 +1,38 @@
 /**
- * A simulated process: the Runtime of one node or client. It may be paused (what is to happen to it waits, time goes on) and
- * killed (what was to happen to it never does).
+ * A simulated process, which serves as the Runtime of one node or client. While a process is
+ * paused, time continues and its events wait. When a process is killed, its pending events are
+ * discarded.
  */
 import type { Runtime, Timer } from "../base/runtime.ts";
 import { SimClock } from "./clock.ts";
 import { mix, type Random } from "./random.ts";
 
-/** What a process needs of the world that it is in. */
+/** The parts of World that a process uses. */
 export interface ProcessWorld {
-  /** Ms since the world began, with fractions. */
+  /** Simulated time since the start, in fractional ms. */
   readonly nowMs: number;
   schedule(delayMs: number, what: string, task: () => void, owner: SimProcess): Timer;
-  /** Puts back what waited while a process was paused. */
+  /** Requeues the events that were held while a process was paused. */
   release(held: readonly HeldEvent[]): void;
 }
 
-/** An event that waits for its process. */
+/** An event that is waiting for its paused process. */
 export interface HeldEvent {
   readonly what: string;
 }
 
-/** Wall time of every clock that is right when a world begins, ms since the epoch. */
+/** The correct wall clock time at the start of a simulation, in ms since the epoch. */
 export const START_MS = 1_800_000_000_000;
-/** How much later than asked a timer comes at most, in ms. */
+/** Maximum extra delay of a timer, in ms. */
 const MAX_TIMER_LATENESS_MS = 1;
 
 export class SimProcess implements Runtime {
   readonly name: string;
   readonly clock = new SimClock(START_MS);
-  /** Stirs the order of events of the same moment, which differs from process to process. */
+  /**
+   * A random key that determines how this process's events are ordered among simultaneous events of
+   * other processes.
+   */
   readonly #key: number;
   readonly #world: ProcessWorld;
   readonly #random: Random;
@@ -40,7 +44,7 @@ export class SimProcess implements Runtime {
   #alive = true;
   #paused = false;
   #held: HeldEvent[] = [];
-  /** How long this process gathers what arrives before a turn ends, in ms at most. */
+  /** Maximum length of an event loop turn, during which the process collects input, in ms. */
   turnMs = 0.2;
 
   constructor(world: ProcessWorld, name: string, random: Random) {
@@ -96,7 +100,7 @@ export class SimProcess implements Runtime {
     this.#world.schedule(this.#turns.between(0, this.turnMs), "end of turn", this.#endTurn, this);
   }
 
-  /** Has what happens to this process wait until resume(): SIGSTOP. */
+  /** Holds all events of this process until resume(), like SIGSTOP. */
   pause(): void {
     this.#paused = true;
   }
@@ -109,12 +113,12 @@ export class SimProcess implements Runtime {
     if (this.#alive) this.#world.release(held);
   }
 
-  /** Keeps an event that comes while the process is paused. */
+  /** Stores an event that became due while the process was paused. */
   hold(event: HeldEvent): void {
     this.#held.push(event);
   }
 
-  /** Ends the process where it is: none of its tasks runs any more. */
+  /** Kills the process immediately. None of its pending tasks will run. */
   kill(): void {
     if (!this.#alive) return;
     this.#alive = false;
@@ -128,7 +132,10 @@ export class SimProcess implements Runtime {
     this.#onKill.push(listener);
   }
 
-  /** Where an event of this process comes among the events of the same microsecond; its own keep their order. */
+  /**
+   * Returns the tie-breaker for this process's events at a given microsecond. Events of the same
+   * process keep their order.
+   */
   tieAt(time: number): number {
     return mix(this.#key, time >>> 0) >>> 0;
   }

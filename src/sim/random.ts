@@ -1,6 +1,9 @@
+// The seeded random number generator and hash functions of the simulator.
+
 /**
- * Random numbers from a seed. A source splits by name: what one part draws never shifts what another gets, so a draw more in
- * one place leaves the rest of a run as it was. Only exact arithmetic is used: every runtime gets the same numbers.
+ * A deterministic random number generator. fork() creates independent, named streams, so an extra
+ * draw in one component does not change the rest of a run. Only exact arithmetic is used, so all
+ * runtimes produce the same numbers.
  */
 export class Random {
   readonly #path: string;
@@ -9,7 +12,7 @@ export class Random {
   #c: number;
   #count = 1;
 
-  /** A source; equal seeds give equal numbers. */
+  /** Creates a generator. Equal seeds produce equal sequences. */
   constructor(seed: string) {
     this.#path = seed;
     this.#a = hashText(seed, 0x243f6a88);
@@ -18,12 +21,15 @@ export class Random {
     for (let i = 0; i < WARM_UP_ROUNDS; i++) this.u32();
   }
 
-  /** The source of that name below this one, whatever has been drawn from this one. */
+  /**
+   * Returns the child generator with this name. It does not depend on earlier draws from the
+   * parent.
+   */
   fork(name: string): Random {
     return new Random(`${this.#path}/${name}`);
   }
 
-  /** A whole number from 0 to 2^32 - 1 (the generator sfc32). */
+  /** Returns an integer from 0 to 2^32 - 1, using the sfc32 algorithm. */
   u32(): number {
     const sum = (((this.#a + this.#b) | 0) + this.#count) | 0;
     this.#count = (this.#count + 1) | 0;
@@ -33,37 +39,37 @@ export class Random {
     return sum >>> 0;
   }
 
-  /** A number from 0 up to 1, without 1. */
+  /** Returns a number in the range [0, 1). */
   fraction(): number {
     return this.u32() / 0x1_0000_0000;
   }
 
-  /** A whole number from 0 to `bound` - 1; 0 for a bound below 1. */
+  /** Returns an integer from 0 to `bound` - 1, or 0 if `bound` is less than 1. */
   below(bound: number): number {
     return Math.floor(this.fraction() * Math.max(1, bound));
   }
 
-  /** A number from `low` up to `high`. */
+  /** Returns a number in the range [low, high). */
   between(low: number, high: number): number {
     return low + this.fraction() * (high - low);
   }
 
-  /** Whether something happens that happens with this probability. */
+  /** Returns true with the given probability. */
   chance(probability: number): boolean {
     return this.fraction() < probability;
   }
 
-  /** A waiting time with this mean, exponentially distributed. */
+  /** Returns an exponentially distributed number with the given mean. */
   exponential(mean: number): number {
     return mean * negativeLogarithm((this.u32() + 1) / 0x1_0000_0000);
   }
 
-  /** One of the items, of which there must be one. */
+  /** Returns a random item. `items` must not be empty. */
   pick<T>(items: readonly T[]): T {
     return items[this.below(items.length)]!;
   }
 
-  /** The items in an order of chance. */
+  /** Returns a shuffled copy of `items`. */
   shuffled<T>(items: readonly T[]): T[] {
     const order = [...items];
     for (let last = order.length - 1; last > 0; last--) {
@@ -80,24 +86,24 @@ export class Random {
   }
 }
 
-/** Rounds after which the seed is spread over the whole state. */
+/** Number of initial rounds needed to spread the seed over the whole state. */
 const WARM_UP_ROUNDS = 15;
 
-/** A 32-bit hash of a text. */
+/** Returns a 32-bit hash of a string. */
 export function hashText(text: string, start: number): number {
   let hash = start;
   for (let i = 0; i < text.length; i++) hash = mix(hash, text.charCodeAt(i));
   return mix(hash, text.length);
 }
 
-/** A 32-bit hash of bytes, continuing from another. */
+/** Returns a 32-bit hash of bytes, continuing from the hash `start`. */
 export function hashBytes(bytes: Uint8Array, start: number): number {
   let hash = start;
   for (let i = 0; i < bytes.length; i++) hash = Math.imul(hash ^ bytes[i]!, FNV_PRIME);
   return mix(hash, bytes.length);
 }
 
-/** Stirs a 32-bit number into a hash. */
+/** Mixes a 32-bit value into a hash. */
 export function mix(hash: number, value: number): number {
   let mixed = Math.imul(hash ^ value, FNV_PRIME);
   mixed = Math.imul(mixed ^ (mixed >>> 15), STIR);
@@ -107,7 +113,10 @@ export function mix(hash: number, value: number): number {
 const FNV_PRIME = 0x01000193;
 const STIR = 0x2c1b3c6d;
 
-/** -ln(x) for 0 < x ≤ 1, by sums and products alone: Math.log may differ between engines in the last bit. */
+/**
+ * Computes -ln(x) for 0 < x ≤ 1 with basic arithmetic, because the last bit of Math.log can differ
+ * between JavaScript engines.
+ */
 function negativeLogarithm(x: number): number {
   let halvings = 0;
   let scaled = x;

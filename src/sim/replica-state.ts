@@ -1,4 +1,4 @@
-/** What one node holds, record by record, as text that is equal where the records are. */
+/** Fingerprints every record on a node, so that replicas can be compared. */
 
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
@@ -7,15 +7,16 @@ import { ANY_LINK, LATEST_STAMP } from "../store/kernel/kernel-ring.ts";
 import { recordStamp } from "../store/replication/apply.ts";
 import { hashBytes } from "./random.ts";
 
-/** Pages that records are read through. */
+/** Size of the buffer through which records are read, in pages. */
 const AREA_PAGES = 16;
 const KEY_OFFSET = 28;
 const TOMBSTONE = 0x10;
 const OBJECT = 0x40;
 
 /**
- * All records of a store, by "database/key". What has expired counts as the tombstone that it becomes when it is looked at, and an
- * object is told by its newest stamp and the digest of its state: its fields may have come in another order.
+ * Returns a fingerprint of every record in a store, keyed by "database/key". An expired record
+ * counts as the tombstone that it becomes on access. An object is identified by its newest stamp
+ * and its digest, because its fields may have arrived in a different order on each replica.
  */
 export function replicaState(store: EmbeddedStore): Map<string, string> {
   const state = new Map<string, string>();

@@ -1,13 +1,15 @@
-/** A run's outcome for people. */
+/** Formats the result of a run as text. */
 import { describeFault } from "./faults/fault.ts";
 import type { Operation } from "./history.ts";
 import type { RunReport } from "./run.ts";
 
-/** Problems and operations that a report tells at most. */
+/** Maximum number of problems and operations listed in a report. */
 const MOST_PROBLEMS = 10;
 const MOST_OPERATIONS = 12;
 
-/** What a run was, what it found, and the faults that it had. */
+/**
+ * Returns a human-readable summary of a run: its configuration, the problems found, and its faults.
+ */
 export function describeRun(report: RunReport): string {
   const { problems, faults, plan, operations } = report;
   const answered = operations.filter(({ outcome }) => outcome === "ok").length;
@@ -24,7 +26,7 @@ export function describeRun(report: RunReport): string {
   ].join("\n");
 }
 
-/** A text without the padding of values. */
+/** Removes the padding of values from a text. */
 function short(text: string): string {
   return text.replaceAll(/_x+/g, "_");
 }

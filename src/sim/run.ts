@@ -1,6 +1,7 @@
 /**
- * One run of the simulation: a cluster comes up, clients send while faults happen, everything heals, and what clients were told and
- * what replicas hold is checked. The same seed does the same, event by event.
+ * Performs one simulation run. The cluster starts, clients send requests while faults occur, and
+ * the faults heal. The checkers then examine the clients' history and the replicas. The same seed
+ * always produces the same sequence of events.
  */
 import { fromLatin1 } from "../base/latin1.ts";
 import type { ServedNode } from "../doors/served-node.ts";
@@ -38,43 +39,48 @@ import { World } from "./world.ts";
 export interface RunOptions extends PlanOptions {
   readonly seed: string;
   readonly platform: SimPlatform;
-  /** Resolves when every promise that can settle has; see World. */
+  /** Resolves when all promises that can settle have settled. See WorldOptions. */
   readonly settle: () => Promise<void>;
-  /** Gets a line for each event. */
+  /** Receives a line of text for each event. */
   readonly record?: ((line: string) => void) | undefined;
-  /** In place of what is drawn from the seed; the seed still decides what plans leave open: delays, ties, commands. */
+  /**
+   * Replaces the plan generated from the seed. The seed still determines delays, ties and commands.
+   */
   readonly plan?: RunPlan | undefined;
-  /** In place of the faults of the plan. */
+  /** Replaces the plan's faults. */
   readonly faults?: readonly Fault[] | undefined;
   readonly sabotage?: Sabotage | undefined;
 }
 
 export interface RunReport {
   readonly seed: string;
-  /** Of all events; equal where a run did the same. */
+  /** A hash of all events. Identical runs have equal hashes. */
   readonly hash: string;
   readonly events: number;
   readonly virtualMs: number;
   readonly problems: readonly Problem[];
   readonly sometimes: Sometimes;
   readonly plan: RunPlan;
-  /** Faults that were to happen. */
+  /** The faults that were scheduled. */
   readonly faults: readonly Fault[];
   readonly operations: readonly Operation[];
-  /** Error replies, by text, and how often each came. */
+  /** The number of error replies, by text. */
   readonly errors: ReadonlyMap<string, number>;
 }
 
-/** How long a cluster may take to come up, and to be whole and equal again when everything is right, in ms. */
+/** Time allowed for the cluster to start, and to recover and converge after healing, in ms. */
 const COME_UP_MS = 30_000;
 const HEAL_MS = 60_000;
-/** How often it is looked at whether it is. */
+/** Polling interval for those conditions, in ms. */
 const LOOK_MS = 250;
-/** How long clients go on in the healed cluster, in ms. */
+/** Time for which clients keep sending to the healed cluster, in ms. */
 const AFTER_MS = 500;
-/** How much longer than its deadline a request may take: a tick, and the way to the client. */
+/**
+ * Time that a request may take beyond its deadline, to allow for one tick and the latency to the
+ * client.
+ */
 const SLACK_MS = 250;
-/** Bytes of a kernel's memory that a run may take at most. */
+/** Maximum memory that a kernel may use in a run. */
 const MOST_MEMORY_BYTES = 256 * 1024 * 1024;
 
 export async function runSimulation(options: RunOptions): Promise<RunReport> {
@@ -89,9 +95,9 @@ export async function runSimulation(options: RunOptions): Promise<RunReport> {
 class Run {
   readonly #options: RunOptions;
   readonly #plan: RunPlan;
-  /** The paths when everything has healed. */
+  /** The network models used after healing. */
   readonly #calm: RunPlan["paths"];
-  /** By host, of those that come later, too. */
+  /** The position of each host, including hosts that join later. */
   readonly #places: ReadonlyMap<string, NodePlace>;
   readonly #world: World;
   readonly #network: Network;
@@ -178,7 +184,7 @@ class Run {
     return this.#options.faults ?? this.#plan.faults;
   }
 
-  /** Nodes that have left and run on, and since when, by host. */
+  /** The hosts of removed nodes that are still running, with the time of their departure. */
   get #departed(): ReadonlyMap<string, number> {
     return new Map([...this.#cluster.departed].map(([{ host }, atMs]) => [host, atMs]));
   }
@@ -187,7 +193,10 @@ class Run {
     return this.#plan.settings.requestTimeoutMs ?? 5000;
   }
 
-  /** Whether the cluster has been whole for as long as a link takes to notice that it is not. */
+  /**
+   * Returns true if the cluster has been healthy for long enough that a dead link would have timed
+   * out.
+   */
   #isWholeForLong(): boolean {
     const { nowMs } = this.#world;
     if (!this.#cluster.isWhole) this.#notWholeMs = nowMs;
@@ -197,15 +206,24 @@ class Run {
   }
 
   #notWholeMs = 0;
-  /** Whether nothing is late: from the healing on, and while a cluster comes up that cannot otherwise. */
+  /**
+   * True if the network has no long delays. This applies after healing, and during startup if the
+   * cluster cannot start otherwise.
+   */
   #isCalm = false;
 
-  /** How long clients wait: longer than any deadline and any pause, so that a missed deadline shows. */
+  /**
+   * The clients' timeout. It exceeds every deadline and pause, so that a missed deadline is
+   * visible.
+   */
   get #waitLimitMs(): number {
     return this.#requestTimeoutMs * 4 + 10_000;
   }
 
-  /** Waits until every node reaches all others at one moment. Paths with many late segments may never allow that. */
+  /**
+   * Waits until all nodes are connected at the same moment. A network with many delayed segments
+   * may never allow that, so the second attempt uses a calm network.
+   */
   async #comesUp(): Promise<boolean> {
     for (const isCalm of [false, true]) {
       this.#isCalm = isCalm;
@@ -282,7 +300,7 @@ class Run {
   }
 
   async #checkMemory(): Promise<void> {
-    // A node that works for another's client ends by the same deadline, at its next tick.
+    // A node that serves another node's client gives up by the same deadline, at its next tick.
     const { nodes } = this.#cluster;
     const isIdle = () =>
       nodes.every(({ served }) => served === undefined || pendingOf(served) === 0);
@@ -297,7 +315,7 @@ class Run {
     }
   }
 
-  /** Reads every register from every node; what they all say. */
+  /** Reads every register from every node and returns the values that they agree on. */
   async #audit(): Promise<ReadonlyMap<string, string> | undefined> {
     const registers = [...registerEvents(this.#history.operations).keys()].sort();
     const commands = registers.map((register) => {
@@ -348,7 +366,7 @@ class Run {
         lossExpected: losses.length !== 0,
         clocksAreOff:
           this.#faults.some((fault) => fault.kind.startsWith("clock-")) ||
-          // Healing sets them right: that is a jump.
+          // Healing corrects skewed clocks, which is itself a clock jump.
           Object.values(this.#plan.clocks).some((offMs) => offMs !== 0),
       }),
       ...checkReplyOrder(operations),
@@ -377,12 +395,12 @@ class Run {
   }
 }
 
-/** Requests that wait for other nodes. */
+/** Returns the number of requests that are waiting for other nodes. */
 function pendingOf({ node }: ServedNode): number {
   return node.store.kernel.ringCounter(RING_COUNTER.pendingSlots);
 }
 
-/** A path without what may take longer than a request. */
+/** Returns the network model without the delays that could exceed a request timeout. */
 function calmed(path: PathModel): PathModel {
   const { bandwidth, windowBytes } = CALM_PATH;
   return { ...path, tailChance: 0, bandwidth, windowBytes };

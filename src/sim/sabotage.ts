@@ -1,6 +1,8 @@
 /**
- * Breaks one rule of the engine on purpose, at the border between host and kernel or in what the ring says of itself: the simulator
- * must notice each of them, or it proves nothing. Used by tests alone.
+ * Negative controls for the checkers. Each sabotage deliberately breaks one rule of the engine,
+ * either at the boundary between host and kernel or in the state that the ring reports. The
+ * simulator must detect every sabotage, or its passing runs prove nothing. Only tests use this
+ * file.
  */
 import type { Ring } from "../ring/ring.ts";
 import { REQUEST_KIND } from "../ring/ring-api.ts";
@@ -19,21 +21,21 @@ import type { NodeSabotage } from "./cluster.ts";
 import { drawBlackouts, drawLapses, drawSilences } from "./faults/draw.ts";
 import type { Focus } from "./plan.ts";
 
-/** A broken rule, and what runs dwell on so that it shows soon. */
+/** A deliberately broken rule, with a scenario that exposes it quickly. */
 export interface Sabotage extends NodeSabotage {
   readonly focus: Focus;
-  /** The checker that must notice it; "registers" by default. */
+  /** The checker that must detect the sabotage. Defaults to "registers". */
   readonly checker?: string;
 }
 
-/** Clients that meet each other at few keys, often. */
+/** Clients that often contend for a few keys. */
 const BUSY = {
   level: "DC_QUORUM",
   durationMs: 4000,
   clients: { count: 6, thinkMs: 8 },
 } as const satisfies Focus;
 const FEW_KEYS = { registers: 2, valueBytes: 100 };
-/** Members that are apart again and again, each time for long enough to be noticed, and find each other soon. */
+/** Repeated partitions that last long enough to be detected, followed by quick reconnects. */
 const APART = {
   faults: ["partition", "cut"],
   intensity: 2,
@@ -47,7 +49,10 @@ const APART = {
   },
 } as const satisfies Focus;
 
-/** Members join each rack and leave, and nothing but the change itself brings replicas what they lack. */
+/**
+ * Members join and leave the racks. Repair is off, so only the change itself copies data to new
+ * replicas.
+ */
 const CHANGING = {
   ...BUSY,
   faults: [],
@@ -62,14 +67,14 @@ const CHANGING = {
     reconnectMinMs: 10,
     reconnectMaxMs: 100,
   },
-  // So many that most are written before a change, and read after it.
+  // Use enough keys that most are written before a change and read after it.
   workload: { registers: 1000, valueBytes: 50 },
   commands: ["set", "get"],
 } as const satisfies Focus;
 
-/** Every sabotage by what it does. */
+/** All sabotages, by name. */
 export const SABOTAGES = {
-  /** N is the number of replicas that are up. */
+  /** Computes the quorum from the replicas that are up, rather than from all replicas. */
   "quorum counted over the reachable": {
     kernel: countReachable,
     focus: {
@@ -81,12 +86,12 @@ export const SABOTAGES = {
       commands: ["set", "get", "delete"],
     },
   },
-  /** Two nodes mint the same stamps. */
+  /** Lets two nodes issue the same stamp. */
   "stamp minted twice": {
     kernel: mintTwice,
     focus: { ...BUSY, faults: [], skewMs: 0, workload: FEW_KEYS, commands: ["set", "get"] },
   },
-  /** What a replica refuses as older is acknowledged. */
+  /** Acknowledges a write that the replica rejected as stale. */
   "stale taken for an acknowledgement": {
     kernel: acknowledgeStale,
     focus: {
@@ -99,14 +104,14 @@ export const SABOTAGES = {
       commands: ["set", "get"],
     },
   },
-  /** A node without its state answers reads, and counts where others read a quorum. */
+  /** Lets a node that has lost its data answer reads and count towards read quorums. */
   "amnesiac replica answering reads": {
     ring: neverFenced,
     focus: {
       ...BUSY,
       drawFaults: drawLapses,
       durationMs: 5200,
-      // Right clocks: what is lost is lost for nothing but the missing fence.
+      // Use exact clocks, so that only the missing fence can explain a lost write.
       skewMs: 0,
       shape: { east: 3 },
       settings: {
@@ -117,21 +122,22 @@ export const SABOTAGES = {
         requestTimeoutMs: 1000,
         copyPageBytes: 4096,
       },
-      // Copying takes so long that much is read meanwhile.
+      // Make copying slow, so that many reads happen during it.
       path: { latencyMs: 5, jitterMs: 0.5, tailChance: 0, bandwidth: 300, windowBytes: 65_536 },
       clients: { count: 9, thinkMs: 4 },
       workload: { registers: 60, valueBytes: 5000 },
       commands: ["set", "get"],
     },
   },
-  /** Tombstones go before every replica has them. */
+  /** Drops tombstones before all replicas have them. */
   "tombstone dropped early": {
     kernel: dropTombstones,
     focus: {
       ...BUSY,
       faults: ["stall", "partition"],
       durationMs: 8000,
-      // Without the sabotage they go too, when every replica has them: keys stay deleted for long enough.
+      // Tombstones are also dropped without the sabotage, once all replicas have them. Leave keys
+      // deleted for long enough that this happens.
       clients: { count: 6, thinkMs: 40 },
       workload: { registers: 60, valueBytes: 100 },
       skewMs: 20,
@@ -139,12 +145,12 @@ export const SABOTAGES = {
       commands: ["set", "get", "delete"],
     },
   },
-  /** What was kept for a member gets a new stamp when it comes there. */
+  /** Gives a hinted write a new stamp when it is delivered. */
   "hint replayed over a newer write": {
     kernel: stampHints,
     focus: { ...BUSY, ...APART, workload: FEW_KEYS, commands: ["set", "get", "delete"] },
   },
-  /** Nobody knows which reads of a client still wait when it writes. */
+  /** Forgets a client's pending reads when the client writes. */
   "write ahead of an earlier read": {
     kernel: forgetReads,
     checker: "pipelines",
@@ -161,7 +167,10 @@ export const SABOTAGES = {
       commands: ["set", "get"],
     },
   },
-  /** Who flushes does not ask what others have acknowledged, so that its floor may be below that. */
+  /**
+   * Flushes without asking other members for their newest stamps, so the floor may be below
+   * acknowledged writes.
+   */
   "flush by its own clock": {
     ring: askNobody,
     focus: {
@@ -170,13 +179,13 @@ export const SABOTAGES = {
       skewMs: 4000,
       shape: { east: 3 },
       sharedRacks: true,
-      // What members say of themselves would tell soon enough.
+      // With frequent status messages, the node would learn those stamps anyway.
       settings: { pingIntervalMs: 3000 },
       workload: { registers: 20, valueBytes: 100 },
       commands: ["set", "get", "flush"],
     },
   },
-  /** What a disk has not synced is acknowledged. */
+  /** Acknowledges writes before they are synced to disk. */
   "unsynced record acknowledged": {
     kept: settleUnsynced,
     focus: {
@@ -190,36 +199,42 @@ export const SABOTAGES = {
       commands: ["set", "get"],
     },
   },
-  /** A member that starts again, or that others hold for dead, says so under a version that is not above what they know. */
+  /**
+   * A member that restarts or is declared dead does not raise its version above the version that
+   * the others know.
+   */
   "incarnation going backwards": {
     ring: neverOutlive,
     checker: "members",
     focus: { ...BUSY, faults: ["crash"], intensity: 3, shape: { east: 3 } },
   },
-  /** Neither what comes from a member nor what it says of itself shows that it lives. */
+  /** Ignores both a member's traffic and its own records as signs of life. */
   "living member held for dead": {
     ring: hearNobody,
     checker: "members",
     focus: { ...BUSY, faults: [], shape: { east: 3 } },
   },
-  /** A member is read that has not copied its ranges. */
+  /** Reads from a new member before it has copied its ranges. */
   "next owners read too early": {
     ring: readyAtOnce,
     checker: "replicas",
     focus: CHANGING,
   },
-  /** While a range moves, writes go to those alone that are read. */
+  /** While a range moves, writes only to the owners that currently serve reads. */
   "next owners not written to": {
     kernel: writeToPresentOwners,
     checker: "replicas",
     focus: CHANGING,
   },
-  /** While a range moves, a write is acknowledged when a quorum of the next owners has it, though others are read. */
+  /**
+   * While a range moves, acknowledges a write once a quorum of the future owners has it, although
+   * reads still go to the current owners.
+   */
   "quorum of the next owners alone": {
     kernel: countNextOwners,
     focus: { ...CHANGING, drawFaults: drawSilences, workload: { registers: 10, valueBytes: 50 } },
   },
-  /** Who was taken out goes on as a member when it hears of it. */
+  /** A removed member keeps serving after it learns of its removal. */
   "removed member that goes on answering": {
     ring: neverOut,
     checker: "departed",
@@ -229,7 +244,10 @@ export const SABOTAGES = {
 
 export type SabotageName = keyof typeof SABOTAGES;
 
-/** It says to itself and to others that it is whole, from its start on, and copies what it lacks behind that. */
+/**
+ * Makes a node claim from startup that it has all its data, while it is still copying in the
+ * background.
+ */
 function neverFenced(ring: Ring): void {
   Object.defineProperty(ring, "isFenced", { value: false });
 }
@@ -245,7 +263,7 @@ function askNobody(ring: Ring): void {
 
 const STAMP_BYTES = 8;
 
-/** What is written leaves, whether it is synced or not. */
+/** Sends replies as soon as the data is written, whether or not it has been synced. */
 function settleUnsynced(kept: PersistedTable): void {
   Object.defineProperty(kept, "isSettled", { get: () => kept.flush() });
 }

@@ -1,6 +1,7 @@
 /**
- * Short runs for members that come and go: a small cluster, one change or two, and one fault in the middle. Thousands of them take
- * minutes, and together they meet every moment of a change with every fault.
+ * Generates short runs that test membership changes: a small cluster, one or two changes, and one
+ * fault during the change. Thousands of these runs take only minutes, and together they cover every
+ * fault at every stage of a change.
  */
 import type { SettingValues } from "../base/settings/setting-table.ts";
 import type { ConsistencyLevel } from "../ring/quorum/levels.ts";
@@ -12,14 +13,17 @@ import type { ClientPlan, RunPlan } from "./plan.ts";
 import { Random } from "./random.ts";
 import { type CommandKind, drawWorkload } from "./workload/commands.ts";
 
-/** How long clients send at least, in ms; they go on until the change is over. */
+/** Minimum time for which clients send, in ms. They continue until the change has completed. */
 const DURATION_MS = 1200;
-/** How long a change takes when nothing holds it up: faults come in that time. */
+/** Duration of an undisturbed change, in ms. Faults occur within this time. */
 const CHANGE_MS = 1100;
-/** What passes for a second operator at the same time, in ms. */
+/** Two operator requests within this interval count as simultaneous, in ms. */
 const SAME_TIME_MS = 60;
 
-/** Members notice soon that a link is dead, and nothing but the change itself brings replicas what they lack. */
+/**
+ * Settings that detect dead links quickly. Repair is off, so only the change itself copies data to
+ * new replicas.
+ */
 const QUICK: Partial<SettingValues> = {
   pingIntervalMs: 200,
   linkTimeoutMs: 400,
@@ -39,7 +43,7 @@ const COMMANDS: readonly (readonly CommandKind[])[] = [
   ["hset", "hget", "hdel", "hgetall", "set", "get"],
 ];
 
-/** The plan of a seed. */
+/** Generates the short plan for a seed. */
 export function drawShortPlan(seed: string): RunPlan {
   const random = new Random(seed).fork("short plan");
   const [first, ...others] = places({ east: 3 }) as [NodePlace, NodePlace, NodePlace];
@@ -66,7 +70,7 @@ export function drawShortPlan(seed: string): RunPlan {
     },
     paths: { near: CALM_PATH, far: CALM_PATH, client: CALM_PATH },
     clients: drawClients(random.fork("clients"), hosts),
-    // So many keys that most are written before the change, and read after it.
+    // Use enough keys that most are written before the change and read after it.
     workload: { ...workload, registers: 60, hashes: 8, fields: 3, valueBytes: 300 },
     faults: drawFault(random.fork("fault"), at, changes),
     clocks: {},
@@ -92,7 +96,7 @@ function drawChanges(random: Random, at: readonly NodePlace[], isShared: boolean
     return { atMs: when, kind, place: random.pick([first, mate]), ...(runsOn && { runsOn }) };
   };
   const one = draw(2, atMs, kinds);
-  // Two operators at once, one after the other, or one who thinks better of it.
+  // A second request may come at the same time, come later, or cancel the first change.
   const how = random.pick(["alone", "alone", "at once", "later", "cancel"] as const);
   if (how === "alone") return [one];
   if (how === "cancel") {
@@ -103,7 +107,10 @@ function drawChanges(random: Random, at: readonly NodePlace[], isShared: boolean
   return [one, draw(3, when, ["join"])];
 }
 
-/** One fault, at any moment of the first change: to those that are there, or to those that come. */
+/**
+ * Generates one fault at a random point in the first change. It can affect an existing member or a
+ * joining member.
+ */
 function drawFault(
   random: Random,
   at: readonly NodePlace[],
@@ -132,7 +139,7 @@ function drawFault(
       const directions = isOneWay ? blocked.filter(([from]) => from === node) : blocked;
       return [{ kind, atMs, forMs, shape: "isolate", blocked: directions }];
     }
-    // Those that forget with their process are let out.
+    // The injector skips crashes that would lose too many copies of the data.
     case "blackout":
       return hosts.map((host): Fault => {
         const when = atMs + random.between(0, 1);

@@ -1,8 +1,11 @@
+// Shrinks the fault list of a failing run to a minimal reproduction.
+
 import type { Fault } from "./faults/fault.ts";
 
 /**
- * Leaves faults out, many at a time and then one by one, as long as the run still fails; what is left is needed, each of it.
- * `fails` runs with the given faults; it is asked at most `most` times.
+ * Removes faults, first in large groups and then one at a time, for as long as the run still fails.
+ * `fails` repeats the run with the given faults and is called at most `most` times. Unless that
+ * limit is reached, every remaining fault is necessary.
  */
 export async function shrinkFaults(
   faults: readonly Fault[],

@@ -1,6 +1,7 @@
 /// <reference path="../runtime/platform-types.ts" preserve="true" />
 /**
- * The simulator: whole clusters in virtual time. `ringlet/sim`.
+ * The entry point of `ringlet/sim`, a deterministic simulator that runs whole clusters in virtual
+ * time.
  *
  * ```ts
  * const report = await runSimulation({ seed: "1", platform, settle });

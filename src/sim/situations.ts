@@ -1,4 +1,9 @@
-/** What runs must meet now and then, or they prove little: counted over many seeds. */
+// The coverage targets of the simulator.
+
+/**
+ * Situations that must occur at least occasionally across many seeds. Otherwise passing runs prove
+ * little.
+ */
 export const EXPECTED_SITUATIONS: readonly string[] = [
   "a link was cut with frames in flight",
   "a client was cut with requests pending",

@@ -1,6 +1,9 @@
+// Coverage counters for the simulator.
+
 /**
- * Counts situations that a run should sometimes be in: a cut with a request in flight, a read that found something newer. What
- * is never counted over all seeds was not tested, whatever the checkers say.
+ * Counts situations that runs should sometimes reach, such as a connection cut with a request in
+ * flight. A situation that never occurs for any seed has not been tested, whatever the checkers
+ * report.
  */
 export class Sometimes {
   readonly #counts = new Map<string, number>();
@@ -19,7 +22,7 @@ export class Sometimes {
     for (const [situation, times] of other.#counts) this.hit(situation, times);
   }
 
-  /** All counts, by name. */
+  /** Returns all counts, sorted by name. */
   entries(): [situation: string, times: number][] {
     return [...this.#counts].sort(([one], [other]) => (one < other ? -1 : 1));
   }

@@ -1,33 +1,38 @@
+// The event trace of a simulation run.
+
 import { hashBytes, hashText, mix } from "./random.ts";
 
 /**
- * What happened in a run, as a running hash: two runs with the same hash did the same in the same order. With a recorder, also
- * as lines of text.
+ * Maintains a running hash of all events. Two runs with the same hash had the same events in the
+ * same order. With a recorder, the events are also reported as lines of text.
  */
 export class Trace {
   #low = 0x6a09e667;
   #high = 0x3c6ef372;
   #events = 0;
   readonly #record: ((line: string) => void) | undefined;
-  /** Hashes of the texts of events: there are few, and each comes often. */
+  /** Cached hashes of event labels. There are few labels, and each occurs often. */
   readonly #known = new Map<string, number>();
 
-  /** `record` gets a line for each event. */
+  /** `record` receives a line of text for each event. */
   constructor(record?: (line: string) => void) {
     this.#record = record;
   }
 
-  /** Events so far. */
+  /** Number of events so far. */
   get events(): number {
     return this.#events;
   }
 
-  /** The hash so far: 16 hexadecimal digits. */
+  /** The current hash, as 16 hexadecimal digits. */
   get hash(): string {
     return hex(this.#high) + hex(this.#low);
   }
 
-  /** An event happens: to whom (or ""), and what. `time` in microseconds. */
+  /**
+   * Records an event. `time` is in microseconds, and `who` is the name of the process, or "" if
+   * there is none.
+   */
   event(time: number, who: string, what: string): void {
     this.#events++;
     this.#stir(time >>> 0);
@@ -36,13 +41,13 @@ export class Trace {
     this.#record?.(`${(time / 1000).toFixed(3)} ${who || "-"} ${what}`);
   }
 
-  /** Bytes are delivered in the event of the moment. */
+  /** Records bytes delivered during the current event. */
   bytes(what: string, bytes: Uint8Array): void {
     this.#stir(hashBytes(bytes, 2));
     this.#record?.(`    ${what} ${bytes.length} bytes ${hex(hashBytes(bytes, 2))}`);
   }
 
-  /** More about the event of the moment. */
+  /** Records a note about the current event. */
   note(text: string): void {
     this.#stir(hashText(text, 3));
     this.#record?.(`    ${text}`);

@@ -1,6 +1,7 @@
 /**
- * A world in virtual time: one queue of events for all processes and the network between them. Events happen one after the
- * other, and after each everything that promises have to do is done before the next. Equal seeds give equal runs.
+ * The simulator's event loop. A single queue in virtual time holds the events of all processes and
+ * the network. Events run one at a time, and all promises settle between two events. Equal seeds
+ * produce identical runs.
  */
 import type { Timer } from "../base/runtime.ts";
 import { EventQueue, type SimEvent } from "./event-queue.ts";
@@ -12,15 +13,16 @@ import { Trace } from "./trace.ts";
 export interface WorldOptions {
   readonly seed: string;
   /**
-   * Resolves when every promise that can settle has: a turn of the runtime's event loop (setImmediate). By default, 64
-   * microtasks, which is enough for chains of promises up to that length.
+   * Resolves when all promises that can settle have settled, for example after one turn of the real
+   * event loop (setImmediate). The default waits for 64 microtasks, which is enough for promise
+   * chains up to that length.
    */
   readonly settle?: (() => Promise<void>) | undefined;
-  /** Gets a line for each event. */
+  /** Receives a line of text for each event. */
   readonly record?: ((line: string) => void) | undefined;
 }
 
-/** A process has thrown. */
+/** An uncaught exception in a process. */
 export interface ProcessFailure {
   readonly process: string;
   readonly error: unknown;
@@ -35,7 +37,7 @@ export class World implements ProcessWorld {
   readonly random: Random;
   readonly trace: Trace;
   readonly sometimes = new Sometimes();
-  /** What processes have thrown: each was killed by it. */
+  /** The uncaught exceptions. Each one killed its process. */
   readonly failures: ProcessFailure[] = [];
   readonly #queue = new EventQueue<WorldEvent>();
   readonly #settle: () => Promise<void>;
@@ -52,12 +54,14 @@ export class World implements ProcessWorld {
     return this.#time / 1000;
   }
 
-  /** A new process; names of processes that live at the same time must differ. */
+  /** Creates a process. Processes that are alive at the same time must have different names. */
   process(name: string): SimProcess {
     return new SimProcess(this, name, this.random.fork(`process ${name} ${this.#time}`));
   }
 
-  /** Has a task run after `delayMs`, in a process or, without `owner`, in nobody's. */
+  /**
+   * Schedules a task to run after `delayMs`. If `owner` is given, the task belongs to that process.
+   */
   schedule(delayMs: number, what: string, task: () => void, owner?: SimProcess): Timer {
     const time = this.#time + Math.max(0, Math.round(delayMs * 1000));
     const tie = owner === undefined ? 0 : owner.tieAt(time);
@@ -80,12 +84,15 @@ export class World implements ProcessWorld {
     }
   }
 
-  /** Lets `ms` pass. */
+  /** Advances simulated time by `ms`. */
   async advance(ms: number): Promise<void> {
     await this.#runTo(this.#time + Math.round(ms * 1000), () => false);
   }
 
-  /** Lets time pass until `condition` holds, which is looked at after each event, at most `ms`; whether it holds. */
+  /**
+   * Advances time by up to `ms`, until `condition` is true. The condition is checked after each
+   * event. Returns true if it was met.
+   */
   async until(condition: () => boolean, ms: number): Promise<boolean> {
     await this.#settle();
     if (condition()) return true;
@@ -129,7 +136,7 @@ export class World implements ProcessWorld {
   }
 }
 
-/** Microtasks that a world waits for where nobody has told it how to wait for all. */
+/** Number of microtasks to wait for if no `settle` function is given. */
 const MICROTASKS = 64;
 
 async function settleMicrotasks(): Promise<void> {

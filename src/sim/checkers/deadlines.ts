@@ -1,13 +1,17 @@
 /**
- * Checks that every request ends: an answer or an error by its deadline, and none that is forgotten. The clock of a request
- * starts when the one before it on its connection was answered: commands of one connection that the host runs go one by one.
+ * Checks that every request gets a reply or an error by its deadline. A request's time starts when
+ * the previous request on its connection is answered, because the host runs the commands of a
+ * connection one at a time.
  */
 import type { Operation } from "../history.ts";
 import type { Problem } from "./problem.ts";
 
 const CHECKER = "deadlines";
 
-/** A time in which a node did not run, or nothing passed between it and its clients, in ms of the world. */
+/**
+ * An interval in which a node was not running or could not reach its clients, in ms of simulated
+ * time.
+ */
 export interface Pause {
   readonly node: string;
   readonly fromMs: number;
@@ -15,12 +19,12 @@ export interface Pause {
 }
 
 export interface DeadlineFacts {
-  /** How long a request may take, as configured. */
+  /** The configured request timeout. */
   readonly requestTimeoutMs: number;
-  /** How much longer it may take: housekeeping that looks for deadlines, latency to the client. */
+  /** Extra time allowed for the periodic deadline check and for latency to the client. */
   readonly slackMs: number;
   readonly pauses: readonly Pause[];
-  /** When the run ended. */
+  /** The time at which the run ended. */
   readonly endMs: number;
 }
 
@@ -32,7 +36,8 @@ export function checkDeadlines(operations: readonly Operation[], facts: Deadline
     const startMs = Math.max(operation.invokedMs, answered.get(connection) ?? 0);
     const endMs = operation.endedMs ?? facts.endMs;
     answered.set(connection, endMs);
-    // Losing a connection is an end; it says nothing about how long an answer would have taken.
+    // A lost connection ends the operation, but says nothing about how long the reply would have
+    // taken.
     if (operation.givenUp === "lost") continue;
     const allowedMs =
       facts.requestTimeoutMs + facts.slackMs + pausedMs(facts.pauses, operation, startMs, endMs);
@@ -48,7 +53,7 @@ export function checkDeadlines(operations: readonly Operation[], facts: Deadline
   return problems;
 }
 
-/** How long the node of an operation did not run while it waited. */
+/** Returns how long the operation's node was paused while the operation was waiting. */
 function pausedMs(
   pauses: readonly Pause[],
   { node }: Operation,

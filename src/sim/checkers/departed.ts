@@ -1,15 +1,24 @@
-/** Checks that a member that was taken out while it ran answers nothing any more, as soon as it can have heard of it. */
+/**
+ * Checks that a member that was removed while still running stops serving requests once it has had
+ * time to learn of its removal.
+ */
 import { isError } from "../client/replies.ts";
 import type { Operation } from "../history.ts";
 import type { Problem } from "./problem.ts";
 
 const CHECKER = "departed";
-/** How long it may take to hear of it, in ms: the dial of a network that was cut is tried again after a second. */
+/**
+ * Time allowed for a member to learn of its removal, in ms. A dial that failed during a partition
+ * is retried after one second.
+ */
 export const HEARING_MS = 2000;
-/** What says nothing of the keys. */
+/** Commands that do not access keys. */
 const WITHOUT_KEYS: readonly string[] = ["PING", "ECHO"];
 
-/** `departed`: since when others have reached each of these nodes again, in ms of the world. */
+/**
+ * `departed` maps each removed node to the simulated time at which it became reachable again, in
+ * ms.
+ */
 export function checkDeparted(
   operations: readonly Operation[],
   departed: ReadonlyMap<string, number>,

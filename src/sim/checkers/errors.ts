@@ -1,4 +1,7 @@
-/** Checks that nothing failed for a reason of the engine's own: no process threw, no node logged an error, no reply says so. */
+/**
+ * Checks that there were no internal failures: no process threw an exception, no node logged an
+ * error, and no reply reported an internal error.
+ */
 import { isError } from "../client/replies.ts";
 import type { LogLine } from "../cluster.ts";
 import type { Operation } from "../history.ts";
@@ -10,9 +13,9 @@ const CHECKER = "errors";
 export interface ErrorFacts {
   readonly failures: readonly ProcessFailure[];
   readonly log: readonly LogLine[];
-  /** Whether data was lost on purpose, which nodes must say as an error. */
+  /** True if the run lost data on purpose. Nodes must log that as an error. */
   readonly lossExpected: boolean;
-  /** Whether clocks were set wrong on purpose, which nodes must say as an error. */
+  /** True if the run set clocks wrong on purpose. Nodes must log that as an error. */
   readonly clocksAreOff: boolean;
 }
 

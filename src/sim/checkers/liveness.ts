@@ -1,21 +1,31 @@
 /**
- * Checks that a cluster in which nothing is wrong any more answers everything. At DC_EACH_SAFE_QUORUM a request may fail when others
- * meet it at the same key: one that is overtaken in one datacenter and held in another gets no new stamp, and says that its
- * outcome is unknown. The other one may have been answered before, in another datacenter whose clock is ahead, as long as it is
- * on its way. A node that has as many requests waiting as it may refuses more; each waits until its last replica has answered.
+ * Checks that every request succeeds once all faults have healed. There are two exceptions:
+ *
+ * - At DC_EACH_SAFE_QUORUM, a request may fail if it races with another request on the same key. A
+ *   write that is superseded in one datacenter and stored in another is not restamped, and reports
+ *   an unknown outcome. The other request may already have been answered, in a datacenter whose
+ *   clock is ahead, while it is still being replicated.
+ * - A node that has reached its limit of pending requests rejects new ones. A request stays pending
+ *   until its last replica has replied.
  */
 import { isError } from "../client/replies.ts";
 import type { Operation } from "../history.ts";
 import type { Problem } from "./problem.ts";
 
 const CHECKER = "liveness";
-/** Part of what a node says that has as many requests waiting as it may. */
+/** Part of the error that a node returns at its limit of pending requests. */
 const TOO_MANY = "too many requests wait";
 
-/** How long a request may be on its way to other datacenters when nothing is wrong, in ms: more than twice the longest latency. */
+/**
+ * Maximum replication delay to other datacenters in a healthy cluster, in ms. It is more than twice
+ * the highest latency.
+ */
 const ON_ITS_WAY_MS = 100;
 
-/** `healedMs`: from when on every request must succeed; `mostPending`: how many requests a node lets wait. */
+/**
+ * Every request sent after `healedMs` must succeed. `mostPending` is a node's limit of pending
+ * requests.
+ */
 export function checkLiveness(
   operations: readonly Operation[],
   facts: { readonly healedMs: number; readonly mostPending?: number },
@@ -41,7 +51,10 @@ export function checkLiveness(
   ];
 }
 
-/** Whether a request at DC_EACH_SAFE_QUORUM was met by another client's at one of its keys, or may have met it elsewhere; FLUSHALL is at all. */
+/**
+ * Returns true if a request at DC_EACH_SAFE_QUORUM may have raced with another client's request on
+ * one of its keys, in any datacenter. FLUSHALL counts as touching every key.
+ */
 function isContended(operation: Operation, operations: readonly Operation[]): boolean {
   const { read, write, command, invokedMs, endedMs = Number.POSITIVE_INFINITY } = operation;
   if (read !== "DC_EACH_SAFE_QUORUM" && write !== "DC_EACH_SAFE_QUORUM") return false;
@@ -57,7 +70,10 @@ function isContended(operation: Operation, operations: readonly Operation[]): bo
   });
 }
 
-/** Whether a request was refused because too many waited, and so many did: one for each key of what clients had asked for. */
+/**
+ * Returns true if a request was rejected for too many pending requests and the limit could really
+ * have been reached. Each key of a concurrent command counts as one request.
+ */
 function isCrowdedOut(
   { reply, invokedMs, endedMs = Number.POSITIVE_INFINITY }: Operation,
   operations: readonly Operation[],

@@ -1,14 +1,17 @@
-/** Checks that in a whole cluster all members know the same of each other, and nobody is held for dead. */
+/**
+ * Checks that in a healed cluster all members have the same member records, and that no member is
+ * considered dead.
+ */
 import type { Problem } from "./problem.ts";
 
 const CHECKER = "members";
 
-/** What a node knows of the members. */
+/** One node's view of the membership. */
 export interface MembersView {
   readonly node: string;
-  /** Of all records that it holds: equal where they are. */
+  /** A hash of all the node's member records. Nodes with equal records have equal hashes. */
   readonly hash: bigint;
-  /** Of the other members. */
+  /** The state of each of the other members. */
   readonly others: readonly {
     readonly name: string;
     readonly life: string | undefined;

@@ -1,4 +1,6 @@
-/** Checks that no read returns what its own connection wrote behind it. */
+/**
+ * Checks that a read never returns a value that the same connection wrote later in its pipeline.
+ */
 import type { Operation } from "../history.ts";
 import { registerEvents } from "../workload/register-events.ts";
 import type { Problem } from "./problem.ts";

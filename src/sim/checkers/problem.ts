@@ -1,9 +1,11 @@
-/** What a checker has found. */
+// The result type shared by all checkers.
+
+/** A violation found by a checker. */
 export interface Problem {
-  /** Which promise was not kept. */
+  /** The name of the checker, which identifies the violated guarantee. */
   readonly checker: string;
-  /** What happened, for a person. */
+  /** A human-readable description. */
   readonly text: string;
-  /** Operations that show it, by their id. */
+  /** IDs of the operations that show the violation. */
   readonly operations: readonly number[];
 }

@@ -1,21 +1,28 @@
 /**
- * Checks registers against what stamps and quorums promise.
+ * Checks a history of registers against the guarantees of stamps and quorums.
  *
- * A ring keyspace is not linearizable, so a search for a linear order (Wing and Gong) would refuse correct histories: a value
- * that only a minority holds is seen by one quorum read and missed by the next, and a write whose outcome is unknown may take
- * effect at any later time. What does hold: the writes of a register have one total order, that of their stamps, and
+ * A ring keyspace is not linearizable, so a linearizability check (Wing and Gong) would reject
+ * correct histories. For example, a value stored on a minority can be seen by one quorum read and
+ * missed by the next, and a write with an unknown outcome can take effect at any later time. The
+ * actual guarantee is that the writes to a register are totally ordered by their stamps, and that
+ * these rules hold:
  *
- * 1. a value is *settled* in a datacenter when a write of it was acknowledged by a quorum there, or a read at a safe level, which
- *    writes back, has returned it there. But a write at a level of another datacenter may get a new stamp there until it is
- *    answered, whoever holds it here: a read settles it only from then on. The same holds for one of this datacenter that looks at
- *    nothing (SET, DEL): replicas that got it from the read, and then something newer, refuse it when it comes from its coordinator;
- * 2. a write that a quorum of a datacenter acknowledged, and that began when `a` was settled there, is newer than `a` (a replica
- *    that holds something newer never acknowledges);
- * 3. a quorum read that began when `a` was settled there returns `a` or something newer (R + W > N).
+ * 1. A value is *settled* in a datacenter once a quorum there has acknowledged its write, or once a
+ *    read at a safe level, which writes back, has returned it there.
+ * 2. A write that a quorum of a datacenter acknowledged, and that started after `a` was settled
+ *    there, is newer than `a`. A replica that has a newer value never acknowledges a write.
+ * 3. A quorum read that started after `a` was settled there returns `a` or a newer value (R + W >
+ *    N).
  *
- * The order that 2 and 3 imply must have no cycle. It is known in parts only, so what is reported is surely wrong; stale reads,
- * lost and overtaken writes, deletions that come undone, and reads that disagree about which of two writes won all show as cycles.
- * Beside it, no read returns what nobody has written, what was refused, or what was written only later.
+ * In two cases a write can still be restamped until it is answered, so under rule 1 a read settles
+ * it only from then on. The first is a write whose consistency level applies to another datacenter.
+ * The second is a blind write (SET, DEL) in this datacenter: replicas that received it from the
+ * read, and then received something newer, reject it when it arrives from its coordinator.
+ *
+ * The order implied by rules 2 and 3 must have no cycle. Only part of the order is known, so every
+ * reported cycle is a real violation. Stale reads, lost or reordered writes, resurrected keys, and
+ * reads that disagree about which of two writes won all appear as cycles. In addition, a read must
+ * not return a value that was never written, was rejected, or was written only later.
  */
 
 import type { Operation } from "../history.ts";
@@ -28,9 +35,15 @@ const CHECKER = "registers";
 
 export interface RegisterFacts {
   readonly datacenters: readonly string[];
-  /** What the replicas held when everything had healed, by register: it counts as read by all of them. What is not in it is empty. */
+  /**
+   * The final value of each register after healing, which counts as a read on all replicas. Missing
+   * registers are empty.
+   */
   readonly final?: ReadonlyMap<string, string> | undefined;
-  /** When a datacenter had lost a majority of the replicas' memory: what it acknowledged until then is not promised any more. */
+  /**
+   * The times at which a datacenter lost the data of a majority of its replicas. Writes that it
+   * acknowledged earlier are no longer guaranteed.
+   */
   readonly losses?: readonly { readonly datacenter: string; readonly atMs: number }[];
 }
 
@@ -45,14 +58,17 @@ export function checkRegisters(operations: readonly Operation[], facts: Register
   return problems;
 }
 
-/** A write, or what was there before the first. */
+/** A write, or the initial empty value of the register. */
 interface Write extends Settling {
   readonly value: string | null;
   readonly operation: Operation | undefined;
   readonly beginMs: number;
   readonly settledMs: number[];
   readonly seenMs: number[];
-  /** By datacenter: the read that has seen it last, or has settled it first; undefined: its own acknowledgement did. */
+  /**
+   * For each datacenter, the last read that saw the write, and the first read that settled it.
+   * Undefined if the write's own acknowledgement had that role.
+   */
   readonly seenBy: (Read | undefined)[];
   readonly settledBy: (Read | undefined)[];
 }
@@ -62,9 +78,12 @@ interface Read {
   readonly beginMs: number;
   readonly endMs: number;
   readonly value: string | null | undefined;
-  /** Datacenters of which a quorum was heard, by their place in the facts. */
+  /** Indexes of the datacenters in which the read reached a quorum. */
   readonly quorums: readonly number[];
-  /** Whether a quorum of these holds what was returned, when it had ended. */
+  /**
+   * True if a quorum in each of those datacenters stored the returned value when the read
+   * completed.
+   */
   readonly isSafe: boolean;
 }
 
@@ -75,7 +94,7 @@ class RegisterCheck {
   readonly #byValue = new Map<string, Write>();
   readonly #empty: Write[] = [];
   readonly #reads: Read[] = [];
-  /** Values of writes that were answered as not done. */
+  /** The values of writes that definitely failed. */
   readonly #refused = new Map<string, Operation>();
   readonly #problems: Problem[] = [];
 
@@ -113,7 +132,10 @@ class RegisterCheck {
     return this.#problems;
   }
 
-  /** Finds for reads that may have returned what several writes left which of them it can have been. */
+  /**
+   * Resolves reads whose result could have come from several writes, by ruling out the impossible
+   * writes.
+   */
   #placeReads(reads: readonly Read[]): void {
     let open = reads;
     for (let round = 0; round < MAX_ROUNDS && open.length !== 0; round++) {
@@ -181,7 +203,7 @@ class RegisterCheck {
     });
   }
 
-  /** Datacenters of which a quorum takes part at a level. */
+  /** Returns the indexes of the datacenters in which a consistency level requires a quorum. */
   #quorumsOf(level: Operation["read"], operation: Operation): readonly number[] {
     const { datacenters } = this.#facts;
     switch (level) {
@@ -207,7 +229,7 @@ class RegisterCheck {
     write.settledBy[at] = by;
   }
 
-  /** Rules 1 and 3, for a read of which it is known what it returned. */
+  /** Applies rules 1 and 3 to a read that is known to have returned `write`. */
   #returned(read: Read, write: Write): void {
     for (const at of read.quorums) {
       if (read.isSafe)
@@ -218,7 +240,10 @@ class RegisterCheck {
     }
   }
 
-  /** From when on a write gets no new stamp that a quorum of a datacenter could not keep it from. */
+  /**
+   * Returns the time after which a write can no longer be restamped without a quorum of the
+   * datacenter being able to prevent it.
+   */
   #stampedBy({ operation }: Write, at: number): number {
     if (operation === undefined || operation.write === "DC_EACH_SAFE_QUORUM") return 0;
     if (operation.datacenter === this.#facts.datacenters[at]) {
@@ -228,7 +253,7 @@ class RegisterCheck {
     return operation.outcome === "ok" ? operation.endedMs! : Number.POSITIVE_INFINITY;
   }
 
-  /** The writes that may have left what a read has returned. */
+  /** Returns the writes that could have produced a read's result. */
   #candidates({ value, endMs }: Read): Write[] {
     const writes =
       value === undefined
@@ -239,14 +264,17 @@ class RegisterCheck {
     return writes.filter((write) => write.beginMs <= endMs);
   }
 
-  /** What rule 3 says that a read must not be older than. */
+  /** Returns the writes that the read's result must not be older than, by rule 3. */
   #settledBefore(read: Read): Write[] {
     return this.#writes.filter((write) =>
       read.quorums.some((at) => write.settledMs[at]! < read.beginMs),
     );
   }
 
-  /** By datacenter, of the writes that a read must not be older than, the two that were seen last. */
+  /**
+   * Returns, for each datacenter, the two most recently seen writes among those that the read's
+   * result must not be older than.
+   */
   #newestSeenBefore(read: Read): (readonly [Write | undefined, Write | undefined])[] {
     const settled = this.#settledBefore(read);
     return this.#facts.datacenters.map((_, at) => {
@@ -299,7 +327,10 @@ class RegisterCheck {
   }
 }
 
-/** Whether a write may get a new stamp: what depends on what was there does not. */
+/**
+ * Returns true for a blind write. Only blind writes can be restamped, because other writes depend
+ * on the previous value.
+ */
 function looksAtNothing({ command }: Operation): boolean {
   const [name, ...rest] = command.map((word) => word.toLowerCase());
   if (name === "set") return !rest.slice(2).some((word) => LOOKING_OPTIONS.includes(word));
@@ -316,7 +347,7 @@ function shown(value: string | null | undefined): string {
   return value === undefined ? "something" : JSON.stringify(value);
 }
 
-/** Why `newer` is newer than `older`. */
+/** Explains why `newer` must be newer than `older`. */
 function because(older: Write, newer: Write): string {
   const at = isBefore(older, newer);
   const seen = newer.seenBy[at];

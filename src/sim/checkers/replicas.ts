@@ -1,17 +1,20 @@
-/** Checks that all replicas of a key hold the same: value, stamp, expiry, and the tombstone where it was deleted. */
+/**
+ * Checks that all replicas of a key agree on its value, stamp and expiry, or on its tombstone if
+ * the key was deleted.
+ */
 import type { Problem } from "./problem.ts";
 
 const CHECKER = "replicas";
-/** Differing keys that a report names. */
+/** Maximum number of differing keys listed in a report. */
 const MOST_NAMED = 5;
 
-/** What a replica holds of each key of a database ("database/key"): text that is equal where it is the same, stamp and all. */
+/** Maps each "database/key" on a replica to a fingerprint of its record, including the stamp. */
 export type ReplicaState = ReadonlyMap<string, string>;
 
 export interface ReplicaFacts {
-  /** By node. */
+  /** The state of each node. */
   readonly states: ReadonlyMap<string, ReplicaState>;
-  /** The nodes that hold a key. */
+  /** Returns the nodes that own a key. */
   readonly ownersOf: (key: string) => readonly string[];
 }
 

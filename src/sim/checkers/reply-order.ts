@@ -1,6 +1,6 @@
 /**
- * Checks that replies come in the order of the requests: each ECHO is answered with its own token, each reply has the kind that its
- * command gives, and no reply says something about another key than the one that was asked for (values name theirs).
+ * Checks that replies arrive in request order. Each ECHO must return its own token, and each reply
+ * must have the type and shape that its command produces.
  */
 import { isError, type Reply } from "../client/replies.ts";
 import type { Operation } from "../history.ts";
@@ -34,7 +34,7 @@ const isListOf =
   (reply, args) =>
     Array.isArray(reply) && reply.length === length(args);
 
-/** What a reply to each command looks like. */
+/** A check of the reply for each command. */
 const EXPECTED: Readonly<Record<string, Expectation>> = {
   ECHO: (reply, [token]) => reply === token,
   PING: (reply) => reply === "PONG",

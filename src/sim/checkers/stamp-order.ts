@@ -1,25 +1,34 @@
 /**
- * What is known of the order of a register's writes: `a` comes before `b` where, in some datacenter, `a` was settled before something
- * began that saw or made `b` there. So each write needs two times for each datacenter, and the order follows from them.
+ * The known partial order of the writes to a register. Write `a` precedes write `b` if, in some
+ * datacenter, `a` was settled before the start of an operation that read or wrote `b` there. The
+ * order therefore follows from two times per write and datacenter.
  */
 
-/** One write, by datacenter (in an order of the caller's). */
+/** The times of one write, indexed by datacenter in an order that the caller chooses. */
 export interface Settling {
-  /** When it was settled; Infinity: never. */
+  /** The time at which the write was settled, or Infinity if it never was. */
   readonly settledMs: readonly number[];
-  /** When the last thing began that says that it is the newest; -Infinity: nothing does. */
+  /**
+   * Start time of the last operation that showed the write to be the newest, or -Infinity if there
+   * was none.
+   */
   readonly seenMs: readonly number[];
 }
 
-/** A datacenter in which `a` is surely before `b`; -1: there is none. */
+/**
+ * Returns the index of a datacenter in which `a` definitely precedes `b`, or -1 if there is none.
+ */
 export function isBefore(a: Settling, b: Settling): number {
   for (let at = 0; at < a.settledMs.length; at++) if (a.settledMs[at]! < b.seenMs[at]!) return at;
   return -1;
 }
 
-/** Writes of which each is before the next and the last before the first, as few as there are; undefined: there are none. */
+/**
+ * Returns a cycle of writes in which each precedes the next, or undefined if there is no cycle. A
+ * cycle of two writes is preferred.
+ */
 export function findCycle<W extends Settling>(writes: readonly W[]): W[] | undefined {
-  // Looking for an order is much faster than looking for a cycle, and there mostly is one.
+  // Finding an order is much faster than searching for a cycle, and an order usually exists.
   if (haveOrder(writes)) return undefined;
   for (const [i, one] of writes.entries()) {
     for (let k = 0; k < i; k++) {
@@ -30,11 +39,14 @@ export function findCycle<W extends Settling>(writes: readonly W[]): W[] | undef
   return findLongCycle(writes);
 }
 
-/** Whether the writes can be put in an order: again and again, one is taken that none of those left is before. */
+/**
+ * Returns true if the writes can be sorted topologically, by repeatedly removing a write that no
+ * remaining write precedes.
+ */
 function haveOrder(writes: readonly Settling[]): boolean {
   const queues = datacentersOf(writes).map((at) => new SettledQueue(writes, at));
   const taken = new Set<Settling>();
-  // Close to the order that is looked for, so that few passes find it.
+  // Start from nearly the right order, so that few passes are needed.
   let left = [...writes].sort((a, b) => ascending(firstOf(a), firstOf(b)));
   while (left.length !== 0) {
     const later = left.filter((write) => {
@@ -49,7 +61,7 @@ function haveOrder(writes: readonly Settling[]): boolean {
   return true;
 }
 
-/** Writes in the order in which they were settled in a datacenter. */
+/** The writes sorted by the time at which they were settled in one datacenter. */
 class SettledQueue {
   readonly at: number;
   readonly #writes: readonly Settling[];
@@ -60,7 +72,7 @@ class SettledQueue {
     this.#writes = [...writes].sort((a, b) => ascending(a.settledMs[at]!, b.settledMs[at]!));
   }
 
-  /** When the first was settled that is neither `write` nor taken. */
+  /** Returns the earliest settle time among the writes that are neither `write` nor in `taken`. */
   firstBeside(write: Settling, taken: ReadonlySet<Settling>): number {
     const writes = this.#writes;
     while (this.#first < writes.length && taken.has(writes[this.#first]!)) this.#first++;
@@ -78,7 +90,7 @@ function datacentersOf([first]: readonly Settling[]): number[] {
   return first === undefined ? [] : [...first.settledMs.keys()];
 }
 
-/** For sort(); the difference of two infinities is no number. */
+/** A comparator for sort(). Subtraction would not work, because Infinity - Infinity is NaN. */
 function ascending(a: number, b: number): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
@@ -106,8 +118,9 @@ function findLongCycle<W extends Settling>(writes: readonly W[]): W[] | undefine
 }
 
 /**
- * For each write, when the first of it and all that come after it was settled, by datacenter: what has been seen there since is
- * newer than it. The order must have no cycle.
+ * Returns, for each write and datacenter, the earliest settle time of that write and all its
+ * successors. Any write seen in the datacenter after that time is newer. The order must have no
+ * cycle.
  */
 export function earliestSettled<W extends Settling>(writes: readonly W[]): Map<W, number[]> {
   const datacenters = datacentersOf(writes);
@@ -131,11 +144,14 @@ export function earliestSettled<W extends Settling>(writes: readonly W[]): Map<W
   );
 }
 
-/** Writes by when they were seen last in a datacenter. */
+/** The writes sorted by the time at which they were last seen in one datacenter. */
 class SeenLast {
-  /** The latest first. */
+  /** The times, latest first. */
   readonly #seenMs: readonly number[];
-  /** For each place, when the first of the writes up to there was settled, by datacenter. */
+  /**
+   * For each position, the earliest settle time per datacenter among the writes up to that
+   * position.
+   */
   readonly #settledMs: readonly (readonly number[])[];
 
   constructor(writes: readonly Settling[], at: number) {
@@ -148,7 +164,10 @@ class SeenLast {
     });
   }
 
-  /** When the first of the writes was settled that were seen after `ms`, by datacenter; undefined: there are none. */
+  /**
+   * Returns the earliest settle time per datacenter among the writes seen after `ms`, or undefined
+   * if there are no such writes.
+   */
   settledOfThoseAfter(ms: number): readonly number[] | undefined {
     let low = 0;
     let high = this.#seenMs.length;

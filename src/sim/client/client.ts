@@ -1,6 +1,7 @@
 /**
- * A simulated client: real requests over a simulated stream to a node's RESP door, and every operation in the history. It loses
- * connections, waits no longer than it wants to, and connects again, to the same node or another.
+ * A simulated client. It sends real requests over a simulated stream to a node's RESP listener and
+ * records every operation in the history. After a timeout or a lost connection, it reconnects to
+ * the same node or to another node.
  */
 import type { Timer } from "../../base/runtime.ts";
 import type { ConsistencyLevel } from "../../ring/quorum/levels.ts";
@@ -12,41 +13,44 @@ import type { Random } from "../random.ts";
 import { isError, type Reply, ReplyReader } from "./replies.ts";
 import { encodeCommands } from "./requests.ts";
 
-/** A node that clients connect to. */
+/** A node that clients can connect to. */
 export interface ClientTarget {
   readonly name: string;
   readonly datacenter: string;
   readonly address: PeerAddress;
 }
 
-/** How a client behaves. Times in ms. */
+/** The behaviour of a client. Times are in ms. */
 export interface ClientBehaviour {
-  /** Nodes that it connects to. */
+  /** The nodes that the client chooses from. */
   readonly targets: readonly ClientTarget[];
-  /** Levels of its connections; undefined: it sets none (a single node). */
+  /** The consistency levels set on each connection. Undefined for a standalone node. */
   readonly levels?: { readonly read: ConsistencyLevel; readonly write: ConsistencyLevel };
   /** Mean time between two pipelines. */
   readonly thinkMs: number;
-  /** Commands in a pipeline at most. */
+  /** Maximum number of commands in a pipeline. */
   readonly pipeline: number;
-  /** Pipelines that may be unanswered. */
+  /** Maximum number of pipelines in flight. */
   readonly unanswered: number;
-  /** Gives a connection up on which nothing is answered for so long. */
+  /** The client closes a connection after waiting this long without a reply. */
   readonly waitLimitMs: number;
-  /** How often it goes to another node after an answer. */
+  /**
+   * Probability that the client reconnects, possibly to another node, instead of sending its next
+   * pipeline.
+   */
   readonly roamChance: number;
 }
 
 export interface ClientParts {
   readonly name: string;
-  /** Its host in the simulated network. */
+  /** The client's host in the simulated network. */
   readonly host: string;
   readonly process: SimProcess;
   readonly transport: Transport;
   readonly random: Random;
   readonly history: History;
   readonly behaviour: ClientBehaviour;
-  /** The next command to send; `id` is one that no other command has. */
+  /** Generates the next command. `id` is unique to that command. */
   readonly nextCommand: (random: Random, id: string) => readonly string[];
 }
 
@@ -73,22 +77,25 @@ export class SimClient {
     return this.#parts.host;
   }
 
-  /** Operations that wait for their answer. */
+  /** The operations that are waiting for a reply. */
   get pending(): readonly OpenOperation[] {
     return this.#session?.pending ?? [];
   }
 
-  /** Where it is connected; undefined while it is not. */
+  /** The node that the client is connected to, or undefined while it is disconnected. */
   get target(): ClientTarget | undefined {
     return this.#session?.target;
   }
 
-  /** The present connection is broken, which the client does not know: when it gives up, it has lost it. */
+  /**
+   * Marks the current connection as broken without the client noticing. A later timeout is then
+   * recorded as a lost connection.
+   */
   noteBroken(): void {
     if (this.#session !== undefined) this.#session.isBroken = true;
   }
 
-  /** Sends nothing more; what has been sent may still be answered. */
+  /** Stops sending. Requests already sent can still be answered. */
   stop(): void {
     this.#running = false;
   }
@@ -168,9 +175,12 @@ interface SessionParts {
 /** One connection of a client. */
 class ClientSession implements StreamHandler {
   readonly target: ClientTarget;
-  /** Operations that wait for their answer, in the order in which they were sent. */
+  /** The operations that are waiting for a reply, in the order sent. */
   readonly pending: OpenOperation[] = [];
-  /** Unanswered commands of each pipeline, and of the set-up that comes before all. */
+  /**
+   * Number of unanswered commands in each pipeline. `#setUp` counts the unanswered setup commands,
+   * which come first.
+   */
   readonly #pipelines: number[] = [];
   #setUp = 0;
   isBroken = false;
@@ -190,7 +200,7 @@ class ClientSession implements StreamHandler {
     return this.#pipelines.length;
   }
 
-  /** Sends commands that are no operations, before all others. */
+  /** Sends setup commands, which are not recorded in the history. Must be called before send(). */
   setUp(commands: readonly (readonly string[])[]): void {
     this.#setUp += commands.length;
     this.#write(commands);
@@ -203,7 +213,7 @@ class ClientSession implements StreamHandler {
     if (this.#patience === undefined) this.#wait();
   }
 
-  /** Closes when everything is answered. */
+  /** Closes the connection once all requests have been answered. */
   leave(): void {
     this.#leaving = true;
     if (this.pending.length === 0) this.#end("lost");

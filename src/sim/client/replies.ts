@@ -1,7 +1,10 @@
-/** Reads RESP 2 replies as they come, cut anywhere. Written apart from the codec, so that the one checks the other. */
+/**
+ * A streaming parser for RESP2 replies. It shares no code with the codec, so that each
+ * implementation checks the other.
+ */
 import { latin1 } from "../../base/latin1.ts";
 
-/** A reply; strings are one character per byte. */
+/** A parsed reply. Strings hold one character per byte. */
 export type Reply = string | number | null | ReplyError | readonly Reply[];
 
 export interface ReplyError {
@@ -19,7 +22,9 @@ export class ReplyReader {
     this.#text += latin1(bytes);
   }
 
-  /** The next reply that has come whole; undefined: none. Throws where what came is no reply. */
+  /**
+   * Returns the next complete reply, or undefined if there is none yet. Throws on invalid input.
+   */
   next(): Reply | undefined {
     const read = readReply(this.#text, 0);
     if (read === undefined) return undefined;

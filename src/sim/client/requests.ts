@@ -1,4 +1,6 @@
-/** Writes requests as clients send them; texts are one character per byte. */
+// The RESP request encoder of simulated clients.
+
+/** Encodes commands as arrays of bulk strings. Strings hold one character per byte. */
 export function encodeCommands(commands: readonly (readonly string[])[]): Uint8Array<ArrayBuffer> {
   let text = "";
   for (const command of commands) {

@@ -1,4 +1,4 @@
-/** Members that join and leave a cluster while clients use it and faults happen. */
+/** Generates and performs membership changes while clients send requests and faults occur. */
 import { RingletError } from "../../base/errors.ts";
 import type { TopologyKeeper } from "../../ring/membership/keeper.ts";
 import type { MemberRequests } from "../../ring/membership/member-requests.ts";
@@ -6,46 +6,57 @@ import { type NodePlace, PEER_PORT, type SimCluster, type SimNode } from "../clu
 import type { Random } from "../random.ts";
 
 export interface MemberChange {
-  /** Ms after the clients have begun. */
+  /** Time since the clients started, in ms. */
   readonly atMs: number;
   /**
-   * join: a node asks to be taken in. leave: a member hands over its data. remove: it dies first, and the others take it out. replace: `place` takes over
-   * from `instead`. cancel: whatever is under way is called off, if it is not too late.
+   * The type of change:
+   * - join: a new node asks to join.
+   * - leave: a member hands over its data and leaves.
+   * - remove: a member dies, and the other members remove it.
+   * - replace: `place` takes over from `instead`.
+   * - cancel: the change in progress is cancelled, if that is still possible.
    */
   readonly kind: "join" | "leave" | "remove" | "replace" | "cancel";
   readonly place: NodePlace;
   readonly instead?: NodePlace;
-  /** The copy of all data that goes with it: its rack, or its datacenter. */
+  /**
+   * The rack or datacenter that disappears with this member, taking a full copy of the data with
+   * it.
+   */
   readonly copy?: string;
-  /** Who is removed does not die: no member reaches it until it is out, and its clients always do. */
+  /**
+   * If true, the removed member keeps running. Other members cannot reach it until it has been
+   * removed, but its clients always can.
+   */
   readonly runsOn?: boolean;
 }
 
-/** How often it is looked at how far a change is, in ms. */
+/** Interval between progress checks of a change, in ms. */
 const LOOK_MS = 100;
 
-/** The members that are there first and do not stay. */
+/** Returns the hosts that the changes remove from the cluster. */
 export const leavingIn = (changes: readonly MemberChange[]): readonly string[] =>
   changes.flatMap(({ kind, place, instead }) =>
     kind === "replace" ? instead!.host : kind === "leave" || kind === "remove" ? place.host : [],
   );
 
-/** A member that comes into the rack of another one. */
+/** Returns the position of a new member in the same rack as `place`. */
 export const newMemberAt = (place: NodePlace, net: number): NodePlace => ({
   ...place,
   tokens: "",
   host: place.host.replace(/^10\.\d+/, `10.${net}`),
 });
 
-/** One member is taken out while it runs, of a rack that has others. */
+/** Generates the removal of one running member. Its rack must have other members. */
 export function drawRemovals(random: Random, places: readonly NodePlace[]): MemberChange[] {
   const [place] = random.shuffled(places);
   return [{ atMs: 300, kind: "remove", place: place!, runsOn: true }];
 }
 
 /**
- * One member joins most racks, and those that were there first leave some of them, in any way and order. `isPlain`: nothing else happens, and they hand
- * over their data.
+ * Generates changes in which a new member joins some of the racks, and the original members leave
+ * some of those racks, in any way and any order. If `isPlain` is true, there are only joins and
+ * graceful leaves.
  */
 export function drawChanges(
   random: Random,
@@ -61,9 +72,9 @@ export function drawChanges(
   const joins = joining.map((place): MemberChange => {
     return { atMs: at(), kind: "join", place: newMemberAt(place, 2) };
   });
-  // Clients need members that stay.
+  // Clients need some members that stay.
   const leaving = joining.slice(0, Math.min(joining.length, places.length - 2));
-  // One that dies may be the one too many.
+  // Let at most one member die, because another failure could lose the quorum.
   let mayDie = places.length > 2;
   const leaves = leaving
     .filter(() => random.chance(0.6))
@@ -97,7 +108,7 @@ export function drawChanges(
   return [...joins, ...leaves, ...others].sort(byTime);
 }
 
-/** What is counted of each kind. */
+/** The situation counted when each type of change completes. */
 const DONE = {
   join: "a member joined",
   leave: "a member left",
@@ -111,9 +122,9 @@ export class MemberChanges {
   readonly #changes: readonly MemberChange[];
   readonly #pending: Set<MemberChange>;
   readonly #random: Random;
-  /** Members that no other one reaches, and the others. */
+  /** Maps each isolated member to the hosts that it is cut off from. */
   readonly #apart = new Map<SimNode, readonly string[]>();
-  /** Members whose clients have gone. */
+  /** Leaving members that have started to drain their clients. */
   readonly #going = new WeakSet<TopologyKeeper>();
 
   constructor(cluster: SimCluster, changes: readonly MemberChange[]) {
@@ -134,7 +145,7 @@ export class MemberChanges {
     }
   }
 
-  /** Whether all have happened, to the end. */
+  /** True once all changes have completed. */
   get areOver(): boolean {
     return this.#pending.size === 0 && this.#cluster.document?.change === undefined;
   }
@@ -145,7 +156,7 @@ export class MemberChanges {
     return `${all.join(", ")}; ${JSON.stringify(document?.change)}`;
   }
 
-  /** Goes on with a change until it is over. */
+  /** Advances a change, and reschedules itself until the change has completed. */
   #look(change: MemberChange): void {
     const { world } = this.#cluster;
     if (this.#isOver(change)) {
@@ -167,7 +178,7 @@ export class MemberChanges {
           this.#tell((memberRequests) => memberRequests.cancel());
         return true;
       case "remove":
-        // Whoever is the last of its rack can only be replaced.
+        // The last member of a rack can only be replaced, not removed.
         if (!this.#isMate(place) || !this.#canLose(place)) return false;
         if (runsOn === true) this.#setApart(this.#node(place));
         else this.#node(place)?.die();
@@ -185,7 +196,7 @@ export class MemberChanges {
     const { document } = this.#cluster;
     const member = document?.members.find(({ address }) => address.host === host);
     const node = this.#cluster.nodes.find((one) => one.host === host);
-    // The change that it came with was called off: its process is started again, and asks once more.
+    // The node's join was cancelled. Restart its process so that it asks again.
     const isOut = document !== undefined && member === undefined;
     if (isOut && node?.isRunning === true && node.served?.node.ring !== undefined) {
       node.empty();
@@ -207,12 +218,13 @@ export class MemberChanges {
       return false;
     }
     if (!isMember) {
-      // It was called off.
+      // The replacement was cancelled.
       this.#cluster.letGo(this.#node(place)!);
       return false;
     }
     const hasJoined = this.#hasJoined(place);
-    // The change was called off, and the new process has asked by itself: it stands beside the old one, which its operator has go now.
+    // The replacement was cancelled, and the new process then joined on its own. Both nodes are now
+    // members, so the operator removes the old one.
     const isBeside = hasJoined && document?.change === undefined;
     const how = this.#node(instead)?.isDead === true ? "remove" : "leave";
     return this.#hasLeft(instead, isBeside ? how : undefined) && hasJoined;
@@ -237,7 +249,8 @@ export class MemberChanges {
       void keeper.letGo().then(() => this.#cluster.letGo(node));
     }
     if (change === undefined && action !== undefined) {
-      // Of two replicas, the one that is left is no majority, though it has all that was acknowledged.
+      // With two replicas, the survivor is not a majority, although it has every acknowledged
+      // write.
       const isOneOfTwo = action === "remove" && this.#replicasIn(place) < 3;
       const accepts = {
         ...(copy !== undefined && { copies: [copy] }),
@@ -249,11 +262,15 @@ export class MemberChanges {
     return false;
   }
 
-  /** Whether all others have what they have acknowledged: with one that has not, there would be too few. */
+  /**
+   * Returns true if the member can be lost safely. All other members must still have the writes
+   * that they acknowledged, or too few copies would remain.
+   */
   #canLose(place: NodePlace): boolean {
     const node = this.#node(place);
     const isGoing = node === undefined || node.isDead || node.isApart;
-    // Of two replicas each is needed: a change that is under way would wait for it for good.
+    // With two replicas, both are required, so a change in progress would wait forever for the dead
+    // member.
     const isNeeded = this.#replicasIn(place) < 3 && this.#cluster.document?.change !== undefined;
     if (!isGoing && isNeeded) return false;
     const others = this.#cluster.nodes.filter((one) => one !== node && one.starts > 0);
@@ -290,7 +307,7 @@ export class MemberChanges {
     this.#cluster.depart(node);
   }
 
-  /** How many replicas keys have in the datacenter of a place. */
+  /** Returns the number of replicas per key in the datacenter of `place`. */
   #replicasIn({ datacenter }: NodePlace): number {
     const owners = this.#cluster.document?.members.filter(
       (member) => member.datacenter === datacenter && member.tokens.length > 0,
@@ -298,7 +315,7 @@ export class MemberChanges {
     return new Set(owners?.map(({ rack }) => rack)).size;
   }
 
-  /** Whether another member owns a part of the rack. */
+  /** Returns true if another member owns tokens in the same rack. */
   #isMate({ host, datacenter, rack }: NodePlace): boolean {
     const mates = this.#cluster.document?.members.filter(
       (one) => one.datacenter === datacenter && one.rack === rack && one.address.host !== host,
@@ -310,12 +327,13 @@ export class MemberChanges {
     return this.#cluster.nodes.find((node) => node.host === host);
   }
 
-  /** One of several operators does something, at any member. */
+  /** Sends an operator's request to a random member. */
   #tell(wish: (memberRequests: MemberRequests) => Promise<unknown>): void {
     const rings = this.#cluster.nodes.flatMap(({ served }) => served?.node.ring ?? []);
     if (rings.length === 0) return;
     wish(this.#random.pick(rings).keeper.memberRequests).catch((error: unknown) => {
-      // Another change is under way, or a member is down: it is tried again.
+      // The request fails if another change is in progress or a member is down. It is retried
+      // later.
       if (!(error instanceof RingletError)) throw error;
     });
   }

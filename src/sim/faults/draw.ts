@@ -1,6 +1,6 @@
 /**
- * Draws the faults of a run. Each run draws which kinds of faults it has, and how often each comes: a run with one kind of fault in
- * plenty finds what a run with a little of everything does not.
+ * Generates the faults of a run. Each run picks a random subset of the fault kinds and a rate for
+ * each. A run with many faults of one kind finds bugs that a run with a few of every kind misses.
  */
 import type { NodePlace } from "../cluster.ts";
 import type { Random } from "../random.ts";
@@ -8,17 +8,17 @@ import type { Fault, FaultKind, PartitionFault, PartitionShape } from "./fault.t
 
 export interface FaultSurroundings {
   readonly places: readonly NodePlace[];
-  /** How many clients there are. */
+  /** Number of clients. */
   readonly clients: number;
-  /** How long faults happen, in ms. */
+  /** Length of the period in which faults occur, in ms. */
   readonly durationMs: number;
-  /** The kinds of faults; some of all by default. */
+  /** The fault kinds to use. Defaults to a random subset. */
   readonly kinds?: readonly FaultKind[] | undefined;
-  /** How many times as many; 1 by default. */
+  /** Multiplier for the fault rate. Defaults to 1. */
   readonly intensity?: number | undefined;
 }
 
-/** Faults of each kind per second of a run that has them, at most. */
+/** Maximum rate of each fault kind, per second. */
 const MOST_PER_SECOND: Readonly<Record<FaultKind, number>> = {
   cut: 4,
   "client-cut": 4,
@@ -31,13 +31,13 @@ const MOST_PER_SECOND: Readonly<Record<FaultKind, number>> = {
   "clock-correct": 0.7,
   refuse: 0.5,
 };
-/** How often a run has a kind of fault. */
+/** Probability that a run includes a given fault kind. */
 const KIND_CHANCE = 0.4;
-/** Mean and most of how long a passing fault lasts, in ms. */
+/** Mean and maximum duration of a temporary fault, in ms. */
 const MEAN_FAULT_MS = 700;
 const MOST_FAULT_MS = 8000;
 
-/** The faults of a run, in the order of their time. */
+/** Generates the faults of a run, sorted by time. */
 export function drawFaults(random: Random, around: FaultSurroundings): Fault[] {
   const faults: Fault[] = [];
   for (const kind of Object.keys(MOST_PER_SECOND) as FaultKind[]) {
@@ -55,7 +55,10 @@ export function drawFaults(random: Random, around: FaultSurroundings): Fault[] {
   return faults.sort((one, other) => one.atMs - other.atMs);
 }
 
-/** How often a lapse comes, how long a replica is behind, and when another forgets meanwhile, in ms. */
+/**
+ * Timing of lapses, in ms: their interval, how long one replica lags, and when and for how long
+ * another replica is down.
+ */
 const LAPSE = {
   everyMs: 1300,
   behindMs: 1000,
@@ -65,8 +68,9 @@ const LAPSE = {
 } as const;
 
 /**
- * Lapses: what one node coordinates does not come to a second for a while, so that acknowledging it is up to a third; and that
- * one crashes behind its acknowledgements and is there again at once, while the second is still behind.
+ * Generates lapses. In a lapse, the writes that one node coordinates are delayed on their way to a
+ * second node, so the quorum depends on a third node. The third node crashes after acknowledging
+ * them, and restarts at once while the second node still lags.
  */
 export function drawLapses(random: Random, { places, durationMs }: FaultSurroundings): Fault[] {
   const faults: Fault[] = [];
@@ -80,10 +84,13 @@ export function drawLapses(random: Random, { places, durationMs }: FaultSurround
   return faults;
 }
 
-/** How often the power of all nodes goes, how long after the first one the last one goes, and how long they are without, in ms. */
+/**
+ * Timing of blackouts, in ms: their interval, the spread between the first and last node, and their
+ * duration.
+ */
 const BLACKOUT = { everyMs: 1500, withinMs: 1, forMs: 50 } as const;
 
-/** Blackouts: all nodes lose their power, each a moment after the other. */
+/** Generates blackouts, in which all nodes lose power at almost the same moment. */
 export function drawBlackouts(random: Random, { places, durationMs }: FaultSurroundings): Fault[] {
   const { everyMs, withinMs, forMs } = BLACKOUT;
   const faults: Fault[] = [];
@@ -96,10 +103,13 @@ export function drawBlackouts(random: Random, { places, durationMs }: FaultSurro
   return faults;
 }
 
-/** How often a node is not heard, and for how long, in ms: shorter than a link may be silent. */
+/** Interval and duration of silences, in ms. The duration is shorter than the link timeout. */
 const SILENCE = { everyMs: 300, forMs: 200 } as const;
 
-/** Silences: what one of the first members sends comes to none of the others for a while, but to those that join. */
+/**
+ * Generates silences, in which the traffic from one original member to all other original members
+ * stalls. Its traffic to joining members is unaffected.
+ */
 export function drawSilences(random: Random, around: FaultSurroundings): Fault[] {
   const faults: Fault[] = [];
   const { everyMs, forMs } = SILENCE;
@@ -148,7 +158,9 @@ function drawFault(
   }
 }
 
-/** Ten minutes at most, and often about as much as nodes still bear. */
+/**
+ * Returns a clock jump of at most ten minutes, often close to the maximum skew that nodes tolerate.
+ */
 function drawJump(random: Random): number {
   const most = random.pick([50, 2000, 9000, 12_000, 600_000]);
   return Math.round(random.between(-most, most));

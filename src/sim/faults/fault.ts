@@ -1,38 +1,41 @@
-/** What can go wrong in a run: a list of data, drawn from the seed, so that a failing run can be tried again with fewer of them. */
+/**
+ * The faults that a run can inject. Faults are plain data generated from the seed, so a failing run
+ * can be repeated with fewer of them.
+ */
 import type { CutKind } from "../network/connection.ts";
 
 interface FaultBase {
-  /** Ms after the clients have begun. */
+  /** Time since the clients started, in ms. */
   readonly atMs: number;
 }
 
-/** A fault that is over after a while. */
+/** A temporary fault, which lasts for `forMs`. */
 interface PassingFault extends FaultBase {
   readonly forMs: number;
 }
 
-/** Connections between two nodes are cut. */
+/** Cuts the connections between two nodes. */
 export interface CutFault extends FaultBase {
   readonly kind: "cut";
   readonly between: readonly [string, string];
   readonly how: CutKind;
 }
 
-/** The connection of a client is cut. */
+/** Cuts a client's connection. */
 export interface ClientCutFault extends FaultBase {
   readonly kind: "client-cut";
   readonly client: number;
   readonly how: Exclude<CutKind, "silent">;
 }
 
-/** What one node sends on its connections to another does not arrive for a while. */
+/** Delays all traffic on the existing connections from one node to another. */
 export interface StallFault extends PassingFault {
   readonly kind: "stall";
   readonly from: string;
   readonly to: string;
 }
 
-/** Nothing passes in some directions between hosts: `shape` is for people. */
+/** Blocks traffic between hosts in the listed directions. `shape` is used only in reports. */
 export interface PartitionFault extends PassingFault {
   readonly kind: "partition";
   readonly shape: PartitionShape;
@@ -41,42 +44,45 @@ export interface PartitionFault extends PassingFault {
 
 export type PartitionShape = "isolate" | "halves" | "one-way" | "bridge" | "ring" | "datacenters";
 
-/** A node does not run for a while (SIGSTOP). */
+/** Pauses a node, like SIGSTOP. */
 export interface PauseFault extends PassingFault {
   readonly kind: "pause";
   readonly node: string;
 }
 
-/** A node ends and is started again after a while, without what it held, or with what its disk has. */
+/** Kills a node and restarts it later. The node keeps only what is on its disk, if it has one. */
 export interface CrashFault extends PassingFault {
   readonly kind: "crash";
   readonly node: string;
   readonly how: "process" | "power";
-  /** Not a little later, at a change of its disk. */
+  /**
+   * If true, the crash happens exactly at `atMs`. Otherwise it may be deferred until a later disk
+   * operation.
+   */
   readonly isExact?: boolean;
 }
 
-/** A node's clock jumps, for good or until the run heals. */
+/** Makes a node's clock jump. The offset remains until the clock is corrected or the run heals. */
 export interface ClockJumpFault extends FaultBase {
   readonly kind: "clock-jump";
   readonly node: string;
   readonly byMs: number;
 }
 
-/** A node's clock goes at another rate for a while. */
+/** Makes a node's clock run at a different rate. */
 export interface ClockDriftFault extends PassingFault {
   readonly kind: "clock-drift";
   readonly node: string;
   readonly rate: number;
 }
 
-/** A node's clock is set right. */
+/** Resets a node's clock to the correct time. */
 export interface ClockCorrectFault extends FaultBase {
   readonly kind: "clock-correct";
   readonly node: string;
 }
 
-/** A node refuses new connections for a while. */
+/** Makes a node refuse new connections. */
 export interface RefuseFault extends PassingFault {
   readonly kind: "refuse";
   readonly node: string;
@@ -96,7 +102,7 @@ export type Fault =
 
 export type FaultKind = Fault["kind"];
 
-/** A fault in one line. */
+/** Formats a fault as one line of text. */
 export function describeFault(fault: Fault): string {
   const { kind, atMs, ...rest } = fault;
   const facts = Object.entries(rest).map(([name, value]) => `${name} ${shown(value)}`);

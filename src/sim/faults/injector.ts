@@ -1,17 +1,17 @@
-/** Lets the faults of a run happen, and undoes all of them when it is to heal. */
+/** Injects the faults of a run, and reverts all of them when the run heals. */
 import type { SimClient } from "../client/client.ts";
 import type { SimCluster, SimNode } from "../cluster.ts";
 import type { Connection } from "../network/connection.ts";
 import type { Random } from "../random.ts";
 import type { CrashFault, Fault } from "./fault.ts";
 
-/** A fault that was let out: it would have broken what the run must keep. */
+/** A fault that was not injected because it would have lost data that the run must preserve. */
 export interface SkippedFault {
   readonly fault: Fault;
   readonly why: string;
 }
 
-/** Changes of a disk that a node still makes, at most, when it is to end just before one. */
+/** Maximum number of disk operations that a node performs before a deferred crash. */
 const MOST_CHANGES = 12;
 
 export class FaultInjector {
@@ -21,11 +21,14 @@ export class FaultInjector {
   readonly #mayLoseMajority: boolean;
   readonly #random: Random;
   readonly skipped: SkippedFault[] = [];
-  /** When a datacenter lost a majority of its replicas' memory. */
+  /** The times at which a datacenter lost the data of a majority of its replicas. */
   readonly losses: { readonly datacenter: string; readonly atMs: number }[] = [];
   #healed = false;
 
-  /** `mayLoseMajority`: whether nodes may crash while others of their datacenter lack their state. */
+  /**
+   * If `mayLoseMajority` is true, a node may crash even while other nodes in its datacenter have
+   * not recovered their data.
+   */
   constructor(
     cluster: SimCluster,
     clients: readonly SimClient[],
@@ -37,7 +40,7 @@ export class FaultInjector {
     this.#mayLoseMajority = options.mayLoseMajority;
   }
 
-  /** Has the faults happen, each at its time from now on. */
+  /** Schedules the faults, relative to the current time. */
   begin(faults: readonly Fault[]): void {
     const { world } = this.#cluster;
     for (const fault of faults) {
@@ -47,7 +50,7 @@ export class FaultInjector {
     }
   }
 
-  /** Ends all faults: whatever was blocked, paused, stopped or off is right again. */
+  /** Ends all faults: unblocks the network, resumes or restarts nodes, and corrects clocks. */
   heal(): void {
     this.#healed = true;
     for (const undo of [...this.#undo]) undo();
@@ -69,7 +72,7 @@ export class FaultInjector {
         for (const connection of network.between(...fault.between)) {
           if (connection.travellingBytes !== 0) hit("a link was cut with frames in flight");
           connection.cut(fault.how);
-          // What was swallowed is answered with a reset when the network heals.
+          // A silently cut connection is reset when the network heals.
           if (fault.how === "silent") this.#undo.add(() => connection.end());
         }
         break;
@@ -139,7 +142,10 @@ export class FaultInjector {
     });
   }
 
-  /** A node with a disk ends now, or just before one of the next changes of that. */
+  /**
+   * Crashes a node either immediately or, if it has a disk, just before one of its next disk
+   * operations.
+   */
   #crashSoon(fault: CrashFault): void {
     const { disk } = this.#cluster.node(fault.node);
     let left = this.#random.below(MOST_CHANGES);
@@ -164,7 +170,7 @@ export class FaultInjector {
       (each) => each !== node && each.place.datacenter === datacenter,
     );
     const lacking = others.filter((each) => each.hasForgotten);
-    // What a quorum has acknowledged, at least one replica must still hold.
+    // At least one replica must still hold every write that a quorum has acknowledged.
     const racks = new Set([node, ...others].map((each) => each.place.rack)).size;
     const mayLack = Math.floor(racks / 2);
     if (node.forgets(fault.how) && lacking.length + 1 > mayLack) {
@@ -176,7 +182,7 @@ export class FaultInjector {
       this.losses.push({ datacenter, atMs: this.#cluster.world.nowMs });
     }
     for (const client of this.#clients) {
-      // Nobody tells the clients of a machine that has lost its power.
+      // Clients are not notified when a machine loses power.
       if (fault.how === "power" && client.target?.name === node.host) client.noteBroken();
     }
     node.crash(fault.how);
@@ -191,7 +197,7 @@ export class FaultInjector {
     this.#cluster.world.schedule(ms, "fault ends", once);
   }
 
-  /** Counts faults that meet requests in flight. */
+  /** Counts the requests that are in flight when a fault occurs. */
   #noteInFlight(fault: Fault): void {
     const touched = touchedNodes(fault, this.#cluster.nodes);
     for (const client of this.#clients) {
@@ -206,7 +212,7 @@ export class FaultInjector {
   }
 }
 
-/** Names of commands that write. */
+/** The names of the write commands. */
 const WRITES: ReadonlySet<string> = new Set([
   "SET",
   "GETSET",
@@ -222,7 +228,7 @@ const WRITES: ReadonlySet<string> = new Set([
   "PERSIST",
 ]);
 
-/** The nodes that a fault happens to. */
+/** Returns the nodes that a fault affects. */
 function touchedNodes(fault: Fault, nodes: readonly SimNode[]): ReadonlySet<string> {
   switch (fault.kind) {
     case "cut":

@@ -1,6 +1,7 @@
 /**
- * Members that join and leave a simulated cluster while its groups work, one after the other, as the ring lets them: who goes ends when nothing
- * counts on it any more, and a change that takes too long is called off.
+ * Adds and removes members of a simulated Raft group while it serves requests. As in the ring,
+ * changes happen one at a time, a leaving member stops only when no group depends on it, and a
+ * change that takes too long is cancelled.
  */
 import type { OwnMember } from "../../group/own-member.ts";
 import type { GroupStatus } from "../../group/status.ts";
@@ -10,35 +11,38 @@ import type { GroupNode, GroupWorld } from "./group-world.ts";
 export interface ComingAndGoingParts {
   readonly group: GroupWorld;
   readonly random: Random;
-  /** Undefined: the node is down. */
+  /** Returns the node's Raft member, or undefined if the node is down. */
   votingOn(node: GroupNode): OwnMember | undefined;
-  /** Whether a member may be killed for good now; left out: always. */
+  /** Returns true if a member may be killed permanently now. By default, this is always allowed. */
   readonly mayLose?: () => boolean;
 }
 
-/** How long a change may take before it is called off, in ms. */
+/** Time after which a change is cancelled, in ms. */
 const TIMEOUT_MS = 6000;
 const LOOK_MS = 20;
-/** How long it is waited for a change of the voters, and how often it is looked, in ms: packets take a little longer. */
+/**
+ * How long to watch for a change of voters, and the polling interval, in ms. The interval is
+ * shorter than a typical packet delay.
+ */
 const CHANGING_MS = 400;
 const INSTANT_MS = 0.2;
-/** More than HEARING_MS of the world: who is further behind has no links. */
+/** Must exceed HEARING_MS in group-world.ts, because a node that lags further has no links. */
 const SETTLING_MS = 250;
 const RACKS = 3;
 
 export class ComingAndGoing {
   readonly #parts: ComingAndGoingParts;
-  /** Nodes that nobody may start or stop besides. */
+  /** Nodes that other faults must not start or stop. */
   readonly busy = new Set<GroupNode>();
   readonly counts = new Map<string, number>();
-  /** A member was killed for good, and still counts. */
+  /** True while a permanently killed member is still part of the group. */
   isLosing = false;
 
   constructor(parts: ComingAndGoingParts) {
     this.#parts = parts;
   }
 
-  /** Changes the members until `isOver`. */
+  /** Performs membership changes until `isOver` returns true. */
   async run(isOver: () => boolean): Promise<void> {
     const { random, group } = this.#parts;
     while (!isOver()) {
@@ -103,8 +107,8 @@ export class ComingAndGoing {
   }
 
   /**
-   * Cuts the leader off from the other voters at the moment when it changes who they are: with those that did not vote before it must not
-   * decide anything.
+   * Partitions the leader from the old voters at the moment when it changes the set of voters. The
+   * leader must not be able to commit with only the nodes that were not voters before.
    */
   async #cutWhileVotesChange(): Promise<void> {
     const { group, random, votingOn } = this.#parts;
@@ -113,7 +117,7 @@ export class ComingAndGoing {
     for (let left = CHANGING_MS; left > 0; left -= INSTANT_MS) {
       await this.#pause(INSTANT_MS);
       const leader = this.#leader?.node;
-      // While a change is under way, a group counts on anybody.
+      // While a change is in progress, countsOn() is true for any name.
       if (leader === undefined || !votingOn(leader)!.countsOn("")) continue;
       const others = group.members.filter((node) => node !== leader);
       const voted = others.filter(({ name }) => before.some(({ node }) => node === name));
@@ -133,7 +137,7 @@ export class ComingAndGoing {
     return leaders.sort((one, other) => other.status.term - one.status.term)[0];
   }
 
-  /** Whether others stand in its rack: the last one cannot go. */
+  /** Returns true if the node's rack has other members. The last member of a rack cannot leave. */
   #hasMates(node: GroupNode): boolean {
     const { members, nodes } = this.#parts.group;
     const rackOf = (one: GroupNode) => nodes.indexOf(one) % RACKS;

@@ -1,12 +1,15 @@
-/** Where a simulated node keeps its groups. */
+/** Simulated storage for a node's Raft groups, with write latency. */
 import type { MemoryPersistence } from "../../store/memory-persistence.ts";
 import type { Change, Persistence } from "../../store/persistence.ts";
 import type { SimProcess } from "../process.ts";
 
-/** How long a disk takes for a write, in ms. */
+/** Minimum and maximum duration of a write, in ms. */
 const DISK_MS = [0.1, 5] as const;
 
-/** A disk in time: what it has not acknowledged when its process is killed is not there. */
+/**
+ * A Persistence whose writes take simulated time. A write is lost if the process is killed before
+ * the write is acknowledged.
+ */
 export class DiskInTime implements Persistence {
   readonly #held: MemoryPersistence;
   readonly #process: SimProcess;
@@ -40,7 +43,7 @@ export class DiskInTime implements Persistence {
 
   async close(): Promise<void> {}
 
-  /** One thing after the other. */
+  /** Waits for one disk operation. Operations run one at a time. */
   #take(): Promise<void> {
     const now = this.#process.monotonic();
     const [least, most] = DISK_MS;

@@ -1,6 +1,7 @@
 /**
- * One history of a group in virtual time: clients at its nodes read and change keys of a map and a list while nodes crash, stand still, lose their disks
- * and links, and while voters and leaders change. Then everything heals, and what was answered is held against what can have been.
+ * Simulates one run of a Raft group in virtual time. Clients read and modify a map and a list,
+ * while nodes crash, pause and lose their disks and links, and while voters and leaders change. The
+ * faults then heal, and the history is checked for linearizability.
  */
 
 import { toHex } from "../../base/hex.ts";
@@ -17,29 +18,32 @@ import { READ, type Subject } from "./subject.ts";
 
 export interface GroupRunOptions {
   readonly seed: string;
-  /** How long faults happen, in ms of the simulation. */
+  /**
+   * Length of the period in which faults occur, in ms of simulated time. Defaults to 4,000 for
+   * runGroup() and 30,000 for runGroupInMemory().
+   */
   readonly durationMs?: number;
-  /** Whether members join and leave meanwhile. */
+  /** If true, members join and leave during the run. Defaults to false. */
   readonly changes?: boolean;
 }
 
 export interface GroupRunReport {
   readonly problems: readonly string[];
   readonly operations: number;
-  /** Of these, no answer came: whether they took effect is unknown. */
+  /** Number of operations that got no reply and may or may not have taken effect. */
   readonly unanswered: number;
-  /** How often each fault happened. */
+  /** Number of faults of each kind. */
   readonly faults: ReadonlyMap<string, number>;
 }
 
 const SUBJECTS: readonly Subject[] = [keySubject("a"), keySubject("b"), listSubject("list")];
 const CLIENTS = 8;
-/** Nodes that may join. */
+/** Number of spare nodes that can join. */
 const SPARES = 12;
 const DURATION_MS = 4000;
-/** How long a group may take until all is well again. */
+/** Time allowed for the group to recover after healing, in ms. */
 const HEALING_MS = 30_000;
-/** Of the machines' values. */
+/** The value type of the state machines. */
 const TYPE = "text";
 
 export async function runGroup({
@@ -61,9 +65,12 @@ class GroupRun {
   #values = 0;
   #unanswered = 0;
   #lostDisk = false;
-  /** Votes that an operator may still take: three are left, so that one may be lost with its disk. */
+  /**
+   * Number of voters that the operator may still remove. Three must remain, so that the group
+   * survives the loss of one disk.
+   */
   #spareVotes: number;
-  /** Undefined: the members stay the same. */
+  /** Undefined if the membership is fixed. */
   readonly #coming: ComingAndGoing | undefined;
 
   constructor(seed: string, durationMs: number, changes: boolean) {
@@ -147,7 +154,7 @@ class GroupRun {
     if (this.#coming !== undefined) this.#checkVoters();
   }
 
-  /** There are as many voters as at first, or more if an operator wanted that, and some in each rack. */
+  /** Checks that at least three members are voters and that every rack has a voter. */
   #checkVoters(): void {
     const { members = [] } = this.#group.leader?.group?.status ?? {};
     const voters = members.filter(({ role }) => role === "votes").map(({ node }) => node);
@@ -159,7 +166,7 @@ class GroupRun {
     this.#problems.push(`these vote in the end: ${voters.join(", ")}`);
   }
 
-  // ---- Clients -------------------------------------------------------------------------------------------------------
+  // ---- Clients ----
 
   async #client(at: number): Promise<void> {
     const random = this.#random.fork(`client ${at}`);
@@ -179,7 +186,8 @@ class GroupRun {
       given = await Promise.race([answer, gone]);
     } catch (error) {
       if (!(error instanceof GroupError)) throw error;
-      // It surely has not taken effect; had it, its value would be one that nobody wrote.
+      // The operation definitely failed, so leave it out. If it did take effect, the checker sees a
+      // value that was never written.
       if (error.outcome === "none") return;
     }
     if (given === undefined) {
@@ -190,7 +198,7 @@ class GroupRun {
     this.#operations.get(subject)!.push({ begin, call, answered });
   }
 
-  /** Does something at a node. */
+  /** Starts a random read or write on a node. */
   #call(
     node: GroupNode,
     subject: Subject,
@@ -206,7 +214,7 @@ class GroupRun {
       };
       return { call: READ, answer: read() };
     }
-    // What this node holds is expected, and is not always the newest.
+    // Use this node's local value as the expected value. It may be stale.
     const { state } = node.group!;
     const opened = state.opened(name);
     const seen = opened === undefined ? "" : subject.stateIn(state.machineOf(opened.number)!);
@@ -222,7 +230,7 @@ class GroupRun {
     return new Promise((resolve) => this.#group.world.schedule(ms, "client", resolve));
   }
 
-  // ---- Faults --------------------------------------------------------------------------------------------------------
+  // ---- Faults ----
 
   async #makeFaults(): Promise<void> {
     const random = this.#random.fork("faults");
@@ -247,7 +255,8 @@ class GroupRun {
       case "disk":
         if (kind === "crash") node.crash();
         else node.loseDisk();
-        // Of three voters, one that comes back with nothing needs both others: only one may do so.
+        // With three voters, a voter that restarts empty needs both of the others, so only one disk
+        // may be lost.
         this.#lostDisk ||= kind === "disk";
         this.#coming?.busy.add(node);
         await this.#pause(lasts);

@@ -1,6 +1,7 @@
 /**
- * Groups alone, in virtual time: nodes with disks and links, which crash with what was under way, stand still, and are cut off from each
- * other. What a disk has acknowledged is there when its node starts again.
+ * A lightweight simulation of Raft groups without the rest of the node. Nodes have disks and links,
+ * and can crash with work in progress, pause, or be partitioned. Writes that a disk has
+ * acknowledged survive a restart.
  */
 
 import { type Logger, SILENT } from "../../base/logger.ts";
@@ -21,22 +22,28 @@ export interface GroupWorldOptions {
   readonly seed: string;
   readonly nodes: number;
   readonly kinds: readonly MachineKind[];
-  /** How many of the nodes the group begins with as voters; all by default. */
+  /** Number of nodes that start as voters. Defaults to all nodes. */
   readonly voters?: number;
-  /** Nodes that are no members at first: see ComingAndGoing. All nodes stand in three racks then. */
+  /**
+   * Number of extra nodes that can join later (see ComingAndGoing). If set, the nodes are spread
+   * over three racks.
+   */
   readonly spares?: number;
-  /** Whether nodes have disks; without them each start is another member. */
+  /**
+   * True if nodes have disks, which is the default. Without a disk, a node restarts as a new
+   * member.
+   */
   readonly durable?: boolean;
   readonly settings?: Partial<SettingValues>;
-  /** What a node runs in the place of a group of collections. */
+  /** Creates the service that each node runs. Defaults to a group of collections. */
   readonly host?: (parts: GroupParts) => HostedInWorld;
-  /** What nodes log, by name. */
+  /** Returns the logger for a node. */
   readonly logOf?: (node: string) => Logger;
-  /** Share of the packets that are lost with their link, which is up again at once. */
+  /** Fraction of packets that are lost. Each loss drops the link, which reconnects immediately. */
   readonly loss?: number;
 }
 
-/** What runs on a simulated node: it starts, and then lives by its links and timers. */
+/** A service on a simulated node. After start(), it is driven by its links and timers. */
 export interface HostedInWorld {
   start(): Promise<void>;
 }
@@ -46,7 +53,7 @@ export class GroupWorld {
   readonly nodes: readonly GroupNode[];
   readonly #random: Random;
   readonly #loss: number;
-  /** Pairs of nodes between which there is no link. */
+  /** The pairs of nodes that are partitioned from each other. */
   readonly #cut = new Set<string>();
   #members: readonly string[];
 
@@ -72,7 +79,7 @@ export class GroupWorld {
     });
   }
 
-  /** Starts all nodes, and resolves when every one is online. */
+  /** Starts all members and resolves when they are online. */
   async start(): Promise<void> {
     for (const node of this.members) node.start();
     const isOnline = () => this.members.every(({ group }) => group?.isOnline);
@@ -88,12 +95,15 @@ export class GroupWorld {
     return leaders.sort((one, other) => other.group!.status!.term - one.group!.status!.term)[0];
   }
 
-  /** Those that are members now. */
+  /** The current members. */
   get members(): readonly GroupNode[] {
     return this.nodes.filter(({ name }) => this.#members.includes(name));
   }
 
-  /** Others are the members from now on, and each node hears of it a little later. `coming`, `going`: those of them that join and leave. */
+  /**
+   * Changes the membership. Each node learns of the change after a short delay. `coming` and
+   * `going` are the members that are joining and leaving.
+   */
   setMembers(
     members: readonly GroupNode[],
     {
@@ -118,7 +128,9 @@ export class GroupWorld {
     return !this.#cut.has(pairOf(one, other));
   }
 
-  /** Nodes of different sides lose their links; one that is on no side loses none. */
+  /**
+   * Cuts the links between nodes on different sides. A node that is on no side keeps all its links.
+   */
   partition(...sides: readonly (readonly GroupNode[])[]): void {
     this.heal();
     for (const side of sides) {
@@ -142,7 +154,7 @@ export class GroupWorld {
     }
   }
 
-  /** A node has started: it finds those that are there. */
+  /** Links a newly started node to all reachable nodes. */
   started(node: GroupNode): void {
     for (const other of this.nodes) this.#meet(node, other);
   }
@@ -156,7 +168,7 @@ export class GroupWorld {
     const receiver = this.nodes.find(({ name }) => name === to);
     if (receiver === undefined || !this.isLinked(from, receiver)) return;
     if (this.#random.chance(this.#loss)) {
-      // A link loses nothing but its end.
+      // A real link loses data only when it closes.
       from.linkChanged(receiver, false);
       receiver.linkChanged(from, false);
       this.#meet(from, receiver);
@@ -164,7 +176,7 @@ export class GroupWorld {
     }
     const bytes = packet.slice();
     const link = from.linkTo(receiver);
-    // What is sent later comes later.
+    // Packets on a link arrive in order.
     link.busyUntil = Math.max(link.busyUntil, this.world.nowMs + this.#random.between(0.1, 2));
     const arrives = link.busyUntil - this.world.nowMs;
     const { process, life } = receiver;
@@ -193,17 +205,19 @@ interface Way {
 
 interface GroupNodeOptions extends GroupWorldOptions {
   readonly name: string;
-  /** The members as they are at first. */
+  /** The initial members. */
   readonly places: GroupPlaces;
-  /** Who is in the group for ever; undefined: it follows the members. */
+  /**
+   * The fixed membership of the group. If undefined, the group follows the cluster's membership.
+   */
   readonly who: GroupWho | undefined;
 }
 
 const RACKS = 3;
 const placeOf = (index: number): string => `dc/rack${index % RACKS}/${index}`;
-/** Of a place: its number, which says when it is asked to vote. */
+/** Returns a node's number, which determines the order in which nodes become voters. */
 const turnOf = (place: string): number => Number(place.slice(place.lastIndexOf("/") + 1));
-/** How long it takes until a node hears of other members, at most, in ms. */
+/** Maximum delay before a node learns of a membership change, in ms. */
 const HEARING_MS = 200;
 
 export class GroupNode implements GroupLinks {
@@ -218,9 +232,9 @@ export class GroupNode implements GroupLinks {
   #onLink: ((name: string, isUp: boolean) => void)[] = [];
   #process: SimProcess | undefined;
   #group: Group | undefined;
-  /** Counts the starts. */
+  /** Number of times that the node has started. */
   life = 0;
-  /** Resolves when the process that runs now ends. */
+  /** Resolves when the current process stops. */
   gone: Promise<void> = Promise.resolve();
 
   constructor(world: GroupWorld, options: GroupNodeOptions) {
@@ -243,7 +257,7 @@ export class GroupNode implements GroupLinks {
     return this.#process !== undefined;
   }
 
-  /** Undefined while the node is down. */
+  /** The node's group. Undefined while the node is down. */
   get group(): Group | undefined {
     return this.#group;
   }
@@ -263,7 +277,7 @@ export class GroupNode implements GroupLinks {
     const process = this.#world.world.process(this.name);
     this.#process = process;
     this.life++;
-    // The others tell it of them with their first word.
+    // A real node learns the current membership from its peers as soon as it connects.
     this.#places = this.#newest;
     const settings = new Settings(given);
     const places = () => this.#places;
@@ -290,7 +304,7 @@ export class GroupNode implements GroupLinks {
     this.#world.started(this);
   }
 
-  /** Others are the members. */
+  /** Notifies the node of a membership change, after a random delay. */
   hear(places: GroupPlaces): void {
     this.#newest = places;
     const delay = this.#process === undefined ? 0 : this.#process.randomBytes(1)[0]! / 255;
@@ -299,7 +313,7 @@ export class GroupNode implements GroupLinks {
     });
   }
 
-  /** Ends the node without a word; what its disk has not acknowledged is lost. */
+  /** Kills the node without notifying its peers first. Unacknowledged disk writes are lost. */
   crash(): void {
     this.#process?.kill();
     this.#process = undefined;
@@ -307,13 +321,16 @@ export class GroupNode implements GroupLinks {
     this.#world.stopped(this);
   }
 
-  /** As crash(), and the disk is empty. */
+  /** Crashes the node and erases its disk. */
   loseDisk(): void {
     this.crash();
     this.#disk = new MemoryPersistence();
   }
 
-  /** As crash(), and one bit of what the disk holds has changed; `draw`: a whole number from 0 to below its argument. */
+  /**
+   * Crashes the node and flips one bit on its disk. `draw(n)` must return an integer from 0 to n -
+   * 1.
+   */
   async damageDisk(draw: (below: number) => number): Promise<void> {
     this.crash();
     const records = await this.#disk.scan(Uint8Array.of(0), Uint8Array.of(0xff));
@@ -350,7 +367,7 @@ export class GroupNode implements GroupLinks {
     return way;
   }
 
-  /** What was under way is lost with a link. */
+  /** Reports that a link went up or down. Packets in flight are lost when a link goes down. */
   linkChanged(other: GroupNode, isUp: boolean): void {
     if (!isUp) {
       this.#ways.delete(other);

@@ -1,4 +1,4 @@
-/** One key of a map: its state is its value, "" where it has none. */
+/** The test model of one key in a map. The state is the key's value, or "" if the key is absent. */
 import {
   decodeKeyedAnswer,
   encodeKeyedCommand,

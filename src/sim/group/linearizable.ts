@@ -1,13 +1,16 @@
 /**
- * Whether a history of one object can have happened in one order, in which every operation takes effect between its call and its
- * answer (Herlihy and Wing). The search is that of Wing and Gong, with Lowe's memory of what has been tried.
+ * Checks that the history of one object is linearizable (Herlihy and Wing): there must be a total
+ * order in which every operation takes effect between its call and its reply. Uses the search of
+ * Wing and Gong with Lowe's memoization.
  */
 
-/** What was asked of an object. */
+/** An operation on the object, with its sequential specification. */
 export interface Call {
-  /** For reports. */
+  /** A description for reports. */
   readonly text: string;
-  /** What an object of which there is only one does; a state is a text, "" in the beginning. */
+  /**
+   * Applies the operation to a sequential model of the object. The state is a string, initially "".
+   */
   run(state: string): Outcome;
 }
 
@@ -19,17 +22,23 @@ export interface Outcome {
 export interface Operation {
   readonly call: Call;
   readonly begin: number;
-  /** Undefined where no answer came: it may have taken effect at any time since, or never. */
+  /**
+   * Undefined if there was no reply. The operation may then have taken effect at any time after
+   * `begin`, or never.
+   */
   readonly answered: { readonly at: number; readonly answer: string } | undefined;
 }
 
-/** Undefined: there is such an order. Else the operations up to the first answer that fits none. */
+/**
+ * Returns undefined if the history is linearizable. Otherwise returns the shortest prefix of the
+ * history that is not.
+ */
 export function whyNotLinearizable(
   operations: readonly Operation[],
 ): readonly Operation[] | undefined {
   if (isLinearizable(operations)) return undefined;
   const ends = operations.flatMap(({ answered }) => answered?.at ?? []).sort((a, b) => a - b);
-  // Where the answers up to one have no order, those up to a later one have none either.
+  // If a prefix is not linearizable, no longer prefix is either, so binary search applies.
   let [low, high] = [0, ends.length - 1];
   while (low < high) {
     const middle = (low + high) >> 1;
@@ -39,20 +48,23 @@ export function whyNotLinearizable(
   return knownAt(ends[low]!, operations);
 }
 
-/** What was answered later may have taken effect by then, and tells nothing yet. */
+/**
+ * Returns the history as known at time `end`. Operations answered later count as unanswered,
+ * because they may already have taken effect.
+ */
 function knownAt(end: number, operations: readonly Operation[]): readonly Operation[] {
   return operations
     .filter(({ begin }) => begin <= end)
     .map((one) => ((one.answered?.at ?? 0) <= end ? one : { ...one, answered: undefined }));
 }
 
-/** Operations that have taken effect, and what they have left. */
+/** A search state: the operations that have taken effect, and the resulting object state. */
 interface Reached {
-  /** All answered ones before this place have taken effect. */
+  /** All answered operations before this index have taken effect. */
   readonly from: number;
-  /** A bit for each answered one from there on. */
+  /** One bit for each answered operation, starting at `from`. */
   readonly done: bigint;
-  /** A bit for each one without an answer. */
+  /** One bit for each unanswered operation. */
   readonly others: bigint;
   readonly state: string;
 }
@@ -69,7 +81,7 @@ function isLinearizable(operations: readonly Operation[]): boolean {
     const key = `${from} ${done} ${others} ${state}`;
     if (tried.has(key)) continue;
     tried.add(key);
-    // What begins behind the first answer takes effect behind it.
+    // An operation that starts after the earliest pending reply cannot take effect next.
     let firstEnd = Number.POSITIVE_INFINITY;
     const next: Reached[] = [];
     for (let at = from; at < answered.length && answered[at]!.begin <= firstEnd; at++) {
@@ -87,7 +99,7 @@ function isLinearizable(operations: readonly Operation[]): boolean {
       if ((others & bit) !== 0n) continue;
       open.push({ from, done, others: others | bit, state: call.run(state).state });
     }
-    // The one that has begun first is tried first, and one without an answer last.
+    // Try the earliest operation first, and unanswered operations last.
     open.push(...next.reverse());
   }
   return false;

@@ -1,4 +1,4 @@
-/** A list as a whole: its state is its values with a space between them. */
+/** The test model of a whole list. The state is the list's values, separated by spaces. */
 import {
   decodeListAnswer,
   encodeListCommand,
@@ -65,7 +65,7 @@ function command(of: ListCommand): Command {
   };
 }
 
-/** What a command does to an array, and its answer. */
+/** Applies a command to an array and returns the expected reply. */
 function change(values: string[], of: ListCommand): string {
   switch (of.type) {
     case "insert": {

@@ -1,7 +1,8 @@
 /**
- * One history of a group without disks, in virtual time: so many nodes restart that the log is lost again and again. A group may begin anew
- * only where no node that runs has any of the log, whether it is reached or not; and until then everything that was answered is there. An
- * operator does what the nodes say.
+ * Simulates one run of a Raft group without disks. So many nodes restart that the log is lost
+ * repeatedly. The group may start a new log only if no running node, reachable or not, has any part
+ * of the old log. Until then, every acknowledged write must survive. A simulated operator follows
+ * the recovery advice that the nodes give.
  */
 import { SILENT } from "../../base/logger.ts";
 import { encodeKeyedCommand } from "../../collections/keyed/command.ts";
@@ -15,9 +16,9 @@ import { type GroupNode, GroupWorld } from "./group-world.ts";
 import { bytesOf } from "./subject.ts";
 
 const DURATION_MS = 30_000;
-/** How long a group may take until all is well again, if an operator helps. */
+/** Time allowed for the group to recover with the operator's help, in ms. */
 const HEALING_MS = 60_000;
-/** How often the operator looks. */
+/** Interval between the operator's checks, in ms. */
 const OPERATOR_MS = 2000;
 const CLIENTS = 4;
 const IDENTITY = { name: "values", type: "text" };
@@ -35,7 +36,7 @@ class MemoryRun {
   readonly #durationMs: number;
   readonly #faults = new Map<string, number>();
   readonly #problems: string[] = [];
-  /** What was answered since the log began, and is not given up. */
+  /** The values acknowledged since the log started, except those given up in a recovery. */
   readonly #answered = new Set<string>();
   #isOver = false;
   #operations = 0;
@@ -100,7 +101,7 @@ class MemoryRun {
     };
   }
 
-  /** A node begins a log: there must be none. */
+  /** Called when a node starts a new log. Checks that no other node has a log. */
   #begun(name: string): void {
     this.#count("began anew");
     this.#answered.clear();
@@ -148,7 +149,10 @@ class MemoryRun {
     }
   }
 
-  /** Does what a node names as the way out where nothing else helps, when all are there. */
+  /**
+   * Acts as the operator: if all nodes are up but the group is stuck, runs the recovery that a node
+   * recommends.
+   */
   async #operate(): Promise<void> {
     const { world, nodes } = this.#group;
     const end = world.nowMs + this.#durationMs * 4;
@@ -169,7 +173,7 @@ class MemoryRun {
       if (waited < 3) continue;
       waited = 0;
       this.#count("recover");
-      // What it lacks is given up.
+      // Recovery gives up the writes that this node does not have.
       const values = this.#valuesOf(node!);
       for (const value of this.#answered) {
         if (values?.get(bytesOf(value)) === undefined) this.#answered.delete(value);
@@ -201,7 +205,7 @@ class MemoryRun {
       if (!node.isUp) continue;
       node.crash();
       this.#pause(random.between(10, 1500)).then(() => startAgain(node));
-      // One after the other, as a careless operator does it.
+      // Restart the nodes in quick succession, as a careless operator would.
       await this.#pause(random.pick([0, 20, 400]));
     }
     const paused = kind === "pause" ? chosen.filter(({ isUp }) => isUp) : [];
@@ -224,5 +228,5 @@ function startAgain(node: GroupNode): void {
   if (!node.isUp) node.start();
 }
 
-/** How a node names the way out where no other is left. */
+/** Matches the advice that a node gives when only a manual recovery can help. */
 const ADVICE = /\. Run `ringlet group recover` at (\w+)/;

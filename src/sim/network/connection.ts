@@ -1,6 +1,7 @@
 /**
- * A simulated connection: two streams with a pipe each way. It ends as TCP connections do: half by half, at once by either side,
- * or by a fault of the network, which both sides, one or none may hear of.
+ * A simulated connection: two streams with one pipe in each direction. Like a TCP connection, it
+ * can be closed one direction at a time, aborted by either side, or broken by a network fault that
+ * both sides, one side or neither side notices.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Timer } from "../../base/runtime.ts";
@@ -9,35 +10,35 @@ import type { SimProcess } from "../process.ts";
 import type { Random } from "../random.ts";
 import { type PathModel, Pipe, type PipeSurroundings } from "./pipe.ts";
 
-/** How long a stream that was ended may stay half open, in ms: as the TCP of src/runtime/node/tcp.ts. */
+/** Time that an ended stream may stay half open, in ms. Matches src/runtime/node/tcp.ts. */
 const CLOSE_GRACE_MS = 2000;
 
-/** What a connection needs of the network that it is in. */
+/** The network services that a connection uses. */
 export interface ConnectionNetwork {
   readonly nowMs: number;
   schedule(delayMs: number, what: string, task: () => void, owner?: SimProcess): Timer;
-  /** Whether nothing gets from one host to another now. */
+  /** Returns true if traffic from one host to another is currently blocked. */
   isBlocked(from: string, to: string): boolean;
   path(from: string, to: string): PathModel;
   traceBytes(what: string, bytes: Uint8Array): void;
-  /** A copy of bytes, for as long as they travel. */
+  /** Returns a copy of `bytes` that stays valid while it is in flight. */
   copy(bytes: Uint8Array): Uint8Array;
   closed(connection: Connection): void;
 }
 
-/** One side of a connection that is about to be. */
+/** One endpoint of a connection. */
 export interface Side {
   readonly process: SimProcess;
   readonly host: string;
   readonly port: number;
 }
 
-/** What a fault does to a connection: see Connection.cut(). */
+/** The ways in which a fault can cut a connection. See Connection.cut(). */
 export type CutKind = "reset" | "fin" | "half-open" | "silent";
 
 export class Connection {
   readonly id: number;
-  /** The side that dialled, and the one that accepted. */
+  /** The stream of the side that dialled, and of the side that accepted. */
   readonly dialler: SimStream;
   readonly acceptor: SimStream;
   readonly random: Random;
@@ -59,25 +60,27 @@ export class Connection {
     this.acceptor.pair(this.dialler);
   }
 
-  /** The side that a host has; undefined where it has none. */
+  /** Returns the stream on `host`, or undefined if the host is not an endpoint. */
   sideOf(host: string): SimStream | undefined {
     return [this.dialler, this.acceptor].find((stream) => stream.side.host === host);
   }
 
-  /** Whether both sides are gone. */
+  /** True if both sides are closed. */
   get isOver(): boolean {
     return this.dialler.isClosed && this.acceptor.isClosed;
   }
 
-  /** Bytes on their way, or unread, in both directions. */
+  /** Number of bytes in flight or unread, in both directions. */
   get travellingBytes(): number {
     return this.dialler.out.travellingBytes + this.acceptor.out.travellingBytes;
   }
 
   /**
-   * Ends the connection, in each direction at any byte of what is on its way. "reset": both sides hear an error; "fin": both
-   * hear an end; "half-open": only the acceptor hears of it, the dialler learns it when it sends; "silent": nothing arrives any
-   * more, and nobody is told.
+   * Cuts the connection, truncating the data in flight at a random byte.
+   * - "reset": both sides get an error.
+   * - "fin": both sides see the end of the stream.
+   * - "half-open": only the acceptor notices. The dialler finds out when it next sends.
+   * - "silent": nothing more arrives, and neither side is notified.
    */
   cut(kind: CutKind): void {
     switch (kind) {
@@ -95,14 +98,14 @@ export class Connection {
     }
   }
 
-  /** Ends a connection that was cut silently: both sides hear an error. */
+  /** Resets a connection that was cut silently, so that both sides get an error. */
   end(): void {
     this.cut("reset");
     this.stall(this.dialler, false);
     this.stall(this.acceptor, false);
   }
 
-  /** Nothing that `from` sends arrives from now on, until it is set free. */
+  /** Holds back or releases all data that `from` sends. */
   stall(from: SimStream, stalled: boolean): void {
     if (stalled) this.#stalled.add(from);
     else if (this.#stalled.delete(from)) from.out.wake();
@@ -112,19 +115,19 @@ export class Connection {
     return this.#stalled.has(from);
   }
 
-  /** The network between the two lets through again what it held up. */
+  /** Resumes delivery after the network has been unblocked. */
   wake(): void {
     for (const stream of [this.dialler, this.acceptor]) {
-      // TCP sends again after a while that has grown with the silence.
+      // Model TCP's retransmission delay, which grows during an outage.
       stream.out.wake(this.random.exponential(RETRANSMIT_MS));
     }
   }
 }
 
-/** Mean time after which TCP sends again what was lost, in ms. */
+/** Mean delay before TCP retransmits lost data, in ms. */
 const RETRANSMIT_MS = 100;
 
-/** One side of a connection, as its process sees it. */
+/** One side of a connection, as seen by its process. */
 export class SimStream implements ByteStream {
   readonly side: Side;
   readonly remoteAddress: string;
@@ -132,7 +135,7 @@ export class SimStream implements ByteStream {
   readonly connection: Connection;
   readonly out: Pipe;
   readonly #name: string;
-  /** What an event is called in which bytes come here. */
+  /** The trace label of events that deliver data to this stream. */
   readonly #arrival: string;
   #peer!: SimStream;
   #handler: StreamHandler | undefined;
@@ -143,7 +146,7 @@ export class SimStream implements ByteStream {
   #graceMs = CLOSE_GRACE_MS;
   #state: "open" | "closing" | "closed" = "open";
   #error: Error | undefined;
-  /** The machine is gone: nobody hears of the end. */
+  /** True if the machine has lost power, in which case the peer is not notified. */
   #isLost = false;
 
   constructor(connection: Connection, side: Side, remote: Side) {
@@ -157,7 +160,7 @@ export class SimStream implements ByteStream {
     side.process.onKill(() => this.#processGone());
   }
 
-  /** Says which stream hears what this one sends. */
+  /** Sets the stream that receives this stream's output. */
   pair(peer: SimStream): void {
     this.#peer = peer;
   }
@@ -201,13 +204,13 @@ export class SimStream implements ByteStream {
     this.#close(undefined, this.#peer.out.travellingBytes === 0 ? "fin" : "reset");
   }
 
-  /** The connection is gone for this side, and the other is not told. */
+  /** Resets this side of the connection without notifying the other side. */
   lose(): void {
     this.out.vanish();
     this.#close(resetError(this.remoteAddress), undefined);
   }
 
-  /** The machine of this side is gone, without a word to the other. */
+  /** Drops this side because its machine has lost power. The other side is not notified. */
   vanish(): void {
     this.#isLost = true;
     this.#state = "closed";
@@ -216,7 +219,7 @@ export class SimStream implements ByteStream {
     this.#peer.out.receiverGone();
   }
 
-  /** Closes this side, and tells its process in an event of its own. */
+  /** Closes this side and notifies its process in a separate event. */
   #close(error: Error | undefined, tell: "fin" | "reset" | undefined): void {
     if (this.#state !== "open") return;
     this.#state = "closing";
@@ -241,7 +244,7 @@ export class SimStream implements ByteStream {
     this.#handler = undefined;
     const wasOpen = this.#state === "open";
     this.#state = "closed";
-    // The system closes what the process had open.
+    // The operating system closes the sockets of a dead process.
     if (wasOpen) this.out.close(this.#peer.out.travellingBytes === 0 ? "fin" : "reset");
     this.#peer.out.receiverGone();
     this.#noteOver();
@@ -256,7 +259,7 @@ export class SimStream implements ByteStream {
     network.schedule(delayMs, `${what} ${this.#name}`, task, this.side.process);
   }
 
-  /** What the pipe that leads from here meets: most of it at the other side. */
+  /** Builds the environment of the outgoing pipe. Most callbacks act on the peer's stream. */
   #surroundings(remote: Side): PipeSurroundings {
     const { side, connection } = this;
     const { network, random } = connection;
@@ -290,14 +293,14 @@ export class SimStream implements ByteStream {
   }
 
   get #isReading(): boolean {
-    // What nobody reads any more does not hold its sender up.
+    // A closed stream discards its input, so it does not block the sender.
     if (this.#state !== "open") return true;
     return this.#handler !== undefined && !this.#paused;
   }
 
   #received(bytes: Uint8Array): void {
     if (this.#state !== "open") {
-      // Who sends to a side that is gone hears of it.
+      // Sending to a closed stream triggers a reset.
       this.out.close("reset");
       return;
     }

@@ -1,50 +1,57 @@
 /**
- * One direction of a simulated connection. Bytes wait with their sender until the window lets them go, then travel in segments
- * cut anywhere, and arrive in order: what the network does to a stream is delay it, or end it.
+ * One direction of a simulated connection. Data waits at the sender until the window has space,
+ * then travels in segments of arbitrary size and arrives in order. The network can only delay a
+ * stream or end it.
  *
- *     write() ─> waiting ─(window)─> segments in flight ─(latency, blocked?)─> unread ─> received()
+ *     write() ─> waiting ─(window)─> in flight ─(latency, blocked?)─> unread ─> received()
  */
 import type { Timer } from "../../base/runtime.ts";
 import type { Random } from "../random.ts";
 
-/** How a direction between two hosts behaves. Times in ms. */
+/** The model of one direction between two hosts. Times are in ms. */
 export interface PathModel {
-  /** Latency that every segment has, and the mean of what comes on top of it (exponentially distributed). */
+  /**
+   * The fixed latency of every segment, and the mean of an additional, exponentially distributed
+   * delay.
+   */
   readonly latencyMs: number;
   readonly jitterMs: number;
-  /** How often a segment is much later, and the mean by how much. */
+  /** The probability that a segment has a much longer delay, and the mean of that delay. */
   readonly tailChance: number;
   readonly tailMs: number;
-  /** Bytes per ms. */
+  /** The bandwidth, in bytes per ms. */
   readonly bandwidth: number;
-  /** Bytes that may be on their way or unread at the receiver. */
+  /** Maximum number of bytes in flight or unread at the receiver. */
   readonly windowBytes: number;
-  /** How often a segment is cut at any byte, where the window would let more go. */
+  /** Probability that a segment is split at a random byte even though the window has space. */
   readonly cutChance: number;
 }
 
-/** What a pipe needs of its surroundings. */
+/** The environment of a pipe: the network, the sender and the receiver. */
 export interface PipeSurroundings {
   readonly nowMs: number;
   readonly random: Random;
   readonly path: PathModel;
-  /** Whether nothing gets through in this direction now; the pipe hears of the end by wake(). */
+  /** True if this direction is currently blocked. wake() is called when the block ends. */
   readonly isBlocked: boolean;
-  /** Calls `task` after so many ms in the receiver's process, or in nobody's where that is gone. */
+  /**
+   * Runs `task` after `delayMs` in the receiver's process, or outside any process if the receiver
+   * is gone.
+   */
   atReceiver(delayMs: number, task: () => void): Timer;
-  /** Whether the receiver takes bytes now; it says when it does again by wake(). */
+  /** True if the receiver is accepting data. wake() is called when it resumes. */
   readonly isReading: boolean;
-  /** A copy of bytes, for as long as they travel. */
+  /** Returns a copy of `bytes` that stays valid while it is in flight. */
   copy(bytes: Uint8Array): Uint8Array;
-  /** Hands bytes over; they are there until it returns. */
+  /** Delivers data to the receiver. `bytes` is valid only during the call. */
   received(bytes: Uint8Array): void;
-  /** The sender sends nothing more. */
+  /** Notifies the receiver that the sender has ended the stream. */
   finished(): void;
-  /** The sender has cut the connection. */
+  /** Notifies the receiver that the connection was reset. */
   wasReset(): void;
-  /** What had to wait with the sender has been handed to the network. */
+  /** Notifies the sender that all its queued data has been passed to the network. */
   drained(): void;
-  /** The sender's end has been handed to the network. */
+  /** Notifies the sender that its FIN has been passed to the network. */
   finSent(): void;
 }
 
@@ -61,13 +68,13 @@ export class Pipe {
   #segments: Segment[] = [];
   #travellingBytes = 0;
   #lastArrivalMs = 0;
-  /** The event that hands the first segment over. */
+  /** The scheduled delivery of the first segment. */
   #expected: Timer | undefined;
-  /** Something had to wait for the window. */
+  /** True if data has had to wait for space in the window. */
   #isHeldUp = false;
   #ending = false;
   #closed = false;
-  /** The sender cannot send again what is lost on the way. */
+  /** True if the sender is gone and cannot retransmit lost data. */
   #isOrphaned = false;
   #sentEnd: "fin" | "reset" | undefined;
 
@@ -75,12 +82,12 @@ export class Pipe {
     this.#around = around;
   }
 
-  /** Bytes that wait with the sender. */
+  /** Number of bytes queued at the sender. */
   get waitingBytes(): number {
     return this.#waitingBytes;
   }
 
-  /** Bytes on their way, or unread at the receiver. */
+  /** Number of bytes in flight or unread at the receiver. */
   get travellingBytes(): number {
     return this.#travellingBytes;
   }
@@ -93,14 +100,14 @@ export class Pipe {
     this.#pump();
   }
 
-  /** Ends the direction behind what waits. */
+  /** Ends the stream after the queued data has been sent. */
   end(): void {
     if (this.#ending || this.#closed) return;
     this.#ending = true;
     this.#pump();
   }
 
-  /** Ends the direction behind what travels: what waits is lost. */
+  /** Ends the stream after the data in flight. Queued data is discarded. */
   close(kind: "fin" | "reset"): void {
     this.abandon();
     if (this.#sentEnd === "reset" || this.#sentEnd === kind) return;
@@ -108,7 +115,7 @@ export class Pipe {
     this.#send(kind, EMPTY);
   }
 
-  /** Sends nothing more: what waits is lost. */
+  /** Stops sending and discards queued data. */
   abandon(): void {
     this.#closed = true;
     this.#waiting = [];
@@ -116,8 +123,9 @@ export class Pipe {
   }
 
   /**
-   * Ends the direction without a sign: what waits is lost, and of what travels all behind any byte. The rest arrives in its time
-   * or never, since nobody is there to send it again.
+   * Ends the stream without notifying the receiver. Queued data is discarded, and data in flight is
+   * truncated at a random byte. The remainder arrives on schedule or not at all, because the sender
+   * cannot retransmit it.
    */
   vanish(): void {
     this.abandon();
@@ -126,19 +134,19 @@ export class Pipe {
     if (this.#around.isBlocked) this.#loseData();
   }
 
-  /** Cuts the direction at any byte of what travels. */
+  /** Truncates the data in flight at a random byte and ends the stream. */
   cut(kind: "fin" | "reset"): void {
     this.#truncate();
     this.close(kind);
   }
 
-  /** Something that held the first segment up may have gone. */
+  /** Retries delivery of the first segment, which may no longer be blocked. */
   wake(delayMs = 0): void {
     if (this.#segments.length === 0 || this.#expected !== undefined) return;
     this.#expect(delayMs);
   }
 
-  /** The process that was to take the first segment is gone. */
+  /** Reschedules delivery after the receiving process has died. */
   receiverGone(): void {
     this.#expected?.cancel();
     this.#expected = undefined;
@@ -160,17 +168,17 @@ export class Pipe {
       kept.push({ ...segment, bytes });
       keep -= bytes.length;
     }
-    // An end that was on its way is lost with the rest: another cut sends another.
+    // A FIN or reset in flight is lost too, so allow a later cut to send another.
     if (this.#segments.some(({ kind }) => kind !== "data")) this.#sentEnd = undefined;
     this.#segments = kept;
   }
 
-  /** Lets go what the window has room for. */
+  /** Sends as much queued data as the window allows. */
   #pump(): void {
     const { windowBytes, cutChance } = this.#around.path;
     while (this.#waitingBytes !== 0) {
       const room = windowBytes - this.#travellingBytes;
-      // Whatever room there is would be filled with ever smaller segments.
+      // Wait for enough free space, or the window would fill with ever smaller segments.
       if (room < Math.min(this.#waitingBytes, windowBytes * LEAST_ROOM)) break;
       const first = this.#waiting[0]!;
       let length = Math.min(first.length, room, SEGMENT_BYTES);
@@ -211,7 +219,7 @@ export class Pipe {
     this.#expected = this.#around.atReceiver(delayMs, this.#arrive);
   }
 
-  /** The first segment is there: it and those that have come with it are handed over. */
+  /** Delivers the first segment and any others that have arrived with it. */
   readonly #arrive = (): void => {
     this.#expected = undefined;
     const { nowMs } = this.#around;
@@ -236,7 +244,9 @@ export class Pipe {
     }
   };
 
-  /** Takes what one read gives: all that is there, or the first segment of it. */
+  /**
+   * Returns the data for one read: either everything that has arrived, or only the first segment.
+   */
   #take(nowMs: number): Uint8Array {
     let count = 1;
     let length = this.#segments[0]!.bytes.length;
@@ -262,7 +272,7 @@ export class Pipe {
   #deliver(bytes: Uint8Array): void {
     this.#travellingBytes -= bytes.length;
     this.#around.received(bytes);
-    // They were there until received() returned.
+    // The bytes were valid only during received(). Overwrite them to expose any later use.
     bytes.fill(POISON);
     this.#pump();
   }
@@ -270,13 +280,15 @@ export class Pipe {
 
 const EMPTY = new Uint8Array(0);
 const POISON = 0xff;
-/** The part of a window that must be free before more goes than fits. */
+/** Fraction of the window that must be free before part of the queued data is sent. */
 const LEAST_ROOM = 0.25;
-/** Bytes of a segment at most. */
+/** Maximum segment size. */
 const SEGMENT_BYTES = 64 * 1024;
-/** Bytes that one read takes at most. */
+/** Maximum size of one read. */
 const READ_BYTES = 192 * 1024;
-/** How often a read takes all that has come, and not only the first segment. */
+/**
+ * Probability that a read returns everything that has arrived, rather than only the first segment.
+ */
 const GATHER_CHANCE = 0.7;
-/** Events are rounded to microseconds. */
+/** Event times are rounded to microseconds. */
 const CLOCK_GRAIN_MS = 0.001;

@@ -1,6 +1,7 @@
 /**
- * WebSockets of the simulated network: a transport whose streams go as messages, each of which arrives whole or not at all. On the way a
- * message is the body of a frame (link/frame.ts); one of another type says that nothing more comes.
+ * Simulated WebSockets: a transport that sends streams as messages, each of which arrives
+ * completely or not at all. On the wire, each message is the body of a frame (link/frame.ts), and a
+ * second frame type signals the close.
  */
 import { RingletError } from "../../base/errors.ts";
 import { FRAME_BYTES, frameHead, newFrame } from "../../link/frame.ts";
@@ -36,14 +37,14 @@ class SimWebSocket implements MessageSocket, StreamHandler {
   #isStarted = false;
   readonly #splitter = new FrameSplitter(FRAME_BYTES.header + MESSAGE_BYTES);
   #isOver = false;
-  /** Called when all has left. */
+  /** Callbacks to run when the send queue has drained. */
   #sent: (() => void)[] = [];
 
   constructor(under: ByteStream) {
     this.#under = under;
   }
 
-  // ---- MessageSocket --------------------------------------------------------------------------------------------------
+  // ---- MessageSocket ----
 
   get bufferedBytes(): number {
     return this.#under.bufferedBytes;
@@ -78,7 +79,7 @@ class SimWebSocket implements MessageSocket, StreamHandler {
     this.#under.destroy();
   }
 
-  // ---- StreamHandler --------------------------------------------------------------------------------------------------
+  // ---- StreamHandler ----
 
   received(bytes: Uint8Array): void {
     this.#splitter.push(bytes, (frame) => {

@@ -1,4 +1,7 @@
-/** Requests of a history as a member takes them, and its replies as texts. */
+/**
+ * Converts simulated requests to the proposals that a member accepts, and converts replies to
+ * strings.
+ */
 import { encodeRequest } from "../../engine/kernel-driver.ts";
 import type { Proposal } from "../../strict/entry.ts";
 import { decodeReplies, encodeTransaction } from "../../strict/transaction.ts";
@@ -24,7 +27,7 @@ export function proposalOf({
   };
 }
 
-/** Of a transaction: its replies, one behind the other. */
+/** Decodes a reply as a string. The replies of a transaction are concatenated. */
 export function answerOf({ isTwice }: Pick<Request, "isTwice">, reply: Uint8Array): string {
   const replies = isTwice === true && reply[0] !== MINUS ? decodeReplies(reply)! : [reply];
   return replies.map((one) => DECODER.decode(one)).join("");

@@ -1,9 +1,12 @@
-/** What clients ask of strict databases in a history, and what each request comes to where everything happens one after the other. */
+/**
+ * The requests that simulated clients send to strict databases, each with its sequential
+ * specification.
+ */
 import type { Call } from "../group/linearizable.ts";
 
 export interface Request extends Call {
   readonly words: readonly string[];
-  /** It is sent twice, as one transaction. */
+  /** If true, the command is sent twice in one transaction. */
   readonly isTwice?: boolean;
 }
 
@@ -20,10 +23,13 @@ const get = (key: string): Request =>
   request(["GET", key], (state) => ({ state, answer: bulk(state) }));
 
 export const NOTHING_DRAWN = "$-1\r\n";
-/** Stands for the member of a set that was drawn: which one is the same on all nodes, but nobody can say it before. */
+/**
+ * Placeholder for the set member that SPOP returns. All nodes pick the same member, but the model
+ * cannot predict which.
+ */
 export const DRAWN = "drawn";
 
-/** By key: requests, given a value that nobody else writes. */
+/** For each key, a function that returns the possible requests, given a unique value. */
 export const REQUESTS: Requests = {
   register: (value) => [
     get("register"),
@@ -47,7 +53,7 @@ export const REQUESTS: Requests = {
     ),
   ],
   set: (value) => [
-    // More comes than is taken out, so that it matters who is drawn.
+    // Add more members than SPOP removes, so that its choice matters.
     request(["SADD", "set", value, `${value}'`], (state) => ({
       state: String(Number(state) + 2),
       answer: ":2\r\n",
@@ -60,7 +66,7 @@ export const REQUESTS: Requests = {
   ],
 };
 
-/** SHA-1 of the script. */
+/** Scripts with their SHA-1 digests. */
 const COUNT = {
   code: "return redis.call('INCR', KEYS[1])",
   digest: "61636018f4e6b5817b89791bbed242f93fa089e3",
@@ -70,7 +76,10 @@ const ADD = {
   digest: "09da423e033c275ef60152c0c97a9bbcdee59d9d",
 };
 
-/** The same, some of it by scripts. A member that does not know one yet refuses it, which counts for nothing. */
+/**
+ * The same requests, some of them sent as scripts. A member rejects a digest that it does not know
+ * yet, and that request is left out of the history.
+ */
 export const WITH_SCRIPTS: Requests = {
   ...REQUESTS,
   counter: (value) => {
@@ -85,10 +94,10 @@ export const WITH_SCRIPTS: Requests = {
   },
 };
 
-/** Longer than a history, and shorter than a clock is wrong. */
+/** Longer than a run, but shorter than a clock jump. */
 const LOCK_MS = "100000";
 
-/** More kinds of values, and transactions. */
+/** Additional requests that cover more data types and transactions. */
 export const WIDE: Requests = {
   expiring: (value) => {
     const [, release, take] = REQUESTS.lock!(value) as [Request, Request, Request];
@@ -118,10 +127,11 @@ export const WIDE: Requests = {
       const [first, ...rest] = state.split(" ");
       return { state: rest.join(" "), answer: bulk(first!) };
     });
-    // It stays short: the order of what is in it is open until that is taken out.
+    // Keep the list short, because the checker cannot know the order of its elements until they are
+    // popped.
     return [push, pop, pop];
   },
-  // Nobody may see an odd number.
+  // No client may ever read an odd number.
   pairs: () => [
     get("pairs"),
     {

@@ -1,13 +1,13 @@
 /**
- * Scripts that store and return what only one member can see, and a checker for them. Each script
- * has an id of its own. It counts itself, writes its observation into a hash under its id, and
- * returns the observation. In the end every reply must be in the hash of every member.
+ * Nondeterministic scripts and a checker for them. Each script observes a value that only the
+ * executing member can see. It increments a counter, stores the value in a hash under its unique
+ * ID, and returns the value. At the end, every member's hash must contain every reply.
  */
 import type { Random } from "../random.ts";
 
 const NOTE = "redis.call('INCR', 'notes') redis.call('HSET', 'ledger', ARGV[1], seen) return seen";
 
-/** Lua that sets `seen`. */
+/** Lua fragments that each set `seen`. */
 const OBSERVATIONS = [
   "local seen = ARGV[1]",
   "local seen = tostring({})",
@@ -19,28 +19,34 @@ const OBSERVATIONS = [
    local seen = '' for _, n in pairs(keys) do seen = seen .. n end`,
 ];
 
-/** They are slow, so they are rare. One has an outcome in several parts, and one is suspended. */
+/**
+ * Slow scripts, which are used rarely. The first has an outcome that spans several parts, and the
+ * second runs long enough to be suspended.
+ */
 const LARGE_OBSERVATIONS = [
   `local seen = tostring({})
    for n = 1, 3 do redis.call('SET', 'large', string.rep(seen, 20000)) end redis.call('DEL', 'large')`,
   `local seen = tostring({}) redis.call('SET', 'long', seen) for n = 1, 5e6 do end`,
 ];
 
-/** Its counter lives in the Lua state of each member. */
+/** A function whose counter lives in each member's own Lua state. */
 const LIBRARY = `#!lua name=ledger
 local calls = 0
 redis.register_function('note', function(_, ARGV)
   calls = calls + 1 local seen = tostring(calls) ${NOTE}
 end)`;
 
-/** What one member holds. */
+/** The ledger as stored on one member. */
 export interface HeldLedger {
   readonly notes: number;
   readonly entries: ReadonlyMap<string, string>;
 }
 
 export class ScriptLedger {
-  /** By id: the observation that the client got, or null if it was told that nothing was written. */
+  /**
+   * Maps each script ID to the value that the client received, or to null if the reply was an
+   * error.
+   */
   readonly #replies = new Map<string, string | null>();
 
   request(id: string, random: Random): readonly string[] {
@@ -50,7 +56,7 @@ export class ScriptLedger {
     return ["EVAL", `${observation} ${NOTE}`, "0", id];
   }
 
-  /** `reply`: in RESP. Not called if the client cannot know whether the script was run. */
+  /** Records a RESP-encoded reply. Not called if the client cannot know whether the script ran. */
   answered(words: readonly string[], reply: string): void {
     if (words[0] === "FUNCTION") return;
     this.#replies.set(words.at(-1)!, reply.startsWith("-") ? null : reply.split("\r\n")[1]!);

@@ -1,6 +1,7 @@
 /**
- * One history of strict databases in virtual time: clients at all members use a register, a counter and a lock while members crash, stand still and
- * lose their disks and links. Then everything heals, what was answered is held against what can have been, and all members must have the same state.
+ * Simulates one run of strict databases in virtual time. Clients on all members use a register, a
+ * counter and a lock, while members crash, pause and lose their disks and links. After healing, the
+ * history must be linearizable and all members must have the same state.
  */
 import { latin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -31,32 +32,40 @@ import { type HeldLedger, ScriptLedger } from "./script-ledger.ts";
 export interface StrictRunOptions {
   readonly seed: string;
   readonly makeKernel: () => KernelExports;
-  /** How long faults happen, in ms of the simulation: SHORT_MS has one or two in each run. */
+  /**
+   * Length of the period in which faults occur, in ms of simulated time. SHORT_MS gives one or two
+   * faults per run.
+   */
   readonly durationMs?: number;
-  /** Has a table run scripts; clients send some then. Left out: there are none. */
+  /** Adds scripting support to a store. If set, clients also send scripts. */
   readonly addScripts?: (store: EmbeddedStore, log: Logger) => void;
-  /** Whether some of these scripts store what only one member can see: see ScriptLedger. */
+  /** If true, some scripts store values that only one member can observe. See ScriptLedger. */
   readonly hasLedger?: boolean;
-  /** The newest log version that members support; left out: the latest. */
+  /** The newest log version that members support. Defaults to the latest. */
   readonly maxLogVersion?: number;
-  /** Whether members have disks. */
+  /** True if members have disks. */
   readonly durable?: boolean;
-  /** See --fsync: "always" if left out. Members lose their power, too, one at a time. */
+  /**
+   * The --fsync mode, "always" by default. Faults include power failures, on one member at a time.
+   */
   readonly fsync?: FsyncMode;
-  /** Whether members join and leave meanwhile. */
+  /** If true, members join and leave during the run. */
   readonly changes?: boolean;
-  /** Whether clients use hashes, lists, locks that expire and transactions, too, and clocks jump and disks are full. */
+  /**
+   * If true, clients also use hashes, lists, expiring locks and transactions, and faults include
+   * clock jumps and full disks.
+   */
   readonly isWide?: boolean;
-  /** What members log, by name. */
+  /** Returns the logger for a member. */
   readonly logOf?: (node: string) => Logger;
 }
 
 export interface StrictRunReport {
   readonly problems: readonly string[];
   readonly operations: number;
-  /** States that members have taken over from others. */
+  /** Number of snapshots that members installed from other members. */
   readonly states: number;
-  /** How often members have joined and left, and changes were called off. */
+  /** Number of joins, departures and cancelled changes. */
   readonly changes: ReadonlyMap<string, number>;
 }
 
@@ -67,18 +76,18 @@ interface Running {
 }
 
 const CLIENTS = 6;
-/** Nodes that may join. */
+/** Number of spare nodes that can join. */
 const SPARES = 6;
 const DURATION_MS = 5000;
-/** Many short histories find more in the same time than few long ones. */
+/** Many short runs find more bugs than a few long runs in the same time. */
 export const SHORT_MS = 700;
 const HEALING_MS = 30_000;
-/** So short that members often need a state. */
+/** The log is so short that members often need a snapshot. */
 const LOG_BYTES = 8 * 1024;
 const FAULTS = ["crash", "pause", "pause", "cut", "cut", "power"];
-/** How far a clock jumps. */
+/** Size of a clock jump, in ms. */
 const JUMP_MS = 120_000;
-/** Replies that leave open what the command has done. */
+/** Matches replies after which the command's outcome is unknown. */
 const UNKNOWN = /unknown|is lost/;
 const TEXT = new TextEncoder();
 
@@ -91,7 +100,7 @@ class StrictRun {
   readonly #group: GroupWorld;
   readonly #random: Random;
   readonly #running = new Map<string, Running>();
-  /** The members of all processes, also of those that have crashed. */
+  /** The members of all processes, including crashed ones. */
   readonly #members: StrictMember[] = [];
   readonly #requests: Requests;
   readonly #operations = new Map<string, Operation[]>();
@@ -103,9 +112,9 @@ class StrictRun {
   #states = 0;
   #values = 0;
   #isOver = false;
-  /** A member is down, or comes back, without its log. */
+  /** True while a member that has lost its log is down or recovering. */
   #isLosing = false;
-  /** Undefined: the members stay the same. */
+  /** Undefined if the membership is fixed. */
   readonly #coming: ComingAndGoing | undefined;
 
   constructor(options: StrictRunOptions) {
@@ -160,7 +169,7 @@ class StrictRun {
     });
   }
 
-  /** The disk of a node, as the process has it that begins now. */
+  /** Opens a node's disk for a newly started process. */
   #storeOf({ links, runtime, persistence, log, settings }: GroupParts): StrictStore {
     const process = runtime as SimProcess;
     const disk = this.#diskOf(links.self).lend(runtime, () => process.isAlive);
@@ -221,7 +230,8 @@ class StrictRun {
     if (!(await world.until(() => isDone, HEALING_MS))) {
       this.#problems.push("a client was never answered");
     }
-    // One that has come back may still copy the state. Whose index is another one at the end is found to differ.
+    // A restarted member may still be copying a snapshot. If its index still differs after this
+    // wait, the check below reports it.
     await world.until(() => new Set(this.#indexes).size === 1, HEALING_MS);
     this.#check();
     const all = [...this.#operations.values()];
@@ -248,7 +258,7 @@ class StrictRun {
       );
       this.#problems.push(`${key} has no order:\n  ${lines.slice(-40).join("\n  ")}`);
     }
-    // A repair would hide the difference from the comparisons below.
+    // A repair would hide the difference from the comparisons below, so report it here.
     if (this.#members.some(({ checks }) => (checks?.differences ?? 0) > 0)) {
       this.#problems.push("a member has found that its data differs from that of the others");
     }
@@ -261,7 +271,8 @@ class StrictRun {
     }
     const stores = this.#group.members.map(({ name }) => this.#running.get(name)!.machine.store);
     this.#problems.push(...this.#ledger.problemsIn(stores.map(ledgerIn)));
-    // Digests say how often a collection was written, and not what is in it.
+    // A digest covers the number of writes to a collection but not its contents, so compare the
+    // sets directly.
     const sets = this.#group.members.map(({ name }) =>
       setIn(this.#running.get(name)!.machine.store),
     );
@@ -328,7 +339,7 @@ class StrictRun {
       }
       const wasEnded = kind === "crash" || kind === "power";
       const isLost = durable ? kind === "power" && fsync !== "always" : wasEnded;
-      // Two that have lost the log are one too many.
+      // The group cannot tolerate a second member losing its log.
       if (isLost && this.#coming?.isLosing) continue;
       this.#isLosing = isLost;
       if (wasEnded) busy?.add(node);
@@ -350,7 +361,9 @@ class StrictRun {
     this.#isOver = true;
   }
 
-  /** The disk of a node has little room for a while. Then its operator makes some, and starts it again. */
+  /**
+   * Leaves a node's disk almost full for `ms`. The operator then frees space and restarts the node.
+   */
   async #fillDisk(node: GroupNode, ms: number): Promise<void> {
     const disk = this.#diskOf(node.name);
     const busy = this.#coming?.busy;

@@ -1,35 +1,39 @@
 /**
- * Random commands of clients. What a key holds shows in its name: r… a string register, h… a hash of registers, c… a counter, t… a
- * value that expires, x… a value that is appended to. Every value is written once.
+ * Generates random client commands. Every written value is unique. The first letter of a key gives
+ * its role: r is a string register, h a hash of registers, c a counter, t a value that expires, and
+ * x a value that is appended to.
  */
 import type { Random } from "../random.ts";
 
-/** What a run's clients do: drawn once per run. */
+/** The command mix of a run, which is chosen once per run. */
 export interface Workload {
   readonly registers: number;
   readonly hashes: number;
   readonly fields: number;
-  /** Bytes that values are padded to at most. */
+  /** Maximum length to which values are padded, in bytes. */
   readonly valueBytes: number;
-  /** Keys that commands of several keys name at most. */
+  /** Maximum number of keys in a multi-key command. */
   readonly severalKeys: number;
-  /** How often each kind of command comes, relative to the others. */
+  /** The relative frequency of each kind of command. */
   readonly weights: Readonly<Record<CommandKind, number>>;
 }
 
 export type CommandKind = keyof typeof KINDS;
 
-/** Draws a workload: few keys or many, few kinds of commands or all of them, or `only` those. */
+/**
+ * Generates a workload with a random number of keys and a random subset of the commands. If `only`
+ * is given, exactly those commands are used.
+ */
 export function drawWorkload(random: Random, only?: readonly CommandKind[]): Workload {
   const weights = {} as Record<CommandKind, number>;
   const names = (Object.keys(KINDS) as CommandKind[]).filter((name) => name !== "flush");
-  // A run that does one thing much finds what a run that does everything a little does not.
+  // A run that does one thing often finds bugs that a run with a little of everything misses.
   const isRare = random.between(0, 0.7);
   for (const name of names) weights[name] = random.chance(isRare) ? 0 : random.exponential(1);
   weights.set += 0.5;
   weights.get += 0.5;
   if (only !== undefined) for (const name of names) weights[name] = only.includes(name) ? 1 : 0;
-  // Where everything is flushed often, nothing else has time to go wrong.
+  // Keep flushes rare, or nothing else would have time to go wrong.
   const flushes = only?.includes("flush") ?? random.fork("flush").chance(FLUSHING_RUNS);
   weights.flush = flushes ? sum(Object.values(weights)) / COMMANDS_A_FLUSH : 0;
   return {
@@ -42,7 +46,7 @@ export function drawWorkload(random: Random, only?: readonly CommandKind[]): Wor
   };
 }
 
-/** The next command; `id` is a text that no other command gets. */
+/** Generates the next command. `id` must be unique to the command. */
 export function nextCommand(workload: Workload, random: Random, id: string): readonly string[] {
   const draw = new Draw(workload, random, id);
   const { weights } = workload;
@@ -72,7 +76,7 @@ class Draw {
     return `r${this.#random.below(this.#workload.registers)}`;
   }
 
-  /** Some registers, each once. */
+  /** A random set of distinct registers. */
   get registers(): string[] {
     const count = 1 + this.#random.below(this.#workload.severalKeys);
     return [...new Set(Array.from({ length: count }, () => this.register))];
@@ -106,7 +110,10 @@ class Draw {
     return this.#valueOf(Number.POSITIVE_INFINITY);
   }
 
-  /** A value that is appended to others: those grow as long as a run lasts, and each change sends all of it. */
+  /**
+   * A short value for APPEND. The target grows throughout the run, and each change replicates the
+   * whole value.
+   */
   get suffix(): string {
     return this.#valueOf(MOST_SUFFIX_BYTES);
   }
@@ -127,7 +134,7 @@ class Draw {
 }
 
 const MOST_SUFFIX_BYTES = 100;
-/** The part of all runs in which everything is flushed now and then, and how many other commands come for each flush. */
+/** The fraction of runs that use FLUSHALL, and the number of other commands per flush. */
 const FLUSHING_RUNS = 0.25;
 const COMMANDS_A_FLUSH = 100;
 

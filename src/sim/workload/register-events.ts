@@ -1,6 +1,7 @@
 /**
- * What operations say about registers: a string key, or a field of a hash ("key/field"), each holding a value or nothing. The
- * workload writes every value once, so a value tells which write it came from.
+ * Converts operations to reads and writes of registers. A register is a string key or a hash field
+ * ("key/field"), and either holds a value or is empty. The workload writes each value only once, so
+ * a value identifies its write.
  */
 import { isError, type Reply } from "../client/replies.ts";
 import type { Operation } from "../history.ts";
@@ -8,7 +9,7 @@ import type { Operation } from "../history.ts";
 export interface RegisterWrite {
   readonly kind: "write";
   readonly register: string;
-  /** null: the register is emptied. */
+  /** The value written, or null for a deletion. */
   readonly value: string | null;
   readonly operation: Operation;
 }
@@ -16,18 +17,18 @@ export interface RegisterWrite {
 export interface RegisterRead {
   readonly kind: "read";
   readonly register: string;
-  /** null: nothing was there; undefined: something, and it was not said what. */
+  /** The value read. Null if the register was empty, and undefined if it held an unknown value. */
   readonly value: string | null | undefined;
   readonly operation: Operation;
 }
 
 export type RegisterEvent = RegisterWrite | RegisterRead;
 
-/** Keys that hold registers begin with one of these; others are not looked at. */
+/** Only keys with these prefixes hold registers. Other keys are ignored. */
 const STRING_PREFIX = "r";
 const HASH_PREFIX = "h";
 
-/** The events of a whole history, by register. */
+/** Returns the events of a history, grouped by register. */
 export function registerEvents(operations: readonly Operation[]): Map<string, RegisterEvent[]> {
   const fields = fieldsOf(operations);
   const events = new Map<string, RegisterEvent[]>();
@@ -38,7 +39,7 @@ export function registerEvents(operations: readonly Operation[]): Map<string, Re
       else list.push(event);
     }
   }
-  // A flush empties every register that the history names.
+  // A flush empties every register that appears in the history.
   for (const operation of operations) {
     if (operation.command[0] !== "FLUSHALL") continue;
     for (const [register, list] of events) {
@@ -48,7 +49,7 @@ export function registerEvents(operations: readonly Operation[]): Map<string, Re
   return events;
 }
 
-/** The fields of each hash that the history names. */
+/** Returns the fields of each hash that appear in the history. */
 function fieldsOf(operations: readonly Operation[]): Map<string, Set<string>> {
   const fields = new Map<string, Set<string>>();
   for (const { command } of operations) {
@@ -77,7 +78,7 @@ function eventsOf(operation: Operation, fields: Fields): RegisterEvent[] {
   const isAnswered = reply !== undefined && !isError(reply);
   switch (name) {
     case "SET":
-      // With NX, nothing was written where the answer is nil.
+      // A nil reply to SET NX means that nothing was written.
       return isAnswered && reply === null ? [] : write(key, args[1]!);
     case "GETSET":
       return write(key, args[1]!);
@@ -120,7 +121,7 @@ function deletion(key: string, fields: Fields): string[] {
   return [...(fields.get(key) ?? [])].map((field) => `${key}/${field}`);
 }
 
-/** What HGETALL says of every field that the history knows. */
+/** Returns the value that an HGETALL reply implies for every known field. */
 function hashRead(key: string, reply: Reply, fields: Fields): [string, string | null][] {
   const found = new Map<string, string>();
   const items = Array.isArray(reply) ? reply : [];
