@@ -42,7 +42,7 @@ export class OfflineError extends CollectionError {
   constructor(options: CollectionErrorOptions = {}) {
     super(
       "COLLECTION_OFFLINE",
-      "the group of this collection has no leader that can be reached; nothing was changed. Wait for when.online() and try again.",
+      "this node cannot reach a leader of the collection's group; nothing was changed. Wait for when.online() and try again.",
       "none",
       options,
     );
@@ -54,7 +54,7 @@ export class BusyError extends CollectionError {
   constructor(options: CollectionErrorOptions = {}) {
     super(
       "COLLECTION_BUSY",
-      "too many changes of this node wait for its group; nothing was changed. Wait for some of them before making more.",
+      "this node has too many pending writes; nothing was changed. Wait for some of them to complete, then try again.",
       "none",
       options,
     );
@@ -66,7 +66,7 @@ export class TooManyError extends CollectionError {
   constructor(options: CollectionErrorOptions = {}) {
     super(
       "COLLECTION_TOO_MANY",
-      "the group has reached its limit of collections (--group-max-collections); nothing was changed. Keep related values in one map.",
+      "the group has reached its limit of collections (--group-max-collections); nothing was changed. Store related values in one map, or raise the limit.",
       "none",
       options,
     );
@@ -81,7 +81,7 @@ export class UnknownOutcomeError extends CollectionError {
   constructor(options: CollectionErrorOptions = {}) {
     super(
       "COLLECTION_OUTCOME_UNKNOWN",
-      "the group did not answer: the change may have been made, or may still be made, but never twice. Read with consistency linearizable before you try again.",
+      "the group did not reply: the write may have been applied or may be applied later, but never twice. Check with a linearizable read before you try again.",
       "unknown",
       options,
     );
@@ -94,7 +94,7 @@ export class EncodingError extends CollectionError {
     const wrong = options.cause instanceof Error ? options.cause.message : String(options.cause);
     super(
       "COLLECTION_ENCODING",
-      `${codec} cannot hold the value: ${wrong}. Nothing was changed.`,
+      `${codec} cannot encode the value: ${wrong}. Nothing was changed.`,
       "none",
       options,
     );
@@ -106,7 +106,7 @@ export class DecodingError extends CollectionError {
   constructor(codec: string, options: CollectionErrorOptions) {
     super(
       "COLLECTION_DECODING",
-      `the collection holds bytes that ${codec} cannot read. They stay as they are. Write the value again.`,
+      `${codec} cannot decode a value in the collection. The stored bytes are unchanged. Write the value again to replace them.`,
       "none",
       options,
     );
@@ -120,7 +120,7 @@ export class ValidationError extends CollectionError {
   constructor(issues: readonly SchemaIssue[], options: CollectionErrorOptions = {}) {
     super(
       "COLLECTION_VALIDATION",
-      `the value does not fit the schema: ${issues.map(describeIssue).join("; ")}. Nothing was changed.`,
+      `the value does not match the schema: ${issues.map(describeIssue).join("; ")}. Nothing was changed.`,
       "none",
       options,
     );
@@ -133,7 +133,7 @@ export class BadIndexError extends CollectionError {
   constructor(index: unknown, options: CollectionErrorOptions) {
     super(
       "COLLECTION_BAD_INDEX",
-      `${String(index)} is not a place in a list: give a whole number from 0 on. Nothing was changed.`,
+      `${String(index)} is not a valid list index: use a non-negative integer. Nothing was changed.`,
       "none",
       options,
     );
@@ -145,7 +145,7 @@ export class BadVersionError extends CollectionError {
   constructor(version: unknown) {
     super(
       "COLLECTION_BAD_VERSION",
-      `changes cannot be followed from ${typeof version === "object" ? "an object" : String(version)}: give a version that the collection has reported, 0 for all changes since its beginning, or nothing for changes from now on.`,
+      `changes cannot be followed from ${typeof version === "object" ? "an object" : String(version)}: pass a version that the collection has returned, 0 for all changes, or no version for future changes only.`,
       "none",
       { value: version },
     );
@@ -170,18 +170,18 @@ export class TooLargeError extends CollectionError {
     size: { readonly bytes: number; readonly maxBytes: number } | undefined,
     options: CollectionErrorOptions = {},
   ) {
-    const bytes = size === undefined ? "more bytes" : `${size.bytes} bytes`;
-    const most = size === undefined ? "" : ` ${size.maxBytes}`;
-    const [taken, remedy] =
+    const bytes = size === undefined ? "" : ` (${size.bytes} bytes)`;
+    const most = size === undefined ? "" : ` of ${size.maxBytes} bytes`;
+    const [exceeded, remedy] =
       limit === "collection"
-        ? [`this collection takes${most || " fewer"}`, "maxEntryBytes in its definition"]
+        ? [`the collection's limit${most}`, "maxEntryBytes in its definition"]
         : [
-            `its group takes${most || " fewer"}`,
-            "--group-max-command (groupMaxCommand) on the nodes that write, or maxCommandBytes of a group of its own",
+            `the group's limit${most}`,
+            "--group-max-command (groupMaxCommand) on the nodes that write, or the group's maxCommandBytes option",
           ];
     super(
       "COLLECTION_TOO_LARGE",
-      `the change has ${bytes}, and ${taken}; nothing was changed. Split it into several, or raise ${remedy}.`,
+      `the write${bytes} exceeds ${exceeded}; nothing was changed. Split it into smaller writes, or raise ${remedy}.`,
       "none",
       options,
     );
@@ -198,10 +198,10 @@ export class GroupUnusableError extends CollectionError {
 /** COLLECTION_CLOSED: the collection or its node was closed. */
 export class ClosedError extends CollectionError {
   constructor(outcome: Outcome, options: CollectionErrorOptions = {}) {
-    const fate = outcome === "none" ? "nothing was changed" : "the change may have been made";
+    const fate = outcome === "none" ? "nothing was changed" : "the write may have been applied";
     super(
       "COLLECTION_CLOSED",
-      `this collection was closed here: ${fate}. Open it again to go on.`,
+      `the collection is closed: ${fate}. Open it again to continue.`,
       outcome,
       options,
     );
@@ -213,7 +213,7 @@ export class ReadOnlyError extends CollectionError {
   constructor(options: CollectionErrorOptions = {}) {
     super(
       "COLLECTION_READ_ONLY",
-      "this collection was opened by reader(), which cannot change it; nothing was changed. Open it by writer().",
+      "the collection is read-only because it was opened with reader(); nothing was changed. Open it with writer().",
       "none",
       options,
     );
@@ -228,7 +228,7 @@ export class TypeMismatchError extends CollectionError {
   constructor(name: string, options: CollectionErrorOptions) {
     super(
       "COLLECTION_TYPE_MISMATCH",
-      `the collection "${name}" exists with another kind, type or codec; nothing was changed. All programs must define it in the same way. If its type has changed, use another name.`,
+      `the collection "${name}" already exists with a different kind, type or codec; nothing was changed. All applications must define it in the same way. If its type has changed, use another name.`,
       "none",
       options,
     );
@@ -240,7 +240,7 @@ export class UnsupportedError extends CollectionError {
   constructor(options: CollectionErrorOptions = {}) {
     super(
       "COLLECTION_UNSUPPORTED",
-      "the members of the group do not know this kind of change; nothing was changed. Do all run the same version?",
+      "the members of the group do not support this operation; nothing was changed. Check that all members run the same version.",
       "none",
       options,
     );
@@ -254,9 +254,14 @@ export class AbortError extends CollectionError {
     const fate =
       outcome === "none"
         ? "Nothing was changed."
-        : "The change was already on its way: it may have been made, or may still be made, but never twice.";
+        : "The write was already proposed: it may have been applied or may be applied later, but never twice.";
     const why = unavailableReason === undefined ? "" : `: ${unavailableReason}`;
-    super("COLLECTION_ABORTED", `the signal ended the wait${why}. ${fate}`, outcome, options);
+    super(
+      "COLLECTION_ABORTED",
+      `the call was aborted by its signal${why}. ${fate}`,
+      outcome,
+      options,
+    );
   }
 }
 

@@ -116,7 +116,7 @@ export function define<M extends CollectionMachine, Writer extends Collection<M,
   assertText("name", name);
   assertText("type", type);
   if (!Number.isSafeInteger(maxEntryBytes) || maxEntryBytes < 1) {
-    throw badDefinition(`maxEntryBytes must be a number of bytes from 1 on, not ${maxEntryBytes}`);
+    throw badDefinition(`maxEntryBytes must be a positive integer, not ${maxEntryBytes}`);
   }
   const identity = { name, type: [front, type, ...codecs].join(" ") };
   const { id: groupId } = new GroupDefinition(group);
@@ -161,7 +161,7 @@ export function define<M extends CollectionMachine, Writer extends Collection<M,
 
 function assertText(what: string, value: unknown): void {
   if (typeof value === "string" && value !== "") return;
-  throw badDefinition(`its ${what} must be a text that is not empty, not ${String(value)}`);
+  throw badDefinition(`its ${what} must be a non-empty string, not ${String(value)}`);
 }
 
 function badDefinition(wrong: string): RingletError {

@@ -295,6 +295,6 @@ function* itemsFrom<T>(node: Node<T>, index: number): Generator<T, void> {
 
 function assertIndex(index: number, last: number): void {
   if (!Number.isInteger(index) || index < 0 || index > last) {
-    throw new RangeError(`there is no place ${index} in a sequence that ends at ${last}`);
+    throw new RangeError(`index ${index} is out of range: the last valid index is ${last}`);
   }
 }

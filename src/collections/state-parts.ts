@@ -54,8 +54,8 @@ export function readState(
     try {
       const from = new FieldReader(part);
       const here = from.integer();
-      if (here === 0) throw badState("was changed by no command");
-      if (changedAt !== 0 && here !== changedAt) throw badState("has parts of different states");
+      if (here === 0) throw badState("has the log index 0");
+      if (changedAt !== 0 && here !== changedAt) throw badState("has parts of different snapshots");
       changedAt = here;
       for (let left = from.u32(); left > 0; left--) {
         const wrong = take(from, changedAt);
@@ -64,7 +64,7 @@ export function readState(
       from.end();
     } catch (error) {
       if (error instanceof GroupError || !(error instanceof RingletError)) throw error;
-      throw badState("has a part whose items do not end where it ends");
+      throw badState("has a part whose length does not match its items");
     }
   }
   return changedAt;
@@ -73,6 +73,6 @@ export function readState(
 function badState(wrong: string): GroupError {
   return new GroupError(
     "GROUP_BAD_STATE",
-    `this is not the state of a collection: it ${wrong}. Nothing was changed.`,
+    `the snapshot of a collection is invalid: it ${wrong}. Nothing was changed.`,
   );
 }

@@ -91,7 +91,7 @@ export class ValueFormat<In, Out> {
     if (strict !== true || schema === undefined) return value;
     const result = schema["~standard"].validate(value);
     if (!(result instanceof Promise)) return accepted(result, value);
-    throw new ValidationError([{ message: "strict needs a schema that answers at once" }], {
+    throw new ValidationError([{ message: "the strict option requires a synchronous schema" }], {
       value,
     });
   }

@@ -66,7 +66,7 @@ export class GroupDefinition {
     const { name, ...options } = readOptions(READERS, given, { at: "group" });
     if (!isName(name)) {
       throw badName(
-        `${JSON.stringify(name)} cannot be a group: its name is text of 1 to ${MAX_NAME_BYTES} bytes on one line`,
+        `${JSON.stringify(name)} is not a valid group name: use a string of 1 to ${MAX_NAME_BYTES} bytes on one line`,
       );
     }
     this.name = name;
@@ -108,7 +108,7 @@ function fullNameOf(name: string, options: object): string {
   const bytes = new TextEncoder().encode(text).length;
   if (bytes > MAX_FULL_BYTES) {
     throw badName(
-      `the group ${name} takes ${bytes} bytes with its options, and nodes tell each other ${MAX_FULL_BYTES} at most: name datacenters or racks in the place of single members`,
+      `the name and options of the group ${name} take ${bytes} bytes, but the limit is ${MAX_FULL_BYTES}: list datacenters or racks instead of single members`,
     );
   }
   return text + " ".repeat(Math.max(0, MIN_FULL_BYTES - bytes));

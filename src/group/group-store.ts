@@ -89,7 +89,7 @@ export class GroupStore {
     const identity = await this.#get(KEY.identity);
     if (identity === undefined) {
       if (await this.#isEmpty()) return undefined;
-      throw this.#damage("who it is");
+      throw this.#damage("its member id");
     }
     try {
       const { last, ...persisted } = await this.#loadLog(identity);
@@ -102,7 +102,7 @@ export class GroupStore {
       return { ...persisted, state: hardState };
     } catch (cause) {
       if (cause instanceof DataDamage || !(cause instanceof RingletError)) throw cause;
-      throw this.#damage("what cannot be read");
+      throw this.#damage("an unreadable record");
     }
   }
 
@@ -173,7 +173,7 @@ export class GroupStore {
   #damage(what: string): DataDamage {
     return new DataDamage(
       "DATA_CORRUPT",
-      `what this node keeps of the group ${this.#group} is damaged (${what})`,
+      `this node's stored copy of the group ${this.#group} is damaged (${what})`,
     );
   }
 
@@ -234,7 +234,7 @@ export class GroupStore {
     for (let part = 0; part < count; part++) {
       const value = await this.#persistence.get(this.#partKey(this.#generation, part));
       if (value === undefined || (sums !== undefined && crc32(value) !== sums[part])) {
-        throw this.#damage(`part ${part} of its state`);
+        throw this.#damage(`part ${part} of its snapshot`);
       }
       parts.push(value);
     }

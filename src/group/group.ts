@@ -84,7 +84,7 @@ export class Group {
       arrived: (message) => this.#raft?.step(message),
       damaged: (from) =>
         log.error(
-          `${from} sent a damaged part of the state of the group ${name}. This node ignores it and asks another member. Check the memory and the disk of ${from}.`,
+          `${from} sent a damaged snapshot part for the group ${name}. This node ignores it and asks another member. Check the memory and the disk of ${from}.`,
         ),
     });
     this.#applied = new AppliedLog({ name, kinds, log, transfer: this.#transfer });
@@ -101,9 +101,9 @@ export class Group {
     const { name } = this.#parts;
     const texts = {
       begins: (founders: readonly string[]) =>
-        `The group ${name} begins with ${founders.join(", ")}.`,
+        `The group ${name} starts with the voters ${founders.join(", ")}.`,
       foreign: (node: string) =>
-        `This node ignores ${node}, which belongs to another group with the name ${name}. Either two clusters were joined, or one of the two nodes has kept data of another cluster.`,
+        `This node ignores ${node}, which belongs to another group with the name ${name}. Either two clusters were joined, or one of the two nodes has data from another cluster.`,
     };
     return new OwnMember(
       {

@@ -131,7 +131,7 @@ export class Groups {
     }
     throw new RingletError(
       "GROUP_BAD_NAME",
-      `"${STRICT_GROUP}" cannot be a group of a program where databases are strict: it is the name of their own group; nothing was opened. Take another name`,
+      `"${STRICT_GROUP}" is reserved for the group of the strict databases; nothing was opened. Use another name`,
     );
   }
 
@@ -176,7 +176,7 @@ export class Groups {
     if (this.#begun.size < MAX_GROUPS) return this.#begin(definition);
     throw new RingletError(
       "GROUP_BAD_NAME",
-      `"${name}" cannot be another group: a cluster has up to ${MAX_GROUPS} groups; nothing was opened`,
+      `the group "${name}" cannot be created: a cluster can have at most ${MAX_GROUPS} groups; nothing was opened`,
     );
   }
 
@@ -188,7 +188,7 @@ export class Groups {
       this.#open(definition);
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;
-      const message = `This node takes no part in a group that others have: ${error.message}`;
+      const message = `This node cannot join a group that other nodes use: ${error.message}`;
       this.#said.say(fullName, error.code, `${message}.`);
     }
   }
@@ -226,7 +226,7 @@ export class Groups {
 const mismatch = (known: GroupDefinition, wanted: GroupDefinition): GroupError =>
   new GroupError(
     "GROUP_MISMATCH",
-    `the group ${known.name} is there ${described(known)}, and is opened ${described(wanted)}; nothing was opened: give all who use it the same options, or take another name`,
+    `the group ${known.name} exists ${described(known)}, but is opened ${described(wanted)}; nothing was opened: use the same options everywhere, or use another name`,
   );
 
 const described = ({ description }: GroupDefinition): string =>
@@ -241,5 +241,5 @@ const notMember = (name: string, self: string, members: readonly string[]): Grou
 const noTicket = (name: string): GroupError =>
   new GroupError(
     "GROUP_NO_TICKET",
-    `members of the group ${name} show tickets, and this node has none; nothing was opened: start it with --group-ticket and --group-ticket-keys`,
+    `the group ${name} requires tickets, and this node has none; nothing was opened: start it with --group-ticket and --group-ticket-keys`,
   );

@@ -54,12 +54,12 @@ export function objectionTo(
     next.push(heir);
   }
   if (next.length === 0 && !comes.some((place) => who.mayVote(place))) {
-    return `nobody else can vote in the group ${name}, and its collections would be lost. To lose them, add --lose-group ${commandNameOf(name)}`;
+    return `no other member can vote in the group ${name}, and its collections would be lost. To accept the loss, add --lose-group ${commandNameOf(name)}`;
   }
   if (raft.leader === undefined) {
-    return `nobody can take over votes in the group ${name}: ${unavailableReason ?? "it has no leader"}`;
+    return `the voters of the group ${name} cannot be replaced: ${unavailableReason ?? "it has no leader"}`;
   }
   if (next.length === 0 || haveMajority(next, others)) return undefined;
   const there = next.filter((id) => others.includes(id)).length;
-  return `the group ${name} would come to a standstill: ${there} of ${next.length} voters would be connected, and ${majority(next.length)} are needed`;
+  return `the group ${name} would lose its quorum: ${there} of ${next.length} voters would be connected, and ${majority(next.length)} are needed`;
 }

@@ -17,7 +17,7 @@ export function oneOf<T>(types: readonly T[], number: number): T {
   if (type === undefined) {
     throw new RingletError(
       "MALFORMED_REQUEST",
-      `a packet of a group contains the unknown number ${number}, and was ignored. Do both nodes run the same version?`,
+      `a packet of a group contains the unknown number ${number}, and was ignored. Check that both nodes run the same version.`,
     );
   }
   return type;

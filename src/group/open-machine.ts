@@ -37,14 +37,14 @@ export class GroupMachines implements MachineHost {
     if (!this.#group.state.knows(kind)) {
       throw new GroupError(
         "GROUP_UNKNOWN_KIND",
-        `the collection ${name} was not created: there is no kind ${kind}; nothing was changed`,
+        `the collection ${name} was not created: the kind ${kind} is unknown; nothing was changed`,
       );
     }
     const { maxMachines, state } = this.#group;
     if (state.machines.length >= maxMachines) {
       throw new GroupError(
         "GROUP_FULL",
-        `${name} was not created: the group has ${state.machines.length} collections, and this node creates no more than ${maxMachines} (groupMaxCollections)`,
+        `${name} was not created: the group has ${state.machines.length} collections, and this node's limit is ${maxMachines} (groupMaxCollections)`,
       );
     }
     const { answer } = await this.#proposeWithRetries(encodeOpen(wanted), options);
@@ -116,7 +116,7 @@ function numberIn({ number, identity }: Opened, wanted: MachineIdentity): number
   if (identity.kind === wanted.kind && identity.type === wanted.type) return number;
   throw new GroupError(
     "GROUP_TYPE_MISMATCH",
-    `${wanted.name} exists as ${describe(identity)}, and cannot be opened as ${describe(wanted)}; nothing was changed. Open it as it is, or use another name`,
+    `${wanted.name} exists as ${describe(identity)}, and cannot be opened as ${describe(wanted)}; nothing was changed. Open it with its existing type, or use another name`,
   );
 }
 

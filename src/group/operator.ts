@@ -73,7 +73,7 @@ export class Operator {
     if (request.action !== "remove" && this.#parts.who().readers.includes(request.node)) {
       throw new GroupError(
         "GROUP_READER",
-        `${request.node} only reads in this group (--group-readers, or readers of the group); nothing was changed`,
+        `${request.node} is a read-only member of this group (--group-readers, or the group's readers option); nothing was changed`,
       );
     }
     for (;;) {
@@ -89,7 +89,7 @@ export class Operator {
       }
       if (runtime.monotonic() > deadline) {
         const message =
-          "the change was not finished in time, but may still happen: see the status of the group. The group needs a leader, and a new voter must be connected";
+          "the change timed out, but may still complete: check the status of the group. The group needs a leader, and a new voter must be connected";
         throw new GroupError("GROUP_OUTCOME_UNKNOWN", message, "unknown");
       }
       if (raft.role === "leader") this.told(request);
@@ -188,18 +188,18 @@ function withoutVoter(
   const node = nodeOf(id);
   const others = voters.filter((one) => one !== id);
   const there = present.filter((one) => one !== id);
-  if (others.length === 0) return `nobody else votes in the group`;
+  if (others.length === 0) return `the group has no other voter`;
   let next = others;
   // If the group manages its voters automatically, it would restore the vote unless there is a
   // replacement.
   if (who.followsMembers && others.length < who.founders.length) {
     const [heir] = nextVoters(others, there, who);
-    if (heir === undefined) return `nobody else can vote in the place of ${node}`;
+    if (heir === undefined) return `no other member can replace ${node} as a voter`;
     next = [...others, heir];
-    if (racksOf(next) < racksOf(voters)) return `nobody else can vote in the rack of ${node}`;
+    if (racksOf(next) < racksOf(voters)) return `no other member can vote in the rack of ${node}`;
   }
   if (!haveMajority(next, there)) {
-    return `${node} has to vote: ${standstillOf(next, there)}. Start the others first, or, if they are lost for good, use ringlet group recover`;
+    return `${node} must remain a voter: ${standstillOf(next, there)}. Start the other voters first or, if they are permanently lost, use ringlet group recover`;
   }
   const rest = learners.filter((one) => one !== id && !next.includes(one));
   return { voters: next, learners: present.includes(id) ? [...rest, id] : rest };
@@ -208,7 +208,7 @@ function withoutVoter(
 /** Explains that `voters` would not have a quorum. */
 function standstillOf(voters: readonly NodeId[], present: readonly NodeId[]): string {
   const there = voters.filter((id) => present.includes(id)).length;
-  return `the group would come to a standstill, since ${there} of ${voters.length} voters would be connected, and ${majority(voters.length)} are needed`;
+  return `the group would lose its quorum, because ${there} of ${voters.length} voters would be connected, and ${majority(voters.length)} are needed`;
 }
 
 function isSo({ configuration, leader, log }: Raft, { action, node }: OperatorRequest): boolean {

@@ -275,7 +275,7 @@ export class OwnMember {
     if (!this.countsOn(node)) return undefined;
     return (
       this.unavailableReason ??
-      `the group ${this.#parts.name} needs the vote of ${node} until another member can take it over, which takes a moment. If it stays so, see ringlet group status`
+      `the group ${this.#parts.name} needs the vote of ${node} until another member replaces it, which normally takes a moment. If it takes longer, check ringlet group status`
     );
   }
 

@@ -64,12 +64,12 @@ export class Proposals {
     const { length } = command.command;
     const { maxCommandBytes, maxWaitingBytes } = this.#limits;
     if (length > maxCommandBytes) {
-      const message = `the command has ${length} bytes, but a group accepts at most ${maxCommandBytes} (groupMaxCommandBytes); it was not done`;
+      const message = `the command has ${length} bytes, but a group accepts at most ${maxCommandBytes} (groupMaxCommandBytes); it was not applied`;
       const size = { bytes: length, maxBytes: maxCommandBytes };
       return Promise.reject(new GroupError("GROUP_TOO_LARGE", message, "none", { size }));
     }
     if (this.#waitingBytes + length > maxWaitingBytes && this.#waiting.size > 0) {
-      const message = `${this.#waiting.size} commands of this node already wait for the group; this one was not done. Try again when some of them are`;
+      const message = `${this.#waiting.size} commands from this node are already pending; this command was not applied. Try again when some of them have completed`;
       return Promise.reject(new GroupError("GROUP_BUSY", message));
     }
     // No command is pending, so it is safe to restart a session that the group has evicted in the
@@ -191,10 +191,13 @@ export class Proposals {
         waiting.wasSent
           ? new GroupError(
               "GROUP_CLOSED",
-              "the node has left the group; whether the command was done is unknown",
+              "the node has left the group; it is unknown whether the command was applied",
               "unknown",
             )
-          : new GroupError("GROUP_CLOSED", "the node has left the group; the command was not done"),
+          : new GroupError(
+              "GROUP_CLOSED",
+              "the node has left the group; the command was not applied",
+            ),
       );
     }
   }
@@ -239,10 +242,10 @@ const expired = ({ wasSent }: Waiting): GroupError =>
   wasSent
     ? new GroupError(
         "GROUP_OUTCOME_UNKNOWN",
-        "the group did not answer in time: the command may have been done, or may still be done, but never twice",
+        "the group did not reply in time: the command may have been applied or may be applied later, but never twice",
         "unknown",
       )
     : new GroupError(
         "GROUP_OFFLINE",
-        "the group had no leader in time: a majority of its voters cannot be reached; the command was not done",
+        "timed out waiting for a leader: a majority of the group's voters cannot be reached; the command was not applied",
       );

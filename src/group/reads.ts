@@ -69,7 +69,7 @@ export class ReadRequests {
       reading.reject(
         new GroupError(
           "GROUP_OFFLINE",
-          "no leader of the group has confirmed the newest state in time, because a majority of its voters cannot be reached. The state on this node may be older",
+          "timed out waiting for a leader to confirm the read: a majority of the group's voters cannot be reached. The data on this node may be stale",
         ),
       );
     }

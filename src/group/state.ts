@@ -159,7 +159,7 @@ export class GroupState {
       })();
       state.#add(identity, own);
     }
-    if (next.done !== true) throw badState("there is more than its machines");
+    if (next.done !== true) throw badState("it has extra parts after the last collection");
     return state;
   }
 
@@ -276,5 +276,5 @@ function* partsOf(
 const badState = (why: string): GroupError =>
   new GroupError(
     "GROUP_BAD_STATE",
-    `this node cannot use the state of the group: ${why}. It leaves the group; the other members keep their state`,
+    `this node cannot use the state of the group: ${why}. It leaves the group; the other members are not affected`,
   );

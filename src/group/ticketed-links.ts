@@ -149,7 +149,7 @@ export class TicketedLinks implements GroupLinks {
       this.#own = tickets.own();
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;
-      this.#say("own", `This node shows no ticket for the group ${group}: ${error.message}`);
+      this.#say("own", `This node has no ticket for the group ${group}: ${error.message}`);
       return;
     }
     links.send(to, group, encode(TICKET, asks ? 1 : 0, this.#own));
@@ -198,7 +198,7 @@ export class TicketedLinks implements GroupLinks {
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;
       if (this.#visitors.get(from) !== visitor) return;
-      this.#say(from, `${from} is not let into the group ${group}: ${error.message}`);
+      this.#say(from, `${from} was refused entry to the group ${group}: ${error.message}`);
       links.send(from, group, encode(REFUSED, 0, error.message));
     }
     const { waiting = [] } = visitor;
@@ -229,9 +229,9 @@ export class TicketedLinks implements GroupLinks {
       if (shown === undefined || shown.holds()) continue;
       this.#say(
         name,
-        `The ticket of ${name} for the group ${group} has ended: it hears nothing more of it`,
+        `The ticket of ${name} for the group ${group} has expired, so that member no longer receives the group's data`,
       );
-      links.send(name, group, encode(REFUSED, 0, "the ticket has ended"));
+      links.send(name, group, encode(REFUSED, 0, "the ticket has expired"));
       this.#left(name);
     }
     if (this.#own !== ownOf(tickets)) for (const name of links.up) this.#show(name, true);

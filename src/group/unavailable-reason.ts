@@ -33,7 +33,7 @@ export function unavailableReasonOf(view: GroupView): string | undefined {
     // A node without any connections cannot know whether the group is running elsewhere.
     return view.present.length === 1
       ? waitsForLeader(view)
-      : `the group ${name} has not started: it waits for ${listOf(awaited)}`;
+      : `the group ${name} has not started: it is waiting for ${listOf(awaited)}`;
   }
   if (status.leader !== undefined) return undefined;
   if (!view.isConfirmed) return waitsForLeader(view);
@@ -45,7 +45,7 @@ export function unavailableReasonOf(view: GroupView): string | undefined {
     .map(({ node }) => node);
   const returned = restarted.filter((node) => status.knowsVoters || !holders.includes(node));
   const present = status.votes.present + restarted.length - returned.length;
-  if (present >= needed) return `the group ${name} elects a leader`;
+  if (present >= needed) return `the group ${name} is electing a leader`;
   // The voters may have changed since the start, and may have a quorum among the members with a log
   // or among the disconnected members.
   const mayHaveMajority = holders.length >= needed || absent.length >= view.present.length;
@@ -59,7 +59,7 @@ export function unavailableReasonOf(view: GroupView): string | undefined {
 }
 
 function waitsForLeader({ name, absent }: GroupView): string {
-  const waits = `this member waits to hear from a leader of the group ${name}`;
+  const waits = `this member is waiting to hear from a leader of the group ${name}`;
   return absent.length === 0 ? waits : `${waits}, and is not connected to ${listOf(absent)}`;
 }
 
@@ -68,15 +68,15 @@ function wayOut({ name, holders: [newest], absent, followsMembers }: GroupView):
   if (newest === undefined) {
     return absent.length === 0
       ? "No member has the log. The group will start again empty in a moment"
-      : `Start ${listOf(absent)}, which may have the log. Only if the log is lost for good, run ${recover} at any other member: the group then starts again empty`;
+      : `Start ${listOf(absent)}, which may have the log. Only if the log is permanently lost, run ${recover} at any other member: the group then starts again empty`;
   }
   const others =
     followsMembers === true
-      ? "it then decides alone for a moment, and gives others a vote by itself"
-      : "it then decides alone until `ringlet group add` gives others a vote";
+      ? "it then briefly becomes the only voter, and adds other voters automatically"
+      : "it then becomes the only voter until you add others with `ringlet group add`";
   return absent.length === 0
     ? `Run ${recover} at ${newest}, which has the newest log: ${others}`
-    : `Start or reconnect ${listOf(absent)}. Only if the data there is lost for good, run ${recover} at ${newest}, which has the newest log of the connected members: writes that are not in this log are lost, and ${others}`;
+    : `Start or reconnect ${listOf(absent)}. Only if the data there is permanently lost, run ${recover} at ${newest}, which has the newest log of the connected members: writes that are not in this log are lost, and ${others}`;
 }
 
 /** Explains why a member has left its group after an error, and what to do. */

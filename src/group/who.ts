@@ -117,7 +117,7 @@ export function requireVoters(
   if (founders.length > 0) return;
   throw new RingletError(
     "GROUP_NO_VOTERS",
-    `nobody votes in the group ${name}: its members are ${members.join(", ") || "none"}, and those only read. Members are called ${order.join(", ")}`,
+    `the group ${name} has no voters: all of its members (${members.join(", ") || "none"}) are read-only. The members of the cluster are ${order.join(", ")}`,
   );
 }
 

@@ -171,7 +171,7 @@ export class ClusterMap {
     if (this.#clock < MAX_U64) return this.#clock + 1n;
     throw new RingletError(
       "MAP_VERSIONS_ENDED",
-      "the map has reached the highest version, so nothing newer is possible; nothing was written. Restart all members to begin with an empty map",
+      "the map has reached the highest possible version; nothing was written. Restart all members to begin with an empty map",
     );
   }
 
@@ -179,14 +179,14 @@ export class ClusterMap {
     if (typeof write.key !== "string" || !fitsMap(write.key, MAX_MAP_KEY_BYTES)) {
       throw new RingletError(
         "BAD_MAP_KEY",
-        `a key of the map must be text of up to ${MAX_MAP_KEY_BYTES} bytes in UTF-8; nothing was written`,
+        `a map key must be a string of up to ${MAX_MAP_KEY_BYTES} bytes in UTF-8; nothing was written`,
       );
     }
     const outcome = this.write({ ...write, writer: this.self });
     if (outcome !== "full") return outcome;
     throw new RingletError(
       "MAP_FULL",
-      `the map holds ${this.#maxEntries()} keys, deleted ones included, and is full; nothing was written. Raise map-max-entries on all members`,
+      `the map is full: it has ${this.#maxEntries()} keys, including deleted keys; nothing was written. Raise map-max-entries on all members`,
     );
   }
 }

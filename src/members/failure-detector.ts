@@ -156,7 +156,12 @@ export class FailureDetector {
     if (state === "left") this.#become(watched, "left", "it is shutting down", now);
     else if (watched.health === "left") this.#become(watched, "alive", "it has come back", now);
     else if (isNewRun && watched.health !== "alive") {
-      this.#become(watched, "alive", `it says that it lives (incarnation ${incarnation})`, now);
+      this.#become(
+        watched,
+        "alive",
+        `it reports that it is alive (incarnation ${incarnation})`,
+        now,
+      );
     }
     if (isNewRun) this.#answered(watched);
   }
@@ -179,7 +184,7 @@ export class FailureDetector {
     watched.silentSince = undefined;
     if (watched.health === "suspect") this.#become(watched, "alive", "it answers again", now);
     else if (watched.health === "dead") {
-      this.#become(watched, "alive", "it is heard again", now);
+      this.#become(watched, "alive", "it is reachable again", now);
       // Make the member refute the accusation, so that nodes without a link to it learn that it is
       // alive.
       this.#tellAccused(watched, 0);

@@ -136,7 +136,7 @@ export class GossipExchange implements StreamHandler {
   closed(cause?: Error): void {
     const reason = cause === undefined ? "" : `: ${cause.message}`;
     this.#end(
-      new RingletError("GOSSIP_CLOSED", `it has closed the connection without an answer${reason}`),
+      new RingletError("GOSSIP_CLOSED", `the peer closed the connection without replying${reason}`),
     );
   }
 
@@ -176,7 +176,7 @@ export class GossipExchange implements StreamHandler {
     this.#timer?.cancel();
     this.#timer = runtime.after(timeoutMs, () => {
       const isRead = !this.#hasMore && stream.bufferedBytes === 0;
-      const message = `it has read nothing for ${timeoutMs} ms`;
+      const message = `the peer has not read any data for ${timeoutMs} ms`;
       this.#end(isRead ? undefined : new RingletError("GOSSIP_STALLED", message));
     });
   }

@@ -132,7 +132,7 @@ function bodyLength(head: Uint8Array, maxBodyBytes: number): number {
   if (length <= maxBodyBytes) return length;
   throw new RingletError(
     "GOSSIP_TOO_LONG",
-    `a message says that it has ${length} bytes, and at most ${maxBodyBytes} are allowed`,
+    `a message declares a length of ${length} bytes, but at most ${maxBodyBytes} are allowed`,
   );
 }
 
@@ -156,7 +156,7 @@ function parseMarked(text: string): unknown {
 }
 
 const WANTED = {
-  text: "no text",
+  text: "not a string",
   integer: "not a whole number below 2^64",
   boolean: "not true or false",
 };
@@ -187,7 +187,7 @@ function textOf(body: Uint8Array): string {
   }
 }
 
-const bad = (reason: string) => new RingletError("BAD_GOSSIP", `a message was not read: ${reason}`);
+const bad = (reason: string) => new RingletError("BAD_GOSSIP", `invalid message: ${reason}`);
 
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });

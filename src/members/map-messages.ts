@@ -105,19 +105,19 @@ export function decodeMapMessage(body: Uint8Array): MapMessage {
       return { kind: "entries", entries };
     }
     default:
-      throw bad(`a message about the map is of the unknown kind ${body[0]}`);
+      throw bad(`a map message has the unknown kind ${body[0]}`);
   }
 }
 
 /** Decodes the entry at the start of `bytes`, appends it to `entries` and returns its length. */
 function decodeEntry(bytes: Uint8Array, entries: MapEntry[]): number {
-  if (bytes.length < HEAD_BYTES) throw bad("an entry of the map is cut off");
+  if (bytes.length < HEAD_BYTES) throw bad("an entry of the map is truncated");
   const view = viewOf(bytes);
   const keyAt = HEAD_BYTES + bytes[17]!;
   const keyBytes = view.getUint16(18, true);
   const end = keyAt + keyBytes;
   const version = view.getBigUint64(0, true);
-  if (end > bytes.length) throw bad("an entry of the map is cut off");
+  if (end > bytes.length) throw bad("an entry of the map is truncated");
   if (keyBytes > MAX_MAP_KEY_BYTES) throw bad(`a key of the map has ${keyBytes} bytes`);
   if (version === 0n) throw bad("an entry of the map has the version 0");
   const isDeleted = bytes[16] === FLAG_DELETED;
@@ -135,7 +135,7 @@ function textOf(bytes: Uint8Array): string {
   try {
     return DECODER.decode(bytes);
   } catch {
-    throw bad("a text in an entry of the map is not UTF-8");
+    throw bad("a string in a map entry is not valid UTF-8");
   }
 }
 

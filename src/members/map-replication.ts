@@ -238,7 +238,7 @@ export class MapReplication {
     if (held.length !== entries.length) {
       throw new RingletError(
         "BAD_REQUEST",
-        `${held.length} answers came for ${entries.length} entries of the map`,
+        `the reply has ${held.length} results for ${entries.length} map entries`,
       );
     }
     entries.forEach(({ key }, i) => {

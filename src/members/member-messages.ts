@@ -160,7 +160,7 @@ function read(reader: Reader, kind: (typeof KINDS)[number] | undefined): MemberM
         by: reader.name(),
       };
     case undefined:
-      throw bad("it is of an unknown kind");
+      throw bad("its kind is unknown");
   }
 }
 
@@ -214,7 +214,7 @@ class Reader {
   }
 
   bytes(length: number): Uint8Array {
-    if (length > this.#body.length - this.#at) throw bad("it is cut off");
+    if (length > this.#body.length - this.#at) throw bad("it is truncated");
     this.#at += length;
     return this.#body.subarray(this.#at - length, this.#at);
   }
@@ -239,4 +239,4 @@ class Reader {
 }
 
 const bad = (reason: string) =>
-  new RingletError("BAD_MEMBER_MESSAGE", `a message about members cannot be read: ${reason}`);
+  new RingletError("BAD_MEMBER_MESSAGE", `invalid membership message: ${reason}`);

@@ -6,7 +6,7 @@
 export const CLOSINGS = {
   done: { code: 1000, text: "" },
   stopping: { code: 1001, text: "the node is shutting down" },
-  noFrame: { code: 1002, text: "the message is not a frame of a WebSocket" },
+  noFrame: { code: 1002, text: "invalid WebSocket frame" },
   notBinary: { code: 1003, text: "only binary messages are accepted" },
   noRequest: { code: 1007, text: "the last reply says what is wrong with the request" },
   denied: { code: 1008, text: "the last reply says why this client is refused" },

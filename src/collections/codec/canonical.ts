@@ -59,7 +59,8 @@ function entriesOf(
     const place = `${path}.${key}`;
     at(place, () => assertWellFormed(key));
     // Decoders rename this key, because assigning it would set the object's prototype.
-    if (key === "__proto__") throw new TypeError(`${placeOf(place)} has a name that is refused`);
+    if (key === "__proto__")
+      throw new TypeError(`${placeOf(place)} is not allowed as a property name`);
     return [key, walk(value[key], form, place, around)] as const;
   });
 }
@@ -87,6 +88,8 @@ function placeOf(path: string): string {
 
 export function refuse(value: unknown): never {
   const remedy =
-    value instanceof Map || value instanceof Set ? "; give an array or a plain object" : "";
-  throw new TypeError(`it is ${kindOf(value)}, which would not come back as that${remedy}`);
+    value instanceof Map || value instanceof Set ? "; use an array or a plain object" : "";
+  throw new TypeError(
+    `it is ${kindOf(value)}, which would not survive encoding and decoding${remedy}`,
+  );
 }

@@ -28,7 +28,7 @@ export function bytes(): Codec<Uint8Array> {
     id: "bytes/1",
     encode: (value) => {
       if (value instanceof Uint8Array) return new Uint8Array(value);
-      throw new TypeError(`it is ${kindOf(value)}, and bytes are a Uint8Array`);
+      throw new TypeError(`it is ${kindOf(value)}, not a Uint8Array`);
     },
     decode: (encoded) => new Uint8Array(encoded),
   };
@@ -41,7 +41,7 @@ export function utf8(): Codec<string> {
   return {
     id: "utf8/1",
     encode: (value) => {
-      if (typeof value !== "string") throw new TypeError(`it is ${kindOf(value)}, not text`);
+      if (typeof value !== "string") throw new TypeError(`it is ${kindOf(value)}, not a string`);
       assertWellFormed(value);
       return encoder.encode(value);
     },
@@ -82,7 +82,7 @@ export function int(): Codec<number> {
  * would be decoded as a different character.
  */
 export function assertWellFormed(text: string): void {
-  if (/\p{Surrogate}/u.test(text)) throw new TypeError("its text has half of a surrogate pair");
+  if (/\p{Surrogate}/u.test(text)) throw new TypeError("it contains half of a surrogate pair");
 }
 
 /** Describes the type of a value for error messages. */

@@ -19,7 +19,7 @@ export function json<T = unknown>(): Codec<T> {
 const FORM: CanonicalForm = {
   other(value) {
     if (typeof value === "number" && Number.isFinite(value)) return value;
-    if (typeof value === "number") throw new TypeError(`JSON has no ${value}`);
+    if (typeof value === "number") throw new TypeError(`JSON cannot represent ${value}`);
     return refuse(value);
   },
   object: (entries) => Object.fromEntries(entries),

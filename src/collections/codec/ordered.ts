@@ -61,7 +61,8 @@ function tagged(tag: number, body: Uint8Array): Uint8Array {
 }
 
 function numberBytes(value: number): Uint8Array {
-  if (Number.isNaN(value)) throw new TypeError("NaN cannot be a key: it equals nothing");
+  if (Number.isNaN(value))
+    throw new TypeError("NaN cannot be a key, because it is not equal to itself");
   const encoded = new Uint8Array(8);
   // Encode -0 as 0, because they are the same key.
   new DataView(encoded.buffer).setFloat64(0, value === 0 ? 0 : value);

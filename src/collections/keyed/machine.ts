@@ -58,7 +58,7 @@ export class KeyedMachine implements Machine {
       const entry = entryOf(key, value, version);
       if (last !== undefined && compareBytes(last, entry.key) >= 0) return "has keys out of order";
       if (entry.version === 0 || entry.version > changedAt) {
-        return "has a value of a command that did not change it";
+        return "has a value with an invalid version";
       }
       last = entry.key;
       this.#entries.insert(this.#entries.size, entry);

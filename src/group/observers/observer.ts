@@ -196,21 +196,21 @@ export class Observer {
 
   #opened(): RecentCommands {
     if (this.#feed !== undefined) return this.#recent!;
-    throw new GroupError("GROUP_CLOSED", "the machine is not open; nothing was done");
+    throw new GroupError("GROUP_CLOSED", "the collection is not open; nothing was done");
   }
 }
 
 const begunAnew = (): GroupError =>
   new GroupError(
     "GROUP_LOST",
-    "the group has lost its data and started again, with versions from 1: open the collection again",
+    "the group has lost its data and started again, so earlier versions are no longer valid: open the collection again",
   );
 
 const busy = (): GroupError =>
   new GroupError(
     "GROUP_BUSY",
-    "too many changes of this connection already wait for the group; nothing was done",
+    "this connection has too many pending requests to the group; nothing was done",
   );
 
 const tooLarge = (): GroupError =>
-  new GroupError("GROUP_TOO_LARGE", "the command is longer than a group accepts; nothing was done");
+  new GroupError("GROUP_TOO_LARGE", "the command exceeds the group's size limit; nothing was done");

@@ -76,7 +76,12 @@ export class Observers {
     this.#all.add(observer);
     observer.begin().catch((error: unknown) => {
       log.error(`a collection was not opened for a client because of an internal error: ${error}`);
-      observer.end(new GroupError("GROUP_CLOSED", "the node cannot send the machine"));
+      observer.end(
+        new GroupError(
+          "GROUP_CLOSED",
+          "the node could not open the collection because of an internal error",
+        ),
+      );
     });
     return observer;
   }

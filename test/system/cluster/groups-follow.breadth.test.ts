@@ -81,7 +81,7 @@ it("new members use collections at once, and take over the votes of those that g
   const isTidy = async () => !(await tell(...leave)).includes("RING_BUSY");
   await until(isTidy);
   expect(await tell(...leave)).toMatch(
-    /nobody else can vote in the group local.*--lose-group local/,
+    /no other member can vote in the group local.*--lose-group local/,
   );
   const asked = ["--node", `${host}:${second.address.port}`, "--member", `${host}:${a}`];
   const { stdout } = await runRinglet(["member", "leave", ...asked, "--lose-group", "local"]);

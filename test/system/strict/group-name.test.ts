@@ -21,7 +21,7 @@ it("the name is refused where databases are strict", async () => {
   expect(open).toThrow(
     expect.objectContaining({
       code: "GROUP_BAD_NAME",
-      message: expect.stringContaining("Take another name"),
+      message: expect.stringContaining("Use another name"),
     }),
   );
   expect(await status()).toBeInstanceOf(Array);

@@ -44,7 +44,7 @@ beforeEach(async () => {
 describe("a change that is refused", () => {
   it.each([
     ["COLLECTION_VALIDATION", "x", "a.0: is no number"],
-    ["COLLECTION_VALIDATION", {}, "does not fit the schema"],
+    ["COLLECTION_VALIDATION", {}, "does not match the schema"],
   ])("by the schema: %s", async (code, value, message) => {
     const error = await errorOf(cell.set(value as string));
     expect(error).toMatchObject({ code, value, outcome: "none", name: "ValidationError" });
@@ -64,9 +64,9 @@ describe("a change that is refused", () => {
     expect(await errorOf(map.set("k", value))).toMatchObject({
       code: "COLLECTION_ENCODING",
       value: ["k", value],
-      message: expect.stringMatching(/^msgpack\/1 cannot hold the value: it is a function/),
+      message: expect.stringMatching(/^msgpack\/1 cannot encode the value: it is a function/),
     });
-    expect(() => map.get("\ud800")).toThrow(/^ordered\/1 cannot hold/);
+    expect(() => map.get("\ud800")).toThrow(/^ordered\/1 cannot encode/);
     expect(group.log).toEqual([]);
   });
 

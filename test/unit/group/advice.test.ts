@@ -32,7 +32,9 @@ it.each(["the leader", "all members"])(
     joining.start();
     group.partition([joining], unreached === "the leader" ? [leader] : [leader, ...followers]);
     await group.world.advance(20_000);
-    expect(joining.group!.unavailableReason).toMatch(/^this member waits .* is not connected to /);
+    expect(joining.group!.unavailableReason).toMatch(
+      /^this member is waiting .* is not connected to /,
+    );
     expect(warnings.join("\n")).not.toMatch(HARMFUL);
   },
 );
@@ -47,7 +49,7 @@ it.each([false, true])(
     group.partition([restarted], [leader]);
     await group.world.advance(20_000);
     expect(restarted.group!.unavailableReason).toBe(
-      `this member waits to hear from a leader of the group default, and is not connected to ${leader.name}`,
+      `this member is waiting to hear from a leader of the group default, and is not connected to ${leader.name}`,
     );
     expect(warnings.join("\n")).not.toMatch(HARMFUL);
   },
@@ -62,7 +64,7 @@ it("suggests recovery only as the last resort while a member with the log is awa
   await group.world.advance(20_000);
   for (const node of followers) {
     expect(node.group!.unavailableReason).toContain(
-      `1 of 3 voters are connected, 2 are needed. ${restarted.name} restarted without the log, and so without its vote. Start or reconnect ${leader.name}. Only if the data there is lost for good, run \`ringlet group recover\` at ${holder.name}`,
+      `1 of 3 voters are connected, 2 are needed. ${restarted.name} restarted without the log, and so without its vote. Start or reconnect ${leader.name}. Only if the data there is permanently lost, run \`ringlet group recover\` at ${holder.name}`,
     );
   }
 });

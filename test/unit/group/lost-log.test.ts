@@ -99,7 +99,7 @@ describe("a group in memory whose voters restart", () => {
     for (const node of group.nodes.slice(0, 3)) node.start();
     await group.world.advance(1000);
     expect(group.node(0).group!.unavailableReason).toBe(
-      "the group default has not started: it waits for n3",
+      "the group default has not started: it is waiting for n3",
     );
     expect(await group.world.until(() => group.node(0).group!.isOnline, 10_000)).toBe(true);
   });

@@ -83,11 +83,15 @@ describe("what would not come back", () => {
     ["a key that is a symbol", { [Symbol("x")]: 1 }, "has a symbol as a key"],
     ["a gap in an array", Object.assign([1], { 2: 2 }), "at [1]: it is undefined"],
     ["an instance of a class", { a: new URL("http://a/") }, "at .a: it is a URL"],
-    ["a Map", new Map(), "it is a Map, which would not come back as that; give an array"],
+    [
+      "a Map",
+      new Map(),
+      "it is a Map, which would not survive encoding and decoding; use an array",
+    ],
     ["what contains itself", circular, ".self.circular contains itself"],
     ["half of a surrogate pair", "a\ud800", "half of a surrogate pair"],
     ["such a half in a key", { "\udc00": 1 }, "half of a surrogate pair"],
-    ["__proto__", JSON.parse('{"__proto__": 1}'), "has a name that is refused"],
+    ["__proto__", JSON.parse('{"__proto__": 1}'), "is not allowed as a property name"],
   ])("is refused: %s", (_, value, message) => {
     expect(() => msgpack().encode(value)).toThrow(message);
     expect(() => json().encode(value)).toThrow(message);
