@@ -32,7 +32,7 @@ export function askClient(
     socket.on("data", (bytes) => {
       received = Buffer.concat([received, bytes]);
       const { values, end, status } = codec.parseReplies(received);
-      if (status === "error") return fail("it has sent something that is not a reply");
+      if (status === "error") return fail("it sent an invalid reply");
       received = received.subarray(end);
       for (const value of values) {
         answered++;
@@ -45,7 +45,7 @@ export function askClient(
     });
     socket.on("error", ({ message }) => fail(message));
     socket.on("close", () =>
-      fail("it has closed the connection. Give the address for clients (its --listen)"),
+      fail("it closed the connection. Use its client address (its --listen)"),
     );
   });
 }

@@ -72,12 +72,12 @@ const CUT_OFF: ReadonlySet<string> = new Set(["ECONNRESET", "HPE_INVALID_CONSTAN
 function whyNot(error: unknown, at: string, https: HttpsFiles | undefined): string {
   const { code = "", name, message } = error as Error & { code?: string };
   if (https === undefined && CUT_OFF.has(code)) {
-    return `(${code}): where it serves HTTPS (--stats-tls), write --stats https://${at}`;
+    return `(${code}): if it serves HTTPS (--stats-tls), use --stats https://${at}`;
   }
   if (name === "TimeoutError") {
-    return `(nothing came for ${ANSWER_TIMEOUT_MS / 1000} seconds): ${startOne(at)}`;
+    return `(no response for ${ANSWER_TIMEOUT_MS / 1000} seconds): ${startOne(at)}`;
   }
-  if (code === "ECONNREFUSED") return `(nothing listens there): ${startOne(at)}`;
+  if (code === "ECONNREFUSED") return `(connection refused): ${startOne(at)}`;
   if (https !== undefined && !code.startsWith("E")) {
     return `(${code}): ${message}; give --cacert <file> with the CA that has signed its certificate`;
   }

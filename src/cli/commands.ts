@@ -34,7 +34,7 @@ export interface Command {
 
 export const COMMANDS = {
   serve: {
-    summary: "Run a node. SIGINT and SIGTERM stop it gently.",
+    summary: "Run a node. SIGINT and SIGTERM stop it gracefully.",
     flags: FLAGS,
     first: [
       "listen",
@@ -56,13 +56,13 @@ export const COMMANDS = {
     ],
   },
   dev: {
-    summary: "Run a ring of three nodes on this machine, to try it out.",
+    summary: "Run a three-node test cluster on this machine.",
     flags: DEV_FLAGS,
     alsoCalled: ["demo", "try"],
     examples: ["ringlet dev", "ringlet dev --strict", "ringlet dev --demo repair"],
   },
   ring: {
-    summary: "Print who owns which part of the ring, or plan a change.",
+    summary: "Show token ownership, or plan a membership change.",
     flags: [...ASK_FLAGS, ...PLAN_FLAGS],
     actions: ["plan", "commit"],
     runsAlone: true,
@@ -74,13 +74,13 @@ export const COMMANDS = {
     ],
   },
   status: {
-    summary: "Print the state of each member of the ring.",
+    summary: "Show the state of every member of the cluster.",
     flags: ASK_FLAGS,
     alsoCalled: ["info", "health"],
     examples: ["ringlet status --stats 127.0.0.1:22222"],
   },
   group: {
-    summary: "Print or change the voters and the leader of a group.",
+    summary: "Show or change the voters and leader of a Raft group.",
     flags: GROUP_FLAGS,
     actions: ["status", "add", "remove", "lead", "recover"],
     examples: [
@@ -89,7 +89,7 @@ export const COMMANDS = {
     ],
   },
   member: {
-    summary: "Have a member leave the cluster, or take out a dead one.",
+    summary: "Decommission, remove or replace a member.",
     flags: MEMBER_FLAGS,
     actions: ["status", "leave", "remove", "replace", "cancel"],
     shortcuts: ["leave", "remove", "replace"],
@@ -103,12 +103,12 @@ export const COMMANDS = {
     ],
   },
   repair: {
-    summary: "Compare a node with the other replicas, and make them equal.",
+    summary: "Compare a node with its replicas and repair differences.",
     flags: REPAIR_FLAGS,
     examples: ["ringlet repair --node 127.0.0.1:8102"],
   },
   snapshot: {
-    summary: "Export data to a file, or import one, also RDB and AOF.",
+    summary: "Export or import a snapshot, an RDB file or an AOF.",
     flags: ALL_SNAPSHOT_FLAGS,
     actions: ["export", "import"],
     takes: "file",

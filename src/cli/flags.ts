@@ -14,7 +14,7 @@ export const SERVE_FLAGS = [
     value: "path",
     short: "c",
     description:
-      "Configuration file in Dynomite's format. Flags and variables win over it. SIGHUP reads it again.",
+      "Configuration file in Dynomite's format. Flags and environment variables override it. SIGHUP reloads it.",
     default: "none",
   },
   {
@@ -22,7 +22,7 @@ export const SERVE_FLAGS = [
     value: "",
     short: "t",
     isSwitch: true,
-    description: "Check the configuration file of --conf-file, and end.",
+    description: "Validate the file given with --conf-file, and exit.",
     default: "off",
     flagOnly: true,
   },
@@ -35,7 +35,7 @@ export const DEV_FLAGS = [
   {
     name: "nodes",
     value: "number",
-    description: "How many nodes to run, each in its own rack: 1 to 28.",
+    description: "Number of nodes, from 1 to 28. Each node is in its own rack.",
     default: "3",
     flagOnly: true,
   },
@@ -43,7 +43,7 @@ export const DEV_FLAGS = [
     name: "port",
     value: "number",
     description:
-      "Port for clients of the first node; the others follow. Peers connect 10 ports higher, and HTTP begins at 22222. Ports in use are replaced by free ones.",
+      "Client port of the first node. The other nodes use the following ports. Peer ports are 10 higher, and HTTP ports start at 22222. A port that is in use is replaced by a free port.",
     default: "8102",
     flagOnly: true,
   },
@@ -52,7 +52,7 @@ export const DEV_FLAGS = [
     name: "demo",
     value: "repair",
     description:
-      "Show something and end. repair: kills a node under load, starts it again, and draws what it lacks until it has everything.",
+      "Run a demonstration and exit. repair: kills a node under load, restarts it, and shows it catching up.",
     default: "none",
     flagOnly: true,
   },
@@ -60,7 +60,7 @@ export const DEV_FLAGS = [
     name: "strict",
     value: "",
     isSwitch: true,
-    description: "Make all databases strict: a majority of the nodes agrees on each command.",
+    description: "Make all databases strict (linearizable, replicated with Raft).",
     default: "off",
     flagOnly: true,
   },
@@ -79,22 +79,21 @@ export const ASK_FLAGS = [
   {
     name: "cacert",
     value: "path",
-    description:
-      "Certificates of the CA that signed the node's certificate (PEM). With it, the command uses HTTPS.",
-    default: "those that Node.js trusts",
+    description: "CA certificates for verifying the node's certificate (PEM). Implies HTTPS.",
+    default: "the CAs that Node.js trusts",
     flagOnly: true,
   },
   {
     name: "cert",
     value: "path",
-    description: "Certificate to show to the node (PEM), if --tls-auth-clients asks for one.",
+    description: "Client certificate (PEM), if the node requires one (--tls-auth-clients).",
     default: "none",
     flagOnly: true,
   },
   {
     name: "key",
     value: "path",
-    description: "Key of that certificate.",
+    description: "Private key of the client certificate (PEM).",
     default: "none",
     flagOnly: true,
   },
@@ -105,7 +104,7 @@ export const GROUP_FLAGS = [
   {
     name: "node",
     value: "host:port",
-    description: "Address for clients of any member. RINGLET_PASSWORD may hold its password.",
+    description: "Client address of any member. Set RINGLET_PASSWORD if it has a password.",
     default: "127.0.0.1:8102",
     flagOnly: true,
   },
@@ -119,7 +118,7 @@ export const GROUP_FLAGS = [
   {
     name: "member",
     value: "name",
-    description: "For add, remove and lead: a member as status names it, datacenter/rack/token.",
+    description: "For add, remove and lead: the member as shown by status (datacenter/rack/token).",
     default: "none",
     flagOnly: true,
   },
@@ -128,7 +127,7 @@ export const GROUP_FLAGS = [
     value: "",
     isSwitch: true,
     description:
-      "For recover of strict databases: go on, though writes may be lost. Without it, the command only says which.",
+      "For recover of strict databases: proceed even though writes may be lost. Without this flag, the command only reports which writes are at risk.",
     default: "off",
     flagOnly: true,
   },
@@ -139,7 +138,7 @@ export const LOSS_FLAGS = [
   {
     name: "lose-group",
     value: "group",
-    description: "A group of collections that may be lost. Give it again for more.",
+    description: "Accept the loss of this group of collections. Can be repeated.",
     default: "none",
     flagOnly: true,
   },
@@ -147,14 +146,14 @@ export const LOSS_FLAGS = [
     name: "lose-copy",
     value: "datacenter/rack",
     description:
-      "A rack, or a datacenter, that may have no member any more: one copy of all data goes with it.",
+      "Accept that this rack or datacenter loses its last member, and with it one copy of all data.",
     default: "none",
     flagOnly: true,
   },
   {
     name: "lose-writes",
     value: "host:port",
-    description: "A member that is down, whose writes may be lost if no other member has them.",
+    description: "Accept the loss of writes that are stored only on this member, which is down.",
     default: "none",
     flagOnly: true,
   },
@@ -163,7 +162,7 @@ export const LOSS_FLAGS = [
 const MANAGED_NODE = {
   name: "node",
   value: "host:port",
-  description: "Address for clients of any member. RINGLET_PASSWORD may hold its password.",
+  description: "Client address of any member. Set RINGLET_PASSWORD if it has a password.",
   default: "127.0.0.1:8102",
   flagOnly: true,
 } as const satisfies Flag;
@@ -175,7 +174,7 @@ export const MEMBER_FLAGS = [
     name: "member",
     value: "host:port",
     description:
-      "For leave, remove and replace: the address of the member, as ringlet status names it.",
+      "For leave, remove and replace: the address of the member, as shown by ringlet status.",
     default: "none",
     flagOnly: true,
   },
@@ -196,14 +195,14 @@ export const PLAN_FLAGS = [
     name: "add",
     value: "host:port:rack",
     description:
-      "For plan: the address of a new member (its --dyn-listen), and its rack if you want a certain one. Give it again for more.",
+      "For plan: the address of a new member (its --dyn-listen), and optionally its rack. Can be repeated.",
     default: "none",
     flagOnly: true,
   },
   {
     name: "remove",
     value: "host:port",
-    description: "For plan: a member that goes, up or down. Give it again for more.",
+    description: "For plan: a member to remove, whether it is up or down. Can be repeated.",
     default: "none",
     flagOnly: true,
   },
@@ -223,7 +222,7 @@ export const REPAIR_FLAGS = [
   {
     name: "node",
     value: "host:port",
-    description: "Address for clients of the node. RINGLET_PASSWORD may hold its password.",
+    description: "Client address of the node. Set RINGLET_PASSWORD if it has a password.",
     default: "127.0.0.1:8102",
     flagOnly: true,
   },
@@ -235,7 +234,7 @@ export const SNAPSHOT_FLAGS = [
     name: "file",
     value: "path",
     description:
-      "File to write or read. A name that ends with .rdb makes an RDB file, which Redis and Valkey load. Import also takes an append-only file or its folder.",
+      "File to write or read. A name that ends in .rdb selects the RDB format, which Redis and Valkey load. Import also accepts an append-only file or its folder.",
     default: "ringlet.snapshot",
     flagOnly: true,
   },
@@ -243,14 +242,14 @@ export const SNAPSHOT_FLAGS = [
     name: "node",
     value: "host:port",
     description:
-      "For export, and for files of Redis and Valkey: address for clients of the node. RINGLET_PASSWORD may hold its password.",
+      "For export, and for importing Redis and Valkey files: client address of the node. Set RINGLET_PASSWORD if it has a password.",
     default: "127.0.0.1:8102",
     flagOnly: true,
   },
   {
     name: "receive-at",
     value: "host:port",
-    description: "For export: address at which the node reaches this command.",
+    description: "For export: address on which this command receives the snapshot from the node.",
     default: "127.0.0.1:0",
     flagOnly: true,
   },
@@ -275,7 +274,7 @@ export const SNAPSHOT_FLAGS = [
     value: "",
     isSwitch: true,
     description:
-      "For import with --node: leave out the function libraries of the file, which a ring cannot store.",
+      "For import with --node: skip the function libraries in the file, which a ring cannot store.",
     default: "off",
     flagOnly: true,
   },

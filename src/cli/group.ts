@@ -27,7 +27,7 @@ export function readGroup(action: string, given: GivenFlags): GroupOptions {
   const isOnMember = ACTIONS_ON_MEMBERS.includes(action);
   if (isOnMember && who === undefined) {
     throw new UsageError(
-      `ringlet group ${action}: give --member, as \`ringlet group status\` names it`,
+      `ringlet group ${action}: give --member, as shown by \`ringlet group status\``,
     );
   }
   return {

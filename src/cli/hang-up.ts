@@ -29,7 +29,7 @@ export class HangUp {
     for (const read of this.#readAgain) read();
     if (this.#readAgain.length > 0) return;
     this.#log.info(
-      "SIGHUP had no effect. It makes a node read its files again, and this one was started without a configuration file, certificates and keys of tickets.",
+      "SIGHUP had no effect. It reloads the configuration file, certificates and ticket keys, and this node was started without any of them.",
     );
   }
 }

@@ -14,11 +14,11 @@ export function helpText(): string {
   return `ringlet ${RINGLET_VERSION}: a replicated Redis
 
 ${commands.join("")}
-ringlet <command> --help has the flags of a command, and examples.
+Run ringlet <command> --help for the flags and examples of a command.
 
-To begin:
-  ringlet serve          a node on 127.0.0.1:8102, for every Redis client
-  ringlet dev            three of them that hold the same
+Quick start:
+  ringlet serve          a standalone node for Redis clients on 127.0.0.1:8102
+  ringlet dev            a cluster of three nodes that replicate each other
 `;
 }
 

@@ -18,7 +18,7 @@ export async function leaveFirst(
   const until = performance.now() + timeoutMs;
   const { index } = ring!.topology.self;
   const { place } = keeper.document.members.find((one) => one.index === index)!;
-  log.info("The member leaves the cluster before it stops. Another signal ends it at once.", {
+  log.info("Leaving the cluster before shutdown. Send another signal to exit immediately.", {
     timeoutMs,
   });
   let hasLeft = false;
@@ -33,7 +33,7 @@ export async function leaveFirst(
       } catch (error) {
         if (!(error instanceof RingletError)) throw error;
         if (error.code === "RING_REFUSED") {
-          log.warn("The member cannot leave the cluster, and stops without that.", {
+          log.warn("The member cannot leave the cluster, and is stopping without leaving.", {
             reason: error.message,
           });
           return false;
@@ -46,7 +46,7 @@ export async function leaveFirst(
   }
   if (hasLeft) return true;
   log.warn(
-    "The time to leave is over (--leave-timeout-ms). The member stops, and is out when the others have copied the rest from each other.",
+    "Timed out while leaving (--leave-timeout-ms). The member is stopping, and will be removed once the other members have copied the remaining data from each other.",
   );
   return false;
 }

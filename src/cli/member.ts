@@ -26,17 +26,17 @@ export function readMember(action: string, given: GivenFlags): MemberOptions {
   const isOnMember = ["leave", "remove", "replace"].includes(action);
   if (isOnMember && who === undefined) {
     throw new UsageError(
-      `ringlet member ${action}: say which member, as \`ringlet status\` names it: ringlet member ${action} 10.0.0.3:8101`,
+      `ringlet member ${action}: specify the member, as shown by \`ringlet status\`: ringlet member ${action} 10.0.0.3:8101`,
     );
   }
   if (!isOnMember && who !== undefined) {
-    throw new UsageError(`ringlet member ${action} concerns no single member: leave out ${who}`);
+    throw new UsageError(`ringlet member ${action} does not take a member: remove ${who}`);
   }
   if ((action === "replace") !== (heir !== undefined)) {
     throw new UsageError(
       heir === undefined
-        ? "ringlet member replace: give --by host:port, the address of the new member for the others (its --dyn-listen)"
-        : `ringlet member ${action} has no --by: only replace has`,
+        ? "ringlet member replace: give --by host:port, the peer address of the new member (its --dyn-listen)"
+        : `ringlet member ${action} does not take --by: it is only for replace`,
     );
   }
   const names = [who, heir].flatMap((name) => name ?? []);
@@ -50,12 +50,12 @@ export function readPlan(action: "plan" | "commit", given: GivenFlags): MemberOp
   const changes = [...listOf("add", given, add), ...listOf("remove", given, remove)];
   if (action === "plan" && changes.length === 0) {
     throw new UsageError(
-      "ringlet ring plan: say who comes and who goes: --add 10.0.0.4:8101 --remove 10.0.0.3:8101",
+      "ringlet ring plan: specify the members to add or remove: --add 10.0.0.4:8101 --remove 10.0.0.3:8101",
     );
   }
   const rest = [...changes, ...lossesIn(given)];
   if (action === "commit" && rest.length > 0) {
-    throw new UsageError("ringlet ring commit begins what ringlet ring plan has shown: plan first");
+    throw new UsageError("ringlet ring commit applies the last plan: run ringlet ring plan first");
   }
   return asked(node, given, [action, ...rest]);
 }

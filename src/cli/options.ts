@@ -135,7 +135,7 @@ function readAsk(given: GivenFlags): AskOptions {
     throw new UsageError(`${from} says http, and --cacert, --cert and --key are for https`);
   }
   if ((files.certFile === undefined) !== (files.keyFile === undefined)) {
-    throw new UsageError("--cert and --key need each other: give both, or none");
+    throw new UsageError("--cert and --key must be used together");
   }
   return {
     stats: readHostPort({ from, value: value.slice(scheme.length).replace(/\/$/, "") }),

@@ -50,7 +50,7 @@ export class Reload {
       if (entry === undefined) this.#running.delete(key);
       else this.#running.set(key, entry);
     }
-    this.#log.info("The configuration file has been read again.", {
+    this.#log.info("The configuration file was reloaded.", {
       file: confFile.path,
       changes: changes.size,
     });
@@ -114,7 +114,7 @@ export class Reload {
         return;
       case "overridden":
         this.#log.info(
-          "A change of the configuration file has no effect: the command line or the environment wins.",
+          "A change of the configuration file has no effect: a flag or environment variable overrides it.",
           { key },
         );
         return;

@@ -22,7 +22,10 @@ export async function repair({
   if (reply instanceof RingletError) throw new CannotAskError(reply.message, { cause: reply });
   const rows = (reply as unknown[]).map((row) => rowOf(row as unknown[]));
   if (rows.length === 0)
-    return { text: "no other member is a replica of what the node holds\n", isWhole: true };
+    return {
+      text: "nothing to repair: no other member replicates this node's data\n",
+      isWhole: true,
+    };
   const table = textTable(
     ["MEMBER", "RANGES", "REPAIRED HERE", "REPAIRED THERE", ""],
     rows.map(({ cells, failure }) => [

@@ -105,7 +105,7 @@ export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
 export function refuseOtherPassword(given: GivenFlags, password: string | undefined): void {
   if (password || given.variable(PASSWORD_VARIABLE) === undefined) return;
   throw new UsageError(
-    `${PASSWORD_VARIABLE} is for commands that ask a node: give the password that clients of this node must send in RINGLET_REQUIREPASS`,
+    `${PASSWORD_VARIABLE} is for commands that connect to a node: to require a password from clients, set RINGLET_REQUIREPASS`,
   );
 }
 

@@ -56,7 +56,7 @@ export async function serve(options: ServeOptions): Promise<number> {
   const left = await node.drain();
   if (left > 0)
     log.warn(
-      "The time to drain is over. The node closed the connections of clients that had not read their replies.",
+      "Draining timed out. The node closed the connections of clients that had not read their replies.",
       { clients: left },
     );
   if (hasLeft) await keeper?.letGo();
@@ -89,10 +89,10 @@ function filesOf(node: Node, reload: Reload | undefined, log: Logger): (() => vo
 function reloadCertificates(node: Node, log: Logger): void {
   try {
     node.reloadCertificates();
-    log.info("The certificates have been read again; connections from now on use them.");
+    log.info("The certificates were reloaded; new connections use them.");
   } catch (error) {
     if (!(error instanceof RingletError)) throw error;
-    log.error("The certificates cannot be used; the node keeps those that it has.", {
+    log.error("The certificates cannot be used; the node keeps the previous ones.", {
       reason: error.message,
     });
   }
@@ -103,11 +103,11 @@ function reloadTicketKeys(node: Node, log: Logger): void {
   node.reloadTicketKeys().then(
     () =>
       log.info(
-        "The keys of tickets have been read again; tickets under other keys are no longer valid.",
+        "The ticket keys were reloaded; tickets signed with other keys are no longer valid.",
       ),
     (error) => {
       if (!(error instanceof RingletError)) throw error;
-      log.error("The keys of tickets cannot be used; the node keeps those that it has.", {
+      log.error("The ticket keys cannot be used; the node keeps the previous ones.", {
         reason: error.message,
       });
     },

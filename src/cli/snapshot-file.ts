@@ -150,7 +150,8 @@ export class SnapshotReader implements StreamSource {
 
   *#streams(): Generator<StreamBytes> {
     const head = this.#read(0, HEAD_BYTES);
-    if (head.toString("latin1", 0, MAGIC.length) !== MAGIC) throw this.#broken("it is no snapshot");
+    if (head.toString("latin1", 0, MAGIC.length) !== MAGIC)
+      throw this.#broken("it is not a snapshot");
     const version = head.readUInt32BE(MAGIC.length);
     if (version !== VERSION) throw this.#broken(`its version is ${version}, not ${VERSION}`);
     let at = HEAD_BYTES;
@@ -159,7 +160,7 @@ export class SnapshotReader implements StreamSource {
       at += LENGTH_BYTES;
       if (length === 0) {
         if (this.#read(at, COUNT_BYTES).readUInt32BE() === streams) return;
-        throw this.#broken("it does not have as many streams as it says");
+        throw this.#broken("its stream count is wrong");
       }
       yield this.#open(at, length);
       at += length;
@@ -199,7 +200,7 @@ export class SnapshotReader implements StreamSource {
     const bytes = Buffer.alloc(length);
     for (let done = 0; done < length; ) {
       const count = readSync(this.#file, bytes, done, length - done, at + done);
-      if (count === 0) throw this.#broken("it is cut off");
+      if (count === 0) throw this.#broken("it is truncated");
       done += count;
     }
     return bytes;

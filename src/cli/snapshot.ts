@@ -57,7 +57,7 @@ async function runImport(options: SnapshotOptions): Promise<string> {
     if (stats.isDirectory()) readFileSync(options.file);
     return importSnapshot(
       options,
-      channelOf(options, `${options.file} is no RDB file. For a snapshot of a node, `),
+      channelOf(options, `${options.file} is not an RDB file. For a snapshot of a node, `),
     );
   }
   try {
@@ -170,7 +170,7 @@ async function exportTo(
       if (sent.streams !== writer.streams) {
         throw new EntropyError(
           "ENTROPY_SOURCE",
-          `the node says that it has sent ${sent.streams} streams, and ${writer.streams} have come; nothing was written`,
+          `the node reported ${sent.streams} streams, but ${writer.streams} arrived; nothing was written`,
         );
       }
       writer.finish();
@@ -276,19 +276,21 @@ async function send(
   if (taken === undefined) {
     throw new EntropyError(
       "ENTROPY_CUT",
-      `${formatHostPort(to)} closed the connection without an answer, so it is unknown whether it applied the snapshot. Read its log, and import again: that does no harm`,
+      `${formatHostPort(to)} closed the connection without an answer, so it is unknown whether it applied the snapshot. Check its log. It is safe to import again`,
     );
   }
   const { records, applied, refused, elsewhere } = taken;
   if (refused > 0) {
     throw new EntropyError(
       "ENTROPY_NOT_APPLIED",
-      `${formatHostPort(to)} refused ${refused} of ${records} records, which are stamped too far ahead of its clock, and applied ${applied}. Correct the clock, and import again: that does no harm`,
+      `${formatHostPort(to)} refused ${refused} of ${records} records, which are stamped too far ahead of its clock, and applied ${applied}. Correct the clock. It is safe to import again`,
     );
   }
   const others =
-    elsewhere === 0 ? "" : `; ${elsewhere} belong to other members: import into those too`;
-  return `imported ${records} records in ${streamsText(streams)} into ${formatHostPort(to)}: ${applied} were new there${others}`;
+    elsewhere === 0
+      ? ""
+      : `; ${elsewhere} belong to other members: import the file into those members too`;
+  return `imported ${records} records in ${streamsText(streams)} into ${formatHostPort(to)}: ${applied} were new${others}`;
 }
 
 const streamsText = (count: number): string => `${count} ${count === 1 ? "stream" : "streams"}`;

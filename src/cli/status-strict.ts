@@ -15,21 +15,21 @@ export function strictText(
   if (group === undefined) return "";
   const rows = group.members.map((member) => [
     nameOf(member, group),
-    member.place === group.leader ? "leads" : ROLES[member.role],
+    member.place === group.leader ? "leader" : ROLES[member.role],
     member.lacks === null ? "-" : String(member.lacks),
     member.lagSeconds === null ? "-" : age(member.lagSeconds * 1000),
   ]);
   const table = textTable(["STRICT DATABASES", "ROLE", "LAG", "FOR"], rows, {
     paint,
-    paintCell: (head, cell) => (head === "ROLE" && cell === "leads" ? paint("green", cell) : cell),
+    paintCell: (head, cell) => (head === "ROLE" && cell === "leader" ? paint("green", cell) : cell),
   });
   return `\n${table}${trouble(group, paint)}\n${wrap(factsOf(group, now))}\n`;
 }
 
 const ROLES: Readonly<Record<DescribedGroupMember["role"], string>> = {
-  votes: "votes",
-  learns: "learns",
-  returns: "catches up, then votes",
+  votes: "follower",
+  learns: "learner",
+  returns: "catching up",
 };
 
 function trouble(group: DescribedGroup, paint: Paint): string {
@@ -37,29 +37,29 @@ function trouble(group: DescribedGroup, paint: Paint): string {
   if (leader !== null && votersPresent > votersNeeded) return "";
   const there = `${votersPresent} of ${voters} voters are connected, and ${votersNeeded} are needed.`;
   if (leader === null) {
-    const what = "Strict databases take no commands at this member.";
+    const what = "Strict databases are unavailable on this member.";
     const text = wrap(
-      `${what} ${waits === "" ? `It knows of no leader. ${there}` : `${capital(waits)}.`}`,
+      `${what} ${waits === "" ? `There is no known leader. ${there}` : `${capital(waits)}.`}`,
     );
     return `\n${text.replace(what, paint("red", what))}\n`;
   }
   return voters === 1
     ? ""
-    : `\n${wrap(`${there} If another one ends, strict databases stand still.`)}\n`;
+    : `\n${wrap(`${there} If one more voter fails, strict databases become unavailable.`)}\n`;
 }
 
 function factsOf(group: DescribedGroup, now: number): string {
   const { databases, logEntries, logBytes, snapshotAt, staleMs } = group;
   const which =
     databases === "all" ? "All databases are strict" : `Databases ${databases} are strict`;
-  const snapshot = snapshotAt === null ? "" : `, shortened ${age(now - snapshotAt)} ago`;
+  const snapshot = snapshotAt === null ? "" : `, compacted ${age(now - snapshotAt)} ago`;
   const stale =
     staleMs === null
-      ? "Nobody knows how old reads with READONLY are"
+      ? "The staleness of READONLY reads is unknown"
       : staleMs === 0
-        ? "Reads are the newest"
-        : `Reads with READONLY are up to ${staleText(staleMs)} old`;
-  return `${which}. The log of this member has ${logEntries} entries (${bytesText(logBytes)})${snapshot}. ${stale}.`;
+        ? "Reads are up to date"
+        : `READONLY reads are up to ${staleText(staleMs)} old`;
+  return `${which}. This member's Raft log has ${logEntries} entries (${bytesText(logBytes)})${snapshot}. ${stale}.`;
 }
 
 const capital = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);

@@ -11,7 +11,7 @@ import { wrap } from "./wrap.ts";
 
 /** How each member is, as the node that was asked sees it; `now` in ms since the epoch. */
 export function statusText(ring: RingDescription, now: number, paint: Paint = PLAIN): string {
-  const head = `${ring.cluster}, as ${addressOf(ring, ring.self)} sees it: ${coordination(ring)}\n`;
+  const head = `${ring.cluster}, as seen by ${addressOf(ring, ring.self)}: ${coordination(ring)}\n`;
   const rows = ring.members.map((member) => [
     nameOf(member, ring),
     member.rack,
@@ -45,31 +45,31 @@ function changeOf({ change }: RingDescription, now: number): string {
   const { what, step, since, copiedRecords, leftMs, waitsFor } = change;
   const copied =
     copiedRecords === 0 ? "" : `, ${count(copiedRecords, "record")} copied to this node`;
-  const left = leftMs === undefined ? "" : ` It will take about ${age(leftMs)} more.`;
+  const left = leftMs === undefined ? "" : ` About ${age(leftMs)} remaining.`;
   const wait = waitsFor === undefined ? "" : ` ${capitalised(waitsFor)}.`;
   const text = `${what}: ${STEP_TEXTS[step]}, for ${age(now - since)}${copied}.${left}${wait}`;
   return `\n${wrap(text)}\n`;
 }
 
 const STEP_TEXTS = {
-  waiting: "the new member starts",
-  writing: "all members begin to write to the next owners, too",
-  copying: "the next owners copy their share of the data",
-  reading: "the next owners are read",
-  settling: "it is nearly done",
+  waiting: "waiting for the new member to start",
+  writing: "starting to send writes to the new owners as well",
+  copying: "the new owners are copying their data",
+  reading: "the new owners are serving reads",
+  settling: "finishing",
 } as const;
 
 /** Why a member is not well, and what waits for it; nothing where there is nothing to say. */
 function noteOn(member: MemberDescription, now: number): string {
   const { address, hints, hintsSince, hintsFull } = member;
   const reasons = [member.reason, isSilent(member) ? member.healthReason : null].filter(Boolean);
-  const writes = `${count(hints ?? 0, "write")} kept for it here, the oldest for ${age(now - (hintsSince ?? now))}`;
+  const writes = `${count(hints ?? 0, "write")} queued for it on this node, the oldest for ${age(now - (hintsSince ?? now))}`;
   const parts = [
     ...reasons,
     ...(hints ? [writes] : []),
     ...(hintsFull === true
       ? [
-          "no room for more (--hint-bytes-per-member, --hint-bytes): it copies the rest when it is back",
+          "hint queue full (--hint-bytes-per-member, --hint-bytes): it will copy the rest when it returns",
         ]
       : []),
   ];
@@ -105,7 +105,7 @@ function agreedText(members: readonly MemberDescription[]): string {
   }
   const texts = [...byWords].map(([words, addresses]) => {
     const whom = byWords.size === 1 ? "" : ` with ${addresses.join(", ")}`;
-    return `\n${wrap(`Agreed on${whom}: ${words}`, "  ")}\n`;
+    return `\n${wrap(`Negotiated${whom}: ${words}`, "  ")}\n`;
   });
   return texts.join("");
 }
@@ -124,11 +124,11 @@ function trouble(ring: RingDescription, paint: Paint): string {
 function refusingText({ members }: RingDescription, paint: Paint): string {
   const refusing = members.filter(({ refuses }) => refuses !== undefined).length;
   if (refusing === 0) return "";
-  const what = `${refusing} of ${members.length} servers ${refusing === 1 ? "refuses" : "refuse"} commands.`;
+  const what = `${refusing} of ${members.length} backends ${refusing === 1 ? "is" : "are"} refusing commands.`;
   const rest =
     refusing === members.length
-      ? "Clients get the errors of these servers."
-      : "Clients use the others. These servers catch up by themselves.";
+      ? "Clients receive the errors of the backends."
+      : "Clients are served by the other backends. The affected backends catch up automatically.";
   return `\n${wrap(`${what} ${rest}`).replace(what, paint("red", what))}\n`;
 }
 
@@ -137,10 +137,10 @@ function downText({ members, withoutQuorum }: RingDescription, paint: Paint): st
   if (down === 0) return "";
   const quorum =
     withoutQuorum === 0
-      ? "All keys have a quorum of their replicas: clients go on as before."
-      : `${percent(withoutQuorum)} of the keys have no quorum of their replicas: commands on them fail, except at DC_ONE.`;
+      ? "Every key still has a quorum, so clients are not affected."
+      : `${percent(withoutQuorum)} of the keys have no quorum: commands on these keys fail, except at DC_ONE.`;
   const what = `${down} of ${members.length} members ${down === 1 ? "is" : "are"} down.`;
-  const rest = "A member that is started again catches up by itself.";
+  const rest = "A restarted member catches up automatically.";
   const text = wrap(`${what} ${quorum} ${rest}`).replace(what, paint("red", what));
   return `\n${text}\n`;
 }
@@ -158,16 +158,16 @@ function rangesText(
     range.equalAt === null ? "not yet" : `${age(now - range.equalAt)} ago`,
     range.members.map((index) => addressOf({ members }, index)).join(" "),
   ]);
-  return `\n${textTable(["OF THE RING", "PROVEN EQUAL", "REPLICAS"], rows, { paint })}`;
+  return `\n${textTable(["RING SHARE", "LAST IN SYNC", "REPLICAS"], rows, { paint })}`;
 }
 
 function coordination(ring: RingDescription): string {
   const { coordinating, refusal, writeRefusal, fenced } = ring;
-  if (!coordinating) return `it takes no requests: ${refusal}`;
-  if (writeRefusal !== "") return `it takes no writes: ${writeRefusal}`;
+  if (!coordinating) return `not accepting requests: ${refusal}`;
+  if (writeRefusal !== "") return `not accepting writes: ${writeRefusal}`;
   return fenced
-    ? "it takes requests, and asks other replicas until it has copied its ranges"
-    : "it takes requests";
+    ? "accepting requests, and reading from other replicas until it has copied its ranges"
+    : "accepting requests";
 }
 
 /** What the words of the tables mean that need it. */
@@ -176,13 +176,13 @@ function legend({ members }: RingDescription): string {
     members.some((member) => member.state === state);
   const words = [
     has("fenced")
-      ? "fenced: the member lacks its last state; it takes writes, answers no reads, and copies its ranges."
+      ? "fenced: the member has lost its latest state. It accepts writes but serves no reads until it has copied its ranges."
       : "",
     has("catching-up")
-      ? "catching-up: the member copies what it may have missed, and answers reads meanwhile."
+      ? "catching-up: the member is copying writes that it may have missed, and serves reads meanwhile."
       : "",
     members.some(isSilent)
-      ? "suspect, dead: the member does not answer; it is asked last, and counts in quorums as before."
+      ? "suspect, dead: the member is not responding. It is contacted last, and still counts toward quorums."
       : "",
   ];
   return words.map((text) => text && `\n${wrap(text)}\n`).join("");

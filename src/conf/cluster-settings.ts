@@ -38,15 +38,15 @@ export const CLUSTER_FLAGS = [
     option: "tokens",
     value: "numbers",
     description:
-      "Places on the ring, decimal, separated by commas. They make the node a member of a cluster.",
-    default: "none (the node is alone)",
+      "The node's positions on the ring, as comma-separated decimal numbers. Setting them makes the node a member of a cluster.",
+    default: "none (standalone)",
   },
   {
     name: "join",
     option: "join",
     value: "host:port,…",
     description:
-      "Join a running cluster: addresses of one or more of its members (their --dyn-listen). The cluster gives the node its tokens and its share of the data.",
+      "Join a running cluster: addresses of one or more of its members (their --dyn-listen). The cluster assigns the node its tokens and its share of the data.",
     default: "none",
     repeats: true,
   },
@@ -68,29 +68,30 @@ export const CLUSTER_FLAGS = [
     name: "rack",
     option: "rack",
     value: "name",
-    description: "The node's rack. Each rack of a datacenter holds one whole copy of the data.",
+    description: "The node's rack. Each rack of a datacenter holds one complete copy of the data.",
     default: DEFAULT_RACK,
   },
   {
     name: "dyn-listen",
     option: "listen",
     value: "host:port",
-    description: "Address for the other members.",
+    description: "Address to listen on for other members.",
     default: "127.0.0.1:8101",
   },
   {
     name: "dyn-advertise",
     option: "advertise",
     value: "host:port",
-    description: "Address at which the other members reach this node, if it is another one.",
-    default: "that of --dyn-listen",
+    description:
+      "Address at which the other members reach this node, if it differs from --dyn-listen.",
+    default: "same as --dyn-listen",
   },
   {
     name: "dyn-seeds",
     option: "seeds",
     value: "host:port:rack:datacenter:tokens",
     description:
-      "The other members, separated by commas. May be given several times, and may contain this node.",
+      "The other members, separated by commas. Can be repeated, and may include this node.",
     default: "none",
     repeats: true,
   },
@@ -98,7 +99,7 @@ export const CLUSTER_FLAGS = [
     name: "dyn-seed-provider",
     option: "seedProvider",
     value: "name",
-    description: `Where the node asks for more members when it starts: ${SEED_PROVIDERS.join(", ")} (nowhere, an HTTP server, TXT records of DNS).`,
+    description: `How the node discovers more members at startup: ${SEED_PROVIDERS.join(", ")} (no discovery, an HTTP server, DNS TXT records).`,
     default: SEED_PROVIDERS[0],
   },
   {
@@ -106,13 +107,13 @@ export const CLUSTER_FLAGS = [
     option: "dnsServer",
     value: "host:port",
     description: "The DNS server for dns_provider.",
-    default: "that of the system",
+    default: "the system's resolver",
   },
   {
     name: "hash",
     option: "hash",
     value: "name",
-    description: `Hash function of the keys: ${HASH_NAMES.join(", ")}.`,
+    description: `Hash function for keys: ${HASH_NAMES.join(", ")}.`,
     default: DEFAULT_HASH,
   },
   {
@@ -120,7 +121,7 @@ export const CLUSTER_FLAGS = [
     option: "hashTag",
     value: "two characters",
     description:
-      "Two characters. If a key has both, only the part between them is hashed: with {}, that is user1 of {user1}:cart.",
+      "Two characters. If a key contains both, only the part between them is hashed. With {}, the key {user1}:cart is hashed as user1.",
     default: "none",
   },
   {
@@ -135,7 +136,7 @@ export const CLUSTER_FLAGS = [
     option: "slices",
     value: "rack:datacenter:token=end,…",
     description:
-      "The slices of a rack, for random_slicing. Each ends at `end` of 2^64 points, and belongs to the member whose first token is `token`. Separate the tables of several racks by semicolons, or give the flag several times.",
+      "The slices of a rack, for random_slicing. Each ends at `end` of 2^64 points, and belongs to the member whose first token is `token`. Separate the tables of several racks with semicolons, or repeat the flag.",
     default: "equal slices",
     repeats: true,
   },
@@ -144,8 +145,8 @@ export const CLUSTER_FLAGS = [
     option: "secretFile",
     value: "path",
     description:
-      "File with the secret that encrypts the links between members. RINGLET_CLUSTER_SECRET may hold the secret itself.",
-    default: "none (links are open)",
+      "File with the secret that encrypts the links between members. Alternatively, set RINGLET_CLUSTER_SECRET to the secret.",
+    default: "none (links are not encrypted)",
   },
 ] as const satisfies readonly (Flag & { readonly option: keyof typeof CLUSTER_OPTIONS })[];
 

@@ -275,7 +275,7 @@ class Whole {
     this.#findings.error(
       entry.at,
       "memcached_listen",
-      "memcached_listen: with a memcached server behind the node (data_store: 1), memcached clients connect to listen: remove this key",
+      "memcached_listen: with a memcached backend (data_store: 1), memcached clients connect to listen: remove this key",
     );
   }
 
@@ -298,7 +298,7 @@ class Whole {
 
   #lacks(key: KeyName, what: string): void {
     const { at, pool } = this.#document;
-    this.#findings.error(at, key, `the pool ${shownKey(pool)} has no ${key}: say ${what}`);
+    this.#findings.error(at, key, `the pool ${shownKey(pool)} has no ${key}: specify ${what}`);
   }
 
   #vain(key: KeyName | "recon_key_file" | "recon_iv_file", why: string): void {

@@ -50,7 +50,7 @@ function faultOf(line: string): Omit<Fault, "line"> | undefined {
   }
   if (head.trim() === "") {
     return say(
-      "this is not a key with a value: write a colon and a space behind the key, as in rack: r1",
+      "this is not a key with a value: write a colon and a space after the key, as in rack: r1",
     );
   }
   return /: |:$/.test(value.replace(/ #.*$/, ""))

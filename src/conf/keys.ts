@@ -76,7 +76,7 @@ export const KEYS = {
   },
   stats_interval: {
     read: count({ max: MOST }),
-    noEffect: "figures are made when they are asked for",
+    noEffect: "statistics are computed on request",
   },
   max_msgs: {
     read: count({ min: 100_000, max: 1_000_000 }),

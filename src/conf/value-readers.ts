@@ -79,7 +79,7 @@ export function choice<Choice extends string>(
       findings.warn(
         found.at,
         key,
-        `${key} has no effect: Dynomite ignores ${found.text}, and ${ignored.instead} holds`,
+        `${key} has no effect: Dynomite ignores ${found.text}, and ${ignored.instead} is used`,
       );
       return ignored.instead;
     }
@@ -279,7 +279,7 @@ function serverOf(found: Placed, reading: Reading): PlacedServer | undefined {
     return refuse(
       found,
       reading,
-      "host:port:weight, as in 127.0.0.1:6379:1, or /path:weight, and a name behind a space if you like",
+      "host:port:weight, as in 127.0.0.1:6379:1, or /path:weight, optionally followed by a space and a name",
     );
   }
   const address = { host: host.replace(/^\[|\]$/g, ""), port: number };
@@ -322,7 +322,7 @@ function textsOf(value: Value, reading: Reading): Placed[] {
     findings.error(
       value.at,
       key,
-      `${key} must be a list: give each value on a line of its own below it, behind - and a space`,
+      `${key} must be a list: give each value on a line of its own below it, after - and a space`,
     );
     return [];
   }

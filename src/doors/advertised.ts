@@ -11,6 +11,6 @@ export function readAdvertised(setting: string): HostPort | undefined {
   if (found !== undefined && !isAnywhere(found.host)) return found;
   throw new SettingError(
     "clientAddress",
-    `${JSON.stringify(text)} is no address that clients can connect to: give host:port, as in 203.0.113.5:6379, or the host alone`,
+    `${JSON.stringify(text)} is not an address that clients can connect to: give host:port, as in 203.0.113.5:6379, or only the host`,
   );
 }

@@ -60,7 +60,7 @@ export class Pace {
     this.#said.say(
       client,
       "",
-      `Reads from ${client} more slowly: it sends more than --client-commands-per-second or --client-bytes-per-second.`,
+      `Throttling ${client}: it exceeds --client-commands-per-second or --client-bytes-per-second.`,
     );
   }
 

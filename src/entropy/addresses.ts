@@ -11,7 +11,7 @@ export function readPeers(text: string): HostPort[] {
     .map((name) => {
       const address = parseAddress(name);
       if (address !== undefined) return address;
-      throw badSetting(`entropyPeers: ${name} is no host:port, as in ${LOCAL_HOST}:8105`);
+      throw badSetting(`entropyPeers: ${name} is not host:port, as in ${LOCAL_HOST}:8105`);
     });
 }
 
@@ -27,13 +27,10 @@ export function readSendAddress(text: string): HostPort | undefined {
     return { host, port };
   }
   throw badSetting(
-    `entropySendAddress: ${name} is no IP address of this machine, as in 10.0.0.5 or 10.0.0.5:8106`,
+    `entropySendAddress: ${name} is not an IP address of this machine, as in 10.0.0.5 or 10.0.0.5:8106`,
   );
 }
 
 export function badSetting(reason: string): EntropyError {
-  return new EntropyError(
-    "ENTROPY_BAD_SETTING",
-    `the entropy channel cannot be as asked: ${reason}`,
-  );
+  return new EntropyError("ENTROPY_BAD_SETTING", `invalid entropy channel setting: ${reason}`);
 }

@@ -57,5 +57,5 @@ export async function beginningOf(
 const notASnapshot = (reason: string): EntropyError =>
   new EntropyError(
     "ENTROPY_NOT_A_SNAPSHOT",
-    `the stream is no snapshot that this node can apply: ${reason}; nothing of it was applied`,
+    `the stream is not a snapshot that this node can apply: ${reason}; nothing of it was applied`,
   );

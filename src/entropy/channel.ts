@@ -78,7 +78,7 @@ export class EntropyChannel {
     if (cipher === undefined && !allowPlain) {
       throw new EntropyError(
         "ENTROPY_NO_KEY",
-        "the entropy channel has no key: give the files of one, --recon-key-file and --recon-iv-file (in a program without a node keyFile and ivFile), or --entropy-allow-plain yes (allowPlain) if all that it carries may be read on its way",
+        "the entropy channel has no key: set --recon-key-file and --recon-iv-file (keyFile and ivFile in an application without a node), or --entropy-allow-plain yes (allowPlain) if snapshots may travel unencrypted",
       );
     }
     if (cipher !== undefined && settings.get("entropyBufferBytes") % BLOCK_BYTES !== 0) {

@@ -43,6 +43,6 @@ export function freeMemory(state: MemoryState): FreeMemory {
 
 /** Returns the reason for refusing data that needs more than the free memory. */
 export const lackOfMemory = (neededBytes: number, free: FreeMemory): string =>
-  `it needs at least ${mebibytes(neededBytes)}, and the node has room for ${mebibytes(free.bytes)}: give it a higher ${free.flag}, or delete keys there`;
+  `it needs at least ${mebibytes(neededBytes)}, and the node has ${mebibytes(free.bytes)} free: give it a higher ${free.flag}, or delete keys there`;
 
 const mebibytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(2)} MiB`;

@@ -99,7 +99,7 @@ export class ReceivedSnapshot implements SizedBytes {
     if (!this.#isOver) return;
     throw new EntropyError(
       "ENTROPY_SINK",
-      "the snapshot is gone, because apply() is through: have apply() return a promise that resolves when it is read",
+      "the snapshot is no longer available, because apply() has finished: return a promise from apply() that resolves after the snapshot has been read",
     );
   }
 }
@@ -114,7 +114,7 @@ export const programSink = (sink: SnapshotSink): StreamSink => ({
     } catch (cause) {
       throw new EntropyError(
         "ENTROPY_SINK",
-        `the program has not taken the snapshot: ${reasonOf(cause)}`,
+        `the application failed to apply the snapshot: ${reasonOf(cause)}`,
         { cause },
       );
     } finally {
@@ -198,14 +198,14 @@ function bytesOf(value: unknown): Uint8Array {
 const badContent = (what: string): EntropyError =>
   new EntropyError(
     "ENTROPY_SOURCE",
-    `the snapshot of the program cannot be sent, since ${what}: give text, bytes, a Blob, or pieces that are a Uint8Array each`,
+    `the application's snapshot cannot be sent, since ${what}: give text, bytes, a Blob, or pieces that are a Uint8Array each`,
   );
 
 function sourceError(cause: unknown): EntropyError {
   if (cause instanceof EntropyError) return cause;
   return new EntropyError(
     "ENTROPY_SOURCE",
-    `the program has not given its snapshot: ${reasonOf(cause)}; the receiver keeps what it had`,
+    `the application failed to provide its snapshot: ${reasonOf(cause)}; the receiver keeps what it had`,
     { cause },
   );
 }

@@ -58,5 +58,5 @@ export async function* sealStream(
 const otherLength = (size: number, found: "more" | "less"): EntropyError =>
   new EntropyError(
     "ENTROPY_SOURCE",
-    `the snapshot was to have ${size} bytes, and has ${found}; its receiver applies nothing of it`,
+    `the snapshot should have ${size} bytes, but has ${found}; its receiver applies nothing of it`,
   );

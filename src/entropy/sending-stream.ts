@@ -133,7 +133,7 @@ class Sending implements StreamHandler {
     this.#fail(
       new EntropyError(
         "ENTROPY_CUT",
-        `entropy channel: the connection was lost: ${reason}; whether the stream was taken is unknown, send the snapshot again`,
+        `entropy channel: the connection was lost: ${reason}; it is unknown whether the stream was applied: send the snapshot again`,
       ),
     );
   }
@@ -156,11 +156,11 @@ class Sending implements StreamHandler {
     const { runtime, timeoutMs } = this.#parts;
     this.#timer?.cancel();
     this.#timer = runtime.after(timeoutMs, () => {
-      const step = this.#allSent ? "said nothing of the stream" : "took nothing";
+      const step = this.#allSent ? "did not acknowledge the stream" : "read nothing";
       this.#fail(
         new EntropyError(
           "ENTROPY_TIMEOUT",
-          `entropy channel: the receiver ${step} for ${timeoutMs} ms; whether the stream was taken is unknown, send the snapshot again`,
+          `entropy channel: the receiver ${step} for ${timeoutMs} ms; it is unknown whether the stream was applied: send the snapshot again`,
         ),
       );
     });

@@ -78,7 +78,7 @@ function checkHead(head: Uint8Array): void {
   if (sameBytes(head, BODY_HEAD)) return;
   throw new EntropyError(
     "ENTROPY_NOT_A_SNAPSHOT",
-    "the stream is no snapshot of a Ringlet node; nothing of it was applied: have it sent by one",
+    "the stream is not a snapshot of a Ringlet node; nothing of it was applied: send it from a Ringlet node",
   );
 }
 

@@ -54,7 +54,7 @@ export class Staging {
     if (this.#heldBytes + bytes > limitBytes) {
       throw new EntropyError(
         "ENTROPY_NO_ROOM",
-        `entropy channel: streams that are not whole yet hold ${this.#heldBytes} bytes, and may hold ${limitBytes}; nothing of this one was applied: send it again later, or send shorter streams`,
+        `entropy channel: incomplete streams hold ${this.#heldBytes} bytes, and may hold ${limitBytes}; nothing of this one was applied: send it again later, or send shorter streams`,
       );
     }
     this.#heldBytes += bytes;
@@ -197,7 +197,7 @@ function cannotStage(cause: unknown): EntropyError {
   const reason = cause instanceof Error ? cause.message : String(cause);
   return new EntropyError(
     "ENTROPY_STAGING",
-    `entropy channel: a long stream waits on the disk until it is whole, and that has failed: ${reason}; nothing of it was applied: name a folder with more room by --entropy-folder, or send shorter streams`,
+    `entropy channel: buffering a long stream on disk failed: ${reason}; nothing of it was applied: set --entropy-folder to a folder with more free space, or send shorter streams`,
     { cause },
   );
 }

@@ -64,7 +64,7 @@ export class TableSnapshot implements StreamSource, StreamSink {
       if (!(error instanceof RingletError)) throw error;
       throw new EntropyError(
         "ENTROPY_NOT_APPLIED",
-        `applying the stream broke off with ${taken.applied} new records of ${taken.records}: ${error.message} What was applied is right by itself; send the snapshot again when the cause is mended`,
+        `applying the stream was aborted with ${taken.applied} new records of ${taken.records}: ${error.message} The applied records are valid; send the snapshot again when the cause is fixed`,
         { cause: error },
       );
     }

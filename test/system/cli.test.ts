@@ -315,7 +315,7 @@ describe("the HTTP door", () => {
     expect([missing.status, await missing.text()]).toEqual([
       404,
       expect.stringMatching(
-        /^There is nothing at \/nothing; the index at \/ says what there is: \/healthz, \/readyz, .*\/set_consistency\/\{read\|write\}\/\{level\}, .*\/help\.\n$/,
+        /^No endpoint at \/nothing\. The index at \/ describes the endpoints: \/healthz, \/readyz, .*\/set_consistency\/\{read\|write\}\/\{level\}, .*\/help\.\n$/,
       ),
     ]);
     expect((await fetch(`${statsUrl}/info`, { method: "DELETE" })).status).toBe(405);

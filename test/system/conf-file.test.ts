@@ -44,7 +44,7 @@ async function reload(node: RunningNode, reasons = 1): Promise<Record<string, un
   for (;;) {
     const lines = logOf(node).slice(before);
     const said = (what: string) => lines.filter(({ msg }) => String(msg).includes(what)).length;
-    if (said("has been read again") > 0 || said("cannot be used") >= reasons) return lines;
+    if (said("was reloaded") > 0 || said("cannot be used") >= reasons) return lines;
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
 }
@@ -123,7 +123,7 @@ describe("ringlet serve --conf-file", () => {
         ...["listen: 127.0.0.1:8102", "data_store: 1", "servers:", "- 127.0.0.1:22122:1"],
         "memcached_listen: 127.0.0.1:11211",
       ],
-      ["6:3: error: memcached_listen: with a memcached server behind the node (data_store: 1)"],
+      ["6:3: error: memcached_listen: with a memcached backend (data_store: 1)"],
     ],
   ])("ends with 2 and all that is wrong for %s", async (_, lines, errors) => {
     const path = confFile(...lines);
@@ -199,7 +199,7 @@ describe("SIGHUP", () => {
       {
         level: "info",
         key: "maxmemory",
-        msg: expect.stringContaining("the command line or the environment wins"),
+        msg: expect.stringContaining("a flag or environment variable overrides it"),
       },
       {
         level: "info",

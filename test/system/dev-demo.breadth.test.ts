@@ -9,14 +9,14 @@ it("ringlet dev shows with --demo repair that a node which was killed under load
   onTestFinished(() => void demo.process.kill());
   const { code, stdout, stderr } = await demo.ended;
   expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
-  const rounds = stdout.split(/^Node 3 is started again, (with .*)\.$/m);
-  expect([rounds[1], rounds[3]]).toEqual(["with its disk", "with nothing"]);
+  const rounds = stdout.split(/^Node 3 is restarted (with .*)\.$/m);
+  expect([rounds[1], rounds[3]]).toEqual(["with its data on disk", "with an empty disk"]);
   const [away, withDisk, withNothing] = [
     rounds[0]!,
     rounds[2]!.split("\nAll ")[0]!,
     rounds[4]!,
   ].map((text) =>
-    [...text.matchAll(/^ *[\d.]+ s {2}[█·]{30} {2}(\d+) of (\d+) keys are lacking$/gm)].map(
+    [...text.matchAll(/^ *[\d.]+ s {2}[█·]{30} {2}(\d+) of (\d+) keys missing$/gm)].map(
       ([, lacking, there]) => ({ lacking: Number(lacking), there: Number(there) }),
     ),
   );
@@ -25,6 +25,6 @@ it("ringlet dev shows with --demo repair that a node which was killed under load
   expect(withDisk![0]!.lacking).toBeLessThan(withDisk![0]!.there);
   expect(withNothing![0]!.lacking).toBe(withNothing![0]!.there);
   for (const drawn of [withDisk!, withNothing!]) expect(drawn.at(-1)!.lacking).toBe(0);
-  const results = stdout.match(/^All 3 nodes hold the same [\d.]+ s after the start: \d+ keys/gm);
+  const results = stdout.match(/^All 3 nodes are in sync [\d.]+ s after the restart: \d+ keys/gm);
   expect(results).toHaveLength(2);
 });

@@ -63,7 +63,7 @@ async function startDev(args: readonly string[], stdin: "pipe" | "ignore"): Prom
     child.kill("SIGKILL");
     for (const { pid } of rows) if (runs(pid)) process.kill(pid, "SIGKILL");
   });
-  await says("Ctrl-C ends all.");
+  await says("Ctrl-C stops all nodes.");
   rows = [...output.matchAll(/^\d+ +(rack\d+) +127.0.0.1:(\d+) +\S+ +(http:\S+) +(\d+)$/gm)].map(
     ([, rack, clients, stats, pid]) => ({
       rack: rack!,
@@ -115,7 +115,7 @@ describe("ringlet dev", () => {
   it("runs three nodes that hold the same, and ends with them, without a terminal", async () => {
     const dev = await startDev(["--port", String(FIRST_PORT)], "ignore");
     expect(dev.rows.map(({ rack }) => rack)).toEqual(["rack1", "rack2", "rack3"]);
-    expect(dev.output()).toContain("3 nodes run, one in each rack: each holds all data.");
+    expect(dev.output()).toContain("3 nodes are running, one per rack. Each holds a full copy");
     const [first, , last] = dev.rows as [Row, Row, Row];
     expect(await ask(first.clients, ["SET", "greeting", "hello"])).toEqual(["+OK\r\n"]);
     expect(await ask(last.clients, ["GET", "greeting"])).toEqual(["$5\r\nhello\r\n"]);
@@ -133,7 +133,7 @@ describe("ringlet dev", () => {
     const [first, second, third] = dev.rows as [Row, Row, Row];
     expect(await ask(second.clients, ["SET", "before", "1"])).toEqual(["+OK\r\n"]);
     dev.type("kill 2");
-    await dev.says("[2] has ended (SIGKILL)");
+    await dev.says("[2] exited (SIGKILL)");
     expect(await ask(first.clients, ["SET", "during", "2"], ["GET", "before"])).toEqual([
       "+OK\r\n",
       "$1\r\n1\r\n",
@@ -141,7 +141,7 @@ describe("ringlet dev", () => {
     dev.type("status");
     await dev.says(/^127\.0\.0\.1:\d+ +rack2 +localdc +down /m);
     dev.type("start 2");
-    await dev.says(/\[2\] runs again, as process \d+/);
+    await dev.says(/\[2\] restarted as process \d+/);
     await ready(second.stats);
     const one = ["RINGLET", "CONSISTENCY", "DC_ONE", "DC_ONE"];
     expect(await ask(second.clients, one, ["GET", "before"], ["GET", "during"])).toEqual([
@@ -152,9 +152,9 @@ describe("ringlet dev", () => {
     dev.type("ring");
     await dev.says(/rack3 +127\.0\.0\.1:\d+ +2863311530 +100\.0 % +up/);
     dev.type("start 2");
-    await dev.says(/node 2 runs already, as process \d+/);
+    await dev.says(/node 2 is already running as process \d+/);
     dev.type("dance");
-    await dev.says("Not understood. Type status, ring, kill <node>, start <node> or quit.");
+    await dev.says("Unknown command. Type status, ring, kill <node>, start <node> or quit.");
     dev.type("quit");
     expect(await dev.ended).toEqual({ code: 0, signal: null });
     expect([first, third].filter(({ pid }) => runs(pid))).toEqual([]);
@@ -166,11 +166,11 @@ describe("ringlet dev", () => {
     expect(await ask(first.clients, ["SET", "k", "v"])).toEqual(["+OK\r\n"]);
     for (const node of [3, 2]) {
       dev.type(`kill ${node}`);
-      await dev.says(`[${node}] has ended (SIGKILL)`);
+      await dev.says(`[${node}] exited (SIGKILL)`);
     }
     for (const node of [2, 3]) {
       dev.type(`start ${node}`);
-      await dev.says(`[${node}] runs again`);
+      await dev.says(`[${node}] restarted`);
     }
     for (const { stats, clients } of [second, third]) {
       await ready(stats);
@@ -188,7 +188,7 @@ describe("ringlet dev", () => {
     expect(await ask(first.clients, ["SET", "k", "v"])).toEqual(["+OK\r\n"]);
     expect(dev.output()).toContain(`kill -9 ${third.pid}`);
     process.kill(third.pid, "SIGKILL");
-    await dev.says("[3] has ended (SIGKILL)");
+    await dev.says("[3] exited (SIGKILL)");
     const command = /^ +(node dist\/cli\/main\.js serve (?:.*\\\n)*.*)$/m.exec(dev.output())![1]!;
     const again = spawn(`exec ${command}`, { cwd: ROOT, shell: true, stdio: "ignore" });
     onTestFinished(() => void again.kill("SIGKILL"));
@@ -235,7 +235,7 @@ describe("ringlet ring and ringlet status", () => {
     expect(ring.stdout).toMatch(/^localdc +other +127\.0\.0\.1:1 +77 +100\.0 % +down$/m);
     const status = await runRinglet(["status", ...stats]);
     expect([status.code, status.stderr]).toEqual([0, ""]);
-    expect(status.stdout).toContain("it takes no requests: ");
+    expect(status.stdout).toContain("not accepting requests: ");
     expect(status.stdout).toMatch(/^127\.0\.0\.1:1 +other +localdc +down +\d+ s /m);
   });
 
@@ -245,7 +245,7 @@ describe("ringlet ring and ringlet status", () => {
       const { code, stdout, stderr } = await runRinglet([command, "--stats", "127.0.0.1:1"]);
       expect([code, stdout]).toEqual([2, ""]);
       expect(stderr).toBe(
-        "ringlet: no node answers at http://127.0.0.1:1 (nothing listens there): start one with --stats-listen 127.0.0.1:1, or give its address with --stats <host:port>\n",
+        "ringlet: no node answers at http://127.0.0.1:1 (connection refused): start one with --stats-listen 127.0.0.1:1, or give its address with --stats <host:port>\n",
       );
     },
   );

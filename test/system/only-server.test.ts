@@ -55,7 +55,7 @@ it("is not ready while the server refuses reads or writes, and says what that sa
   for (const said of refusals) {
     for (refusesReads of [true, false]) {
       refusal = said;
-      const reason = `503 refusing: the server behind the node refuses commands: ${said}\n`;
+      const reason = `503 refusing: the backend refuses commands: ${said}\n`;
       expect(await readiness(node)).toBe(reason);
     }
     refusal = "";

@@ -118,9 +118,7 @@ describe.skipIf(redisServerPath === undefined)("ringlet snapshot import dump.rdb
     try {
       const into = await importInto(node, all);
       expect(into).toMatchObject({ code: 0, stderr: "" });
-      expect(into.stdout).toMatch(
-        /^imported 9 keys and 1 library of functions of .*all\.rdb into /,
-      );
+      expect(into.stdout).toMatch(/^imported 9 keys and 1 function library from .*all\.rdb into /);
       const expected = await answers(node);
       expect(expected.slice(0, 3)).toEqual(["a value", ["a", "1", "b".repeat(300)], 9000]);
       expect(expected.slice(-2)).toEqual([[1, "5-1", "5-1", [["me", "1"]]], 42]);
@@ -222,7 +220,7 @@ describe.skipIf(redisServerPath === undefined)("ringlet snapshot import dump.rdb
         [file("as text.rdb", whole.toString("latin1")), "as a binary file"],
         [file("empty.rdb", ""), "is empty"],
         [file("manifest.rdb", "file appendonly.aof.1.base.rdb seq 1 type b\n"), "is missing"],
-        [file("dump.json", '{"greeting":"hello"}\n'), "is no RDB file"],
+        [file("dump.json", '{"greeting":"hello"}\n'), "is not an RDB file"],
         [file("dump.zst", Buffer.from("\x28\xb5\x2f\xfdand so on", "latin1")), "zstd -d"],
         [file("newer.rdb", "REDIS0099\x50\x01a\x01b"), "a newer release"],
         [all, "needs at least"],

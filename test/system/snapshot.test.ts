@@ -92,7 +92,7 @@ describe("ringlet snapshot", () => {
       else expect(streams).toBeGreaterThan(3);
       const into = await imported(target.entropy, file("snap"), ...key);
       expect([into.code, into.stderr]).toEqual([0, ""]);
-      expect(into.stdout).toMatch(/^imported 1002 records .*: 1002 were new there\n$/);
+      expect(into.stdout).toMatch(/^imported 1002 records .*: 1002 were new\n$/);
       expect(await digest(target)).toBe(await digest(source));
       const [value, time] = await send(target.port, ["GET", "key:9"], ["TTL", "h:2"]);
       expect(value).toBe("$7\r\nvalue 9\r\n");
@@ -251,7 +251,7 @@ describe("a node", () => {
       ["--entropy-peers", "x:1", "--recon-key-file", "/none", "--recon-iv-file", "/none"],
       "the key material of the entropy channel cannot be read",
     ],
-    [["--entropy-peers", "x", "--entropy-allow-plain", "yes"], "x is no host:port"],
+    [["--entropy-peers", "x", "--entropy-allow-plain", "yes"], "x is not host:port"],
   ])("does not start with %j", async (flags, said) => {
     const { code, stderr } = await runRinglet(["serve", "--listen", `${HOST}:0`, ...flags]);
     expect([code, stderr]).toEqual([2, expect.stringMatching(/^ringlet: [^\n]+\n$/)]);

@@ -186,19 +186,19 @@ describe("a door with TLS", () => {
       const status = await runRinglet(["status", "--stats", at, ...own]);
       expect(status).toMatchObject({
         code: 0,
-        stdout: expect.stringContaining("it takes requests"),
+        stdout: expect.stringContaining(": accepting requests"),
       });
     }
     const ring = await runRinglet(["ring", "--stats", url, ...own]);
     expect(ring.stdout).toMatch(/1 member in 1 rack/);
     const stranger = new Authority(testDirectory(), "stranger").file;
     for (const [args, complaint] of [
-      [["--stats", stats], /write --stats https:\/\/127\.0\.0\.1/],
+      [["--stats", stats], /use --stats https:\/\/127\.0\.0\.1/],
       [["--stats", url], /give --cacert <file>/],
       [["--stats", url, "--cacert", stranger], /give --cacert <file>/],
       [["--stats", url, "--cacert", authority.file], /give --cert <file> and --key <file>/],
       [["--stats", url, "--cacert", "/nowhere"], /\/nowhere cannot be read/],
-      [["--stats", url, "--cert", cert], /--cert and --key need each other/],
+      [["--stats", url, "--cert", cert], /--cert and --key must be used together/],
       [["--stats", `http://${stats}`, ...own], /are for https/],
     ] as const) {
       const { code, stderr } = await runRinglet(["status", ...args]);
@@ -251,13 +251,13 @@ describe("a door with TLS", () => {
 
     writeFileSync(live.key, readFileSync(second.key));
     node.process.kill("SIGHUP");
-    await logs(node, "The certificates cannot be used; the node keeps those that it has.");
+    await logs(node, "The certificates cannot be used; the node keeps the previous ones.");
     expect(node.stderr).toContain("is not that of the certificate in");
     expect((await shown()).name).toBe("first");
 
     put(second);
     node.process.kill("SIGHUP");
-    await logs(node, "The certificates have been read again");
+    await logs(node, "The certificates were reloaded");
     expect((await shown()).name).toBe("second");
     // Connections that were there stay.
     const pong = new Promise((resolve) => before.socket.once("data", resolve));

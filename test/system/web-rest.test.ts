@@ -149,7 +149,7 @@ describe("what has no answer over HTTP gets an error at once", () => {
   });
 
   it("a subscription, which has a path of its own", async () => {
-    const refused = { error: expect.stringContaining("was not run: it has more than one answer") };
+    const refused = { error: expect.stringContaining("was not run: it has more than one reply") };
     expect(await post("/", '["SUBSCRIBE","news","weather"]')).toEqual([400, refused]);
   });
 
@@ -272,6 +272,9 @@ describe("commands that wait", () => {
     ["for an hour", '["XREAD","BLOCK","3600000","STREAMS","s","$"]'],
   ])("are refused %s", async (_, command) => {
     const [status, { error }] = (await post("/", command)) as [number, { error: string }];
-    expect([status, error]).toEqual([400, expect.stringContaining("waits for up to 60 seconds")]);
+    expect([status, error]).toEqual([
+      400,
+      expect.stringContaining("a timeout of at most 60 seconds"),
+    ]);
   });
 });

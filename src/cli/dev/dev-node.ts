@@ -48,7 +48,7 @@ export class DevNode {
       child.once("close", (code, signal) => {
         this.#process = undefined;
         resolve(false);
-        this.#say(`has ended (${signal ?? `exit code ${code}`})`);
+        this.#say(`exited (${signal ?? `exit code ${code}`})`);
       });
     });
   }

@@ -93,7 +93,7 @@ function introduction(nodes: readonly DevNode[]): string {
     `${DEV_HOST}:${ports.clients}`,
     `${DEV_HOST}:${ports.peers}`,
     `http://${DEV_HOST}:${ports.stats}`,
-    String(pid ?? "ended"),
+    String(pid ?? "exited"),
   ]);
   const columns = ["NODE", "RACK", "CLIENTS", "PEERS", "HTTP", "PID"];
   const table = textTable(columns, rows, { paint: paintOf(process.stdout) });
@@ -103,19 +103,19 @@ function introduction(nodes: readonly DevNode[]): string {
   const stats = ["--stats", `${DEV_HOST}:${first!.plan.ports.stats}`];
   const runs =
     nodes.length === 1
-      ? "One node runs."
-      : `${nodes.length} nodes run, one in each rack: each holds all data.`;
+      ? "One node is running."
+      : `${nodes.length} nodes are running, one per rack. Each holds a full copy of the data.`;
   return [
-    `\n${wrap(`${runs} The data is gone when they end.`)}\n`,
+    `\n${wrap(`${runs} The data is discarded on exit.`)}\n`,
     table,
     `Connect:         redis-cli -p ${first!.plan.ports.clients}`,
-    "See the ring:    type here: status, or ring; or in another terminal:",
+    "Show status:     type status or ring here, or run in another terminal:",
     command(["status", ...stats]),
-    `Kill node ${number}:     type here: kill ${number}; or in another terminal: kill -9 ${last.pid}`,
-    `Start it again:  type here: start ${number}; or in another terminal:`,
+    `Kill node ${number}:     type kill ${number} here, or run in another terminal: kill -9 ${last.pid}`,
+    `Restart it:      type start ${number} here, or run in another terminal:`,
     command(last.plan.args),
-    `                 It is on port ${ports.clients} again, and whole when status says up.`,
-    `\nType ${ORDERS_TEXT}. Ctrl-C ends all.`,
+    `                 It reuses port ${ports.clients}. Status shows up once it has caught up.`,
+    `\nType ${ORDERS_TEXT}. Ctrl-C stops all nodes.`,
   ].join("\n");
 }
 
@@ -164,14 +164,15 @@ async function obey(line: string, nodes: readonly DevNode[], stop: StopRequest):
       return;
     case "kill": {
       const node = nodes[order.node - 1]!;
-      if (node.pid === undefined) say(`node ${order.node} does not run here`);
+      if (node.pid === undefined) say(`node ${order.node} is not running in this terminal`);
       else node.kill();
       return;
     }
     case "start": {
       const node = nodes[order.node - 1]!;
-      if (node.pid !== undefined) say(`node ${order.node} runs already, as process ${node.pid}`);
-      else if (await node.start()) say(`[${order.node}] runs again, as process ${node.pid}`);
+      if (node.pid !== undefined)
+        say(`node ${order.node} is already running as process ${node.pid}`);
+      else if (await node.start()) say(`[${order.node}] restarted as process ${node.pid}`);
       return;
     }
     case "ring":
@@ -193,7 +194,7 @@ async function tell(what: "ring" | "status", nodes: readonly DevNode[]): Promise
       if (!(error instanceof CannotAskError)) throw error;
     }
   }
-  return "no node answers";
+  return "no node is responding";
 }
 
 /** A line of a log: as it is for programs, broken for a person. */

@@ -17,7 +17,7 @@ export function readOrder(line: string, nodes: number): Order {
       if (Number.isInteger(node) && node >= 1 && node <= nodes) return { kind: word, node };
       return {
         kind: "wrong",
-        message: `${word} which one? Type ${word} and a number from 1 to ${nodes}.`,
+        message: `Which node? Type ${word} and a number from 1 to ${nodes}.`,
       };
     }
     if (which === undefined) {
@@ -25,5 +25,5 @@ export function readOrder(line: string, nodes: number): Order {
       if (word === "status" || word === "ring" || word === "quit") return { kind: word };
     }
   }
-  return { kind: "wrong", message: `Not understood. Type ${ORDERS_TEXT}.` };
+  return { kind: "wrong", message: `Unknown command. Type ${ORDERS_TEXT}.` };
 }

@@ -26,7 +26,7 @@ export async function findFreePorts(wanted: readonly NodePorts[]): Promise<FreeP
     ports.push({
       clients: await find(clients, `clients of ${node} connect to`),
       peers: await find(peers, `peers of ${node} connect to`),
-      stats: await find(stats, `HTTP of ${node} is on`),
+      stats: await find(stats, `${node} serves HTTP on`),
     });
   }
   return { ports, messages };

@@ -64,18 +64,18 @@ class RepairDemo {
     const name = `Node ${last.plan.number}`;
     const prefix = isEmptied ? "empty" : "disk";
     const load = new DemoLoad(prefix, KEYS_PER_SECOND, (command) => this.#ask(first, command));
-    say(`\nNode ${first.plan.number} gets ${KEYS_PER_SECOND} new keys a second.`);
+    say(`\nNode ${first.plan.number} receives ${KEYS_PER_SECOND} new keys per second.`);
     await wait(BEFORE_MS);
     const kept = await keysOf(last);
     last.kill();
     this.#killedAt = performance.now();
-    say(`${name} is killed; writing goes on.\n`);
+    say(`${name} is killed; writes continue.\n`);
     while (performance.now() - this.#killedAt < AWAY_MS) {
       await wait(DRAW_AWAY_MS);
       this.#draw(await keysOf(first), kept);
     }
     if (isEmptied) await rm(this.#folder, { recursive: true, force: true });
-    say(`\n${name} is started again, ${isEmptied ? "with nothing" : "with its disk"}.\n`);
+    say(`\n${name} is restarted ${isEmptied ? "with an empty disk" : "with its data on disk"}.\n`);
     const startedAt = performance.now();
     const hasStarted = await last.start();
     if (hasStarted) await this.#drawUntilWhole(startedAt);
@@ -88,13 +88,9 @@ class RepairDemo {
     if (this.#lacking > 0) this.#draw(await keysOf(first), await keysOf(last));
     const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
     const result = isEqual
-      ? `All ${this.#nodes.length} nodes hold the same ${seconds} s after the start`
-      : `The nodes do not hold the same ${seconds} s after the start`;
-    say(
-      wrap(
-        `\n${result}: ${written} keys were written, and ${refused} were answered with an error.`,
-      ),
-    );
+      ? `All ${this.#nodes.length} nodes are in sync ${seconds} s after the restart`
+      : `The nodes are still not in sync ${seconds} s after the restart`;
+    say(wrap(`\n${result}: ${written} keys were written, and ${refused} failed.`));
     return isEqual;
   }
 
@@ -127,7 +123,7 @@ class RepairDemo {
     this.#lacking = lacking;
     const seconds = ((performance.now() - this.#killedAt) / 1000).toFixed(1);
     const bar = "█".repeat(Math.ceil((lacking / there) * BAR_WIDTH)).padEnd(BAR_WIDTH, "·");
-    this.#say(`${seconds.padStart(5)} s  ${bar}  ${lacking} of ${there} keys are lacking`);
+    this.#say(`${seconds.padStart(5)} s  ${bar}  ${lacking} of ${there} keys missing`);
   }
 
   /** Sends a command to a node as its clients do. */

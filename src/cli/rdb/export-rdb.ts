@@ -45,7 +45,7 @@ export async function exportRdb(
   const connection = await NodeConnection.open(node, codec, password);
   try {
     const { keys, size, version } = await saveKeys(connection, path, target);
-    const line = `exported ${keys} ${keys === 1 ? "key" : "keys"} of ${connection.at} to ${path} (${size} bytes)`;
+    const line = `exported ${keys} ${keys === 1 ? "key" : "keys"} from ${connection.at} to ${path} (${size} bytes)`;
     if (target !== undefined || version <= LAST_SHARED_VERSION) return line;
     return version >= FIRST_OF_VALKEY
       ? `${line}; only Valkey 9 and later load it: for Redis, export with --target redis`
@@ -148,7 +148,7 @@ class Export {
     if (payload === undefined) {
       throw new RdbError(
         "RDB_UNKNOWN",
-        "a server behind the node has a newer format than this release of ringlet knows; nothing was written",
+        "a backend uses a newer RDB format than this release supports; nothing was written",
       );
     }
     return payload;
@@ -160,7 +160,7 @@ class Export {
     if (error === undefined) return reply;
     throw new RdbError(
       "RDB_REFUSED",
-      `the node does not give its data: ${error}; nothing was written`,
+      `the node refused to return its data: ${error}; nothing was written`,
     );
   }
 }

@@ -47,7 +47,7 @@ export async function requireFit(node: NodeConnection, contents: RdbContents): P
       const reason = await streamRefusal(node, type);
       if (reason === undefined) continue;
       throw misfit(
-        `its streams are in the format of RDB version ${versionOf(type)}, and the node says: ${reason}. Upgrade all members, or the server behind the node`,
+        `its streams are in the format of RDB version ${versionOf(type)}, and the node says: ${reason}. Upgrade all members, or the backend`,
       );
     }
   }
@@ -91,7 +91,7 @@ async function requireLength(node: NodeConnection, { longest }: RdbContents): Pr
     const limit = Number(textOf(value));
     if (!(limit > 0) || bytes + margin <= limit) continue;
     throw misfit(
-      `the value of ${shownKey(key)} has ${bytes} bytes, and the node takes ${limit - margin}: give it a higher --${setting}`,
+      `the value of ${shownKey(key)} has ${bytes} bytes, and the node accepts at most ${limit - margin}: give it a higher --${setting}`,
     );
   }
 }

@@ -147,7 +147,7 @@ async function writeKeys({ file, contents, now }: CheckedFile, node: NodeConnect
     if (failure === undefined) return;
     throw new RdbError(
       "RDB_BROKE_OFF",
-      `the import broke off: ${failure.name}: ${failure.reason.replace(/\.$/, "")}. At most ${Math.min(keys + 1, contents.keys)} of ${contents.keys} keys are there. It is safe to import the file again when the cause is fixed`,
+      `the import was aborted: ${failure.name}: ${failure.reason.replace(/\.$/, "")}. At most ${Math.min(keys + 1, contents.keys)} of ${contents.keys} keys were imported. It is safe to import the file again when the cause is fixed`,
     );
   };
   const input = file.input();
@@ -174,12 +174,12 @@ function summaryOf(
   at: string,
   skipsFunctions: boolean,
 ): string {
-  const libraries = `${functions.length} ${functions.length === 1 ? "library" : "libraries"} of functions`;
+  const libraries = `${functions.length} function ${functions.length === 1 ? "library" : "libraries"}`;
   let line = `imported ${keys} ${keys === 1 ? "key" : "keys"}`;
   if (functions.length > 0 && !skipsFunctions) line += ` and ${libraries}`;
-  line += ` of ${path} into ${at}`;
+  line += ` from ${path} into ${at}`;
   if (expired > 0) line += `; ${expired} had expired`;
   if (functions.length > 0 && skipsFunctions) line += `; skipped ${libraries}`;
   if (modules.size === 0) return line;
-  return `${line}; what these modules keep beside keys was left out: ${[...modules.keys()].join(", ")}`;
+  return `${line}; skipped the auxiliary data of these modules: ${[...modules.keys()].join(", ")}`;
 }

@@ -55,7 +55,7 @@ export async function openSource(path: string, codec: Codec): Promise<ImportSour
   if (file.wasPacked) {
     throw new RdbError(
       "RDB_PACKED",
-      `${path} is packed, and what is in it is no RDB file or append-only file; unpack it first, with gunzip, or with tar if it is an archive`,
+      `${path} is compressed, and does not contain an RDB file or append-only file; unpack it first, with gunzip, or with tar if it is an archive`,
     );
   }
   if (size > 0 && /\.aof$/i.test(path) && !head.startsWith("RINGSNAP")) {

@@ -86,7 +86,7 @@ export async function openUnpacked(path: string): Promise<RdbFile> {
   if (packed === undefined && !file.head.startsWith("\x1f\x8b")) return file;
   file.close();
   if (packed !== undefined) {
-    throw new RdbError("RDB_PACKED", `${path} is packed; unpack it first, with ${packed[1]}`);
+    throw new RdbError("RDB_PACKED", `${path} is compressed; unpack it first, with ${packed[1]}`);
   }
   try {
     const unpacked = await temporaryFile((target) =>

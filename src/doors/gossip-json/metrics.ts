@@ -10,37 +10,37 @@ export function addGossipJsonMetrics(metrics: MetricRegistry, door: GossipJsonDo
   metrics.add({
     name: "ringlet_gossip_json_connections",
     type: "gauge",
-    help: "Programs that are connected for gossip JSON.",
+    help: "Open gossip JSON connections.",
     read: () => door.connections.size,
   });
   metrics.add({
     name: "ringlet_gossip_json_accepted",
     type: "counter",
-    help: "Connections of gossip JSON that were accepted.",
+    help: "Gossip JSON connections that were accepted.",
     read: () => door.accepted,
   });
   metrics.add({
     name: "ringlet_gossip_json_rejected",
     type: "counter",
-    help: "Connections of gossip JSON that were refused: too many, protected mode, TLS, shutting down.",
+    help: "Gossip JSON connections that were refused: too many, protected mode, TLS, shutting down.",
     read: () => door.rejected,
   });
   metrics.add({
     name: "ringlet_gossip_json_messages",
     type: "counter",
-    help: "Messages of gossip JSON received, by type.",
+    help: "Gossip JSON messages received, by type.",
     read: () => samples("type", GOSSIP_TYPES, door.messages),
   });
   metrics.add({
     name: "ringlet_gossip_json_entries_refused",
     type: "counter",
-    help: "Entries of gossip JSON that this node did not take, by reason. superseded: it has a newer one.",
+    help: "Gossip JSON entries that this node rejected, by reason. superseded: the node has a newer entry.",
     read: () => samples("reason", GOSSIP_REFUSALS, door.refusals),
   });
   metrics.add({
     name: "ringlet_gossip_json_closed",
     type: "counter",
-    help: "Connections of gossip JSON that this node closed, by reason.",
+    help: "Gossip JSON connections that this node closed, by reason.",
     read: () => samples("reason", GOSSIP_CLOSINGS, door.closings),
   });
 }

@@ -23,7 +23,7 @@ export function refuseChange(
   }
   if (given !== undefined) {
     return token === ""
-      ? "Nothing was changed: this node has no token; set --stats-token, or ask without one from its own machine."
+      ? "Nothing was changed: this node has no token; set --stats-token, or send the request without a token from the node's own machine."
       : "Nothing was changed: this is not the token of --stats-token.";
   }
   const isOfBrowser = OF_A_BROWSER.some((name) => request.headers.has(name));

@@ -11,17 +11,17 @@ import { json, text } from "./responses.ts";
 import { MAX_TIMEOUT_FACTOR } from "./timeout-factor.ts";
 
 export const ENGINE_PAGES: readonly Page[] = [
-  { path: "/ping", about: "Answers OK", methods: TELL, answer: done },
+  { path: "/ping", about: "Returns OK", methods: TELL, answer: done },
   {
     path: "/cluster_describe",
-    about: "Datacenters, racks and nodes, in the form of Dynomite",
+    about: "Datacenters, racks and nodes, in Dynomite's format",
     methods: TELL,
     isOfRing: true,
     answer: ofRing((ring) => json(describeCluster(ring))),
   },
   {
     path: "/get_consistency",
-    about: "Consistency levels that new connections begin with",
+    about: "Default consistency levels of new connections",
     methods: TELL,
     isOfRing: true,
     answer: ofRing((_, { settings }) => text(200, consistencyText(settings))),
@@ -35,63 +35,63 @@ export const ENGINE_PAGES: readonly Page[] = [
   },
   {
     path: "/state/get_state",
-    about: "Whether clients are served: normal, standby, or writes only",
+    about: "The serving state: normal, standby, or writes only",
     methods: TELL,
     answer: tellState,
   },
   {
     path: `/state/{${SERVING_STATES.join("|")}}`,
-    about: "Serves clients, or refuses their commands during a maintenance",
+    about: "Sets the serving state, for example to refuse commands during maintenance",
     methods: CHANGE,
     answer: setState,
   },
   {
     path: "/peer/{up|down|reset}/{address|all}",
-    about: "Closes the links to other members, allows them again, or renews them",
+    about: "Disables, enables or reconnects the links to other members",
     methods: CHANGE,
     isOfRing: true,
     answer: ofRing(changePeer),
   },
   {
     path: "/get_timeout_factor",
-    about: "How many times the usual time commands may take now",
+    about: "The current multiplier of the request timeout",
     methods: TELL,
     answer: ({ timeoutFactor }) => text(200, `Timeout factor: ${timeoutFactor.value}\n`),
   },
   {
     path: "/set_timeout_factor/{1-10}",
-    about: "Multiplies the time that commands may wait for other members",
+    about: "Multiplies the timeout for requests to other members",
     methods: CHANGE,
     answer: setTimeoutFactor,
   },
   {
     path: "/loglevelup",
-    about: "Logs more",
+    about: "Makes the log more verbose",
     methods: CHANGE,
     answer: (source) => moveLogLevel(source, 1),
   },
   {
     path: "/logleveldown",
-    about: "Logs less",
+    about: "Makes the log less verbose",
     methods: CHANGE,
     answer: (source) => moveLogLevel(source, -1),
   },
   {
     path: "/setloglevel/{0-11}",
-    about: "Sets how much is logged: 0 nothing, 5 the usual, 11 everything",
+    about: "Sets the log level: 0 is silent, 5 is the default, 11 logs everything",
     methods: CHANGE,
     answer: setLogLevel,
   },
   {
     path: "/read_repairs/{enable|disable}",
-    about: "Is there for tools of Dynomite: reads always repair what differs",
+    about: "For compatibility with Dynomite tools. Read repair is always enabled",
     methods: CHANGE,
     isOfRing: true,
     answer: ofRing(setReadRepairs),
   },
   {
     path: "/historeset",
-    about: "Is there for tools of Dynomite: the histograms only grow",
+    about: "For compatibility with Dynomite tools. Histograms are never reset",
     methods: CHANGE,
     answer: () => unchanged("the histograms of this node only grow; take differences of /metrics"),
   },
@@ -204,7 +204,7 @@ function setLogLevel({ log }: StatsSource, [name = ""]: readonly string[]): Resp
   return done();
 }
 
-const FIXED_LOG = "the log of this node belongs to the program that it is embedded in";
+const FIXED_LOG = "the log of this node is controlled by the application that embeds it";
 
 function setReadRepairs(_: RingView, __: StatsSource, [change]: readonly string[]): Response {
   if (change === "enable") return text(200, "Read Repairs: ENABLED\r\n");

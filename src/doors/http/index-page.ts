@@ -19,14 +19,14 @@ export async function indexPage(pages: readonly Page[], source: StatsSource): Pr
 <title>Ringlet</title>
 <style>${STYLE}</style>
 <h1>Ringlet</h1>
-<p>This address is for those who run this node. Clients connect elsewhere.</p>
+<p>These are the node's HTTP endpoints for operators. Clients connect to a different address.</p>
 <p class="${reason === undefined ? "ready" : "waits"}">${reason === undefined ? "The node is ready." : `The node is not ready. ${escapeHtml(reason)}`}</p>
-<h2>What the node tells</h2>
+<h2>Monitoring</h2>
 <dl>
 ${told.map(linkTo).join("\n")}
 </dl>
-<h2>What changes the node</h2>
-<p>These pages are for programs: curl on the node's own machine, or from anywhere with the token of <code>--stats-token</code>.</p>
+<h2>Administration</h2>
+<p>Call these endpoints with curl on the node's own machine, or from anywhere with the token set by <code>--stats-token</code>.</p>
 <dl>
 ${changing.map(nameOf).join("\n")}
 </dl>

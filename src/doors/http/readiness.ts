@@ -26,7 +26,7 @@ export async function tellOrderedReadiness(source: StatsSource): Promise<Respons
 /** Why clients should not come here now; undefined: they are answered. `alone`: whatever other members have to do with it. */
 export async function whyNotReady(source: StatsSource, alone = false): Promise<string | undefined> {
   const says = await source.askServer?.();
-  if (says !== undefined) return `refusing: the server behind the node refuses commands: ${says}`;
+  if (says !== undefined) return `refusing: the backend refuses commands: ${says}`;
   return whyNotAlone(source) ?? (alone ? undefined : whyNotWithOthers(source));
 }
 
@@ -51,29 +51,29 @@ function whyNotWithOthers(source: StatsSource): string | undefined {
     return refusing(ring.trouble);
   }
   if (ring?.isFenced === true) {
-    return "fenced: the node lacks its last state, takes writes, and answers reads from other replicas until it has copied its ranges";
+    return "fenced: the node has lost its latest state; it accepts writes, and serves reads from other replicas until it has copied its ranges";
   }
   if (ring?.isGathering === true) {
-    return "gathering: the node has just started, and does not reach most replicas of every range yet";
+    return "gathering: the node has just started, and cannot reach a majority of the replicas of every range yet";
   }
   const levels = [settings.get("readConsistency"), settings.get("writeConsistency")];
   if (ring?.isCutOff === true && levels.some((level) => level !== "dc_one")) {
-    return "cut off: the node reaches a quorum of the replicas of no range, and requests at its levels fail";
+    return "cut off: the node cannot reach a quorum for any range, so requests at its consistency levels fail";
   }
   if (source.strict?.isReady === false) {
-    return `strict databases: ${source.strict.unavailableReason ?? "the node copies their state"}`;
+    return `strict databases: ${source.strict.unavailableReason ?? "the node is copying their state"}`;
   }
   const group = groupWithoutVote(source);
   return group === undefined
     ? undefined
-    : `returning: the node has restarted without its log of the group ${group}, and votes again when it has caught up. If another voter restarts before, the group may lose its majority`;
+    : `returning: the node has restarted without its log of the group ${group}, and votes again when it has caught up. If another voter restarts before then, the group may lose its majority`;
 }
 
 const refusing = ({ says, isOutdone }: TroubledServer): string =>
-  `refusing: the server behind the node says: ${says.replace(/\.$/, "")}${
+  `refusing: the backend reports: ${says.replace(/\.$/, "")}${
     isOutdone
-      ? "; other members go on, and it gets what it has missed when it is well again"
-      : "; so do those behind all other members that can be reached"
+      ? "; other members keep serving, and this backend catches up when it recovers"
+      : "; the backends of all other reachable members refuse commands too"
   }`;
 
 /** A group in which the node is about to get its vote back; one that has lost its majority gives none. */

@@ -46,14 +46,14 @@ export function statsHandler(source: StatsSource): HttpHandler {
     if (page === undefined) {
       return text(
         404,
-        `There is nothing at ${pathname}; the index at / says what there is: ${PATHS.slice(0, -1).join(", ")}.\n`,
+        `No endpoint at ${pathname}. The index at / describes the endpoints: ${PATHS.slice(0, -1).join(", ")}.\n`,
       );
     }
     const { methods, answer } = page;
     if (!methods.includes(request.method)) {
       const all = methods.join(", ");
       const names = methods.join(" and ");
-      const refusal = text(405, `${pathname} answers ${names}, not ${request.method}.\n`);
+      const refusal = text(405, `${pathname} accepts ${names}, not ${request.method}.\n`);
       refusal.headers.set("allow", all);
       return refusal;
     }
@@ -65,7 +65,7 @@ export function statsHandler(source: StatsSource): HttpHandler {
       return await answer(source, wordsOf(pathname, page), request.method);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      return text(500, `${pathname} could not be made: ${reason}\n`);
+      return text(500, `${pathname} failed: ${reason}\n`);
     }
   };
 }
@@ -74,37 +74,37 @@ const PAGES: readonly Page[] = [
   {
     path: "/healthz",
     methods: TELL,
-    about: "Whether the process works: 200, or 503 while it closes. For liveness probes",
+    about: "Liveness probe: 200, or 503 while the node shuts down",
     answer: ({ isDraining }) => (isDraining() ? text(503, "draining\n") : text(200, "ok\n")),
   },
   {
     path: "/readyz",
     methods: TELL,
-    about: "Whether clients should come here: 200, or 503 with the reason. For readiness probes",
+    about: "Readiness probe: 200, or 503 with the reason",
     answer: tellReadiness,
   },
   {
     path: "/readyz/ordered",
     methods: TELL,
-    about: "The same for members that start one after the other, as in a Kubernetes StatefulSet",
+    about: "Readiness probe for members that start in order, as in a Kubernetes StatefulSet",
     answer: tellOrderedReadiness,
   },
   {
     path: "/metrics",
     methods: TELL,
-    about: "All that is counted and measured, for Prometheus (OpenMetrics)",
+    about: "Metrics for Prometheus, in OpenMetrics format",
     answer: ({ metrics }) => respond(200, OPEN_METRICS_TYPE, openMetrics(metrics)),
   },
   {
     path: "/info",
     methods: TELL,
-    about: "Facts of the node as JSON: version, memory, clients, commands",
+    about: "Node information as JSON: version, memory, clients, commands",
     answer: ({ info }) => json(info()),
   },
   {
     path: "/ring",
     methods: TELL,
-    about: "The members of the ring as JSON: who is up, and who holds which keys",
+    about: "The members of the ring as JSON, with their state and key ownership",
     isOfRing: true,
     answer: ofRing((ring, { strictView }) =>
       json({ ...describeRing(ring), strict: strictView?.() }),
@@ -115,7 +115,7 @@ const PAGES: readonly Page[] = [
   {
     path: "/help",
     methods: TELL,
-    about: "The paths of all pages, as text",
+    about: "The paths of all endpoints, as plain text",
     answer: () => text(200, `${PATHS.join("\n")}\n`),
   },
   {

@@ -15,7 +15,7 @@ export const BINARY_HEADER_BYTES = 24;
 const UNKNOWN_COMMAND = 0x81;
 
 const TEXT = new TextEncoder().encode(
-  "this address speaks the text protocol of memcached only: set the client to text (ASCII)",
+  "this address supports only the memcached text protocol: set the client to text (ASCII)",
 );
 
 /** Whether what a client begins with is of the binary protocol. No line of text begins so. */

@@ -20,7 +20,7 @@ export async function listenMemcached(
   if (node.backend?.options.kind === "redis") {
     throw new RingletError(
       "MEMCACHED_NEEDS_EMBEDDED_STORE",
-      "a node with a Redis server behind it cannot serve memcached clients: leave out --memcached-listen, or set data_store: embedded",
+      "a node with a Redis backend cannot serve memcached clients: leave out --memcached-listen, or set data_store: embedded",
     );
   }
   holdPasswordRule(node.settings, isRelayed ? "data_store: 1" : "--memcached-listen");

@@ -15,7 +15,7 @@ export function holdPasswordRule(settings: Settings, servedBy: string): void {
   if (settings.get("ticketKeysFile") !== "") {
     throw new SettingError(
       "ticketKeysFile",
-      `memcached clients cannot show tickets, so ${servedBy} would be open to everyone: leave out --ticket-keys or ${servedBy}`,
+      `memcached clients cannot send tickets, so ${servedBy} would be open to everyone: leave out --ticket-keys or ${servedBy}`,
     );
   }
   settings.onChange("password", check);

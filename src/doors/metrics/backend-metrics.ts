@@ -11,7 +11,7 @@ export function addRingServerMetrics(metrics: MetricRegistry, server: RingServer
   metrics.add({
     name: "ringlet_backend_refusing",
     type: "gauge",
-    help: "Whether the server refuses commands, by the code word of its error: 1 or 0.",
+    help: "Whether the backend refuses commands, by error code: 1 or 0.",
     read: () => {
       const code = codeWordOf(server.trouble?.says ?? "");
       return TROUBLES.map((reason) => ({ labels: { reason }, value: reason === code ? 1 : 0 }));
@@ -20,7 +20,7 @@ export function addRingServerMetrics(metrics: MetricRegistry, server: RingServer
   metrics.add({
     name: "ringlet_backend_unstamped_values",
     type: "counter",
-    help: "Values in the server that were not written through the ring, and got a stamp when they were found.",
+    help: "Values in the backend that were not written through the ring, and got a stamp when they were found.",
     read: () => store.counters.foundUnstamped,
   });
   metrics.add({
@@ -32,7 +32,7 @@ export function addRingServerMetrics(metrics: MetricRegistry, server: RingServer
   metrics.add({
     name: "ringlet_backend_replica_failures",
     type: "counter",
-    help: "Reads and writes that the server behind this node failed to do. The node acknowledged none of them.",
+    help: "Reads and writes that failed on this node's backend. The node acknowledged none of them.",
     read: () => store.counters.failures,
   });
 }
@@ -42,13 +42,13 @@ export function addBackendMetrics(metrics: MetricRegistry, backend: Backend): vo
   metrics.add({
     name: "ringlet_backend_up",
     type: "gauge",
-    help: "Whether the server that keeps the data answers.",
+    help: "Whether the backend is responding: 1 or 0.",
     read: () => (backend.isUp ? 1 : 0),
   });
   metrics.add({
     name: "ringlet_backend_connections",
     type: "gauge",
-    help: "Open connections to the server: those that clients share, those that one client uses alone (own), and idle ones.",
+    help: "Open connections to the backend: shared by clients, dedicated to one client (own), or idle.",
     read: () => {
       const { shared, own, idle } = backend.connectionCount;
       return [
@@ -61,7 +61,7 @@ export function addBackendMetrics(metrics: MetricRegistry, backend: Backend): vo
   metrics.add({
     name: "ringlet_backend_connects",
     type: "counter",
-    help: "Connections to the server that were opened.",
+    help: "Connections to the backend that were opened.",
     read: () => counters.connects,
   });
   metrics.add({
@@ -77,26 +77,26 @@ export function addBackendMetrics(metrics: MetricRegistry, backend: Backend): vo
   metrics.add({
     name: "ringlet_backend_ejects",
     type: "counter",
-    help: "How often the server went down.",
+    help: "Number of times the backend went down.",
     read: () => counters.ejects,
   });
   metrics.add({
     name: "ringlet_backend_requests",
     type: "counter",
-    help: "Commands that were sent to the server.",
+    help: "Commands that were sent to the backend.",
     read: () => counters.requests,
   });
   metrics.add({
     name: "ringlet_backend_replies",
     type: "counter",
-    help: "Replies of the server.",
+    help: "Replies received from the backend.",
     read: () => counters.responses,
   });
   metrics.add({
     name: "ringlet_backend_bytes",
     type: "counter",
     unit: "bytes",
-    help: "Bytes sent to the server and received from it.",
+    help: "Bytes sent to the backend and received from it.",
     read: () => [
       { labels: { direction: "sent" }, value: counters.requestBytes },
       { labels: { direction: "received" }, value: counters.responseBytes },
@@ -111,14 +111,14 @@ export function addBackendMetrics(metrics: MetricRegistry, backend: Backend): vo
   metrics.add({
     name: "ringlet_backend_outstanding_requests",
     type: "gauge",
-    help: "Commands that wait for their reply.",
+    help: "Commands waiting for a reply from the backend.",
     read: () => backend.queues.out,
   });
   metrics.add({
     name: "ringlet_backend_queued_bytes",
     type: "gauge",
     unit: "bytes",
-    help: "Bytes of commands that wait to be sent to the server.",
+    help: "Bytes of commands that wait to be sent to the backend.",
     read: () => backend.queues.inBytes,
   });
 }

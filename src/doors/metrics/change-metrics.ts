@@ -12,14 +12,14 @@ export function addChangeMetrics(
   metrics.add({
     name: "ringlet_changes_followers",
     type: "gauge",
-    help: "Clients that follow changes of keys.",
+    help: "Clients subscribed to the change feed.",
     read: () => counters.followers,
   });
   metrics.add({
     name: "ringlet_changes_held_bytes",
     type: "gauge",
     unit: "bytes",
-    help: "Bytes of the latest changes that the node holds for followers, at most --changes-buffer.",
+    help: "Bytes of the latest changes that the node buffers for subscribers, at most --changes-buffer.",
     read: () => streams.bytes,
   });
   metrics.add({
@@ -31,7 +31,7 @@ export function addChangeMetrics(
   metrics.add({
     name: "ringlet_changes_resyncs",
     type: "counter",
-    help: "How often a follower had to read its keys again, because the node had dropped changes that it needed.",
+    help: "Number of times a subscriber had to read its keys again, because the node had dropped changes that it needed.",
     read: () => counters.resyncs,
   });
 }

@@ -13,7 +13,7 @@ export function addDiskMetrics(
   metrics.add({
     name: "ringlet_disk_refusing",
     type: "gauge",
-    help: "Whether the node refuses writes because the disk accepts none: 1 or 0.",
+    help: "Whether the node refuses writes because the disk is not writable: 1 or 0.",
     read: () => (store.refusal === undefined ? 0 : 1),
   });
   metrics.add({
@@ -40,13 +40,13 @@ export function addDiskMetrics(
   metrics.add({
     name: "ringlet_disk_syncs",
     type: "counter",
-    help: "How often changes were synced.",
+    help: "Number of disk syncs.",
     read: () => counters.syncs,
   });
   metrics.add({
     name: "ringlet_disk_failures",
     type: "counter",
-    help: "How often the disk failed to write or sync.",
+    help: "Number of failed disk writes and syncs.",
     read: () => counters.failures,
   });
 }

@@ -7,7 +7,7 @@ export function addEntropyMetrics(metrics: MetricRegistry, channel: EntropyChann
   metrics.add({
     name: "ringlet_entropy_connections",
     type: "gauge",
-    help: "Connections on which snapshots come in.",
+    help: "Open connections for incoming snapshots.",
     read: () => channel.connections,
   });
   metrics.add({
@@ -37,7 +37,7 @@ export function addEntropyMetrics(metrics: MetricRegistry, channel: EntropyChann
   metrics.add({
     name: "ringlet_entropy_applied_records",
     type: "counter",
-    help: "Records of snapshots that were new here.",
+    help: "Snapshot records that were new to this node and were applied.",
     read: () => channel.recordsApplied,
   });
   metrics.add({
@@ -64,8 +64,8 @@ export function addEntropyMetrics(metrics: MetricRegistry, channel: EntropyChann
 }
 
 const CYCLE_HELP = {
-  peersAttempted: "Peers that a snapshot was to be sent to",
-  peersExchanged: "Peers that a whole snapshot was sent to",
+  peersAttempted: "Peers to which the node tried to send a snapshot",
+  peersExchanged: "Peers to which a complete snapshot was sent",
   rangesDiverged: "Streams that were sent",
-  rangesRepaired: "Streams that were sent and taken with all their records",
+  rangesRepaired: "Streams that were sent and accepted with all their records",
 } as const satisfies Readonly<Record<keyof CycleCounts, string>>;

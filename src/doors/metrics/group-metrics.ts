@@ -54,20 +54,20 @@ const GROUP_GAUGES: Readonly<Record<string, Gauge<Group>>> = {
     of: ({ isOnline }) => isOnline,
   },
   leads: {
-    help: "Whether this node leads the group.",
+    help: "Whether this node is the leader of the group: 1 or 0.",
     of: ({ status }) => status !== undefined && status.leader === status.self,
   },
-  term: { help: "Number of the last election.", of: ({ status }) => status?.term ?? 0 },
+  term: { help: "Current Raft term.", of: ({ status }) => status?.term ?? 0 },
   committed_index: {
-    help: "Last committed entry, as far as this node knows.",
+    help: "Raft commit index known to this node.",
     of: ({ status }) => status?.committed ?? 0,
   },
   applied_index: {
-    help: "Last entry that was applied on this node.",
+    help: "Index of the last log entry applied on this node.",
     of: ({ version }) => version,
   },
   lag_entries: {
-    help: "Entries that are committed, as far as this node knows, and not applied here yet.",
+    help: "Log entries that this node knows are committed but has not applied yet.",
     of: ({ status, version }) => Math.max(0, (status?.committed ?? 0) - version),
   },
 };
@@ -79,13 +79,13 @@ interface SnapshotCounter extends Pick<CounterFamily, "name" | "help" | "unit"> 
 const SNAPSHOT_COUNTERS: readonly SnapshotCounter[] = [
   {
     name: "ringlet_group_snapshot_offers",
-    help: "How often this node, as the leader, has told another one to get a whole state, since it lacks too much of the log.",
+    help: "Snapshots that this node, as the leader, offered to members that were too far behind the log.",
     of: ({ offers }) => [{ value: offers }],
   },
   {
     name: "ringlet_group_snapshot_bytes",
     unit: "bytes",
-    help: "Bytes of whole states that this node has sent, or received because it lacked too much of the log.",
+    help: "Bytes of Raft snapshots sent or received by this node.",
     of: ({ sentBytes, receivedBytes }) => [
       { labels: { direction: "sent" }, value: sentBytes },
       { labels: { direction: "received" }, value: receivedBytes },
@@ -93,26 +93,26 @@ const SNAPSHOT_COUNTERS: readonly SnapshotCounter[] = [
   },
   {
     name: "ringlet_group_snapshots_taken_over",
-    help: "Whole states that this node has received.",
+    help: "Raft snapshots received by this node.",
     of: ({ taken }) => [{ value: taken }],
   },
   {
     name: "ringlet_group_snapshot_duration_seconds",
     unit: "seconds",
-    help: "Total time that they took.",
+    help: "Total time spent receiving Raft snapshots.",
     of: ({ takenMs }) => [{ value: takenMs / 1000 }],
   },
   {
     name: "ringlet_group_snapshot_damaged_parts",
-    help: "Parts of states that were damaged, and were requested from another node.",
+    help: "Snapshot parts that were damaged, and were requested from another node.",
     of: ({ damagedParts }) => [{ value: damagedParts }],
   },
 ];
 
 const COLLECTION_GAUGES: Readonly<Record<string, Gauge<Machine>>> = {
-  size: { help: "Values that a collection holds.", of: ({ size }) => size },
+  size: { help: "Number of values in a collection.", of: ({ size }) => size },
   changed_index: {
-    help: "The entry that changed a collection last. Nodes with the same entry hold the same values.",
+    help: "Index of the log entry that last changed a collection. Nodes with the same index hold the same values.",
     of: ({ changedAt }) => changedAt,
   },
 };

@@ -24,8 +24,8 @@ export function addLinkMetrics(metrics: MetricRegistry, ring: RingView): void {
     "Connections from peers that this node closed because too many were waiting.",
     () => ring.linkCounters.acceptsRefused,
   );
-  add("sessions_opened", "Sessions with peers that began.", () => ring.linkCounters.sessionsOpened);
-  add("sessions_closed", "Sessions with peers that ended, by reason.", () =>
+  add("sessions_opened", "Peer sessions opened.", () => ring.linkCounters.sessionsOpened);
+  add("sessions_closed", "Peer sessions closed, by reason.", () =>
     samplesOf("reason", ring.linkCounters.sessionsClosed),
   );
   add("refusals", "Peers that this node refused, by reason.", () =>
@@ -34,7 +34,7 @@ export function addLinkMetrics(metrics: MetricRegistry, ring: RingView): void {
   add("refusals_by_peers", "Peers that refused this node, by reason.", () =>
     samplesOf("reason", ring.linkCounters.refusalsByPeers),
   );
-  add("handshake_failures", "Connections that ended before they were sessions, by reason.", () =>
+  add("handshake_failures", "Connections that closed during the handshake, by reason.", () =>
     samplesOf("reason", ring.linkCounters.handshakeFailures),
   );
   add(

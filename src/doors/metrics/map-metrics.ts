@@ -10,7 +10,7 @@ export function addMapMetrics(metrics: MetricRegistry, map: NodeMap): void {
   metrics.add({
     name: "ringlet_map_entries",
     type: "gauge",
-    help: "Keys of the cluster-wide map, those that have a value and those remembered as deleted.",
+    help: "Keys in the cluster-wide map, by state: live, or remembered as deleted.",
     read: () => [
       { labels: { state: "live" }, value: map.size },
       { labels: { state: "deleted" }, value: map.deletedKeys },
@@ -29,7 +29,7 @@ export function addMapMetrics(metrics: MetricRegistry, map: NodeMap): void {
   metrics.add({
     name: "ringlet_map_gossip_peers",
     type: "gauge",
-    help: "Programs that get the map by gossip JSON, by state. silent: they do not answer.",
+    help: "Gossip JSON peers, by state. A silent peer is not responding.",
     read: () =>
       STATES.map((state) => ({
         labels: { state },
@@ -39,7 +39,7 @@ export function addMapMetrics(metrics: MetricRegistry, map: NodeMap): void {
   metrics.add({
     name: "ringlet_map_gossip_pending_entries",
     type: "gauge",
-    help: "Entries of the map that a program has not received yet.",
+    help: "Entries of the map that a gossip JSON peer has not received yet.",
     read: () =>
       map.peers().map(({ address, pending }) => ({ labels: { peer: address }, value: pending })),
   });

@@ -21,13 +21,13 @@ export function addMemberMetrics(metrics: MetricRegistry, ring: RingView): void 
   metrics.add({
     name: "ringlet_members_phi",
     type: "gauge",
-    help: "How unusual a member's present silence is: one that long happens once in 10^phi times.",
+    help: "Phi accrual suspicion level of a member: a silence this long happens once in 10^phi times.",
     read: () => perPeer(ring, ({ finding }) => finding?.phi),
   });
   metrics.add({
     name: "ringlet_members_found",
     type: "counter",
-    help: "How often this node found a member suspect or dead.",
+    help: "Number of times this node marked a member as suspect or dead.",
     read: () => [
       { labels: { health: "suspect" }, value: ring.memberCounts.foundSuspect },
       { labels: { health: "dead" }, value: ring.memberCounts.foundDead },
@@ -36,7 +36,7 @@ export function addMemberMetrics(metrics: MetricRegistry, ring: RingView): void 
   metrics.add({
     name: "ringlet_members_messages",
     type: "counter",
-    help: "Messages about members, received (in) and sent (out).",
+    help: "Membership messages, received (in) and sent (out).",
     read: () => [
       { labels: { direction: "in" }, value: ring.memberCounts.messagesIn },
       { labels: { direction: "out" }, value: ring.memberCounts.messagesOut },
@@ -46,7 +46,7 @@ export function addMemberMetrics(metrics: MetricRegistry, ring: RingView): void 
     name: "ringlet_members_message_bytes",
     type: "counter",
     unit: "bytes",
-    help: "Bytes of messages about members, received (in) and sent (out).",
+    help: "Bytes of membership messages, received (in) and sent (out).",
     read: () => [
       { labels: { direction: "in" }, value: ring.memberCounts.bytesIn },
       { labels: { direction: "out" }, value: ring.memberCounts.bytesOut },
@@ -55,7 +55,7 @@ export function addMemberMetrics(metrics: MetricRegistry, ring: RingView): void 
   metrics.add({
     name: "ringlet_members_refused",
     type: "counter",
-    help: "Messages and records about members that were refused, by reason.",
+    help: "Membership messages and records that were refused, by reason.",
     read: () => [
       { labels: { reason: "unreadable" }, value: ring.memberCounts.unreadable },
       ...Object.entries(ring.memberCounts.refused).map(([reason, value]) => ({

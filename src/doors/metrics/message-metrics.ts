@@ -31,7 +31,7 @@ export function addMessageMetrics(
   metrics.add({
     name: "ringlet_messages_dropped",
     type: "counter",
-    help: "Batches of messages that this node did not send to another member, because too much already waited for it.",
+    help: "Batches of messages that this node did not send to another member, because its send queue was full.",
     read: () => links.dropped,
   });
 }

@@ -41,7 +41,7 @@ export function addNodeMetrics(
   metrics.add({
     name: "ringlet_clients_waiting",
     type: "gauge",
-    help: "Clients that wait in a blocking command.",
+    help: "Clients waiting in a blocking command.",
     read: () => clients.blocked,
   });
   metrics.add({
@@ -59,13 +59,13 @@ export function addNodeMetrics(
   metrics.add({
     name: "ringlet_clients_slowed",
     type: "counter",
-    help: "How often the node paused reading from a client that had sent more than its limits allow.",
+    help: "Number of times the node throttled a client that exceeded its rate limits.",
     read: () => door.pace.slowed,
   });
   metrics.add({
     name: "ringlet_tickets",
     type: "counter",
-    help: "Tickets of clients, by outcome. Tickets can expire, or lose their key, while the client is connected.",
+    help: "Client tickets, by outcome. Tickets can expire, or lose their key, while the client is connected.",
     read: () =>
       TICKET_OUTCOMES.map((outcome) => ({ labels: { outcome }, value: access.tickets[outcome] })),
   });
@@ -124,7 +124,7 @@ export function addNodeMetrics(
   metrics.add({
     name: "ringlet_error_replies",
     type: "counter",
-    help: "Error replies, by the code word of the error.",
+    help: "Error replies, by error code.",
     read: () =>
       [...statistics.errors("ever")].map(([code, value]) => ({ labels: { code }, value })),
   });
@@ -142,8 +142,12 @@ export function addNodeMetrics(
     read: () => perDatabase((database) => tableOf(database).volatileSize),
   });
   for (const [name, counter, help] of [
-    ["ringlet_keyspace_hits", "hits", "Look-ups of read commands that found a key."],
-    ["ringlet_keyspace_misses", "misses", "Look-ups of read commands that found none."],
+    ["ringlet_keyspace_hits", "hits", "Key lookups by read commands that found the key."],
+    [
+      "ringlet_keyspace_misses",
+      "misses",
+      "Key lookups by read commands that did not find the key.",
+    ],
     ["ringlet_expired_keys", "expired", "Keys that expired."],
     ["ringlet_evicted_keys", "evicted", "Keys that the node evicted at the memory limit."],
     ["ringlet_moved_records", "moved", "Records that compaction has moved."],
@@ -155,28 +159,28 @@ export function addNodeMetrics(
     name: "ringlet_memory_used_bytes",
     type: "gauge",
     unit: "bytes",
-    help: "What counts against maxmemory: live records, index, and values on the host.",
+    help: "Memory counted against maxmemory: live records, index, and values on the host.",
     read: () => statistics.counter("usedBytes"),
   });
   metrics.add({
     name: "ringlet_memory_limit_bytes",
     type: "gauge",
     unit: "bytes",
-    help: "maxmemory; 0 for none.",
+    help: "The maxmemory setting, or 0 if there is no limit.",
     read: () => store.maxMemoryBytes,
   });
   metrics.add({
     name: "ringlet_memory_arena_bytes",
     type: "gauge",
     unit: "bytes",
-    help: "Segments of the arena, dead records and free tails included.",
+    help: "Size of the arena's segments, including dead records and unused space.",
     read: () => statistics.counter("segments") * SEGMENT_BYTES,
   });
   metrics.add({
     name: "ringlet_memory_index_bytes",
     type: "gauge",
     unit: "bytes",
-    help: "Pages of the index.",
+    help: "Size of the key index.",
     read: () => statistics.counter("tablePages") * PAGE_BYTES,
   });
   metrics.add({
@@ -190,7 +194,7 @@ export function addNodeMetrics(
     name: "ringlet_process_cpu_seconds",
     type: "counter",
     unit: "seconds",
-    help: "Processor time of the process, by mode.",
+    help: "CPU time of the process, by mode.",
     read: () => {
       const { user, system } = facts.cpuSeconds();
       return [

@@ -9,7 +9,7 @@ const COUNTERS: readonly [name: string, count: Count, help: string][] = [
   [
     "rounds",
     "rounds",
-    "Comparisons of all common ranges with another replica that this node has begun.",
+    "Repair rounds started by this node. A round compares all ranges shared with one other replica.",
   ],
   ["failed_rounds", "failedRounds", "Comparisons with another replica that were interrupted."],
   [
@@ -17,7 +17,7 @@ const COUNTERS: readonly [name: string, count: Count, help: string][] = [
     "visitedEntries",
     "Entries read to find differences between replicas. Equal replicas need none.",
   ],
-  ["bytes", "bytes", "Bytes sent and received for the comparisons that this node has begun."],
+  ["bytes", "bytes", "Bytes sent and received for the comparisons that this node started."],
   [
     "collected_tombstones",
     "collectedTombstones",
@@ -41,7 +41,7 @@ export function addRepairMetrics(metrics: MetricRegistry, ring: RingView): void 
   metrics.add({
     name: "ringlet_repair_records",
     type: "counter",
-    help: "Records that one of two compared replicas lacked and has received, by side.",
+    help: "Missing records that a repair copied, by the side that received them.",
     read: () =>
       read(
         ({ repairedHere, repairedThere }) => [
@@ -54,7 +54,7 @@ export function addRepairMetrics(metrics: MetricRegistry, ring: RingView): void 
   metrics.add({
     name: "ringlet_repair_ranges",
     type: "gauge",
-    help: "Ranges of tokens that this node is a replica of, by whether all replicas have been proven equal since it began.",
+    help: "Token ranges that this node replicates, by whether all replicas have been verified as equal since the node started.",
     read: () =>
       read(({ ranges }) => {
         const equal = ranges.filter(({ equalAt }) => equalAt !== undefined).length;

@@ -43,13 +43,13 @@ function addState(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_ring_coordinating",
     type: "gauge",
-    help: "Whether this node takes requests of clients: 1 or 0.",
+    help: "Whether this node accepts client requests: 1 or 0.",
     read: () => (ring.refusal === undefined ? 1 : 0),
   });
   metrics.add({
     name: "ringlet_ring_fenced",
     type: "gauge",
-    help: "Whether this node lacks its last store epoch and answers no reads: 1 or 0.",
+    help: "Whether this node has lost its latest store epoch and serves no reads: 1 or 0.",
     read: () => (ring.isFenced ? 1 : 0),
   });
   metrics.add({
@@ -70,39 +70,39 @@ function addHints(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_ring_hints_waiting",
     type: "gauge",
-    help: "Writes that are kept for a member until it can take them.",
+    help: "Hints (missed writes) queued for a member.",
     read: () => perPeer(ring, ({ hints }) => hints?.hints),
   });
   metrics.add({
     name: "ringlet_ring_hints_bytes",
     type: "gauge",
     unit: "bytes",
-    help: "Bytes of the writes that are kept for a member.",
+    help: "Bytes of the hints queued for a member.",
     read: () => perPeer(ring, ({ hints }) => hints?.bytes),
   });
   metrics.add({
     name: "ringlet_ring_hints_since_seconds",
     type: "gauge",
     unit: "seconds",
-    help: "When the oldest write that is kept for a member was written, since the epoch.",
+    help: "Time of the oldest hint queued for a member, in seconds since the Unix epoch.",
     read: () => perPeer(ring, ({ hints }) => seconds(hints?.since)),
   });
   metrics.add({
     name: "ringlet_ring_hints_kept",
     type: "counter",
-    help: "Writes that were kept for members that could not take them.",
+    help: "Hints stored for members that could not accept a write.",
     read: () => ring.hintCounts.kept,
   });
   metrics.add({
     name: "ringlet_ring_hints_delivered",
     type: "counter",
-    help: "Kept writes that members have received and acknowledged.",
+    help: "Hints that members have received and acknowledged.",
     read: () => ring.hintCounts.delivered,
   });
   metrics.add({
     name: "ringlet_ring_hints_dropped",
     type: "counter",
-    help: "Writes that this node did not keep for a member, or dropped, by reason. The member copies them instead.",
+    help: "Hints that this node did not store, or dropped, by reason. The member copies the data instead.",
     read: () => samplesOf("reason", ring.hintCounts.dropped),
   });
 }
@@ -111,7 +111,7 @@ function addMembers(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_ring_members",
     type: "gauge",
-    help: "Members by state, as this node sees them. It counts itself, too.",
+    help: "Members by state, as this node sees them. Includes this node.",
     read: () => {
       const views = ring.members();
       return MEMBER_STATES.map((state) => ({
@@ -130,7 +130,7 @@ function addMembers(metrics: MetricRegistry, ring: RingView): void {
     [
       "rtt_seconds",
       "seconds",
-      "Time that a ping takes to a peer and back.",
+      "Round-trip time of a ping to a peer.",
       ({ rttMs }) => seconds(rttMs),
     ],
     [
@@ -142,7 +142,7 @@ function addMembers(metrics: MetricRegistry, ring: RingView): void {
     [
       "queued_bytes",
       "bytes",
-      "Bytes that wait to leave for a peer.",
+      "Bytes queued for sending to a peer.",
       ({ queuedBytes }) => queuedBytes,
     ],
   ] as const satisfies readonly [string, string, string, LinkValue][]) {
@@ -168,40 +168,44 @@ type LinkValue = (link: NonNullable<MemberView["link"]>) => number | undefined;
 const REQUEST_COUNTERS: readonly [name: string, counter: RingCounter, help: string][] = [
   ["requests", "slotsOpened", "Requests that waited for other members."],
   ["requests_failed", "slotsFailed", "Requests that could not get the answers they needed."],
-  ["requests_expired", "slotsExpired", "Requests that failed because their time was over."],
+  ["requests_expired", "slotsExpired", "Requests that timed out."],
   [
     "quorums_refused",
     "quorumsRefused",
     "Commands refused because too few replicas were up; nothing was written.",
   ],
-  ["requests_refused", "slotsRefused", "Commands refused because too many waited for replicas."],
+  [
+    "requests_refused",
+    "slotsRefused",
+    "Commands refused because too many were waiting for replicas.",
+  ],
   [
     "replies_changed",
     "repliesChanged",
-    "Replies that changed because another member had something newer.",
+    "Replies that changed because another member had a newer version.",
   ],
   [
     "writes_restamped",
     "writesRestamped",
-    "Writes sent again because a replica held something newer.",
+    "Writes sent again because a replica had a newer version.",
   ],
   [
     "requests_retried",
     "requestsRetried",
-    "Commands that were run again because a replica held something newer.",
+    "Commands that were run again because a replica had a newer version.",
   ],
-  ["repairs", "repairsSent", "Records sent to repair a replica that held something older."],
+  ["repairs", "repairsSent", "Records sent to repair a replica that had an older version."],
   ["spread_records", "spreadRecords", "Records passed on to other racks of this datacenter."],
   ["requests_lost", "lostRequests", "Requests to a peer that failed because its link was lost."],
   [
     "link_overflows",
     "linkOverflows",
-    "How often so much waited for a peer that this node sent it only what quorums needed.",
+    "Number of times a peer's send queue overflowed, so that this node sent it only what quorums needed.",
   ],
   [
     "unsent_records",
     "unsentRecords",
-    "Records that this node did not send to a member, because the member was down or too much waited for it. The node keeps them for the member, or the member copies them.",
+    "Records that this node did not send to a member, because the member was down or its send queue was full. The node stores them as hints, or the member copies them.",
   ],
   [
     "refused_late",

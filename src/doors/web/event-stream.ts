@@ -67,7 +67,7 @@ export class EventStream {
     this.#timer.cancel();
     try {
       if (this.#client.unreadBytes === 0) this.#controller.close();
-      else this.#controller.error(new Error("the client does not read what it is told"));
+      else this.#controller.error(new Error("the client is not reading its events"));
     } catch {
       // The client has hung up.
     }

@@ -14,7 +14,7 @@ export function whyTooLong(words: readonly string[]): string | undefined {
   // The node says what is wrong with a time that is none.
   if (seconds === undefined || Number.isNaN(seconds) || seconds < 0) return undefined;
   if (seconds !== 0 && seconds <= MAX_SECONDS) return undefined;
-  return `ERR ${name.toUpperCase()} was not run: over HTTP a command waits for up to ${MAX_SECONDS} seconds, and not for ever; give such a time and ask again, or send it over a WebSocket to /`;
+  return `ERR ${name.toUpperCase()} was not run: over HTTP, a blocking command needs a timeout of at most ${MAX_SECONDS} seconds, and 0 is not allowed; use such a timeout and retry, or send it over a WebSocket to /`;
 }
 
 function secondsOf(name: string, words: readonly string[]): number | undefined {

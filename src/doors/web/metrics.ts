@@ -7,7 +7,7 @@ export function addWebMetrics(metrics: MetricRegistry, door: WebDoor): void {
   metrics.add({
     name: "ringlet_web_requests",
     type: "counter",
-    help: "HTTP requests with commands, by outcome. error: the command failed. origin, password, request: the node refused the request because of it.",
+    help: "HTTP requests with commands, by outcome. error: the command failed. origin, password, request: the reason why the node refused the request.",
     read: () =>
       WEB_OUTCOMES.map((outcome) => ({ labels: { outcome }, value: door.requests[outcome] })),
   });

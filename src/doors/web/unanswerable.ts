@@ -14,13 +14,13 @@ export function whyUnanswerable(command: JsonCommand, company: Company): string 
   const name = wordOf(command[0]);
   const shown = name.toUpperCase();
   if (isSubscription([name])) {
-    return `ERR ${shown} was not run: it has more than one answer; ask for /${name}/…, which answers a stream of events, or send it over a WebSocket to /`;
+    return `ERR ${shown} was not run: it has more than one reply; request /${name}/…, which returns a stream of events, or send it over a WebSocket to /`;
   }
   if (ENDLESS_COMMANDS.includes(name)) {
-    return `ERR ${shown} was not run: it has more than one answer, and a request over HTTP has only one; send it over a WebSocket to /`;
+    return `ERR ${shown} was not run: it has more than one reply, and an HTTP request has only one response; send it over a WebSocket to /`;
   }
   if (name === "client" && wordOf(command[1]) === "reply") {
-    return "ERR CLIENT REPLY was not run: a request over HTTP always has its answer";
+    return "ERR CLIENT REPLY was not run: an HTTP request always gets a response";
   }
   if (company === "transaction" && TRANSACTION_COMMANDS.includes(name)) {
     return `ERR nothing was run: /multi-exec begins and ends the transaction by itself; leave ${shown} out`;
@@ -29,7 +29,7 @@ export function whyUnanswerable(command: JsonCommand, company: Company): string 
     return `ERR ${shown} was not run: it would end with this request; send the whole transaction to /multi-exec`;
   }
   if (company === "alone" && name === "select" && Number(wordOf(command[1])) !== 0) {
-    return "ERR SELECT was not run: it would end with this request; send it to /pipeline, in front of the commands that it is for";
+    return "ERR SELECT was not run: it would end with this request; send it to /pipeline, before the commands that it applies to";
   }
   return company === "transaction" ? undefined : whyTooLong(command.map(wordOf));
 }

@@ -62,18 +62,18 @@ export class CommandCheck {
     facts: CommandFacts | undefined,
   ): string | undefined {
     if (facts === undefined) {
-      return "this node has no such command: a node with a Redis server behind it has all of that server";
+      return "this node has no such command: a node with a Redis backend supports all commands of that backend";
     }
     const { arity, flags } = facts;
     if (this.#refused.has(name) && !this.#takesAll(this.#database)) {
-      return "a ring has strings and hashes, unless Redis servers are behind it";
+      return "a ring has strings and hashes, unless it has Redis backends";
     }
     if (arity < 0 ? command.length < -arity : command.length !== arity) {
       return `it has ${command.length - 1} arguments`;
     }
     // A script may change data, and older servers write them to their file.
     if ((!flags.has("write") && name !== "eval") || flags.has("blocking") || name === "migrate") {
-      return "it is no change of data";
+      return "it is not a write command";
     }
     const { maxArguments, maxArgumentBytes, maxRequestBytes } = this.#limits;
     if (command.length > maxArguments) return `it has more than ${maxArguments} arguments`;

@@ -76,7 +76,7 @@ export async function checkDatabases(
     if (error !== undefined) {
       throw new EntropyError(
         "ENTROPY_BAD_RECORD",
-        `the snapshot has keys of database ${database}, which this node does not give: ${error}; nothing of the stream was applied`,
+        `the snapshot has keys of database ${database}, which this node does not provide: ${error}; nothing of the stream was applied`,
       );
     }
   }
@@ -106,7 +106,7 @@ export async function runAll(
     if (failure !== undefined) {
       throw new EntropyError(
         "ENTROPY_NOT_APPLIED",
-        `applying the snapshot broke off behind ${done} of ${total} commands, at most ${records} more have been run: ${failure.name}: ${failure.reason.replace(/\.$/, "")}. Send the snapshot again when the cause is mended: that does no harm`,
+        `applying the snapshot was aborted after ${done} of ${total} commands, at most ${records} more have been run: ${failure.name}: ${failure.reason.replace(/\.$/, "")}. It is safe to send the snapshot again when the cause is fixed`,
       );
     }
     done += records;

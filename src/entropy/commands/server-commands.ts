@@ -95,7 +95,7 @@ class Reading {
     if (error === undefined) return values;
     throw new EntropyError(
       "ENTROPY_SOURCE",
-      `the server behind the node does not give its data: ${error}; the receiver keeps what it had`,
+      `the backend refused to return its data: ${error}; the receiver keeps what it had`,
     );
   }
 
@@ -112,7 +112,7 @@ class Reading {
       if (readings === MAX_READINGS) {
         throw new EntropyError(
           "ENTROPY_SOURCE",
-          `a key of the server behind the node gets another type again and again; the receiver keeps what it had: send the snapshot again`,
+          `a key in the backend keeps changing its type; the receiver keeps what it had: send the snapshot again`,
         );
       }
       const changed: Uint8Array[] = [];

@@ -57,7 +57,9 @@ it("a member that was stopped gets what was written meanwhile from those who kep
   expect(members[2]).toMatchObject({ state: "down", hints: waiting });
   expect(members[2]!.hintBytes).toBeGreaterThan(KEYS * 30);
   const { stdout } = await runRinglet(["status", "--stats", new URL(one.statsUrl).host]);
-  const kept = new RegExp(`down .*; ${waiting} writes kept for it here, the oldest for \\d+ s`);
+  const kept = new RegExp(
+    `down .*; ${waiting} writes queued for it on this node, the oldest for \\d+ s`,
+  );
   expect(stdout.replace(/\s+/g, " ")).toMatch(kept);
   const [info] = await one.send(["INFO", "ring"]);
   expect(info).toContain(`hints_waiting:${waiting}\r\n`);

@@ -122,7 +122,7 @@ it("members are given up by name, a datacenter comes and goes, and a change says
   await first.send(["CONFIG", "SET", "move-bytes-per-second", "4kb"]);
   expect(await hasty.stop()).toMatchObject({
     code: 0,
-    stderr: expect.stringMatching(/The time to leave is over \(--leave-timeout-ms\)/),
+    stderr: expect.stringMatching(/Timed out while leaving \(--leave-timeout-ms\)/),
   });
   await first.send(["CONFIG", "SET", "move-bytes-per-second", "100mb"]);
   await isQuiet();

@@ -97,7 +97,9 @@ it("members with disks restart in the middle of changes, move, are replaced, and
     /another change is under way: .*joins rack r1.*since 20.*copying/s,
   );
   await until(async () =>
-    /It will take about/.test((await runRinglet(["status", "--stats", slowOne.statsUrl])).stdout),
+    /About\s+\d+\s+\w+\s+remaining/.test(
+      (await runRinglet(["status", "--stats", slowOne.statsUrl])).stdout,
+    ),
   );
   for (const member of [slowOne, third]) {
     await member.kill();
@@ -143,7 +145,7 @@ it("members with disks restart in the middle of changes, move, are replaced, and
   expect(await slowOne.stop()).toMatchObject({
     code: 0,
     stderr: expect.stringMatching(
-      /The member leaves the cluster before it stops.*has left the cluster: to have it join, start/s,
+      /Leaving the cluster before shutdown.*has left the cluster: to have it join, start/s,
     ),
   });
   await isAt("no change");

@@ -124,7 +124,7 @@ describe("a program without a node", () => {
     await expect(sendSnapshot("bad", { to, ...KEY })).rejects.toMatchObject({
       code: "ENTROPY_REFUSED",
       message: expect.stringContaining(
-        "ENTROPY_SINK: the program has not taken the snapshot: I cannot read that",
+        "ENTROPY_SINK: the application failed to apply the snapshot: I cannot read that",
       ),
     });
     await sendSnapshot("good", { to, ...KEY });

@@ -30,7 +30,7 @@ it("reports the lag of a member that has not answered the new leader as unknown"
   await dead.kill();
   const leader = await leaderAmong(cluster.members.filter(({ runs }) => runs));
   await until(async () => (await leader.send(["SET", "key", 1]))[0] === "+OK\r\n");
-  expect(await status(leader)).toMatch(new RegExp(`:${dead.peerPort} +votes +- `));
+  expect(await status(leader)).toMatch(new RegExp(`:${dead.peerPort} +follower +- `));
   expect(await groupStatus(leader)).not.toMatch(/lacks \d{4}/);
   expect(await leader.page("/metrics")).not.toMatch(/member_lag_entries\S* \d{4}/);
 });

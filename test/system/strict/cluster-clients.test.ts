@@ -143,7 +143,7 @@ describe("operators", () => {
         const [info] = await leader.send(["INFO", "replication"]);
         page = `${strictText(strict, Date.now())}${await leader.page("/metrics")}${info}`;
         return [
-          / \(this\) +leads +\d+ +\d+ s\n/,
+          / \(this\) +leader +\d+ +\d+ s\n/,
           /^ringlet_strict_leads\{group="0"\} 1$/m,
           /^ringlet_strict_member_lag_entries\{group="0",member="dc1\/r3\/0"\} /m,
           /role:master\r\nconnected_slaves:2\r\nslave0:ip=127.0.0.1,port=\d+,state=online,/,

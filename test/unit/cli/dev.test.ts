@@ -73,7 +73,7 @@ describe("ports", () => {
     expect(messages).toEqual([
       `port ${port} is in use; clients of node 1 connect to ${clients} instead`,
       `port ${port} is in use; peers of node 1 connect to ${peers} instead`,
-      `port 65536 is in use; HTTP of node 1 is on ${stats} instead`,
+      `port 65536 is in use; node 1 serves HTTP on ${stats} instead`,
     ]);
   });
 });
@@ -93,13 +93,13 @@ describe("an order", () => {
   });
 
   it.each([
-    ["kill", "kill which one? Type kill and a number from 1 to 3."],
-    ["kill 4", "kill which one? Type kill and a number from 1 to 3."],
-    ["start 0", "start which one? Type start and a number from 1 to 3."],
-    ["start 1.5", "start which one? Type start and a number from 1 to 3."],
-    ["start 1 2", "Not understood. Type status, ring, kill <node>, start <node> or quit."],
-    ["quit now", "Not understood."],
-    ["stop", "Not understood."],
+    ["kill", "Which node? Type kill and a number from 1 to 3."],
+    ["kill 4", "Which node? Type kill and a number from 1 to 3."],
+    ["start 0", "Which node? Type start and a number from 1 to 3."],
+    ["start 1.5", "Which node? Type start and a number from 1 to 3."],
+    ["start 1 2", "Unknown command. Type status, ring, kill <node>, start <node> or quit."],
+    ["quit now", "Unknown command."],
+    ["stop", "Unknown command."],
   ])("that is none gets told so: %j", (line, message) => {
     const order = readOrder(line, 3);
     expect(order.kind === "wrong" ? order.message : order.kind).toContain(message);

@@ -108,29 +108,29 @@ dc1         r2    10.0.0.3:8101         2               66.7 %   down
 
 describe("ringlet status", () => {
   it("says how each member is", () => {
-    expect(statusText(RING, NOW)).toBe(`c, as 10.0.0.1:8101 sees it: it takes requests
+    expect(statusText(RING, NOW)).toBe(`c, as seen by 10.0.0.1:8101: accepting requests
 
-1 of 3 members is down. All keys have a quorum of their replicas: clients go on
-as before. A member that is started again catches up by itself.
+1 of 3 members is down. Every key still has a quorum, so clients are not
+affected. A restarted member catches up automatically.
 
 MEMBER                RACK  DATACENTER  STATE  FOR     LIFE
 10.0.0.1:8101 (this)  r1    dc1         up     5 s     active
 10.0.0.2:8101         r2    dc1         up     5 s     active
 10.0.0.3:8101         r2    dc1         down   60 min  active
 
-10.0.0.3:8101: lost; no answer for 4.2 s, to 2 members; 1200 writes kept for it
-  here, the oldest for 4 min
+10.0.0.3:8101: lost; no answer for 4.2 s, to 2 members; 1200 writes queued for
+  it on this node, the oldest for 4 min
 
 LINK TO        HEALTH  PHI  RTT      CLOCK   PENDING  QUEUED
 10.0.0.2:8101  alive   0.1  0.43 ms  -13 ms  0        0
 10.0.0.3:8101  dead    >99  -        -       -        -
 
-suspect, dead: the member does not answer; it is asked last, and counts in
-quorums as before.
+suspect, dead: the member is not responding. It is contacted last, and still
+counts toward quorums.
 
-OF THE RING  PROVEN EQUAL  REPLICAS
-33.3 %       12 s ago      10.0.0.1:8101 10.0.0.2:8101
-66.7 %       not yet       10.0.0.1:8101 10.0.0.3:8101
+RING SHARE  LAST IN SYNC  REPLICAS
+33.3 %      12 s ago      10.0.0.1:8101 10.0.0.2:8101
+66.7 %      not yet       10.0.0.1:8101 10.0.0.3:8101
 `);
   });
 
@@ -142,8 +142,8 @@ OF THE RING  PROVEN EQUAL  REPLICAS
       const members = others.map((each, i) => ({ ...each, capabilities: capabilities[i]! }));
       return statusText({ ...RING, members: [self, ...members] }, NOW).replace(/\n {2}/g, " ");
     };
-    expect(text(agreed)).toContain(`\nAgreed on: colour=blue, note=a b ${"x".repeat(51)}…\n`);
-    expect(text({ colour: "red" })).toContain("\nAgreed on with 10.0.0.3:8101: colour=red\n");
+    expect(text(agreed)).toContain(`\nNegotiated: colour=blue, note=a b ${"x".repeat(51)}…\n`);
+    expect(text({ colour: "red" })).toContain("\nNegotiated with 10.0.0.3:8101: colour=red\n");
   });
 
   it("says how many keys have no quorum, and for whom there is no room for hints", () => {
@@ -152,13 +152,13 @@ OF THE RING  PROVEN EQUAL  REPLICAS
     const ring = { ...RING, members: [self, full, full], withoutQuorum: 0.66667 };
     const text = statusText(ring, NOW).replace(/\n */g, " ");
     expect(text).toContain(
-      "2 of 3 members are down. 66.7 % of the keys have no quorum of their replicas: commands on them fail, except at DC_ONE. ",
+      "2 of 3 members are down. 66.7 % of the keys have no quorum: commands on these keys fail, except at DC_ONE. ",
     );
     expect(text).toContain(
-      "1200 writes kept for it here, the oldest for 4 min; no room for more (--hint-bytes-per-member, --hint-bytes): it copies the rest when it is back",
+      "1200 writes queued for it on this node, the oldest for 4 min; hint queue full (--hint-bytes-per-member, --hint-bytes): it will copy the rest when it returns",
     );
     const well = statusText({ ...RING, members: [self, up], ranges: [] }, NOW);
-    expect(well).not.toMatch(/ down|no room/);
+    expect(well).not.toMatch(/ down|queue full/);
   });
 
   it("says why replicas are not compared", () => {
@@ -169,20 +169,20 @@ OF THE RING  PROVEN EQUAL  REPLICAS
   it("says why a node takes no requests", () => {
     const ring = { ...RING, coordinating: false, refusal: "LOADING it has reached 1 of 3" };
     expect(statusText(ring, NOW)).toContain(
-      "it takes no requests: LOADING it has reached 1 of 3\n",
+      "not accepting requests: LOADING it has reached 1 of 3\n",
     );
   });
 
   it("says why a node takes no writes", () => {
     const text = statusText({ ...RING, writeRefusal: "MISCONF the disk is full" }, NOW);
-    expect(text).toContain("sees it: it takes no writes: MISCONF the disk is full\n");
+    expect(text).toContain("8101: not accepting writes: MISCONF the disk is full\n");
   });
 
   it("says what fenced means where one is", () => {
     const ring = { ...RING, ranges: [], fenced: true, members: [member(0, { state: "fenced" })] };
     const text = statusText(ring, NOW);
-    expect(text.replace("\n", " ")).toContain("asks other replicas until it has copied its ranges");
-    expect(text).toContain("fenced: the member lacks its last state;");
+    expect(text.replace("\n", " ")).toContain("from other replicas until it has copied its ranges");
+    expect(text).toContain("fenced: the member has lost its latest state.");
     expect(statusText(RING, NOW)).not.toContain("lacks");
   });
 
@@ -237,14 +237,16 @@ describe("status of servers that refuse commands", () => {
   it("says whose, why, and that the others go on", () => {
     const reason = `its server refuses commands: ${refuses}`;
     const said = text([member(0), member(1, { refuses, reason }), member(2)]);
-    expect(said).toContain("1 of 3 servers refuses commands. Clients use the others");
+    expect(said).toContain(
+      "1 of 3 backends is refusing commands. Clients are served by the other backends",
+    );
     expect(said).toContain(`10.0.0.2:8101: ${reason}`);
   });
 
   it("says what clients get where all do", () => {
     const members = [0, 1, 2].map((index) => member(index, { refuses }));
     expect(text(members)).toContain(
-      "3 of 3 servers refuse commands. Clients get the errors of these servers.",
+      "3 of 3 backends are refusing commands. Clients receive the errors of the backends.",
     );
   });
 });

@@ -250,7 +250,9 @@ describe("a stream that is not as it must be", () => {
     await channels.open("b", target.store);
     const outcome = await channels.settled(sender.send(to("b")));
     expect(outcome).toMatchObject({ code: "ENTROPY_REFUSED" });
-    expect(String(outcome)).toMatch(/ENTROPY_NOT_APPLIED: .*broke off with \d+ new records of 53/);
+    expect(String(outcome)).toMatch(
+      /ENTROPY_NOT_APPLIED: .*was aborted with \d+ new records of 53/,
+    );
   });
 });
 

@@ -146,7 +146,7 @@ describe("log levels", () => {
   it.each(["/setloglevel/7", "/loglevelup", "/logleveldown"])(
     "%s of a node whose log has none is refused with the reason",
     async (path) => {
-      expect(await door().ask(path)).toMatch(/^400 .*belongs to the program/);
+      expect(await door().ask(path)).toMatch(/^400 .*is controlled by the application/);
     },
   );
 });

@@ -93,7 +93,7 @@ describe("/readyz of a member whose server refuses commands", () => {
       "others do better",
       { answersReads: true, isOutdone: true },
       503,
-      /^refusing: .* MISCONF .*; other members go on/,
+      /^refusing: .* MISCONF .*; other members keep serving/,
     ],
     ["it answers nothing", { answersReads: false, isOutdone: false }, 503, /^refusing: /],
     [
