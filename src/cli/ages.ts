@@ -1,6 +1,6 @@
-// How long something has lasted, for people.
+// Formats durations for display.
 
-/** A time in the largest unit that it fills. */
+/** Formats a duration in the largest unit that it fills at least twice. */
 export function age(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000));
   if (seconds < 120) return `${seconds} s`;

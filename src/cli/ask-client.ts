@@ -1,4 +1,4 @@
-// Asks a running node as its clients do: one command, one reply, over TCP.
+// Sends a single command to a running node over a TCP client connection.
 
 import { connect } from "node:net";
 import { formatHostPort, type HostPort } from "../base/host-port.ts";
@@ -7,8 +7,8 @@ import type { Codec } from "../codec/codec.ts";
 import { CannotAskError } from "./refusals.ts";
 
 /**
- * Runs a command on a node, with the password where one is given; resolves to its reply, an error reply being a RingletError. Rejects
- * with CannotAskError where there is none.
+ * Runs a command on a node, after AUTH if a password is given. Resolves to the reply, where an
+ * error reply is a RingletError. Rejects with CannotAskError if no reply arrives.
  */
 export function askClient(
   node: HostPort,

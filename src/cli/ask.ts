@@ -1,4 +1,4 @@
-// Asks a running node over its HTTP door.
+// Fetches the ring description from a running node's HTTP endpoint.
 
 import { formatHostPort, type HostPort } from "../base/host-port.ts";
 import type { RingDescription } from "../ring/report/view.ts";
@@ -6,11 +6,11 @@ import { readTextFile, whyNot as whyNoFile } from "../runtime/node/named-file.ts
 import { ANSWER_TIMEOUT_MS, type HttpAnswer, type HttpsFiles, httpGet } from "./http-get.ts";
 import { CannotAskError } from "./refusals.ts";
 
-/** Which node is asked, and how. */
+/** The node to query and how to connect to it. */
 export interface AskOptions {
-  /** Its HTTP address. */
+  /** The node's HTTP address. */
   readonly stats: HostPort;
-  /** It serves HTTPS; paths of files in PEM. */
+  /** Paths of PEM files. Set if the node serves HTTPS. */
   readonly https?: HttpsPaths | undefined;
 }
 
@@ -20,7 +20,7 @@ interface HttpsPaths {
   readonly keyFile: string | undefined;
 }
 
-/** The ring as the node at this HTTP address sees it. Throws CannotAskError. */
+/** Returns the ring as seen by the node at the given HTTP address. Throws CannotAskError. */
 export async function askRing({ stats, https }: AskOptions): Promise<RingDescription> {
   const address = formatHostPort(stats);
   const at = `${https === undefined ? "http" : "https"}://${address}`;
@@ -65,10 +65,13 @@ function textOf(path: string | undefined): string | undefined {
   }
 }
 
-/** Errors of a connection that somebody has taken and ended, as who serves HTTPS does with HTTP. */
+/**
+ * Error codes for a connection that was accepted and then closed, which is how an HTTPS server
+ * reacts to plain HTTP.
+ */
 const CUT_OFF: ReadonlySet<string> = new Set(["ECONNRESET", "HPE_INVALID_CONSTANT"]);
 
-/** The reason, and what to do. */
+/** Describes why a request failed and what the user can do. */
 function whyNot(error: unknown, at: string, https: HttpsFiles | undefined): string {
   const { code = "", name, message } = error as Error & { code?: string };
   if (https === undefined && CUT_OFF.has(code)) {

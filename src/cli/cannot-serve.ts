@@ -1,9 +1,12 @@
-// How `ringlet serve` says that a node cannot start as asked.
+// Converts startup errors of `ringlet serve` into one-line messages.
 
 import { RingletError } from "../base/errors.ts";
 import { CannotServeError } from "./refusals.ts";
 
-/** What cannot be as asked (an address, a setting, the cluster, a file) is told in one line; any other error stays what it is. */
+/**
+ * Wraps an expected startup error (a bad address, setting, cluster or file) in a CannotServeError.
+ * Returns any other error unchanged.
+ */
 export function cannotServe(error: unknown): unknown {
   const isTold = error instanceof RingletError || (error instanceof Error && "syscall" in error);
   return isTold ? new CannotServeError(error.message, { cause: error }) : error;

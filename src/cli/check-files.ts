@@ -1,4 +1,4 @@
-// `ringlet serve --test-conf`: reads all files that a node would.
+// Implements `ringlet serve --test-conf`, which reads every file that a node would read.
 
 import { SILENT } from "../base/logger.ts";
 import { Settings } from "../base/settings/settings.ts";
@@ -11,7 +11,10 @@ import { doorTls, peerTls, statsTls } from "../runtime/node/tls-settings.ts";
 import { cannotServe } from "./cannot-serve.ts";
 import type { ServeOptions } from "./serve-options.ts";
 
-/** Reads all files of keys and certificates that a node would, and looks at the directory for its data. Rejects with CannotServeError. */
+/**
+ * Reads all key and certificate files, and checks the data directory. Rejects with
+ * CannotServeError.
+ */
 export async function checkFiles({ cluster, entropy, settings }: ServeOptions): Promise<void> {
   try {
     if (cluster !== undefined) readClusterFiles(cluster);

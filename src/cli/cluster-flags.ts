@@ -1,4 +1,4 @@
-// What `ringlet serve` is told of a cluster: from flags and variables to the options of the node.
+// Converts the cluster flags and environment variables of `ringlet serve` into node options.
 
 import { RingletError } from "../base/errors.ts";
 import { type HostPort, parseHostPort } from "../base/host-port.ts";
@@ -31,12 +31,16 @@ import {
 
 type ClusterFlag = (typeof CLUSTER_FLAGS)[number]["name"];
 
-/** The variable that may hold the secret of the cluster. No flag does: other users can read the flags of a process. */
+/**
+ * The environment variable for the cluster secret. There is no flag for it, because other users can
+ * read the arguments of a process.
+ */
 export const SECRET_VARIABLE = "RINGLET_CLUSTER_SECRET";
 
 /**
- * Reads what flags, variables and the configuration file say of a cluster; undefined: the node is alone. What they say together is
- * checked when the node starts. Throws UsageError.
+ * Reads the cluster options from flags, environment variables and the configuration file. Returns
+ * undefined for a standalone node. The combination of options is validated when the node starts.
+ * Throws UsageError.
  */
 export function readCluster(
   given: GivenFlags,
@@ -47,7 +51,7 @@ export function readCluster(
   const member: Partial<MemberConfiguration> = conf?.member ?? {};
   const secret = given.variable(SECRET_VARIABLE);
   const join = given.all(flag("join")).flatMap(({ value }) => splitAddresses(value));
-  // The cluster gives it others.
+  // A joining node gets a placeholder token, because the cluster assigns the real ones.
   const tokens = last("tokens")?.value ?? member.tokens ?? (join.length === 0 ? undefined : "0");
   if (tokens === undefined) {
     const first = CLUSTER_FLAGS.flatMap(({ name }) => last(name) ?? []).concat(secret ?? [])[0];
@@ -60,7 +64,9 @@ export function readCluster(
   if (secret !== undefined && secretFile !== undefined) {
     throw new UsageError(`${secretFile.from} and ${SECRET_VARIABLE} are both set; leave one out`);
   }
-  /** What the command line or a variable says, else the file; no property where neither does. */
+  /**
+   * Returns `{ [key]: value }` from the flag or variable, else from the file, else an empty object.
+   */
   const either = <Key extends string, T>(
     key: Key,
     name: ClusterFlag,
@@ -124,7 +130,7 @@ function securityOf(peers: PeerConfiguration | undefined): SecurityFile | undefi
   return { option, keyFile, mbufBytes };
 }
 
-/** Where the environment variables of Dynomite say that this node is reached. */
+/** Returns the advertised address given by Dynomite's environment variables, if any. */
 function hostOfEnvironment(
   given: GivenFlags,
   { peers }: Configuration,

@@ -1,10 +1,10 @@
-// Colours for terminals that have them. What is printed says the same without.
+// Terminal colours. Output never depends on colour to convey information.
 
 const CODES = { bold: [1, 22], red: [31, 39], green: [32, 39], yellow: [33, 39] } as const;
 
 export type Colour = keyof typeof CODES;
 
-/** Gives a text a colour, or leaves it as it is. */
+/** Applies a colour to a text, or returns the text unchanged. */
 export type Paint = (colour: Colour, text: string) => string;
 
 export const PLAIN: Paint = (_, text) => text;
@@ -14,7 +14,10 @@ const PAINTED: Paint = (colour, text) => {
   return `\u001b[${begin}m${text}\u001b[${end}m`;
 };
 
-/** How to write to an output: with colours on a terminal that has them, unless NO_COLOR is set. */
+/**
+ * Returns the Paint for an output stream: colours on a terminal that supports them, unless NO_COLOR
+ * is set.
+ */
 export function paintOf(output: {
   readonly isTTY?: boolean;
   readonly hasColors?: () => boolean;

@@ -1,4 +1,4 @@
-// Taking a command line apart: which command, which flags, and what was most likely meant by a word that is none.
+// Parses the command line into a command and its flags, and suggests corrections for unknown words.
 
 import { parseArgs } from "node:util";
 import { nearest } from "../base/nearest.ts";
@@ -6,23 +6,23 @@ import { type Flag, usageOf } from "../base/settings/flag.ts";
 import { COMMAND_NAMES, COMMANDS, type Command, type CommandName } from "./commands.ts";
 import { UsageError } from "./given.ts";
 
-/** What a command line says. */
+/** A parsed command line. */
 export type CommandLine =
-  /** `isWhole`: with all flags. */
+  /** `isWhole` requests the help with all flags. */
   | { readonly asks: "help"; readonly of: CommandName | undefined; readonly isWhole: boolean }
   | { readonly asks: "version" }
   | {
       readonly asks: "run";
       readonly command: CommandName;
-      /** The word behind a command that has more than one; "" where there is none. */
+      /** The subcommand, or "" if there is none. */
       readonly action: string;
       /** The values of each flag that was given. */
       readonly flags: ReadonlyMap<string, readonly string[]>;
     };
 
-/** Takes a command line apart, without the program's name. Throws UsageError. */
+/** Parses the arguments that follow the program name. Throws UsageError. */
 export function readCommandLine(args: readonly string[]): CommandLine {
-  // A flag may take a value for one command and none for another.
+  // Find the command first, because a flag may take a value in one command and none in another.
   const [named] = withCommand(args.filter((arg) => !arg.startsWith("-"))).filter((word) =>
     (COMMAND_NAMES as readonly string[]).includes(word),
   );
@@ -60,7 +60,7 @@ export function readCommandLine(args: readonly string[]): CommandLine {
   }
   if (isAsked("version")) return { asks: "version" };
   if (word === undefined) {
-    // What helps most is to be told of the flags of serve.
+    // Without a command, the most helpful errors are those about the flags of `serve`.
     for (const token of options) readOption(token, "serve");
     throw new UsageError(
       "give a command: `ringlet serve` runs a node, `ringlet dev` runs three, and `ringlet --help` lists all",
@@ -68,7 +68,8 @@ export function readCommandLine(args: readonly string[]): CommandLine {
   }
   const command = commandOf(word);
   const { actions = [], takes, runsAlone }: Command = COMMANDS[command];
-  // Before the words: a value behind a flag that there is not would be taken for one.
+  // Check flags before positional arguments. Otherwise the value of an unknown flag would be
+  // reported as an unexpected argument.
   const flags = new Map<string, string[]>();
   for (const token of options) {
     const value = readOption(token, command);
@@ -88,7 +89,7 @@ export function readCommandLine(args: readonly string[]): CommandLine {
   return { asks: "run", command, action, flags };
 }
 
-/** With the command in front of an action that people type without. */
+/** Prepends the command to a shortcut, so that `leave` becomes `member leave`. */
 function withCommand(words: readonly string[]): readonly string[] {
   const command = COMMAND_NAMES.find((name) => {
     const { shortcuts = [] }: Command = COMMANDS[name];
@@ -102,10 +103,13 @@ function optionOf({ name, short, isSwitch }: Flag) {
   return [name, { type, ...(short === undefined ? {} : { short }) }] as const;
 }
 
-/** Whether a value comes next. */
+/** Returns true if the argument is a long flag without "=", so that a value may follow. */
 const isFlag = (arg = ""): boolean => /^--[^=]+$/.test(arg);
 
-/** A flag whose hyphens were made into a dash, as word processors do, or that has one only. */
+/**
+ * Repairs a known flag that has only one hyphen, or whose hyphens a word processor has turned into
+ * a dash.
+ */
 function withHyphens(arg: string): string {
   const parts = /^(?:[\u2010-\u2015\u2212]{1,2}|-)([\w-]{2,})(=.*)?$/s.exec(arg);
   const [, name = "", value = ""] = parts ?? [];
@@ -156,14 +160,18 @@ function readOption(
     if (value !== undefined) throw new UsageError(`--${name} takes no value`);
     return "";
   }
-  // `--listen --maxmemory 1gb`: the value was forgotten, and the next flag must not be taken for it.
+  // In `--listen --maxmemory 1gb` the value is missing, and the next flag must not be used as the
+  // value.
   if (value === undefined || (value.startsWith("--") && inlineValue !== true)) {
     throw new UsageError(`--${name} needs a value: ${usageOf(flag)}`);
   }
   return value;
 }
 
-/** Names the nearest flag of the command, or else another command that has this one. */
+/**
+ * Builds the error for an unknown flag. It suggests the closest flag, or another command that has
+ * this flag.
+ */
 function unknownFlag(written: string, name: string, command: CommandName): string {
   const near = nearestFlag(name, COMMANDS[command].flags);
   const other = COMMAND_NAMES.find((known) =>
@@ -176,7 +184,7 @@ function unknownFlag(written: string, name: string, command: CommandName): strin
   return `there is no flag ${written}${where}. ${list}`;
 }
 
-/** The flag that was most likely meant; undefined: none is near. */
+/** Returns the flag that the user most likely meant, or undefined if no flag is close. */
 export function nearestFlag(name: string, flags: readonly Flag[]): string | undefined {
   const called = flags.find(({ alsoCalled = [] }) => alsoCalled.includes(name));
   return (

@@ -1,4 +1,4 @@
-// The commands of `ringlet`: what each is for, its flags, and what its help says first.
+// The table of `ringlet` commands, with their summaries, flags and examples.
 
 import type { Flag } from "../base/settings/flag.ts";
 import {
@@ -13,22 +13,22 @@ import {
 } from "./flags.ts";
 
 export interface Command {
-  /** One sentence. */
+  /** A one-sentence description. */
   readonly summary: string;
   readonly flags: readonly Flag[];
-  /** The flags that people need first, where there are many more. */
+  /** The flags shown in the short help, for a command with many flags. */
   readonly first?: readonly string[];
-  /** What stands behind the command: one of these words. */
+  /** The subcommands. */
   readonly actions?: readonly string[];
-  /** Whether the command does something without any of these words, too. */
+  /** Whether the command also runs without a subcommand. */
   readonly runsAlone?: boolean;
-  /** Actions that are commands by themselves, too: `ringlet leave`. */
+  /** Subcommands that also work as top-level commands, such as `ringlet leave`. */
   readonly shortcuts?: readonly string[];
-  /** The flag whose value may also stand behind the action, without the flag. */
+  /** The flag whose value can also be given as a positional argument after the subcommand. */
   readonly takes?: string;
-  /** What people call it who do not know it yet. */
+  /** Names that users might guess for this command. Used for suggestions. */
   readonly alsoCalled?: readonly string[];
-  /** What can be typed as it is. */
+  /** Example command lines for the help text. */
   readonly examples: readonly string[];
 }
 

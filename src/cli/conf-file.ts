@@ -1,11 +1,11 @@
-// The configuration file of `ringlet serve`: from a path to what the file says, or to all that is wrong with it.
+// Loads the configuration file of `ringlet serve`, or reports all of its errors.
 
 import { type Configuration, readConfiguration } from "../conf/configuration.ts";
 import { type Diagnostic, formatDiagnostic } from "../conf/diagnostic.ts";
 import { whyNot } from "../runtime/node/named-file.ts";
 import { UsageError } from "./given.ts";
 
-/** A configuration file that a node can start with. */
+/** A valid configuration file. */
 export interface ConfFile {
   readonly path: string;
   readonly configuration: Configuration;
@@ -15,7 +15,7 @@ export interface ConfFile {
 /** Reads the text of a file. */
 export type ReadFile = (path: string) => string;
 
-/** A configuration file that no node can start with; the message has a line for each error. */
+/** Thrown for an invalid configuration file. The message has one line per error. */
 export class ConfFileError extends UsageError {
   readonly path: string;
   readonly errors: readonly Diagnostic[];
@@ -29,7 +29,10 @@ export class ConfFileError extends UsageError {
   }
 }
 
-/** Reads and checks a file. `given`: the keys that need not be in it. Throws UsageError. */
+/**
+ * Reads and validates a file. `given` lists the keys that are set elsewhere, which the file may
+ * omit. Throws UsageError.
+ */
 export function loadConfFile(
   path: string,
   readFile: ReadFile,

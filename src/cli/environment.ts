@@ -1,4 +1,4 @@
-// The environment variables of the command: which there are, and what is said of others that begin with RINGLET_.
+// Defines the CLI's environment variables, and warns about unknown ones that start with RINGLET_.
 
 import { nearest } from "../base/nearest.ts";
 import { type Flag, variableOf } from "../base/settings/flag.ts";
@@ -6,21 +6,26 @@ import { SECRET_VARIABLE } from "./cluster-flags.ts";
 import { COMMAND_NAMES, COMMANDS, type CommandName } from "./commands.ts";
 import type { Environment } from "./given.ts";
 
-/** The variable that may hold the password of a node that a command connects to. No flag does: other users can read the flags of a process. */
+/**
+ * The environment variable for the password of the node that a command connects to. There is no
+ * flag for it, because other users can read the arguments of a process.
+ */
 export const PASSWORD_VARIABLE = "RINGLET_PASSWORD";
 
 /**
- * What Kubernetes sets in every container for a service whose name begins with "ringlet": where that is. `RINGLET_PORT` has a URL then, and is a
- * person's mistake otherwise.
+ * Matches the variables that Kubernetes sets in every container for a service whose name starts
+ * with "ringlet". Kubernetes also sets `RINGLET_PORT` to a URL; any other value of it is a user's
+ * mistake.
  */
 const OF_KUBERNETES = /_SERVICE_(HOST|PORT)(_\w+)?$|_PORT_\d+_(TCP|UDP|SCTP)(_\w+)?$/;
 const SERVICE_URL = /^(tcp|udp|sctp):\/\//;
 
-/** Commands that run nodes, which have a password for their clients and need none themselves. */
+/** Commands that run nodes. They set a password for clients and do not send one. */
 const RUN_NODES: ReadonlySet<CommandName> = new Set(["serve", "dev"]);
 
 /**
- * One sentence for each variable that begins as ours do and is none of them, with the one that was most likely meant for the command that runs.
+ * Returns a warning for each unknown RINGLET_ variable, suggesting the variable that was most
+ * likely meant for `command`.
  */
 export function unknownVariables(environment: Environment, command: CommandName): string[] {
   const flags: readonly Flag[] = COMMAND_NAMES.flatMap((name) => [...COMMANDS[name].flags]);
@@ -30,10 +35,10 @@ export function unknownVariables(environment: Environment, command: CommandName)
     SECRET_VARIABLE,
     PASSWORD_VARIABLE,
   ]);
-  // One is for who asks a node, the other for who runs one.
+  // The first is for connecting to a node, and the second for running one.
   const passwords = [PASSWORD_VARIABLE, variableOf("requirepass")];
   const fitting = passwords[RUN_NODES.has(command) ? 1 : 0];
-  // Of two with the same other name, the first one counts.
+  // If two flags have the same alias, the first flag wins.
   const alsoCalled = new Map(
     withVariable
       .toReversed()
@@ -53,7 +58,7 @@ export function unknownVariables(environment: Environment, command: CommandName)
 
 const PREFIX = "RINGLET_";
 
-/** What they all begin with says nothing. */
+/** Returns the closest known variable. The common prefix is ignored in the comparison. */
 function nearestVariable(name: string, names: Iterable<string>): string | undefined {
   const near = nearest(
     name.slice(PREFIX.length),

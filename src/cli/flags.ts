@@ -1,5 +1,5 @@
-// The flags of every command: those of the command line itself, those that make a node a member of a cluster, and one for each
-// setting that has a flag.
+// Defines the flags of every command. `ringlet serve` has its own flags, the cluster flags, and one
+// flag for each setting that declares one.
 
 import type { Flag } from "../base/settings/flag.ts";
 import { LISTEN_FLAGS, LOG_LEVEL } from "../base/settings/listen-flags.ts";
@@ -7,7 +7,7 @@ import type { Setting } from "../base/settings/setting.ts";
 import { SETTINGS, type SettingName, settingNames } from "../base/settings/setting-table.ts";
 import { CLUSTER_FLAGS } from "../conf/cluster-settings.ts";
 
-/** Of `ringlet serve` itself. */
+/** Flags of `ringlet serve` that are neither cluster flags nor settings. */
 export const SERVE_FLAGS = [
   {
     name: "conf-file",
@@ -30,7 +30,7 @@ export const SERVE_FLAGS = [
   LOG_LEVEL,
 ] as const satisfies readonly Flag[];
 
-/** Of `ringlet dev`. */
+/** Flags of `ringlet dev`. */
 export const DEV_FLAGS = [
   {
     name: "nodes",
@@ -66,7 +66,7 @@ export const DEV_FLAGS = [
   },
 ] as const satisfies readonly Flag[];
 
-/** Of `ringlet ring` and `ringlet status`. */
+/** Flags of `ringlet ring` and `ringlet status`. */
 export const ASK_FLAGS = [
   {
     name: "stats",
@@ -99,7 +99,7 @@ export const ASK_FLAGS = [
   },
 ] as const satisfies readonly Flag[];
 
-/** Of `ringlet group`. */
+/** Flags of `ringlet group`. */
 export const GROUP_FLAGS = [
   {
     name: "node",
@@ -133,7 +133,7 @@ export const GROUP_FLAGS = [
   },
 ] as const satisfies readonly Flag[];
 
-/** What may be lost with members that go. */
+/** Flags that accept a loss of data when members are removed. */
 export const LOSS_FLAGS = [
   {
     name: "lose-group",
@@ -167,7 +167,7 @@ const MANAGED_NODE = {
   flagOnly: true,
 } as const satisfies Flag;
 
-/** Of `ringlet member`. */
+/** Flags of `ringlet member`. */
 export const MEMBER_FLAGS = [
   MANAGED_NODE,
   {
@@ -188,7 +188,7 @@ export const MEMBER_FLAGS = [
   ...LOSS_FLAGS,
 ] as const satisfies readonly Flag[];
 
-/** Of `ringlet ring plan` and `ringlet ring commit`. */
+/** Flags of `ringlet ring plan` and `ringlet ring commit`. */
 export const PLAN_FLAGS = [
   { ...MANAGED_NODE, description: `For plan and commit: ${MANAGED_NODE.description}` },
   {
@@ -217,7 +217,7 @@ export const SNAPSHOT_SETTINGS = [
   "entropyTimeoutMs",
 ] as const satisfies readonly SettingName[];
 
-/** Of `ringlet repair`. */
+/** Flags of `ringlet repair`. */
 export const REPAIR_FLAGS = [
   {
     name: "node",
@@ -228,7 +228,7 @@ export const REPAIR_FLAGS = [
   },
 ] as const satisfies readonly Flag[];
 
-/** Of `ringlet snapshot` itself. */
+/** Flags of `ringlet snapshot` that are not node settings. */
 export const SNAPSHOT_FLAGS = [
   {
     name: "file",
@@ -317,7 +317,7 @@ function placeholderOf(setting: Setting): string {
       return "yes|no";
     case "choice": {
       const choices = setting.choices.join("|");
-      // Longer ones stand in the description: a line of the help has 80 columns.
+      // A longer list would not fit in 80 columns, so it appears only in the description.
       return choices.length <= 52 ? choices : "name";
     }
     case "text":
@@ -339,7 +339,7 @@ function defaultOf(setting: Setting): string {
   }
 }
 
-/** The shortest text that names so many bytes exactly. */
+/** Formats a byte count exactly, in the largest unit that divides it. */
 function formatBytes(bytes: number): string {
   for (const [unit, size] of [
     ["gb", 2 ** 30],

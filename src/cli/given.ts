@@ -1,13 +1,16 @@
-// The values that a command line and the environment give for flags, and reading them as what they should be.
+// Looks up flag values on the command line and in the environment, and parses them.
 
 import { type HostPort, parseAddress } from "../base/host-port.ts";
 import { nearestOf } from "../base/nearest.ts";
 import { type Flag, variableOf } from "../base/settings/flag.ts";
 
-/** The command line or a variable is not understood; the message is one line that says what to do. */
+/**
+ * Thrown for an invalid command line or environment variable. The message is one line that says
+ * what to do.
+ */
 export class UsageError extends Error {}
 
-/** A value and the flag or variable that it stands in. */
+/** A value, and the name of the flag or variable that it came from. */
 export interface Given {
   readonly from: string;
   readonly value: string;
@@ -15,7 +18,10 @@ export interface Given {
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** What was given for the flags of one command. A flag wins over its variable; an empty variable counts as not set. */
+/**
+ * The values given for the flags of one command. A flag overrides its environment variable, and an
+ * empty variable counts as unset.
+ */
 export class GivenFlags {
   readonly #flags: ReadonlyMap<string, readonly string[]>;
   readonly #environment: Environment;
@@ -25,7 +31,7 @@ export class GivenFlags {
     this.#environment = environment;
   }
 
-  /** Each value of a flag; none where it was not given. */
+  /** Returns all values of a flag, or an empty array if it was not given. */
   all({ name, flagOnly }: Flag): Given[] {
     const values = this.#flags.get(name);
     if (values !== undefined) return values.map((value) => ({ from: `--${name}`, value }));
@@ -33,17 +39,17 @@ export class GivenFlags {
     return variable === undefined ? [] : [variable];
   }
 
-  /** The value of a flag that counts: the last one. */
+  /** Returns the effective value of a flag, which is the last one given. */
   last(flag: Flag): Given | undefined {
     return this.all(flag).at(-1);
   }
 
-  /** The value of a flag, or its default. */
+  /** Returns the effective value of a flag, or its default. */
   lastOrDefault(flag: Flag): Given {
     return this.last(flag) ?? { from: `--${flag.name}`, value: flag.default };
   }
 
-  /** The value of an environment variable that is set. */
+  /** Returns the value of an environment variable, or undefined if it is unset or empty. */
   variable(name: string): Given | undefined {
     const value = this.#environment[name];
     return value === undefined || value === "" ? undefined : { from: name, value };
@@ -76,7 +82,7 @@ export function readNumber({ from, value }: Given, min: number, max: number): nu
   );
 }
 
-/** The value as the user wrote it, on one line. */
+/** Quotes a user's value for a one-line message, truncated to 80 characters. */
 export function quote(value: string): string {
   return JSON.stringify(value.length > 80 ? `${value.slice(0, 80)}…` : value);
 }

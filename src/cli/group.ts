@@ -1,4 +1,5 @@
-// `ringlet group`: who decides in a group, and changing it, at any node of the group.
+// Implements `ringlet group`, which shows or changes the voters and leader of a Raft group through
+// any member.
 
 import { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
@@ -12,15 +13,15 @@ import { CannotManageError } from "./refusals.ts";
 export interface GroupOptions {
   readonly node: HostPort;
   readonly password: string | undefined;
-  /** Words of the command RINGLET GROUP. */
+  /** Arguments of the RINGLET GROUP command. */
   readonly words: readonly string[];
 }
 
-/** What says in RINGLET GROUP RECOVER that writes may be lost. */
+/** The argument of RINGLET GROUP RECOVER that accepts the loss of writes. */
 const ACCEPTS_LOSS = "accept-data-loss";
 const ACTIONS_ON_MEMBERS = ["add", "remove", "lead"];
 
-/** `action`: the word behind the command, one that it has. Throws UsageError. */
+/** Reads the options of a valid subcommand, `action`. Throws UsageError. */
 export function readGroup(action: string, given: GivenFlags): GroupOptions {
   const [node, group, member, acceptsLoss] = GROUP_FLAGS;
   const who = given.last(member);
@@ -42,7 +43,9 @@ export function readGroup(action: string, given: GivenFlags): GroupOptions {
   };
 }
 
-/** Runs the command; resolves to what is to be printed. Rejects with CannotManageError, or CannotAskError. */
+/**
+ * Runs the command and resolves to its output. Rejects with CannotManageError or CannotAskError.
+ */
 export async function group({ node, password, words }: GroupOptions): Promise<string> {
   const command = ["RINGLET", "GROUP", ...words];
   const reply = await askClient(node, command, { codec: loadCodec(), password });

@@ -1,14 +1,15 @@
-// SIGHUP: has a node read its files again. It never ends one, whether there are files or not: a terminal that is closed sends it, too.
+// Handles SIGHUP, which makes a node reload its files. It never stops the node, even if there are
+// no files to reload, because closing a terminal also sends SIGHUP.
 
 import type { Logger } from "../base/logger.ts";
 
 export class HangUp {
   readonly #log: Logger;
-  /** Undefined until the node runs. */
+  /** The reload functions. Undefined until the node has started. */
   #readAgain: readonly (() => void)[] | undefined;
   #isAsked = false;
 
-  /** Listens from now on; what is asked for before begin() is done then. */
+  /** Installs the signal handler. A signal that arrives before begin() is handled then. */
   constructor(log: Logger) {
     this.#log = log;
     process.on("SIGHUP", () => {
@@ -17,7 +18,7 @@ export class HangUp {
     });
   }
 
-  /** The node runs, and these read its files again. */
+  /** Registers the reload functions once the node has started. */
   begin(readAgain: readonly (() => void)[]): void {
     this.#readAgain = readAgain;
     this.#answer();

@@ -1,11 +1,11 @@
-// The help texts: of the whole command, and of each of its own.
+// Builds the help texts of `ringlet` and of each command.
 
 import { type Flag, usageOf, variableOf } from "../base/settings/flag.ts";
 import { RINGLET_VERSION } from "../base/version.ts";
 import { COMMAND_NAMES, COMMANDS, type Command, type CommandName } from "./commands.ts";
 import { wrap } from "./wrap.ts";
 
-/** What `ringlet --help` prints. */
+/** Returns the output of `ringlet --help`. */
 export function helpText(): string {
   const most = Math.max(...COMMAND_NAMES.map((name) => name.length));
   const commands = COMMAND_NAMES.map(
@@ -22,7 +22,10 @@ Quick start:
 `;
 }
 
-/** What `ringlet <command> --help` prints: the flags that people need first, or, with `isWhole`, all. */
+/**
+ * Returns the output of `ringlet <command> --help`: the most common flags, or all flags if
+ * `isWhole` is set.
+ */
 export function commandHelp(name: CommandName, isWhole: boolean): string {
   const command: Command = COMMANDS[name];
   const { summary, flags, first, actions, examples } = command;

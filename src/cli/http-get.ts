@@ -1,4 +1,4 @@
-// Gets a page of a node's HTTP door. Not by fetch(), which refuses some ports.
+// Sends a GET request to a node's HTTP endpoint. It does not use fetch(), which blocks some ports.
 
 import { get } from "node:http";
 import { get as getSecurely } from "node:https";
@@ -9,19 +9,22 @@ export interface HttpAnswer {
   readonly body: string;
 }
 
-/** What HTTPS needs besides the certificate authorities that are trusted anyway, in PEM. */
+/** TLS material for HTTPS requests, in PEM format. */
 export interface HttpsFiles {
-  /** Who has signed the node's certificate. */
+  /** The CA that signed the node's certificate. */
   readonly ca?: string | undefined;
-  /** What this side shows, and its key. */
+  /** The client certificate. `key` is its private key. */
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
 }
 
-/** How long an answer may take, in ms. */
+/** Request timeout, in ms. */
 export const ANSWER_TIMEOUT_MS = 5000;
 
-/** Resolves to the answer, over HTTPS with `https`; rejects with the error of the connection, or TimeoutError. */
+/**
+ * Resolves to the response. Uses HTTPS if `https` is given. Rejects with the connection error, or
+ * with TimeoutError.
+ */
 export function httpGet(
   { host, port }: HostPort,
   path: string,

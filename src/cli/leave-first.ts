@@ -1,14 +1,18 @@
-// --leave-on-stop: a member that is told to stop hands its data over to the others before it does.
+// Implements --leave-on-stop: before it shuts down, a member hands its data over to the other
+// members.
 
 import { RingletError } from "../base/errors.ts";
 import type { Logger } from "../base/logger.ts";
 import type { RingletNode } from "../node/node.ts";
 import type { TopologyKeeper } from "../ring/membership/keeper.ts";
 
-/** How long it waits before it asks again, in ms: another change is under way. */
+/** Delay between attempts while another membership change is in progress, in ms. */
 const RETRY_MS = 500;
 
-/** Resolves to whether the others have all that the member held: it may be refused, or have had its time (--leave-timeout-ms). */
+/**
+ * Leaves the cluster. Resolves to true once the other members have all of this member's data, or to
+ * false if the request is refused or --leave-timeout-ms expires.
+ */
 export async function leaveFirst(
   keeper: TopologyKeeper,
   { ring, settings }: RingletNode,

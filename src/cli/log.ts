@@ -1,22 +1,26 @@
-// The log of a node that runs from the command line: pino, one line of JSON per event on standard error.
+// The logger of a node started from the command line. It uses pino to write one JSON line per event
+// to standard error.
 
 import { createRequire } from "node:module";
 import type { Logger as Pino } from "pino";
 import { LOG_LEVELS, type Logger, type LogLevel } from "../base/logger.ts";
 
-/** A log whose level can change while it is written. */
+/** A logger whose level can change at run time. */
 export interface LevelledLog extends Logger {
   readonly level: LogLevel;
   setLevel(level: LogLevel): void;
 }
 
-/** Characters that wait at most where nothing can be written, as on a full disk; later lines are left out. */
+/**
+ * Maximum number of characters to buffer while the output is not writable, for example on a full
+ * disk. Further lines are dropped.
+ */
 const MOST_WAITING = 1024 * 1024;
 
 export function openLog(level: LogLevel): LevelledLog {
   let wanted = level;
   let opened: Pino | undefined;
-  // With the first line, since a node that has nothing to say starts sooner.
+  // Load pino with the first log line, so that a node that logs nothing starts faster.
   const log = () => {
     opened ??= openPino(wanted);
     return opened;
@@ -43,13 +47,13 @@ export function openLog(level: LogLevel): LevelledLog {
 
 function openPino(level: LogLevel): Pino {
   const { pino } = createRequire(import.meta.url)("pino") as typeof import("pino");
-  // Synchronous: the last lines before the process ends are the ones that matter.
+  // Write synchronously, because the last lines before an exit are the most important.
   const output = pino.destination({
     fd: process.stderr.fd,
     sync: true,
     maxLength: MOST_WAITING,
   });
-  // A disk that is full, or a terminal that is closed, must not end the node.
+  // A full disk or a closed terminal must not crash the node.
   output.on("error", () => {});
   return pino(
     {

@@ -1,5 +1,6 @@
 #!/usr/bin/env node
-// The command `ringlet`. Exit codes: 0 done, 1 failed or cut short while running, 2 could not start as asked.
+// Entry point of the `ringlet` command. Exit codes: 0 for success, 1 if the command failed or was
+// interrupted while running, 2 if it could not start.
 
 import { RINGLET_VERSION } from "../base/version.ts";
 import { formatDiagnostic } from "../conf/diagnostic.ts";
@@ -23,16 +24,17 @@ import { ringText } from "./ring.ts";
 import { serve } from "./serve.ts";
 import { statusText } from "./status.ts";
 
-// Whoever reads our output may be gone before we are.
+// Ignore write errors, because the reader of the output may exit first.
 for (const output of [process.stdout, process.stderr]) output.on("error", () => {});
 
-// Nobody awaits it here: a subcommand is loaded when it runs, and needs this file to be done by then.
+// Do not await this call. Subcommands are imported on demand, and need this module to have finished
+// loading.
 void begin();
 
 async function begin(): Promise<void> {
   try {
     const invocation = readInvocation(process.argv.slice(2), process.env);
-    // A node says it in its log.
+    // `serve` writes these warnings to its log instead.
     const { command } = invocation;
     if (command !== "serve" && command !== "help" && command !== "version") {
       const running = command === "test-conf" ? "serve" : command;
@@ -44,7 +46,7 @@ async function begin(): Promise<void> {
   } catch (error) {
     if (!isExpected(error)) throw error;
     process.stderr.write(`ringlet: ${error.message}\n`);
-    // What a node refuses is a failure of what was asked, not of how.
+    // A refusal by the node is a failure (1), not a usage error (2).
     const isRefused = error instanceof CannotSnapshotError || error instanceof CannotManageError;
     process.exitCode = isRefused ? 1 : 2;
   }
@@ -62,7 +64,8 @@ async function run(invocation: Invocation): Promise<number> {
       process.stdout.write(`${RINGLET_VERSION}\n`);
       return 0;
     case "serve":
-      // What is still open then (a client of the HTTP door that keeps its connection) must not keep the process.
+      // Exit explicitly, so that open handles such as HTTP keep-alive connections cannot keep the
+      // process alive.
       process.exit(await serve(invocation.options));
       break;
     case "test-conf": {
@@ -104,7 +107,10 @@ async function run(invocation: Invocation): Promise<number> {
   }
 }
 
-/** Whether an error says in one line what the user can do. */
+/**
+ * Returns true for errors whose message tells the user what to do, so that no stack trace is
+ * needed.
+ */
 function isExpected(error: unknown): error is Error {
   return [
     UsageError,

@@ -1,10 +1,10 @@
-// What the tables of `ringlet ring` and `ringlet status` have in common.
+// Formatting helpers shared by the tables of `ringlet ring` and `ringlet status`.
 
 import type { MemberDescription, RingDescription } from "../ring/report/view.ts";
 import type { Colour, Paint } from "./colours.ts";
 import type { TableOptions } from "./text-table.ts";
 
-/** The colours of states. */
+/** The colour of each member state. */
 const STATES: Readonly<Record<string, Colour>> = {
   up: "green",
   alive: "green",

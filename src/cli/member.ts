@@ -1,4 +1,5 @@
-// `ringlet member`, `ringlet ring plan` and `ringlet ring commit`: has members of a running cluster come and go, at any of its nodes.
+// Implements `ringlet member`, `ringlet ring plan` and `ringlet ring commit`, which change the
+// membership of a running cluster through any of its nodes.
 
 import { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
@@ -14,11 +15,11 @@ import { wrap } from "./wrap.ts";
 export interface MemberOptions {
   readonly node: HostPort;
   readonly password: string | undefined;
-  /** Words of the command RINGLET MEMBER. */
+  /** Arguments of the RINGLET MEMBER command. */
   readonly words: readonly string[];
 }
 
-/** `action`: the word behind the command, one that it has. Throws UsageError. */
+/** Reads the options of a valid subcommand, `action`. Throws UsageError. */
 export function readMember(action: string, given: GivenFlags): MemberOptions {
   const [node, member, by] = MEMBER_FLAGS;
   const who = given.last(member)?.value;
@@ -43,7 +44,7 @@ export function readMember(action: string, given: GivenFlags): MemberOptions {
   return asked(node, given, [action, ...names, ...lossesIn(given)]);
 }
 
-/** `ringlet ring plan` and `ringlet ring commit`. Throws UsageError. */
+/** Reads the options of `ringlet ring plan` and `ringlet ring commit`. Throws UsageError. */
 export function readPlan(action: "plan" | "commit", given: GivenFlags): MemberOptions {
   const [node, add, remove] = PLAN_FLAGS;
   refuseOthers(given, ASK_FLAGS, `ringlet ring ${action}`);
@@ -60,7 +61,9 @@ export function readPlan(action: "plan" | "commit", given: GivenFlags): MemberOp
   return asked(node, given, [action, ...rest]);
 }
 
-/** Throws UsageError for flags of what else `ringlet ring` does. */
+/**
+ * Throws UsageError if one of `flags`, which belong to another form of `ringlet ring`, was given.
+ */
 export function refuseOthers(given: GivenFlags, flags: readonly Flag[], command: string): void {
   const other = flags.find((flag) => given.last(flag)?.from === `--${flag.name}`);
   if (other === undefined) return;
@@ -71,7 +74,10 @@ export function refuseOthers(given: GivenFlags, flags: readonly Flag[], command:
 const lossesIn = (given: GivenFlags): readonly string[] =>
   LOSS_FLAGS.flatMap((flag) => listOf(flag.name, given, flag));
 
-/** A word, and all values of a flag, which may also stand in one, separated by commas. */
+/**
+ * Returns `word` followed by all values of a flag, or an empty array if there are none. One
+ * argument may hold several comma-separated values.
+ */
 function listOf(word: string, given: GivenFlags, flag: Flag): readonly string[] {
   const values = given.all(flag).flatMap(({ value }) => value.split(/[\s,]+/).filter(Boolean));
   return values.length === 0 ? [] : [word, ...values];
@@ -83,12 +89,14 @@ const asked = (node: Flag, given: GivenFlags, words: readonly string[]): MemberO
   words,
 });
 
-/** Runs the command; resolves to what is to be printed. Rejects with CannotManageError, or CannotAskError. */
+/**
+ * Runs the command and resolves to its output. Rejects with CannotManageError or CannotAskError.
+ */
 export async function member({ node, password, words }: MemberOptions): Promise<string> {
   const command = ["RINGLET", "MEMBER", ...words];
   const reply = await askClient(node, command, { codec: loadCodec(), password });
   if (reply instanceof RingletError) throw new CannotManageError(reply.message, { cause: reply });
   const text = reply instanceof Uint8Array ? new TextDecoder().decode(reply) : String(reply);
-  // Of a plan, the lines stay as they are.
+  // A plan has several lines, which are printed without wrapping.
   return `${text.includes("\n") ? text : wrap(text)}\n`;
 }

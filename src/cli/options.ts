@@ -1,4 +1,4 @@
-// Reading a command line and its environment: which command, and the options of that command.
+// Turns the command line and the environment into a command and its typed options.
 
 import { LOG_LEVELS, type LogLevel } from "../base/logger.ts";
 import { readTextFile } from "../runtime/node/named-file.ts";
@@ -27,9 +27,9 @@ import {
 } from "./serve-options.ts";
 import { readSnapshot, type SnapshotOptions } from "./snapshot-options.ts";
 
-/** What a command line asks for. */
+/** A command with its options. */
 export type Invocation =
-  /** `of`: which command's; `isWhole`: with all its flags. */
+  /** `of` is the command to describe, and `isWhole` requests all of its flags. */
   | {
       readonly command: "help";
       readonly of: CommandName | undefined;
@@ -51,7 +51,7 @@ export type Invocation =
 
 export interface DevOptions {
   readonly nodes: number;
-  /** The first node's port for clients. */
+  /** The client port of the first node. */
   readonly port: number;
   readonly logLevel: LogLevel;
   readonly demo: (typeof DEMOS)[number];
@@ -59,17 +59,18 @@ export interface DevOptions {
   readonly isStrict: boolean;
 }
 
-/** What `ringlet dev` can show. */
+/** The demonstrations of `ringlet dev`. */
 const DEMOS = ["none", "repair"] as const;
-/** Nodes that a quorum needs while one is away. */
+/** Minimum number of nodes that keeps a quorum while one node is down. */
 const LEAST_DEMO_NODES = 3;
 
-/** Most nodes that `ringlet dev` starts: as many racks as a datacenter may have. */
+/** Maximum number of nodes for `ringlet dev`, which is the limit on racks per datacenter. */
 export const MAX_DEV_NODES = 28;
 
 /**
- * Reads a command line (without the program's name), the environment, and the configuration file that these name. A flag wins over
- * its variable; an empty variable counts as not set. Throws UsageError.
+ * Reads the arguments after the program name, the environment, and the configuration file that they
+ * name. A flag overrides its environment variable, and an empty variable counts as unset. Throws
+ * UsageError.
  */
 export function readInvocation(
   args: readonly string[],
@@ -90,7 +91,7 @@ export function readInvocation(
       throw new UsageError("--test-conf needs a file: give --conf-file <path> too");
     }
     case "dev":
-      // Its nodes inherit the variables.
+      // The child nodes inherit the environment.
       refuseOtherPassword(given, given.variable("RINGLET_REQUIREPASS")?.value);
       return { command, options: readDev(given) };
     case "group":

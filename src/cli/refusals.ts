@@ -1,17 +1,17 @@
-// What each subcommand throws where it cannot do as asked: the message is the line that is printed. They are apart, so that a
-// subcommand is loaded only when it runs.
+// The errors that subcommands throw for expected failures. The CLI prints their message. They are
+// in a separate module so that each subcommand is loaded only when it runs.
 
-/** The node cannot start as asked; the message is one line that says what to do. */
+/** The node cannot start with the given options. The message is one line that says what to do. */
 export class CannotServeError extends Error {}
 
-/** The nodes cannot start; the message is one line that says what to do. */
+/** The nodes of `ringlet dev` cannot start. The message is one line that says what to do. */
 export class CannotStartError extends Error {}
 
-/** The node gave no answer that helps; the message is one line that says what to do. */
+/** The node gave no usable response. The message is one line that says what to do. */
 export class CannotAskError extends Error {}
 
-/** The snapshot was not made, or not taken; the message is one line that says what to do. */
+/** An export or import failed. The message is one line that says what to do. */
 export class CannotSnapshotError extends Error {}
 
-/** The node has not done what was asked; the message is one line that says why. */
+/** The node refused an administrative command. The message is one line that says why. */
 export class CannotManageError extends Error {}

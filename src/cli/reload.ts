@@ -1,4 +1,5 @@
-// Reads the configuration file again, applies what can change while the node runs, and says what needs a restart.
+// Reloads the configuration file. Applies the settings that can change at run time, and logs the
+// changes that need a restart.
 
 import { RingletError } from "../base/errors.ts";
 import { SETTINGS, type SettingName, type SettingValues } from "../base/settings/setting-table.ts";
@@ -14,14 +15,14 @@ type Change =
   | { readonly kind: "setting"; readonly name: SettingName }
   | { readonly kind: "log-level" | "overridden" | "restart" };
 
-/** The configuration file of a node that runs. */
+/** Tracks the configuration file of a running node. */
 export class Reload {
   readonly #log: LevelledLog;
   readonly #readAgain: () => ServeOptions;
-  /** What the node runs with, by key: as in the file that it started with, but for what has been applied since. */
+  /** The entries in effect, by key: the file at startup plus the changes applied since. */
   readonly #running: Map<string, ConfiguredEntry>;
 
-  /** Warns of what the file has in vain. */
+  /** Logs the file's warnings, such as keys that have no effect. */
   constructor(file: ServedConfFile, log: LevelledLog) {
     this.#log = log;
     this.#readAgain = file.readAgain;
@@ -29,7 +30,10 @@ export class Reload {
     this.#warn(file);
   }
 
-  /** Reads the file again, for a node with these settings. With one that is wrong nothing changes; the log says why. */
+  /**
+   * Reloads the file into `settings`. If the file is invalid, nothing changes and the reason is
+   * logged.
+   */
   run(settings: Settings): void {
     const options = this.#read();
     if (options?.confFile === undefined) return;
@@ -77,7 +81,7 @@ export class Reload {
     }
   }
 
-  /** Applies all that can change, or nothing. */
+  /** Applies all run-time changes atomically. Returns false if they were refused. */
   #apply(
     { settings: wanted, logLevel }: ServeOptions,
     settings: Settings,

@@ -1,4 +1,4 @@
-// `ringlet repair`: has a node make itself and the other replicas of its ranges equal.
+// Implements `ringlet repair`, which synchronizes a node with the other replicas of its ranges.
 
 import { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
@@ -8,12 +8,15 @@ import { CannotAskError } from "./refusals.ts";
 import { textTable } from "./text-table.ts";
 
 export interface RepairOptions {
-  /** Where clients of the node connect, and the password that it asks for. */
+  /** The client address of the node. */
   readonly node: HostPort;
   readonly password: string | undefined;
 }
 
-/** Runs the command; resolves to what was done, and whether all replicas were compared. Rejects with CannotAskError. */
+/**
+ * Runs the repair. Resolves to the report, and to whether all replicas were compared. Rejects with
+ * CannotAskError.
+ */
 export async function repair({
   node,
   password,
@@ -36,7 +39,7 @@ export async function repair({
   return { text: table, isWhole: rows.every(({ failure }) => failure === "") };
 }
 
-/** Values behind their names. */
+/** Extracts the values from a row of alternating names and values. */
 function rowOf(row: readonly unknown[]): { cells: string[]; failure: string } {
   const [member, ranges, here, there, failure] = row.filter((_, at) => at % 2 === 1).map(textOf);
   return { cells: [member!, ranges!, here!, there!], failure: failure! };

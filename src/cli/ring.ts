@@ -1,4 +1,4 @@
-// What `ringlet ring` prints.
+// Formats the output of `ringlet ring`.
 
 import type { MemberDescription, RingDescription } from "../ring/report/view.ts";
 import { type Paint, PLAIN } from "./colours.ts";
@@ -6,7 +6,9 @@ import { count, nameOf, painted, percent } from "./member-cells.ts";
 import { textTable } from "./text-table.ts";
 import { wrap } from "./wrap.ts";
 
-/** Who owns what. A rack holds everything once, so its shares add up to 100 %. */
+/**
+ * Returns the ownership table. Each rack holds one copy of all data, so its shares add up to 100%.
+ */
 export function ringText(ring: RingDescription, paint: Paint = PLAIN): string {
   const tag = ring.hashTag === "" ? "" : `, hash tag ${ring.hashTag}`;
   const racks = new Set(ring.members.map(({ datacenter, rack }) => `${datacenter} ${rack}`));
@@ -23,7 +25,7 @@ export function ringText(ring: RingDescription, paint: Paint = PLAIN): string {
   return `${wrap(head)}\n${textTable(columns, rows, painted(paint))}`;
 }
 
-/** All of a few tokens, the first of many. */
+/** Lists a member's first two tokens and counts the rest. */
 function tokensOf({ tokens }: MemberDescription): string {
   const few = tokens.slice(0, 2).join(",");
   return tokens.length <= 2 ? few : `${few} and ${tokens.length - 2} more`;

@@ -28,7 +28,7 @@ export class Scale {
   #store: EmbeddedStore;
   #startBytes = 0;
 
-  /** `isRing`: whether to use the memory layout of ring databases. `now`: in ms since the epoch. */
+  /** `isRing` selects the memory layout of ring databases. `now` is in ms since the epoch. */
   constructor(isRing: boolean, now: number) {
     this.isRing = isRing;
     this.#kernel = isRing ? loadKernel() : loadTypes();

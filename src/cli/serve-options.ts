@@ -1,5 +1,5 @@
-// What `ringlet serve` is told, by flags, variables and a configuration file. A flag wins over its variable, a variable over the
-// file, and the file over the defaults.
+// Reads the options of `ringlet serve`. The order of precedence is flags, environment variables,
+// the configuration file, and defaults.
 
 import { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
@@ -29,33 +29,33 @@ import {
 } from "./given.ts";
 
 export interface ServeOptions {
-  /** Where Redis clients are listened for. */
+  /** The listen address for Redis clients. */
   readonly listen: HostPort;
-  /** Where memcached clients are listened for; undefined: nowhere. */
+  /** The listen address for memcached clients, if enabled. */
   readonly memcached: HostPort | undefined;
-  /** Where programs that speak gossip JSON are listened for; undefined: nowhere. */
+  /** The listen address for gossip JSON peers, if enabled. */
   readonly gossipJson: HostPort | undefined;
-  /** Where HTTP requests and WebSockets of clients are listened for; undefined: nowhere. */
+  /** The listen address for HTTP and WebSocket clients, if enabled. */
   readonly web: HostPort | undefined;
-  /** Where HTTP requests for health, metrics and facts are listened for; undefined: nowhere. */
+  /** The listen address of the HTTP endpoints for health, metrics and information, if enabled. */
   readonly stats: HostPort | undefined;
-  /** Where snapshots are listened for; undefined: nowhere. */
+  /** The listen address for incoming snapshots, if enabled. */
   readonly entropy: HostPort | undefined;
   readonly logLevel: LogLevel;
-  /** The cluster that the node is a member of; undefined: it is alone. */
+  /** The node's cluster. Undefined for a standalone node. */
   readonly cluster: IncompleteCluster | undefined;
-  /** The server that keeps the data; undefined: the node does. */
+  /** The backend in proxy mode. Undefined if the node stores the data itself. */
   readonly backend: BackendOptions | undefined;
   /** The settings that differ from their defaults. */
   readonly settings: Partial<SettingValues>;
-  /** The file that some of it is from; undefined: there is none. */
+  /** The configuration file, if one was given. */
   readonly confFile: ServedConfFile | undefined;
 }
 
 export interface ServedConfFile extends ConfFile {
-  /** The keys that flags or variables give, which win. */
+  /** The keys that flags or environment variables override. */
   readonly overridden: ReadonlySet<string>;
-  /** Reads all options anew, with the file as it is then. Throws UsageError. */
+  /** Reads all options again from the current contents of the file. Throws UsageError. */
   readonly readAgain: () => ServeOptions;
 }
 
@@ -71,7 +71,9 @@ export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
   const cluster = readCluster(given, conf);
   if (file !== undefined && cluster !== undefined) checkCluster(cluster, file, overridden);
 
-  /** What the command line or a variable says, else the file, else the default of the flag. */
+  /**
+   * Returns the value of the flag or variable, else the value in the file, else the flag's default.
+   */
   const read = <T>(name: ServeFlag, inFile: T | undefined, parse: (given: Given) => T): T =>
     given.last(flag(name)) === undefined && inFile !== undefined
       ? inFile
@@ -101,7 +103,10 @@ export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
   };
 }
 
-/** A node would run without the password that somebody has meant to give it. Throws UsageError. */
+/**
+ * Throws UsageError if only RINGLET_PASSWORD is set. The user most likely meant to protect the
+ * node, which would otherwise run without a password.
+ */
 export function refuseOtherPassword(given: GivenFlags, password: string | undefined): void {
   if (password || given.variable(PASSWORD_VARIABLE) === undefined) return;
   throw new UsageError(
@@ -109,18 +114,18 @@ export function refuseOtherPassword(given: GivenFlags, password: string | undefi
   );
 }
 
-/** The keys of the configuration file that flags or variables give. */
+/** Returns the configuration keys that flags or environment variables set. */
 function keysGiven(given: GivenFlags): Set<string> {
   const keys = FLAGS.filter((flag) => given.last(flag) !== undefined).map(({ name }) => {
     const setting = settingNames.find((known) => (SETTINGS[known] as Setting).flag === name);
     return setting === undefined ? name.replaceAll("-", "_") : confKeyOf(SETTINGS[setting])!;
   });
-  // Dynomite's name for it.
+  // `timeout` is Dynomite's name for the same setting.
   if (keys.includes("request_timeout_ms")) keys.push("timeout");
   return new Set(keys);
 }
 
-/** The settings that flags or variables give. Throws UsageError. */
+/** Returns the settings that flags or environment variables set. Throws UsageError. */
 export function readSettings(
   given: GivenFlags,
   names: readonly SettingName[] = settingNames,
@@ -149,7 +154,10 @@ function readHostPortOrOff(given: Given): HostPort | "off" {
   return given.value === "off" ? "off" : readHostPort(given);
 }
 
-/** Says what members and slices that do not fit together come to, at the key of the file that most likely is the cause. */
+/**
+ * Checks that the members and slices are consistent. Reports an error at the configuration key that
+ * most likely caused it.
+ */
 function checkCluster(
   cluster: IncompleteCluster,
   { path, configuration }: ConfFile,

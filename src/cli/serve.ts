@@ -1,5 +1,5 @@
-// Runs a node until it is told to stop: starts it, says that it is ready, and drains it on SIGINT, SIGTERM or SHUTDOWN; on SIGHUP it
-// reads its files again.
+// Implements `ringlet serve`. Starts a node, prints the ready line, reloads files on SIGHUP, and
+// drains the node on SIGINT, SIGTERM or SHUTDOWN.
 
 import { RingletError } from "../base/errors.ts";
 import { formatHostPort, isLoopback, reachableHost } from "../base/host-port.ts";
@@ -18,7 +18,10 @@ import { Reload } from "./reload.ts";
 import type { ServeOptions } from "./serve-options.ts";
 import { StopRequest } from "./stop-request.ts";
 
-/** Runs a node; resolves to the exit code when it has stopped. Throws CannotServeError when it cannot start. */
+/**
+ * Runs a node, and resolves to the exit code once it has stopped. Throws CannotServeError if the
+ * node cannot start.
+ */
 export async function serve(options: ServeOptions): Promise<number> {
   const log = openLog(options.logLevel);
   const stop = new StopRequest();
@@ -47,7 +50,7 @@ export async function serve(options: ServeOptions): Promise<number> {
   if (typeof reason !== "string") return TRAPPED;
   const leaves = node.served.node.settings.get("leaveOnStop") && keeper !== undefined;
   const hasLeft = reason === LEFT || (leaves && (await leaveFirst(keeper, node.served.node, log)));
-  // Who has started one that left before wonders why it ends.
+  // Explain the exit, in case the user has restarted a member that left the cluster earlier.
   if (hasLeft) log.warn(`The node has left the cluster: ${HOW_TO_JOIN}.`);
   log.info("Draining: new clients are refused, and commands that have arrived are answered.", {
     reason,
@@ -71,7 +74,7 @@ const TRAPPED = 1;
 const STOPPED = "stopped";
 const LEFT = "it has left the cluster";
 
-/** What reads each kind of file again that the node was started with. */
+/** Returns a reload function for each kind of file that the node was started with. */
 function filesOf(node: Node, reload: Reload | undefined, log: Logger): (() => void)[] {
   const { settings } = node.served.node;
   const hasCertificates =
@@ -85,7 +88,7 @@ function filesOf(node: Node, reload: Reload | undefined, log: Logger): (() => vo
   ];
 }
 
-/** With files that are wrong nothing changes; the log says why. */
+/** Reloads the certificates. If they are invalid, nothing changes and the reason is logged. */
 function reloadCertificates(node: Node, log: Logger): void {
   try {
     node.reloadCertificates();
@@ -98,7 +101,7 @@ function reloadCertificates(node: Node, log: Logger): void {
   }
 }
 
-/** The same with the keys of tickets. */
+/** Reloads the ticket keys. If they are invalid, nothing changes and the reason is logged. */
 function reloadTicketKeys(node: Node, log: Logger): void {
   node.reloadTicketKeys().then(
     () =>
@@ -184,7 +187,7 @@ function readyLine(node: Node, options: ServeOptions): string {
   return `ringlet ${RINGLET_VERSION} ready on ${formatHostPort(address)}, ${storeOf(options)}${memcached}${gossip}${web}${peers}${entropy}${stats}. Try: ${attempt}\n`;
 }
 
-/** What redis-cli needs for a door with TLS. */
+/** Returns the flags that redis-cli needs for a TLS listener, or "" without TLS. */
 function tlsFlagsOf({
   tlsCertFile = "",
   tlsAuthClients = "yes",

@@ -1,5 +1,5 @@
-// Measures the keys of a snapshot, for the question whether a node can store it. The format of the
-// list is described in entropy/fit-check.ts.
+// Measures the keys of a snapshot, so that a node can check whether it has enough memory. The
+// format of the size list is described in entropy/fit-check.ts.
 
 import { sameBytes } from "../base/same-bytes.ts";
 import type { Codec } from "../codec/codec.ts";

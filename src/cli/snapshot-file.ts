@@ -1,8 +1,9 @@
 /**
- * Snapshots in files: the streams of the entropy channel one after the other, encrypted as there.
+ * Reads and writes snapshot files. A file is a sequence of entropy channel streams, encrypted as on
+ * the channel:
  *
  *   0 "RINGSNAP" 8 u32 version 1
- *   for each stream: u64 its length, its bytes (negotiation, header, chunks)
+ *   for each stream: u64 length, then its bytes (negotiation, header, chunks)
  *   u64 0   u32 number of streams
  *
  * All integers are big-endian, as on the channel.
@@ -32,12 +33,12 @@ const VERSION = 1;
 const HEAD_BYTES = 12;
 const LENGTH_BYTES = 8;
 const COUNT_BYTES = 4;
-/** Bytes that are read at a time. */
+/** Bytes per read. */
 const READ_BYTES = 1024 * 1024;
-/** Longest header of a stream. */
+/** Maximum size of a stream header. */
 const MAX_HEADER_BYTES = DEFAULT_HEADER_BYTES;
 
-/** A file that a snapshot is written to: it has its name only when it is whole. */
+/** Writes a snapshot file under a temporary name, and renames it once it is complete. */
 export class SnapshotWriter implements StreamSink {
   readonly #path: string;
   readonly #part: string;
@@ -48,9 +49,9 @@ export class SnapshotWriter implements StreamSink {
   #at = HEAD_BYTES;
   #isOpen = true;
 
-  /** Throws the error of the file system. */
+  /** Creates the temporary file. Throws file system errors. */
   constructor(path: string, codec: Codec, seal: SealOptions) {
-    // It would be noticed when all has come.
+    // If the path is a directory, fail now with EISDIR instead of after the whole transfer.
     if (statSync(path, { throwIfNoEntry: false })?.isDirectory()) readFileSync(path);
     this.#path = path;
     this.#part = `${path}.part`;
@@ -67,7 +68,7 @@ export class SnapshotWriter implements StreamSink {
     return this.#streams;
   }
 
-  /** Adds a stream; the one before it must be written. */
+  /** Appends a stream. The previous call must have finished. */
   async take(stream: StreamBytes): Promise<TakenStream> {
     const records = await countRecords(this.#codec, stream);
     const start = this.#at;
@@ -82,7 +83,7 @@ export class SnapshotWriter implements StreamSink {
     return { records, applied: records, refused: 0, elsewhere: 0 };
   }
 
-  /** Ends the file, and gives it its name once it is on the disk. */
+  /** Completes the file, syncs it, and renames it to its final name. */
   finish(): void {
     const end = Buffer.alloc(LENGTH_BYTES + COUNT_BYTES);
     end.writeUInt32BE(this.#streams, LENGTH_BYTES);
@@ -92,7 +93,7 @@ export class SnapshotWriter implements StreamSink {
     renameSync(this.#part, this.#path);
   }
 
-  /** Leaves nothing of it. */
+  /** Deletes the incomplete file. */
   abandon(): void {
     this.#close();
     rmSync(this.#part, { force: true });
@@ -110,14 +111,14 @@ export class SnapshotWriter implements StreamSink {
   }
 }
 
-/** A file that a snapshot is read from. */
+/** Reads the streams of a snapshot file. */
 export class SnapshotReader implements StreamSource {
   readonly #path: string;
   readonly #codec: Codec;
   readonly #opening: SnapshotOpenerOptions;
   readonly #file: number;
 
-  /** Throws the error of the file system. */
+  /** Opens the file. Throws file system errors. */
   constructor(path: string, codec: Codec, opening: SnapshotOpenerOptions) {
     this.#path = path;
     this.#codec = codec;
@@ -125,7 +126,10 @@ export class SnapshotReader implements StreamSource {
     this.#file = openSync(path, "r");
   }
 
-  /** Reads all of it, and checks each stream; how many there are. Rejects with EntropyError ENTROPY_SOURCE. */
+  /**
+   * Validates every stream and resolves to the number of streams. Rejects with EntropyError
+   * ENTROPY_SOURCE.
+   */
   async check(): Promise<number> {
     let streams = 0;
     for (const stream of this.#streams()) {
@@ -139,7 +143,7 @@ export class SnapshotReader implements StreamSource {
     return streams;
   }
 
-  /** The streams as they are in the file. Throws EntropyError ENTROPY_SOURCE. */
+  /** Yields the streams as they are stored in the file. Throws EntropyError ENTROPY_SOURCE. */
   async *streams(): AsyncGenerator<StreamBytes> {
     yield* this.#streams();
   }
@@ -167,13 +171,16 @@ export class SnapshotReader implements StreamSource {
     }
   }
 
-  /** Its length is in the header, and it is opened again each time that it is read. */
+  /**
+   * Opens the stream at an offset. Its size comes from its header, and each read decodes it from
+   * the start.
+   */
   #open(start: number, length: number): StreamBytes {
     const beginning = this.#codec.openSnapshot(this.#opening);
     const headBytes = Math.min(length, NEGOTIATION_BYTES + MAX_HEADER_BYTES);
     this.#reading(() => {
       beginning.push(this.#read(start, headBytes));
-      // It ends before its header.
+      // The stream is truncated inside its header, so end() throws.
       if (beginning.header === undefined) beginning.end();
     });
     const reader = this;
@@ -195,7 +202,7 @@ export class SnapshotReader implements StreamSource {
     this.#reading(() => opener.end());
   }
 
-  /** Exactly so many bytes. */
+  /** Reads exactly `length` bytes, or throws if the file is truncated. */
   #read(at: number, length: number): Buffer {
     const bytes = Buffer.alloc(length);
     for (let done = 0; done < length; ) {

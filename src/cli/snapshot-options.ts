@@ -1,4 +1,4 @@
-// What `ringlet snapshot` is told.
+// Reads the options of `ringlet snapshot`.
 
 import type { HostPort } from "../base/host-port.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
@@ -14,22 +14,22 @@ export type ExportTarget = (typeof EXPORT_TARGETS)[number];
 export interface SnapshotOptions {
   readonly action: "export" | "import";
   readonly file: string;
-  /** Of export: where clients of the node connect, and the password that it asks for. */
+  /** The client address of the node. */
   readonly node: HostPort;
   readonly password: string | undefined;
-  /** Of export: where the node is to send its snapshot. */
+  /** For export: the address to which the node sends its snapshot. */
   readonly receiveAt: HostPort;
-  /** Of import: the entropy channel of the node. */
+  /** For import: the address of the node's entropy channel. */
   readonly to: HostPort;
   /** Whether an append-only file goes over the entropy channel instead of to `node`. */
   readonly prefersChannel: boolean;
-  /** The server that is to load an exported RDB file. */
+  /** The server that will load an exported RDB file. */
   readonly target: ExportTarget | undefined;
   readonly skipsFunctions: boolean;
   readonly settings: Partial<SettingValues>;
 }
 
-/** `action`: the word behind the command, one that it has. Throws UsageError. */
+/** Reads the options of a valid subcommand, `action`. Throws UsageError. */
 export function readSnapshot(action: string, given: GivenFlags): SnapshotOptions {
   const [file, node, receiveAt, to, targetFlag, skipFunctions] = SNAPSHOT_FLAGS;
   const settings = readSettings(given, SNAPSHOT_SETTINGS);

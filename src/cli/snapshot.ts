@@ -28,7 +28,10 @@ import { CannotSnapshotError } from "./refusals.ts";
 import { SnapshotReader, SnapshotWriter } from "./snapshot-file.ts";
 import type { SnapshotOptions } from "./snapshot-options.ts";
 
-/** Runs the command; resolves to what it has done, in a line. Rejects with CannotSnapshotError, CannotAskError, or UsageError for a file. */
+/**
+ * Runs the command and resolves to a summary line. Rejects with CannotSnapshotError,
+ * CannotAskError, or UsageError if the file cannot be used.
+ */
 export function snapshot(options: SnapshotOptions): Promise<string> {
   return told(options, () =>
     options.action === "export" ? runExport(options) : runImport(options),
@@ -98,7 +101,7 @@ function channelOf(options: SnapshotOptions, context = ""): Parts {
   return { codec: loadCodec(), cipher, settings };
 }
 
-/** What goes wrong, in the words of the command line. */
+/** Runs `work`, and converts its errors into CLI errors. */
 async function told<T>({ file }: SnapshotOptions, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
@@ -111,7 +114,7 @@ async function told<T>({ file }: SnapshotOptions, work: () => Promise<T>): Promi
   }
 }
 
-/** What is wrong with the files of the key is wrong with the command line. */
+/** Runs `read`, and reports a problem with the key files as a UsageError. */
 function named<T>(read: () => T): T {
   try {
     return read();
@@ -127,7 +130,7 @@ interface Parts {
   readonly settings: Settings;
 }
 
-/** Connections at a time that an export takes: a node sends its streams one after the other. */
+/** Maximum concurrent connections during an export. A node sends its streams one at a time. */
 const EXPORT_CONNECTIONS = 4;
 
 async function exportTo(
@@ -192,7 +195,7 @@ async function importSnapshot(options: SnapshotOptions, parts: Parts): Promise<s
     allowPlain: settings.get("entropyAllowPlain"),
   });
   try {
-    // Nothing is sent of a file that is not whole.
+    // Validate the whole file before sending any of it.
     await source.check();
     await requireFit(source, options, parts);
     return await send(source, options, parts);
@@ -251,8 +254,8 @@ async function requireFit(
     const transport = tcpTransport();
     await sendSnapshot(to, { ...parts, runtime: nodeRuntime, transport, source: oneStream(list) });
   } catch (error) {
-    // An older node does not know the question, and another may not take so long a stream. Both
-    // still check each stream of the snapshot.
+    // An older node does not support size lists, and another node may refuse a stream this long.
+    // Both still check each stream of the snapshot.
     const isRefused = error instanceof EntropyError && error.code === "ENTROPY_REFUSED";
     if (!isRefused || error.message.includes("says ENTROPY_DOES_NOT_FIT")) throw error;
   } finally {
@@ -295,7 +298,7 @@ async function send(
 
 const streamsText = (count: number): string => `${count} ${count === 1 ? "stream" : "streams"}`;
 
-/** The integers of a reply that is a map, or a row of names and values. */
+/** Converts a reply of alternating names and integers into an object. */
 function numbersOf(reply: unknown): Record<string, number> {
   const numbers: Record<string, number> = {};
   if (!Array.isArray(reply)) return numbers;

@@ -1,4 +1,4 @@
-// What `ringlet status` prints of strict databases.
+// Formats the section of `ringlet status` about strict databases.
 
 import type { DescribedGroup, DescribedGroupMember } from "../group/described-group.ts";
 import { age } from "./ages.ts";
@@ -6,7 +6,7 @@ import { type Paint, PLAIN } from "./colours.ts";
 import { textTable } from "./text-table.ts";
 import { wrap } from "./wrap.ts";
 
-/** `now`: in ms since the epoch. Nothing where there are none. */
+/** Returns the section, or "" if there are no strict databases. `now` is in ms since the epoch. */
 export function strictText(
   group: DescribedGroup | undefined,
   now: number,

@@ -1,4 +1,4 @@
-// What `ringlet status` prints.
+// Formats the output of `ringlet status`.
 
 import { capitalised } from "../base/capitalised.ts";
 import type { MemberDescription, RingDescription } from "../ring/report/view.ts";
@@ -9,7 +9,7 @@ import { strictText } from "./status-strict.ts";
 import { textTable } from "./text-table.ts";
 import { wrap } from "./wrap.ts";
 
-/** How each member is, as the node that was asked sees it; `now` in ms since the epoch. */
+/** Describes every member as seen by the queried node. `now` is in ms since the epoch. */
 export function statusText(ring: RingDescription, now: number, paint: Paint = PLAIN): string {
   const head = `${ring.cluster}, as seen by ${addressOf(ring, ring.self)}: ${coordination(ring)}\n`;
   const rows = ring.members.map((member) => [
@@ -39,7 +39,7 @@ export function statusText(ring: RingDescription, now: number, paint: Paint = PL
   ].join("");
 }
 
-/** Who joins or leaves now, and how far that is. */
+/** Describes the membership change in progress, if any. */
 function changeOf({ change }: RingDescription, now: number): string {
   if (change === undefined) return "";
   const { what, step, since, copiedRecords, leftMs, waitsFor } = change;
@@ -59,7 +59,10 @@ const STEP_TEXTS = {
   settling: "finishing",
 } as const;
 
-/** Why a member is not well, and what waits for it; nothing where there is nothing to say. */
+/**
+ * Explains why a member is unhealthy and which hints are queued for it. Returns "" if there is
+ * nothing to report.
+ */
 function noteOn(member: MemberDescription, now: number): string {
   const { address, hints, hintsSince, hintsFull } = member;
   const reasons = [member.reason, isSilent(member) ? member.healthReason : null].filter(Boolean);
@@ -76,7 +79,7 @@ function noteOn(member: MemberDescription, now: number): string {
   return parts.length === 0 ? "" : `${wrap(`${address}: ${parts.join("; ")}`, "  ")}\n`;
 }
 
-/** How the links of this node to the others are. */
+/** Returns the table of this node's links to the other members. */
 function linksText({ members, self }: RingDescription, paint: Paint): string {
   const rows = members
     .filter(({ index }) => index !== self)
@@ -94,7 +97,10 @@ function linksText({ members, self }: RingDescription, paint: Paint): string {
   return `\n${textTable(columns, rows, painted(paint))}${agreedText(members)}`;
 }
 
-/** What the links have agreed on: once for all that have agreed on the same. */
+/**
+ * Lists the capabilities that the links negotiated. Members with the same capabilities share a
+ * line.
+ */
 function agreedText(members: readonly MemberDescription[]): string {
   const byWords = new Map<string, string[]>();
   for (const { capabilities, address } of members) {
@@ -110,13 +116,16 @@ function agreedText(members: readonly MemberDescription[]): string {
   return texts.join("");
 }
 
-/** What programs have named, in one line that is not long. */
+/** Shortens application-defined text to a single line of limited length. */
 const shown = (text: string): string =>
   text.length > MOST_SHOWN ? `${oneLine(text.slice(0, MOST_SHOWN))}…` : oneLine(text);
 const oneLine = (text: string): string => text.replace(/[\s\p{C}]+/gu, " ");
 const MOST_SHOWN = 60;
 
-/** What is wrong, what it means for clients, and what to do; nothing where all members are up. */
+/**
+ * Describes current problems, their effect on clients, and what to do. Returns "" if all members
+ * are healthy.
+ */
 function trouble(ring: RingDescription, paint: Paint): string {
   return `${downText(ring, paint)}${refusingText(ring, paint)}`;
 }
@@ -145,7 +154,7 @@ function downText({ members, withoutQuorum }: RingDescription, paint: Paint): st
   return `\n${text}\n`;
 }
 
-/** When the replicas of each range of the node were last proven equal. */
+/** Shows when the replicas of each of the node's ranges were last verified to be equal. */
 function rangesText(
   { ranges, repairOff, members }: RingDescription,
   now: number,
@@ -170,7 +179,7 @@ function coordination(ring: RingDescription): string {
     : "accepting requests";
 }
 
-/** What the words of the tables mean that need it. */
+/** Explains the less obvious states that appear in the tables. */
 function legend({ members }: RingDescription): string {
   const has = (state: MemberDescription["state"]) =>
     members.some((member) => member.state === state);
@@ -188,7 +197,7 @@ function legend({ members }: RingDescription): string {
   return words.map((text) => text && `\n${wrap(text)}\n`).join("");
 }
 
-/** Indexes have gaps where members have left. */
+/** Finds a member's address by index. Indexes have gaps after members leave. */
 const addressOf = ({ members }: Pick<RingDescription, "members">, index: number): string =>
   members.find((member) => member.index === index)?.address ?? "a member that has left";
 
@@ -199,7 +208,7 @@ function plain(value: number | null): string {
   return value === null ? "-" : String(value);
 }
 
-/** A phi: beyond some it says nothing more. */
+/** Formats a phi value. Values above 99 carry no further information. */
 function surprise(phi: number | null): string {
   if (phi === null) return "-";
   return phi > 99 ? ">99" : phi.toFixed(1);

@@ -1,23 +1,24 @@
-// The wish to stop, from a signal or from within. The first one is granted gently; another signal ends the process at once.
+// Tracks requests to stop, from a signal or from inside the process. The first request starts a
+// graceful shutdown, and a second signal exits immediately.
 
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
 /**
- * A signal so soon after the first is the same wish: Ctrl-C and process managers signal a whole group of processes, and npm
- * passes on to us what we have received too.
+ * Signals within this time of the first count as the same request. Ctrl-C and process managers
+ * signal the whole process group, and npm forwards the signal as well.
  */
 const SAME_REQUEST_MS = 1000;
 
-/** Exit code of a process that was told twice. */
+/** The exit code after a second signal. */
 const CUT_SHORT = 1;
 
 export class StopRequest {
-  /** Resolves to what asked first. */
+  /** Resolves to the reason for the first request. */
   readonly requested: Promise<string>;
   #resolve!: (reason: string) => void;
   #since: number | undefined;
 
-  /** Listens for SIGINT and SIGTERM from now on. */
+  /** Installs the handlers for SIGINT and SIGTERM. */
   constructor() {
     this.requested = new Promise((resolve) => {
       this.#resolve = resolve;
@@ -36,7 +37,7 @@ export class StopRequest {
     return this.#since !== undefined;
   }
 
-  /** Asks to stop; only the first time counts. */
+  /** Requests a shutdown. Only the first call has an effect. */
   request(reason: string): void {
     this.#since ??= performance.now();
     this.#resolve(reason);

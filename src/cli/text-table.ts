@@ -1,15 +1,17 @@
-// Tables of text: columns as wide as they must be, two spaces between them.
+// Formats text tables, with columns sized to their contents and separated by two spaces.
 
 import { type Paint, PLAIN } from "./colours.ts";
 import { WIDTH, wrap } from "./wrap.ts";
 
 export interface TableOptions {
   readonly paint?: Paint;
-  /** Gives a cell its colour; `head`: the name of its column. */
+  /** Colours a cell. `head` is the name of its column. */
   readonly paintCell?: (head: string, cell: string) => string;
 }
 
-/** Rows below their heads. Where a terminal is not wide enough for them, each is a list, below its first cell. */
+/**
+ * Formats a table. If it is wider than the terminal, each row becomes a list under its first cell.
+ */
 export function textTable(
   head: readonly string[],
   rows: readonly (readonly string[])[],

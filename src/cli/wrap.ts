@@ -1,9 +1,12 @@
-// Text in lines that fit a terminal.
+// Wraps text to the width of a terminal.
 
-/** Columns that everything fits which is printed for people. */
+/** The width of all human-readable output, in columns. */
 export const WIDTH = 80;
 
-/** Breaks each line that is longer than WIDTH columns; what goes on begins with `indent`. A longer word stays whole. */
+/**
+ * Wraps each line at WIDTH columns, and starts continuation lines with `indent`. Long words are not
+ * split.
+ */
 export function wrap(text: string, indent = ""): string {
   return text
     .split("\n")

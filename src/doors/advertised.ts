@@ -1,8 +1,11 @@
-/** Where clients reach a node that is behind an address translation, as the setting `--advertise` names it. */
+/** Parses `--advertise`, the address at which clients reach a node behind NAT. */
 import { type HostPort, isAnywhere, parseHostPort } from "../base/host-port.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
 
-/** `host:port`, or a host alone: port 0 is where the node listens. Undefined: nothing is set. Throws SettingError. */
+/**
+ * Parses `host:port` or a bare host. A bare host gets port 0, which stands for the listening port.
+ * Returns undefined if the setting is empty. Throws SettingError.
+ */
 export function readAdvertised(setting: string): HostPort | undefined {
   const text = setting.trim();
   if (text === "") return undefined;

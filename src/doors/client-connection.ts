@@ -1,38 +1,44 @@
 /**
- * A client that is connected at a door, whatever it speaks: what it has sent and taken, when it must wait, and when nothing is read
- * from it. What came is run by the connection of each protocol.
+ * The protocol-independent part of a client connection: byte counters, backpressure, and pausing of
+ * reads. A subclass for each protocol parses and runs the commands.
  */
 import type { Logger } from "../base/logger.ts";
 import type { ClosingReason } from "../transport/closing.ts";
 import type { ByteStream, StreamHandler } from "../transport/stream.ts";
 import type { OpenConnection } from "./open-connections.ts";
 
-/** What a connection needs of the door that it came in by. */
+/** The services that a connection needs from its door (listener). */
 export interface ConnectionDoor<Connection> {
   readonly log: Logger;
-  /** Bytes of replies that may wait for one client. */
+  /** Maximum bytes of unsent replies per client. */
   readonly outputLimitBytes: number;
-  /** Whether replies wait for clients, and all that is held for clients is more than the budget. */
+  /**
+   * True if some clients have unread replies and the total buffered for all clients exceeds the
+   * budget.
+   */
   readonly isOverBudget: boolean;
-  /** The time, in ms since the epoch. */
+  /** Returns the time in ms since the epoch. */
   now(): number;
-  /** Gives the store the time, in ms since the epoch, and returns it. */
+  /** Updates the store's clock, and returns the time in ms since the epoch. */
   updateClock(): number;
-  /** Many bytes of replies wait for the client. */
+  /** Reports that a large amount of output is waiting for the client. */
   noteReplies(connection: Connection): void;
-  /** The client must wait for replies to leave: goOn() when they may have. */
+  /** Suspends a client until its output drains. The door then calls goOn(). */
   hold(connection: Connection): void;
-  /** Replies have left. */
+  /** Reports that buffered output has been sent. */
   drained(): void;
-  /** Counts bytes of commands in part. */
+  /** Adjusts the count of buffered input bytes. */
   addPending(bytes: number): void;
-  /** The connection is gone. */
+  /** Reports that the connection has closed. */
   closed(connection: Connection): void;
 }
 
-/** Bytes of replies that wait for a client, from which on the door counts them. */
+/** The door starts tracking a client's unsent output above this size. */
 const MANY_REPLY_BYTES = 64 * 1024;
-/** Bytes that may come behind a command that waits, before reading stops until it has its reply. */
+/**
+ * Maximum input to buffer after a command that is waiting. Beyond it, reading pauses until the
+ * command has its reply.
+ */
 const MAX_BEHIND_WAIT_BYTES = 64 * 1024;
 
 export abstract class ClientConnection<ClientState extends OpenConnection["session"]>
@@ -42,21 +48,29 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
   protected readonly stream: ByteStream;
   readonly #door: ConnectionDoor<ClientConnection<ClientState>>;
   readonly #name: string;
-  /** A command waits for its reply; nothing else of this client runs. */
+  /**
+   * True while a command is waiting for its reply. No other command of this client runs meanwhile.
+   */
   protected isWaiting = false;
-  /** Replies must leave before more of this client runs. */
+  /** True while the client is suspended until its output drains. */
   #isHeld = false;
-  /** Why nothing is read from the client: it holds much of the budget, or enough to go on with when it has waited. */
+  /**
+   * Reading is paused because the client uses much of the shared budget, or (next field) because
+   * enough input is buffered after a waiting command.
+   */
   #pausedByBudget = false;
   #pausedByWait = false;
-  /** The client has sent more than it may. */
+  /** Reading is paused because the client exceeded its rate limit. */
   #pausedByPace = false;
   #paused = false;
   #closed = false;
   #isCutOff = false;
-  /** Bytes of replies that the client had taken when noteTaken() looked. */
+  /** Bytes of output that the client had read at the last call of noteTaken(). */
   #takenBytes = 0;
-  /** When the client last took some of the replies that wait, ms since the epoch; 0: none do. */
+  /**
+   * When the client last read some of its pending output, in ms since the epoch. 0 if no output is
+   * pending.
+   */
   takenAt = 0;
   /** Bytes received and sent since the client connected. */
   inputBytes = 0;
@@ -64,14 +78,14 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
   /** Time of the last byte received, ms since the epoch. */
   lastInputAt = 0;
 
-  /** The client gets what it does not ask for from the server behind the node: it need not send anything. */
+  /** True if the backend pushes messages to this client, which may therefore stay idle. */
   isListener = false;
-  /** Commands wait for the server behind the node. */
+  /** True while commands are waiting to be passed to the backend. */
   waitsInFront = false;
-  /** Bytes of them. */
+  /** Bytes of the commands that are waiting to be passed to the backend. */
   protected heldInFrontBytes = 0;
 
-  /** `kind`: what the log calls a client of this door. */
+  /** `kind` is the name for this door's clients in log messages. */
   protected constructor(
     door: ConnectionDoor<ClientConnection<ClientState>>,
     stream: ByteStream,
@@ -85,32 +99,35 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
     this.lastInputAt = door.now();
   }
 
-  /** Bytes of commands that are not whole yet, or have not run. */
+  /** Bytes of commands that are incomplete or have not run yet. */
   abstract get pendingInputBytes(): number;
   abstract get mustWait(): boolean;
   abstract ended(): void;
   abstract finish(): void;
   abstract kill(afterReplies: boolean): void;
-  /** Whether nothing more of this client runs: it closes when what is answered has been sent. */
+  /** True if no more commands will run. The connection closes once its replies are sent. */
   protected abstract get isEnding(): boolean;
-  /** Takes bytes that came just now, which the store knows; they are there until this returns. */
+  /**
+   * Processes newly received bytes, after the store's clock has been updated. The bytes are valid
+   * only during the call.
+   */
   protected abstract take(bytes: Uint8Array): void;
-  /** Runs what has waited. */
+  /** Runs the commands that were waiting. */
   protected abstract resume(): void;
-  /** The connection is gone, and what is held for it goes too. */
+  /** Releases everything held for the connection after it has closed. */
   protected abstract forget(): void;
 
-  /** Says why the connection is about to be closed. */
+  /** Records why the connection is about to be closed, for transports that can report it. */
   explain(why: ClosingReason): void {
     this.stream.explain?.(why);
   }
 
-  /** Whether a command of this client waits, for its reply or for replies to leave. */
+  /** True if the client is waiting for a reply or for its output to drain. */
   get waiting(): boolean {
     return this.isWaiting || this.#isHeld;
   }
 
-  /** Bytes of replies that the client has not taken. */
+  /** Bytes of replies that the client has not read yet. */
   get pendingOutputBytes(): number {
     return this.#closed ? 0 : this.stream.bufferedBytes;
   }
@@ -141,7 +158,7 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
     this.#door.closed(this);
   }
 
-  /** Whether the client may still be sent something. */
+  /** True if replies can still be sent to the client. */
   protected get takesReplies(): boolean {
     return !this.#closed && !this.#isCutOff;
   }
@@ -153,7 +170,7 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
     this.noteReplies();
   }
 
-  /** Tells the door where many bytes of replies wait. */
+  /** Notifies the door if a large amount of output is pending. */
   protected noteReplies(): void {
     if (this.stream.bufferedBytes > MANY_REPLY_BYTES) this.#door.noteReplies(this);
   }
@@ -163,24 +180,29 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
     this.lastInputAt = this.#door.now();
   }
 
-  /** Counts bytes of commands that go to the server behind the node, or, below 0, do not. */
+  /**
+   * Counts input that bypasses this connection on its way to the backend. A negative value undoes
+   * the count.
+   */
   passedIn(bytes: number): void {
     this.countInput(bytes);
   }
 
-  /** Counts bytes that the server behind the node has answered. */
+  /** Counts output that the backend sent to the client. */
   passedOut(bytes: number): void {
     this.outputBytes += bytes;
     this.noteReplies();
   }
 
-  /** Counts bytes of commands that wait for the server behind the node, or, below 0, do no more. */
+  /** Counts input that is waiting for the backend. A negative value releases it. */
   holdInput(bytes: number): void {
     this.heldInFrontBytes += bytes;
     this.#door.addPending(bytes);
   }
 
-  /** Runs nothing more of this client before replies have left. `pendingBytes`: what has come and was not run. */
+  /**
+   * Suspends the client until its output drains. `pendingBytes` is the input that has not run yet.
+   */
   protected hold(pendingBytes: number): void {
     this.#isHeld = true;
     this.#door.hold(this);
@@ -197,25 +219,25 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
     }
   }
 
-  /** Stops and starts reading from the client. */
+  /** Pauses or resumes reading on behalf of the shared budget. */
   setPaused(paused: boolean): void {
     this.#pausedByBudget = paused;
     this.#updateReading();
   }
 
-  /** Reads no more from a client that waits and has sent enough to go on with. */
+  /** Pauses reading from a waiting client once enough of its input is buffered. */
   protected pauseBehindWait(pendingBytes: number): void {
     this.#pausedByWait = pendingBytes > MAX_BEHIND_WAIT_BYTES;
     this.#updateReading();
   }
 
-  /** The client does not wait any more. */
+  /** Resumes reading after the client has stopped waiting. */
   protected readOn(): void {
     this.#pausedByWait = false;
     this.#updateReading();
   }
 
-  /** Whether nothing is read from the client because it has sent more than it may. */
+  /** True if reading is paused because the client exceeded its rate limit. */
   get isSlowed(): boolean {
     return this.#pausedByPace;
   }
@@ -242,7 +264,10 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
     return bytes;
   }
 
-  /** `limit`: what it is over, with the bytes that this allows. */
+  /**
+   * Disconnects a client that does not read its replies. `limit` names the exceeded limit and its
+   * value, for the log.
+   */
   cutOff(limit = `client-output-buffer-limit: ${this.#door.outputLimitBytes}`): void {
     this.#isCutOff = true;
     this.#door.log.warn(
@@ -253,8 +278,9 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
   }
 
   /**
-   * Something of our own failed where no reply answers for it. The connection closes, its input being in disorder; the others
-   * go on. After a trap of the kernel nobody may: its table may be torn.
+   * Handles an internal error that cannot be reported in a reply. The connection closes because the
+   * state of its input is unknown, and other connections continue. A kernel trap is rethrown,
+   * because the table may be corrupt and no client may continue.
    */
   protected giveUp(error: unknown): void {
     if (error instanceof WebAssembly.RuntimeError) throw error;

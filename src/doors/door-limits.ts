@@ -1,6 +1,7 @@
 /**
- * The settings of a node as its doors read them, at every use. What they read for each chunk of a client is kept in fields: to look a setting up
- * by its name takes as long as a short command. So does a field of an object literal that has getters.
+ * Exposes a node's current settings to its doors. Settings that are read for every chunk of input
+ * are cached in fields, because looking up a setting by name takes as long as a short command. So
+ * does reading a property of an object literal that has getters.
  */
 import type { Settings } from "../base/settings/settings.ts";
 import type { MemoryShare } from "../base/shared-memory.ts";

@@ -1,31 +1,36 @@
+// Limits the total memory used by the input and output buffers of all clients.
+
 import type { Logger } from "../base/logger.ts";
 import type { ClosingReason } from "../transport/closing.ts";
 
-/** What the budget looks at in a connection. */
+/** The parts of a connection that the budget uses. */
 export interface InFlight {
   readonly pendingInputBytes: number;
   readonly pendingOutputBytes: number;
   readonly lastInputAt: number;
-  /** When it last took some of the replies that wait for it. */
+  /** When the client last read some of its pending output. */
   readonly takenAt: number;
   readonly session: {
     readonly facts: { readonly id: number; readonly remoteAddress: string };
-    /** CLIENT NO-EVICT: it may be paused, but is not cut off. */
+    /** Set by CLIENT NO-EVICT. The client may be paused, but is not disconnected. */
     readonly noEvict: boolean;
   };
   setPaused(paused: boolean): void;
   kill(afterReplies: boolean): void;
-  /** Says why the connection is about to be closed. */
+  /** Records why the connection is about to be closed. */
   explain(why: ClosingReason): void;
 }
 
-/** Connections that hold less than this, and less than their share of the budget, are never paused. */
+/**
+ * A connection that buffers less than this, and less than its share of the budget, is never paused.
+ */
 export const LIGHT_CONNECTION_BYTES = 1024 * 1024;
 
 /**
- * Keeps the bytes of all connections together (commands in part, replies not taken) near a budget. Over it, the node stops
- * reading from every connection that holds much, but for the one whose command is the longest: that one can finish, so there
- * is always progress. A connection that only holds is cut off.
+ * Keeps the total of incomplete commands and unread replies near a budget. Above the budget, the
+ * node stops reading from every connection with large buffers, except the one with the longest
+ * command. That command can finish, so there is always progress. A connection that makes no
+ * progress is disconnected.
  */
 export class FlightBudget {
   readonly #connections: Iterable<InFlight>;
@@ -44,7 +49,7 @@ export class FlightBudget {
     this.#log = log;
   }
 
-  /** Looks at all connections; `now` in ms since the epoch. */
+  /** Checks all connections against the budget. `now` is in ms since the epoch. */
   enforce(now: number): void {
     const budget = this.#limits.inFlightBudgetBytes;
     let total = 0;

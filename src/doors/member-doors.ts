@@ -1,4 +1,4 @@
-// What a member of a ring has at its doors beside what a node has that is alone.
+// The additional parts that a ring member needs to serve clients, compared with a standalone node.
 
 import type { MetricRegistry } from "../base/metrics.ts";
 import { RingReport } from "../ring/report/report.ts";
@@ -10,9 +10,9 @@ import { addMemberMetrics } from "./metrics/member-metrics.ts";
 import { addRingMetrics } from "./metrics/ring-metrics.ts";
 
 export const memberDoors = {
-  /** What operators and clients see of the ring. */
+  /** Creates the view of the ring for operators and clients. */
   report: (ring: Ring, store: EmbeddedStore): RingReport => new RingReport(ring, store),
-  /** What the ring does for clients. */
+  /** Creates the keyspace that runs client commands on the ring. */
   clients: (parts: RingKeyspaceParts): RingKeyspace => new RingKeyspace(parts),
   addMetrics(metrics: MetricRegistry, view: RingView): void {
     addRingMetrics(metrics, view);

@@ -1,33 +1,37 @@
-// The clients that are connected at a door: who waits for replies to leave, what all of them hold together, and who is cut off.
+// Tracks the open connections of a door: which clients are waiting for output to drain, how much
+// memory they use in total, and which must be disconnected.
 
 import type { Logger } from "../base/logger.ts";
 import type { ClosingReason } from "../transport/closing.ts";
 import type { ByteStream } from "../transport/stream.ts";
 import { FlightBudget, type InFlight } from "./flight-budget.ts";
 
-/** What a door needs of each connection. */
+/** The interface that a door needs from each connection. */
 export interface OpenConnection extends InFlight {
-  /** Whether nothing more of it may run before replies have left. */
+  /** True if the client's output must drain before another command runs. */
   readonly mustWait: boolean;
-  /** Runs what has waited for replies to leave. */
+  /** Resumes the commands that were waiting for output to drain. */
   goOn(): void;
-  /** Answers what has come, then closes. */
+  /** Answers the received commands, then closes the connection. */
   finish(): void;
-  /** Looks whether the client takes the replies that wait for it; how many bytes still do. `now` in ms since the epoch. */
+  /**
+   * Records whether the client is reading its output, and returns the bytes still pending. `now` is
+   * in ms since the epoch.
+   */
   noteTaken(now: number): number;
-  /** Closes it: replies wait, and the client takes none of them. */
+  /** Disconnects a client that is not reading its pending output. */
   cutOff(): void;
 }
 
-/** The limits that all connections together, and each that waits, are held to; read at every use. */
+/** Limits on each connection and on all connections together. They are read on every use. */
 export interface ConnectionLimits {
-  /** Bytes of replies that may wait for one client. */
+  /** Maximum bytes of unsent replies per client. */
   readonly outputLimitBytes: number;
-  /** Bytes of commands in part and replies not taken, of all clients. */
+  /** Maximum total bytes of incomplete commands and unread replies. */
   readonly inFlightBudgetBytes: number;
-  /** How long a client may make no progress where too much is held, in ms. */
+  /** How long a client may make no progress while a limit is exceeded, in ms. */
   readonly stalledRequestMs: number;
-  /** A client that sends nothing for so many ms is closed; 0: never. */
+  /** A client that sends nothing for this many ms is disconnected. 0 disables the timeout. */
   readonly idleTimeoutMs: number;
 }
 
@@ -35,11 +39,14 @@ export class OpenConnections<Connection extends OpenConnection> {
   readonly #limits: ConnectionLimits;
   readonly #all = new Set<Connection>();
   readonly #budget: FlightBudget;
-  /** Clients for whom many bytes of replies wait, and those of whom nothing runs until replies have left. */
+  /**
+   * Clients with a large amount of unread output, and (next field) clients that are suspended until
+   * their output drains.
+   */
   readonly #unread = new Set<Connection>();
   readonly #held = new Set<Connection>();
   #draining = false;
-  /** Bytes of commands in part, of all connections. */
+  /** Total bytes of incomplete commands. */
   #pendingBytes = 0;
   #whenEmpty: (() => void) | undefined;
 
@@ -52,19 +59,25 @@ export class OpenConnections<Connection extends OpenConnection> {
     return this.#all;
   }
 
-  /** Whether no client is taken any more. */
+  /** True if new clients are no longer accepted. */
   get isDraining(): boolean {
     return this.#draining;
   }
 
-  /** Commands in part, and replies that wait where they are many. */
+  /**
+   * Total bytes of incomplete commands, plus the output of clients that have a large amount
+   * pending.
+   */
   get heldBytes(): number {
     let bytes = this.#pendingBytes;
     for (const connection of this.#unread) bytes += connection.pendingOutputBytes;
     return bytes;
   }
 
-  /** Whether replies wait for clients, and all that is held for clients is more than the budget. */
+  /**
+   * True if some clients have unread replies and the total buffered for all clients exceeds the
+   * budget.
+   */
   get isOverBudget(): boolean {
     return this.#unread.size > 0 && this.heldBytes > this.#limits.inFlightBudgetBytes;
   }
@@ -80,7 +93,7 @@ export class OpenConnections<Connection extends OpenConnection> {
     if (this.#all.size === 0) this.#whenEmpty?.();
   }
 
-  /** Closes each connection when what it has sent is answered; resolves when all are gone. */
+  /** Closes each connection once its commands are answered. Resolves when all are closed. */
   drain(): Promise<void> {
     this.#draining = true;
     for (const connection of [...this.#all]) {
@@ -93,7 +106,7 @@ export class OpenConnections<Connection extends OpenConnection> {
     });
   }
 
-  /** Closes every connection now. */
+  /** Closes every connection immediately. */
   close(): void {
     this.#draining = true;
     for (const connection of [...this.#all]) {
@@ -102,19 +115,19 @@ export class OpenConnections<Connection extends OpenConnection> {
     }
   }
 
-  /** Many bytes of replies wait for a client. */
+  /** Starts tracking a client that has a large amount of unread output. */
   noteReplies(connection: Connection, now: number): void {
     if (this.#unread.has(connection)) return;
     this.#unread.add(connection);
     connection.noteTaken(now);
   }
 
-  /** A client must wait for replies to leave: goOn() when they may have. */
+  /** Suspends a client until its output drains, and then calls its goOn(). */
   hold(connection: Connection): void {
     this.#held.add(connection);
   }
 
-  /** Replies have left. */
+  /** Resumes the suspended clients that no longer have to wait. */
   drained(): void {
     for (const connection of [...this.#held]) {
       if (connection.mustWait) continue;
@@ -123,7 +136,7 @@ export class OpenConnections<Connection extends OpenConnection> {
     }
   }
 
-  /** Counts bytes of commands in part, or, below 0, that there are fewer. */
+  /** Adjusts the total bytes of incomplete commands. `bytes` may be negative. */
   addPending(bytes: number, now: number): void {
     this.#pendingBytes += bytes;
     if (bytes > 0 && this.#pendingBytes > this.#limits.inFlightBudgetBytes) {
@@ -131,7 +144,10 @@ export class OpenConnections<Connection extends OpenConnection> {
     }
   }
 
-  /** To be called now and then. `mayIdle`: whether a connection may send nothing for as long as it likes. */
+  /**
+   * Enforces the limits. Call it periodically. `mayIdle` returns true for connections that are
+   * exempt from the idle timeout.
+   */
   tick(now: number, mayIdle: (connection: Connection) => boolean): void {
     this.#budget.enforce(now);
     this.#cutOffUnread(now);
@@ -145,7 +161,7 @@ export class OpenConnections<Connection extends OpenConnection> {
     }
   }
 
-  /** Looks who takes the replies that wait, and cuts off who does not where too many wait. */
+  /** Disconnects clients that have stopped reading their output while a limit is exceeded. */
   #cutOffUnread(now: number): void {
     const isOver = this.isOverBudget;
     for (const connection of [...this.#unread]) {
@@ -158,13 +174,13 @@ export class OpenConnections<Connection extends OpenConnection> {
   }
 }
 
-/** Why a client is not let in: in words, and how its WebSocket is closed. */
+/** The reason for refusing a client, as an error text and as a WebSocket close reason. */
 export interface Refusal {
   readonly text: string;
   readonly why: ClosingReason;
 }
 
-/** Refuses a client with the reason: `text` is all that it is sent. */
+/** Sends `text` to a refused client and closes the connection. */
 export function refuseClient(stream: ByteStream, { text, why }: Refusal): void {
   stream.start(DEAF);
   stream.write(TEXT.encode(text));
@@ -172,7 +188,7 @@ export function refuseClient(stream: ByteStream, { text, why }: Refusal): void {
   stream.end();
 }
 
-/** Whether the address of a stream is on this machine. */
+/** Returns true if a stream's remote address is on this machine. */
 export function isLoopback(address: string): boolean {
   return (
     address.startsWith("127.") ||
@@ -183,7 +199,7 @@ export function isLoopback(address: string): boolean {
   );
 }
 
-/** Hears nothing: of a stream that was refused. */
+/** A handler that ignores all events, for refused streams. */
 const DEAF = { received() {}, ended() {}, drained() {}, closed() {} };
 
 const TEXT = new TextEncoder();

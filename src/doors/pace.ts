@@ -1,15 +1,16 @@
-// How fast clients may send: who has sent more than that is not read from for as long as it takes to be within it again.
+// Rate limiting for clients. The node stops reading from a client that exceeds its rate until the
+// client is within the limit again.
 
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { RepeatedLog } from "../link/repeated-log.ts";
 
-/** What a client may send, all its connections together; read at every use. */
+/** The rate limits of a client, across all of its connections. They are read on every use. */
 export interface PaceLimits {
-  /** 0: as many as it likes. */
+  /** 0 means no limit. */
   readonly commandsPerSecond: number;
   readonly bytesPerSecond: number;
-  /** How much of the time that it has not used it may use at once, in ms. */
+  /** The burst allowance, as ms of traffic at the full rate. */
   readonly burstMs: number;
 }
 
@@ -22,9 +23,12 @@ export class Pace {
   readonly #limits: PaceLimits;
   readonly #runtime: Pick<Runtime, "monotonic">;
   readonly #said: RepeatedLog;
-  /** By client: until when what it has sent would keep it busy at the pace that it may have, in ms of the monotonic clock. */
+  /**
+   * For each client, the time at which its traffic so far would have finished at the allowed rate,
+   * in ms of the monotonic clock.
+   */
   readonly #busyUntil = new Map<string, number>();
-  /** How often a client was held up. */
+  /** Number of times a client was throttled. */
   slowed = 0;
 
   constructor(limits: PaceLimits, runtime: Pick<Runtime, "monotonic">, log: Logger) {
@@ -37,7 +41,7 @@ export class Pace {
     return this.#limits.commandsPerSecond !== 0 || this.#limits.bytesPerSecond !== 0;
   }
 
-  /** Counts what a client has sent. */
+  /** Charges a client for the commands and bytes that it sent. */
   spend(client: string, { commands, bytes }: Sent): void {
     const { commandsPerSecond, bytesPerSecond } = this.#limits;
     const seconds = Math.max(
@@ -48,13 +52,13 @@ export class Pace {
     this.#busyUntil.set(client, from + seconds * 1000);
   }
 
-  /** Whether a client has sent more than it may, and nothing is to be read from it. */
+  /** Returns true if a client is over its limit, so that reading must pause. */
   mustWait(client: string): boolean {
     const until = this.#busyUntil.get(client) ?? 0;
     return this.isLimited && until - this.#runtime.monotonic() > this.#limits.burstMs;
   }
 
-  /** A client is held up. */
+  /** Counts and logs that a client is being throttled. */
   note(client: string): void {
     this.slowed++;
     this.#said.say(
@@ -64,7 +68,7 @@ export class Pace {
     );
   }
 
-  /** Forgets who has sent nothing for a while. */
+  /** Drops the state of clients that have been idle long enough. */
   tick(): void {
     const now = this.#runtime.monotonic();
     for (const [client, until] of this.#busyUntil) {

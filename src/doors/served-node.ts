@@ -1,4 +1,5 @@
-// A node with its doors: what serves clients and operators on any runtime.
+// Combines a node with its doors (listeners), so that it can serve clients and operators on any
+// runtime.
 
 import { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
@@ -39,30 +40,33 @@ import { addMessageMetrics } from "./metrics/message-metrics.ts";
 import { addNodeMetrics } from "./metrics/node-metrics.ts";
 import { RespDoor, type RespDoorLimits, type RespDoorParts } from "./resp/door.ts";
 
-/** What a runtime gives a node that serves. */
+/** The parts that a runtime provides to create a ServedNode. */
 export interface ServedNodeParts {
   readonly node: RingletNode;
-  /** What the runtime knows of the process; the port is the node's own to tell. */
+  /** Information about the process. The node fills in the port itself. */
   readonly facts: Omit<NodeFacts, "port">;
-  /** What clients can send: `allCommands`, or few at first. */
+  /** The commands that clients can send: `allCommands`, or a smaller initial set. */
   readonly commands: CommandSet;
-  /** What reads the tickets of clients; undefined where the node takes none. */
+  /** Verifies client tickets (JWTs). Undefined if the node does not accept tickets. */
   readonly tickets?: Tickets | undefined;
-  /** Databases that a majority of the members agrees on: openStrict(). */
+  /** The strict databases, which are replicated with Raft. Created by openStrict(). */
   readonly strict?: StrictKeyspace | undefined;
-  /** Begins to close the node, for the command SHUTDOWN; undefined: clients may not. */
+  /**
+   * Starts closing the node for the SHUTDOWN command. If undefined, clients cannot shut the node
+   * down.
+   */
   readonly shutdown?: (() => void) | undefined;
-  /** Moves keys to other servers, for MIGRATE; undefined: nothing does. */
+  /** Moves keys to other servers for the MIGRATE command. If undefined, MIGRATE is unavailable. */
   readonly migrate?: Migrate | undefined;
-  /** For a member of a ring: `memberDoors`. */
+  /** Required for a ring member. Pass `memberDoors`. */
   readonly member?: MemberDoors | undefined;
-  /** For a node with a server behind it: serveFromBehind(). */
+  /** Required in proxy mode. Pass the function that proxy-mode.ts exports. */
   readonly behind?:
     | ((behind: ServerBehind, parts: BehindParts) => RespDoorParts["serve"])
     | undefined;
 }
 
-/** What serves clients from a server behind the node works with. */
+/** The dependencies for serving clients from a backend. */
 export interface BehindParts {
   readonly runtime: Runtime;
   readonly dispatcher: Dispatcher;
@@ -70,23 +74,29 @@ export interface BehindParts {
   readonly limits: RespDoorLimits;
 }
 
-/** Opens a place for streams: listenTcp() of a runtime with its address. `refused` hears of connections that become none. */
+/**
+ * Starts a stream listener. This is a runtime's listenTcp() bound to an address. `refused` is
+ * called for connections that the transport rejects.
+ */
 export type Listen = (
   accept: (stream: ByteStream) => void,
   refused: (connection: RefusedStream) => void,
 ) => Promise<Listener>;
 
-/** What holds clients: it ends with the node. */
+/** A listener's set of client connections. It is closed together with the node. */
 export interface Door {
-  /** Clients that are connected. */
+  /** The open connections. */
   readonly connections: { readonly size: number };
-  /** Takes no more clients; resolves when all are gone, what they have sent being answered. */
+  /**
+   * Stops accepting clients. Resolves when all clients have received their replies and
+   * disconnected.
+   */
   drain(): Promise<void>;
-  /** Closes every connection now. */
+  /** Closes every connection immediately. */
   close(): void;
 }
 
-/** A door that says to who is not let in why. */
+/** A door that can tell a refused client the reason. */
 export interface RefusingDoor extends Door {
   refuse(stream: ByteStream | undefined, reason: string): void;
 }
@@ -95,15 +105,18 @@ export class ServedNode {
   readonly node: RingletNode;
   readonly dispatcher: Dispatcher;
   readonly metrics = new MetricRegistry();
-  /** What operators see of the ring; undefined for a node that is alone. */
+  /** The view of the ring for operators. Undefined for a standalone node. */
   readonly ring: RingView | undefined;
-  /** Where its clients connect; 0: nowhere. */
+  /** The client port, or 0 if the node is not listening. */
   clientPort = 0;
-  /** The same as others are told (--advertise); undefined: nowhere. */
+  /**
+   * The client address that is advertised to others (--advertise). Undefined if the node is not
+   * listening.
+   */
   #clientAddress: HostPort | undefined;
   readonly limits: RespDoorLimits;
   readonly #door: RespDoor;
-  /** All that hold clients, that of Redis clients first. */
+  /** All doors, starting with the RESP door. */
   readonly #doors: Door[];
   readonly #listeners: Listener[] = [];
   readonly #said: RepeatedLog;
@@ -181,7 +194,10 @@ export class ServedNode {
     node.traps.onTrap(() => void this.close().catch(() => {}));
   }
 
-  /** Lets Redis clients in; resolves to where. Throws RingletError MEMCACHED_BEHIND for a node with a memcached server behind it. */
+  /**
+   * Starts listening for Redis clients, and resolves to the listener. Throws RingletError
+   * MEMCACHED_BEHIND if the node has a memcached backend.
+   */
   async listen(listen: Listen): Promise<Listener> {
     this.requireRedis();
     const told = readAdvertised(this.node.settings.get("clientAddress"));
@@ -196,7 +212,7 @@ export class ServedNode {
     return listener;
   }
 
-  /** Takes a client of Redis's protocol, over any stream. */
+  /** Accepts a Redis client on any byte stream. */
   accept(stream: ByteStream): void {
     try {
       this.#door.accept(this.held(stream));
@@ -206,18 +222,21 @@ export class ServedNode {
     }
   }
 
-  /** Has a door end with the node. */
+  /** Registers a door to be drained and closed with the node. */
   addDoor(door: Door): void {
     this.#doors.push(door);
   }
 
-  /** Closes a listener with the node, when all clients are gone. */
+  /** Registers a listener to be closed with the node, after all clients have disconnected. */
   addListener(listener: Listener): void {
     if (this.#closed === undefined) this.#listeners.push(listener);
     else void listener.close();
   }
 
-  /** The stream of a client whose replies leave when the disk has what they speak of. */
+  /**
+   * Wraps a client's stream so that kernel traps are contained, and replies are sent only after the
+   * changes that they report are on disk.
+   */
   held(stream: ByteStream): ByteStream {
     const { persisted, traps } = this.node;
     const contained = new ContainedStream(stream, traps);
@@ -230,7 +249,9 @@ export class ServedNode {
         );
   }
 
-  /** A client could not be let in. */
+  /**
+   * Logs a connection that the transport rejected, and passes it to the door to send the reason.
+   */
   refused(connection: RefusedStream, door: RefusingDoor): void {
     const { remoteAddress, reason, stream } = connection;
     const host = hostOf(remoteAddress);
@@ -238,23 +259,26 @@ export class ServedNode {
     door.refuse(stream, reason);
   }
 
-  /** Whether a memcached server keeps the data. */
+  /** True if the data is stored in a memcached backend. */
   get keepsInMemcached(): boolean {
     return this.node.backend?.options.kind === "memcached";
   }
 
-  /** Throws RingletError MEMCACHED_BEHIND for a node with a memcached server behind it. */
+  /** Throws RingletError MEMCACHED_BEHIND if the node has a memcached backend. */
   requireRedis(): void {
     if (this.keepsInMemcached) throw new RingletError("MEMCACHED_BEHIND", MEMCACHED_BEHIND);
   }
 
-  /** How long the commands of a program may be. */
+  /** The size limits for the application's commands. */
   get requestLimits(): RequestLimits {
     const { settings, backend } = this.node;
     return limitsOf(settings, backend !== undefined);
   }
 
-  /** What a client of this process is made of: its commands go the way of all others'. */
+  /**
+   * Returns the parts for an in-process client. Its commands take the same path as those of network
+   * clients.
+   */
   clientParts(codec: ClientCodec): NodeClientParts {
     const { runtime, settings, traps } = this.node;
     const limits = this.requestLimits;
@@ -277,19 +301,20 @@ export class ServedNode {
     };
   }
 
-  /** Whether it takes no more clients. */
+  /** True if the node no longer accepts clients. */
   get isDraining(): boolean {
     return this.#isDraining;
   }
 
-  /** Clients that are connected. */
+  /** The number of connected clients. */
   get clientCount(): number {
     return this.#doors.reduce((count, { connections }) => count + connections.size, 0);
   }
 
   /**
-   * Takes no more clients, answers what has been received, and closes each connection when its replies have left. Resolves when
-   * all are gone, or after the setting drainTimeoutMs; how many were left then.
+   * Stops accepting clients, answers the commands already received, and closes each connection once
+   * its replies are sent. Resolves when all clients are gone or after `drainTimeoutMs`, to the
+   * number of clients that remain.
    */
   async drain(): Promise<number> {
     this.#isDraining = true;
@@ -305,7 +330,7 @@ export class ServedNode {
     return this.clientCount;
   }
 
-  /** Closes every connection and listener, and the node. Safe to call again. */
+  /** Closes all connections, the listeners and the node. Safe to call more than once. */
   close(): Promise<void> {
     this.#isDraining = true;
     this.#closed ??= this.node.traps.despiteTraps([
@@ -321,7 +346,10 @@ export class ServedNode {
   }
 }
 
-/** A connection of the application that embeds the node. After a trap, its commands fail with that. */
+/**
+ * A connection of the application that embeds the node. After a kernel trap, its commands fail with
+ * the trap's error.
+ */
 class EmbeddedClient extends MemoryClient {
   readonly #traps: TrapGuard;
 
@@ -335,7 +363,7 @@ class EmbeddedClient extends MemoryClient {
   }
 }
 
-/** A part that this node cannot do without. */
+/** Returns a required part, or throws if it is missing. */
 function needed<T>(part: T | undefined, name: keyof ServedNodeParts): T {
   if (part === undefined) throw new Error(`the node is served without "${name}"`);
   return part;

@@ -17,12 +17,12 @@ import { type RdbFile, temporaryFile } from "../rdb/rdb-file.ts";
 import { type Replayed, replay } from "./replay.ts";
 import { StagingNode } from "./staging-node.ts";
 
-/** Commands that are written at a time. */
+/** Number of commands per write to the file. */
 const WRITE_COMMANDS = 256;
 
 interface NamedKey {
   readonly database: number;
-  /** One character for each byte. */
+  /** The key as a Latin-1 string, one character per byte. */
   readonly key: string;
 }
 

@@ -51,7 +51,7 @@ export function readManifest(path: string, codec: Parser): string[] {
   return base === undefined ? increments : [base, ...increments];
 }
 
-/** Returns the name and value pairs of a line, or none if the line is malformed. */
+/** Returns the name and value pairs of a line, or an empty map if the line is malformed. */
 function fieldsOf(line: string, codec: Parser): Map<string, string> {
   const [command = []] = codec.parseRequests(new TextEncoder().encode(`${line}\n`)).commands;
   const words = command.map((word) => new TextDecoder().decode(word));

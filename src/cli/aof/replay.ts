@@ -28,14 +28,14 @@ export interface Replayed {
   readonly modules: ReadonlySet<string>;
 }
 
-/** Called for each command that is replayed, SELECT included. `name`: in lower case. */
+/** Called for each replayed command, including SELECT. `name` is in lower case. */
 export type CommandListener = (name: string, command: Command) => void;
 
-/** Bytes of commands that are sent before their replies are checked. */
+/** Bytes of commands to send before checking their replies. */
 const BATCH_BYTES = 1024 * 1024;
 const SAVE_INSTEAD = "Load the file in the server, run SAVE, and import dump.rdb instead";
 
-/** Rejects with RdbError. */
+/** Replays all parts in order and saves the result. Rejects with RdbError. */
 export async function replay(
   parts: readonly SourcePart[],
   staging: StagingNode,
@@ -74,7 +74,7 @@ class Replayer {
     this.#listener = listener;
   }
 
-  /** Replays one file. Returns how many of its bytes count. */
+  /** Replays one file. Returns the offset after the last complete command or transaction. */
   async load(file: RdbFile): Promise<number> {
     const input = file.input();
     if (file.isRdb) await this.#loadPreamble(file, input);
@@ -104,7 +104,7 @@ class Replayer {
   }
 
   async #loadCommands(input: RdbInput): Promise<number> {
-    // A transaction counts only if its EXEC is there.
+    // A transaction is replayed only if the file contains its EXEC.
     let transaction: { readonly offset: number; readonly queued: LoggedCommand[] } | undefined;
     const commands = readLoggedCommands(input);
     for (let next = commands.next(); ; next = commands.next()) {
@@ -159,7 +159,8 @@ class Replayer {
 
   /** Waits for all replies. Rejects if a command has failed. */
   async #settle(): Promise<void> {
-    // A command that was too long has failed at once, and one that was sent is answered in order.
+    // Replies arrive in order, so all earlier commands have finished once PING is answered. A
+    // command that was too long to send has already failed.
     await new Promise((resolve) =>
       this.#staging.connection.client.send(["PING"], resolve, resolve),
     );
@@ -168,7 +169,10 @@ class Replayer {
   }
 }
 
-/** A server logs only commands that have succeeded, so after an error the result would differ. */
+/**
+ * Builds the error for a failed command. A server logs only successful commands, so continuing
+ * after an error would give a different result.
+ */
 function failure(command: Command, offset: number, reason: string): RdbError {
   if (reason.startsWith("OOM")) {
     return new RdbError(

@@ -9,7 +9,7 @@ import type { Command } from "../../entropy/commands/read-commands.ts";
 /** Returns the commands that replace a command, or undefined to run it unchanged. */
 type Rewrite = (command: Command) => readonly Command[] | undefined;
 
-/** No keyword is longer. */
+/** Upper bound on the length of a keyword. */
 const MAX_KEYWORD_BYTES = 16;
 const SET_CONDITIONS: ReadonlySet<string> = new Set(["ifeq", "ifne", "ifdeq", "ifdne"]);
 
@@ -41,7 +41,10 @@ const rewriteMsetex: Rewrite = (command) => {
   ]);
 };
 
-/** Redis accepts options after the fields of a hash, too. `step`: arguments for each field. */
+/**
+ * Moves the FIELDS block to the end, because Redis also accepts options after it. `step` is the
+ * number of arguments per field.
+ */
 const withFieldsLast =
   (step: number): Rewrite =>
   (command) => {
@@ -119,7 +122,7 @@ const REWRITES: ReadonlyMap<string, Rewrite> = new Map([
   ["xidmprecord", omit],
 ]);
 
-/** Returns the commands that have the effect of a logged command. `name`: in lower case. */
+/** Returns the commands that have the effect of a logged command. `name` is in lower case. */
 export function rewrite(name: string, command: Command): readonly Command[] {
   return REWRITES.get(name)?.(command) ?? [command];
 }

@@ -18,9 +18,9 @@ import { NodeConnection } from "../rdb/node-connection.ts";
 import { newerStoreCommands } from "./newer-store-commands.ts";
 import { newerStreamCommands } from "./newer-stream-commands.ts";
 
-/** The commands other than those on keys that servers write to an append-only file. */
+/** Commands without keys that servers write to an append-only file. */
 const LOGGED_SESSION_COMMANDS = ["select", "function", "script", "ping", "publish", "spublish"];
-/** The commands with which a connection introduces itself. */
+/** Commands that a client sends during its handshake. */
 const GREETINGS = ["hello", "client"];
 
 export class StagingNode {
@@ -28,7 +28,7 @@ export class StagingNode {
   readonly #served: ServedNode;
   readonly #keyspace = new Map<string, Command>();
 
-  /** `streamType`: the RDB encoding in which DUMP returns streams. */
+  /** `streamType` is the RDB encoding in which DUMP returns streams. */
   constructor(codec: Codec, streamType: number) {
     for (const command of [
       ...nodeCommands.keyspace,
@@ -69,7 +69,7 @@ export class StagingNode {
     return !command.flags.includes("blocking");
   }
 
-  /** Returns the command on keys that has this name. */
+  /** Looks up a keyspace command by name. */
   commandNamed(name: string): Command | undefined {
     return this.#keyspace.get(name);
   }

@@ -1,4 +1,5 @@
-// A node of `ringlet dev`: the command itself, which ends gently when the process that has started it is gone.
+// Entry point of a `ringlet dev` node. Runs the normal CLI, and shuts down gracefully if the parent
+// process exits.
 
 process.once("disconnect", () => process.kill(process.pid, "SIGTERM"));
 

@@ -1,12 +1,12 @@
-// What writes to the ring while `ringlet dev --demo repair` has a node killed and started again.
+// Generates write load while `ringlet dev --demo repair` kills and restarts a node.
 
 import type { Reply } from "../../client/plain-reply.ts";
 
-/** How often keys are written, in ms. */
+/** Interval between batches of writes, in ms. */
 const STEP_MS = 50;
 const VALUE = "x".repeat(100);
 
-/** Writes so many keys a second, each once, until it is ended. */
+/** Writes new keys at a fixed rate until end() is called. */
 export class DemoLoad {
   readonly #prefix: string;
   readonly #keysPerStep: number;
@@ -28,7 +28,10 @@ export class DemoLoad {
     this.#timer = setInterval(() => this.#step(), STEP_MS);
   }
 
-  /** Resolves when everything is answered, to the keys that were written, and those whose answer was an error. */
+  /**
+   * Stops writing and waits for all replies. Resolves to the number of keys written and the number
+   * that failed.
+   */
   async end(): Promise<{ readonly written: number; readonly refused: number }> {
     clearInterval(this.#timer);
     await Promise.all(this.#pending);

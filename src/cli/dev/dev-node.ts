@@ -1,4 +1,4 @@
-// One node of `ringlet dev` as a child process.
+// Runs one node of `ringlet dev` as a child process.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
@@ -8,7 +8,7 @@ import type { PlannedNode } from "./plan.ts";
 
 const CHILD = fileURLToPath(new URL("./child.js", import.meta.url));
 
-/** How long a node may take to end before it is killed, in ms: it answers first what it has received. */
+/** Time a node gets to drain its clients and exit before it is killed, in ms. */
 const END_TIMEOUT_MS = 12_000;
 
 export class DevNode {
@@ -17,20 +17,24 @@ export class DevNode {
   #process: ChildProcess | undefined;
   #lastWords = "";
 
-  /** `say` gets every line of its log, and how it ended. */
+  /** `say` receives each log line of the node, and a line when the node exits. */
   constructor(plan: PlannedNode, say: (line: string) => void) {
     this.plan = plan;
     this.#say = say;
   }
 
-  /** The process that runs it now. */
+  /** The process ID, or undefined if the node is not running. */
   get pid(): number | undefined {
     return this.#process?.pid;
   }
 
-  /** Starts it; resolves to whether it is ready. Where it is not, it has ended, and lastWords say why. */
+  /**
+   * Starts the node. Resolves to true when it is ready, or to false if it exits first, in which
+   * case `lastWords` has the reason.
+   */
   start(): Promise<boolean> {
-    // What it prints is read here, and the channel tells it when this process is gone.
+    // The child's output is read here. The IPC channel lets the child notice when this process
+    // exits.
     const child = spawn(process.execPath, [CHILD, ...this.plan.args], {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
     });
@@ -53,17 +57,17 @@ export class DevNode {
     });
   }
 
-  /** The last line that it wrote to its log. */
+  /** The last line of the node's log. */
   get lastWords(): string {
     return this.#lastWords;
   }
 
-  /** Ends it at once, as a power cut would. */
+  /** Kills the node immediately, like a power failure. */
   kill(): void {
     this.#process?.kill("SIGKILL");
   }
 
-  /** Lets it answer what it has received, then it ends. */
+  /** Stops the node gracefully, letting it answer the commands that it has received. */
   async stop(): Promise<void> {
     const child = this.#process;
     if (child === undefined) return;

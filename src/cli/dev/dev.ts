@@ -1,4 +1,5 @@
-// `ringlet dev`: runs the nodes of a ring as child processes until it is told to end, and does what is typed meanwhile.
+// Implements `ringlet dev`: runs a ring of child processes, and executes commands typed in the
+// terminal.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -21,20 +22,23 @@ import { DEV_HOST, planNodes, wantedPorts } from "./plan.ts";
 import { findFreePorts } from "./ports.ts";
 import { repairDemo } from "./repair-demo.ts";
 
-/** How long the nodes may take to reach each other before the table is printed anyway, in ms. */
+/** Maximum time to wait for the nodes to connect to each other before printing the table, in ms. */
 const RING_TIMEOUT_MS = 10_000;
 const RING_POLL_MS = 50;
 
-/** Runs the nodes; resolves to the exit code when all have ended: 1 where a demonstration has not shown what it should. Throws CannotStartError. */
+/**
+ * Runs the nodes, and resolves to the exit code once all have exited. The code is 1 if a
+ * demonstration failed. Throws CannotStartError.
+ */
 export async function dev(options: DevOptions): Promise<number> {
   const stop = new StopRequest();
-  // It is for nodes, which have files to read again; theirs is their own.
+  // Ignore SIGHUP. It makes a node reload its files, and each node handles that itself.
   process.on("SIGHUP", () => {});
   const { ports, messages } = await findFreePorts(wantedPorts(options.nodes, options.port));
   for (const message of messages) say(message);
-  // Until all are there, they log that they do not find each other.
+  // Hide the logs during startup, when the nodes report that they cannot reach each other.
   let isQuiet = true;
-  // What is demonstrated once with a disk needs one.
+  // The repair demonstration restarts a node from its disk, so it needs a data directory.
   const folder =
     options.demo === "repair" ? mkdtempSync(join(tmpdir(), "ringlet-demo-")) : undefined;
   const nodes = planNodes(ports, options.logLevel, { folder, isStrict: options.isStrict }).map(
@@ -43,7 +47,7 @@ export async function dev(options: DevOptions): Promise<number> {
         if (!isQuiet) say(fitted(`[${plan.number}] ${line}`));
       }),
   );
-  // Whatever ends this process ends them too.
+  // Kill the nodes however this process exits.
   process.on("exit", () => {
     for (const node of nodes) node.kill();
     if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
@@ -73,7 +77,7 @@ async function startAll(nodes: readonly DevNode[], stop: StopRequest): Promise<v
   throw new CannotStartError(`node ${failed.plan.number} did not start: ${failed.lastWords}`);
 }
 
-/** Resolves when every node answers requests, or has had the time to. */
+/** Resolves when every node is ready, or after RING_TIMEOUT_MS. */
 async function waitForRing(nodes: readonly DevNode[]): Promise<void> {
   const deadline = performance.now() + RING_TIMEOUT_MS;
   for (const { plan } of nodes) {
@@ -119,10 +123,12 @@ function introduction(nodes: readonly DevNode[]): string {
   ].join("\n");
 }
 
-/** A command of ringlet as a shell in this folder takes it, in lines that fit a terminal. */
+/**
+ * Formats a ringlet command for a shell in the current directory, wrapped to the terminal width.
+ */
 function command(args: readonly string[]): string {
   const main = relative(process.cwd(), fileURLToPath(new URL("../main.js", import.meta.url)));
-  // A flag and its value stay together.
+  // Keep each flag on the same line as its value.
   const parts = [main, ...args]
     .map((word) => `${word.startsWith("--") ? "\n" : " "}${quoted(word)}`)
     .join("")
@@ -140,7 +146,10 @@ function quoted(word: string): string {
   return /^[\w.,:/=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
-/** Does what is typed. The end of a terminal's input (Ctrl-D) ends all; of any other input, nothing. */
+/**
+ * Executes commands from standard input. End of input (Ctrl-D) stops all nodes, but only if the
+ * input is a terminal.
+ */
 function takeOrders(nodes: readonly DevNode[], stop: StopRequest): void {
   const lines = createInterface({ input: process.stdin, terminal: false });
   lines.on("line", (line) => {
@@ -182,7 +191,7 @@ async function obey(line: string, nodes: readonly DevNode[], stop: StopRequest):
   }
 }
 
-/** What the first node that answers says. */
+/** Returns the ring or status report from the first node that responds. */
 async function tell(what: "ring" | "status", nodes: readonly DevNode[]): Promise<string> {
   for (const { plan } of nodes) {
     try {
@@ -197,7 +206,7 @@ async function tell(what: "ring" | "status", nodes: readonly DevNode[]): Promise
   return "no node is responding";
 }
 
-/** A line of a log: as it is for programs, broken for a person. */
+/** Wraps a log line on a terminal, and leaves it unchanged for other programs. */
 const fitted = (line: string): string => (process.stdout.isTTY ? wrap(line, "    ") : line);
 
 function say(text: string): void {

@@ -1,6 +1,9 @@
-// Lines of a node's log (JSON, see log.ts) as a person reads them.
+// Converts a node's JSON log lines (see log.ts) into readable text.
 
-/** `{"level":"warn","msg":"It is so.","node":"a"}` → `warn: It is so. (node a)`; any other line as it is. */
+/**
+ * Converts `{"level":"warn","msg":"Text.","node":"a"}` to `warn: Text. (node a)`. Returns any other
+ * line unchanged.
+ */
 export function readableLog(line: string): string {
   let fields: unknown;
   try {

@@ -1,4 +1,4 @@
-// What can be typed into the terminal of `ringlet dev`.
+// Parses the commands that can be typed in the terminal of `ringlet dev`.
 
 export type Order =
   | { readonly kind: "start" | "kill"; readonly node: number }
@@ -7,7 +7,7 @@ export type Order =
 
 export const ORDERS_TEXT = "status, ring, kill <node>, start <node> or quit";
 
-/** Reads one line; `nodes`: how many there are. */
+/** Parses one line. `nodes` is the number of nodes. */
 export function readOrder(line: string, nodes: number): Order {
   const [word = "", which, ...more] = line.trim().toLowerCase().split(/\s+/);
   if (word === "") return { kind: "nothing" };

@@ -1,15 +1,16 @@
-// The nodes of `ringlet dev`: a ring of one datacenter on this machine, one node in each rack, so that each holds all data.
+// Plans the nodes of `ringlet dev`: one datacenter on this machine with one node per rack, so that
+// every node holds all data.
 
 import { formatHostPort } from "../../base/host-port.ts";
 import type { LogLevel } from "../../base/logger.ts";
 
-/** Where every node of it is. */
+/** The address on which all nodes listen. */
 export const DEV_HOST = "127.0.0.1";
-/** Name of the cluster, so that no other one is joined by accident. */
+/** A separate cluster name, so that the nodes cannot join another cluster by accident. */
 export const DEV_CLUSTER = "dev";
-/** How far the port for peers is from the one for clients. */
+/** Distance between a node's client port and its peer port. */
 export const PEER_PORT_OFFSET = 10;
-/** The first node's port for HTTP: where `ringlet ring` and `ringlet status` ask. */
+/** HTTP port of the first node. It is the default of `ringlet ring` and `ringlet status`. */
 export const FIRST_STATS_PORT = 22_222;
 
 export interface NodePorts {
@@ -19,17 +20,17 @@ export interface NodePorts {
 }
 
 export interface PlannedNode {
-  /** From 1. */
+  /** The node's number, starting at 1. */
   readonly number: number;
   readonly rack: string;
   readonly ports: NodePorts;
-  /** The arguments of `ringlet` that run it. */
+  /** The `ringlet` arguments that start the node. */
   readonly args: readonly string[];
 }
 
-/** The ports that the nodes would like to have. */
+/** Returns the preferred ports of each node. */
 export function wantedPorts(nodes: number, firstPort: number): NodePorts[] {
-  // More than ten nodes would have peers where other nodes have clients.
+  // With more than ten nodes, the default offset would make peer ports overlap client ports.
   const offset = Math.max(PEER_PORT_OFFSET, nodes);
   return Array.from({ length: nodes }, (_, i) => ({
     clients: firstPort + i,
@@ -38,7 +39,10 @@ export function wantedPorts(nodes: number, firstPort: number): NodePorts[] {
   }));
 }
 
-/** `isStrict`: whether all databases are strict. `folder`: where the last one keeps its data; undefined: it is in memory, as that of the others. */
+/**
+ * Returns the command line of each node. `isStrict` makes all databases strict. `folder` is the
+ * data directory of the last node; without it, all nodes keep their data in memory.
+ */
 export function planNodes(
   allPorts: readonly NodePorts[],
   logLevel: LogLevel,
@@ -49,7 +53,7 @@ export function planNodes(
   const rack = (i: number) => `rack${i + 1}`;
   const at = (port: number) => formatHostPort({ host: DEV_HOST, port });
   const seeds = allPorts.map(({ peers }, i) => `${at(peers)}:${rack(i)}:localdc:${token(i)}`);
-  // What a quorum has acknowledged is there when one node is killed.
+  // With quorums, acknowledged writes survive the loss of one node.
   const level = count >= 3 ? "dc_quorum" : "dc_one";
   return allPorts.map((ports, i) => ({
     number: i + 1,

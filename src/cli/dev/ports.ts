@@ -1,4 +1,4 @@
-// Ports of this machine that nobody listens on.
+// Finds free ports on this machine for `ringlet dev`.
 
 import { createServer } from "node:net";
 import { DEV_HOST, type NodePorts } from "./plan.ts";
@@ -9,7 +9,7 @@ export interface FreePorts {
   readonly messages: readonly string[];
 }
 
-/** The wanted ports, where they are free, and free ones in the places of the others. */
+/** Returns the preferred ports, replacing each port that is in use with a free one. */
 export async function findFreePorts(wanted: readonly NodePorts[]): Promise<FreePorts> {
   const messages: string[] = [];
   const taken = new Set<number>();
@@ -32,7 +32,7 @@ export async function findFreePorts(wanted: readonly NodePorts[]): Promise<FreeP
   return { ports, messages };
 }
 
-/** Listens for a moment; the port, or 0 where that cannot be done. */
+/** Briefly listens on a port. Resolves to the bound port, or to 0 if listening fails. */
 function tryPort(port: number): Promise<number> {
   return new Promise((resolve) => {
     const server = createServer();

@@ -1,5 +1,5 @@
-// `ringlet dev --demo repair`: a node is killed under load and started again, once with its disk and once with nothing, and one sees how
-// it comes to hold what the others do.
+// Implements `ringlet dev --demo repair`. Kills a node under load, restarts it, and shows it
+// catching up, first with its data on disk and then with an empty disk.
 
 import { rm } from "node:fs/promises";
 import type { Reply } from "../../client/plain-reply.ts";
@@ -11,27 +11,27 @@ import { DemoLoad } from "./demo-load.ts";
 import type { DevNode } from "./dev-node.ts";
 import { DEV_HOST } from "./plan.ts";
 
-/** Keys that are written before the node is killed, while it is away, and until it holds them all, in keys per second. */
+/** Write rate during the whole demonstration. */
 const KEYS_PER_SECOND = 2000;
-/** How long the ring is written to before the node is killed, and while it is away, in ms. */
+/** Duration of the load before the node is killed, and of the node's downtime, in ms. */
 const BEFORE_MS = 1000;
 const AWAY_MS = 3000;
-/** How often what is lacking is drawn while the node is away, and when it is back, in ms. */
+/** Interval between progress lines while the node is down, and after its restart, in ms. */
 const DRAW_AWAY_MS = 1000;
 const DRAW_BACK_MS = 100;
-/** How long it may take until nothing is lacking, in ms. */
+/** Maximum time for the node to catch up, in ms. */
 const TIMEOUT_MS = 60_000;
 const BAR_WIDTH = 30;
 
 export interface DemoParts {
-  /** Each holds all keys; the last one is killed. */
+  /** The nodes, each of which holds all keys. The last node is killed. */
   readonly nodes: readonly DevNode[];
-  /** Where that one keeps its data. */
+  /** The data directory of the last node. */
   readonly folder: string;
   readonly say: (line: string) => void;
 }
 
-/** Runs the demonstration; resolves to whether all nodes came to hold the same, both times. */
+/** Runs the demonstration. Resolves to true if all nodes converged in both rounds. */
 export async function repairDemo(parts: DemoParts): Promise<boolean> {
   const demo = new RepairDemo(parts);
   return (await demo.show({ isEmptied: false })) && (await demo.show({ isEmptied: true }));
@@ -44,9 +44,9 @@ class RepairDemo {
   readonly #first: DevNode;
   readonly #last: DevNode;
   readonly #codec = loadCodec();
-  /** Since when the node is away. */
+  /** When the node was killed, from performance.now(). */
   #killedAt = 0;
-  /** Keys that it lacked when that was drawn last. */
+  /** Number of missing keys in the last progress line. */
   #lacking = 0;
 
   constructor({ nodes, folder, say }: DemoParts) {
@@ -57,7 +57,7 @@ class RepairDemo {
     this.#last = nodes.at(-1)!;
   }
 
-  /** `isEmptied`: its disk is, before it starts again. */
+  /** Runs one round. With `isEmptied`, the node's data directory is deleted before the restart. */
   async show({ isEmptied }: { readonly isEmptied: boolean }): Promise<boolean> {
     const say = this.#say;
     const [first, last] = [this.#first, this.#last];
@@ -99,13 +99,13 @@ class RepairDemo {
     while (!isWhole && performance.now() - startedAt < TIMEOUT_MS) {
       const [there, here] = await Promise.all([keysOf(this.#first), keysOf(this.#last)]);
       this.#draw(there, here);
-      // What is written meanwhile comes to one of them first.
+      // Allow a small difference, because new writes reach one node before the other.
       isWhole = there - here < KEYS_PER_SECOND / 10 && (await isReady(this.#last));
       if (!isWhole) await wait(DRAW_BACK_MS);
     }
   }
 
-  /** Waits until all hold the same keys, values and stamps; resolves to whether they do. */
+  /** Waits until all nodes have the same keys, values and stamps. Resolves to false on timeout. */
   async #becomeEqual(startedAt: number): Promise<boolean> {
     do {
       const digests = await Promise.all(
@@ -117,7 +117,7 @@ class RepairDemo {
     return false;
   }
 
-  /** One line: how many keys of those that are there the killed node lacks. */
+  /** Prints a progress line with the number of keys that the killed node is missing. */
   #draw(there: number, here: number): void {
     const lacking = Math.max(0, there - here);
     this.#lacking = lacking;
@@ -126,14 +126,14 @@ class RepairDemo {
     this.#say(`${seconds.padStart(5)} s  ${bar}  ${lacking} of ${there} keys missing`);
   }
 
-  /** Sends a command to a node as its clients do. */
+  /** Sends a command to a node over a client connection. */
   #ask({ plan }: DevNode, command: readonly string[]): Promise<Reply> {
     const node = { host: DEV_HOST, port: plan.ports.clients };
     return askClient(node, command, { codec: this.#codec, password: undefined });
   }
 }
 
-/** Keys that a node itself holds. */
+/** Returns the number of keys that a node stores locally. */
 async function keysOf({ plan }: DevNode): Promise<number> {
   const { body } = await httpGet({ host: DEV_HOST, port: plan.ports.stats }, "/metrics");
   return Number(/^ringlet_keys\{[^}]*"0"\} (\d+)/m.exec(body)?.[1] ?? 0);

@@ -24,10 +24,10 @@ const ADDING = {
 } as const;
 const SET = word("SET");
 const DEL = word("DEL");
-/** The arguments and the bytes at which a command is full. */
+/** Maximum number of arguments, and of bytes, in one command. */
 const MOST_ITEMS = 1000;
 const MOST_BYTES = 256 * 1024;
-/** Approximately what an argument takes in a request besides its own bytes. */
+/** Approximate protocol overhead per argument, in bytes. */
 const ARGUMENT_BYTES = 16;
 
 /** Returns approximately how many bytes a command takes as a request. */

@@ -1,4 +1,5 @@
-// `ringlet snapshot export dump.rdb`: all keys of a node, or of a whole cluster, as its clients see them, in a file that Redis and Valkey load.
+// Implements `ringlet snapshot export dump.rdb`. Reads all keys of a node or cluster over a client
+// connection, and writes a file that Redis and Valkey can load.
 
 import type { HostPort } from "../../base/host-port.ts";
 import type { Codec } from "../../codec/codec.ts";
@@ -19,10 +20,13 @@ import { forServer } from "./for-server.ts";
 import { NodeConnection } from "./node-connection.ts";
 import { RdbWriter } from "./rdb-writer.ts";
 
-/** Databases that nodes have; servers behind them may have more, which INFO tells. */
+/** Number of databases of a node. A backend may have more, which INFO reports. */
 const DATABASES = 16;
 const SCAN_COUNT = 500;
-/** Bytes of values that are asked for at a time, about: how many keys that are follows from those before. */
+/**
+ * Target size of one batch of values, in bytes. The number of keys per batch adapts to the size of
+ * the previous batch.
+ */
 const AT_ONCE_BYTES = 4 * 1024 * 1024;
 const MOST_AT_ONCE = 512;
 const GONE = -2;
@@ -33,11 +37,14 @@ export interface ExportOptions {
   readonly node: HostPort;
   readonly password: string | undefined;
   readonly codec: Codec;
-  /** The server that is to load the file. Undefined: values stay as the node encodes them. */
+  /** The server that will load the file. If undefined, values keep the node's encoding. */
   readonly target: ExportTarget | undefined;
 }
 
-/** Resolves to a summary line. Rejects with RdbError or CannotAskError, and then there is no file. */
+/**
+ * Exports to `path` and resolves to a summary line. Rejects with RdbError or CannotAskError, in
+ * which case no file is created.
+ */
 export async function exportRdb(
   path: string,
   { node, password, codec, target }: ExportOptions,
@@ -92,7 +99,7 @@ class Export {
     }
     for (const database of await this.#databases()) {
       await this.#asked("SELECT", database);
-      // A walk may come to a key twice, and a server does not load a file that has one twice.
+      // SCAN may return a key twice, and a server refuses to load a file with duplicate keys.
       const known = new KnownKeys(Math.floor(Math.random() * 2 ** 32));
       for (let cursor = "0"; ; ) {
         const [next, found] = itemsOf(await this.#asked("SCAN", cursor, "COUNT", SCAN_COUNT));
@@ -117,7 +124,7 @@ class Export {
     for (const [, number] of info.matchAll(/^db(\d+):/gm)) found.add(Number(number));
     for (let database = 0; database < DATABASES; database++) {
       if (errorOf(await this.#node.ask("SELECT", database)) !== undefined) break;
-      // In a ring, other members may have keys that this one has not.
+      // In a ring, other members may have keys in a database that is empty on this member.
       if (numberOf(await this.#asked("DBSIZE")) > 0) found.add(database);
     }
     return [...found].sort((one, other) => one - other);
@@ -142,7 +149,7 @@ class Export {
     this.#atOnce = Math.max(1, Math.min(fitting, this.#atOnce * 2, MOST_AT_ONCE));
   }
 
-  /** What a payload has in it. */
+  /** Unwraps a DUMP payload. Throws RdbError RDB_UNKNOWN if the format is not supported. */
   #open(bytes: Uint8Array): OpenPayload {
     const payload = openPayload(bytes);
     if (payload === undefined) {

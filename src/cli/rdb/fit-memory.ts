@@ -12,16 +12,19 @@ import type { RdbContents } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import type { RdbFile } from "./rdb-file.ts";
 
-/** How much more than an equal share of the keys a member of a rack is assumed to get. */
+/**
+ * Safety factor for uneven distribution: a member is assumed to get this multiple of an equal share
+ * of the keys.
+ */
 const UNEVENNESS = 1.25;
-/** The keys that are measured before the node is asked about them. */
+/** Number of keys to measure before querying the node about them. */
 const BATCH_KEYS = 1000;
 /** A node that is freeing memory makes progress within this time. */
 const FREEING_MS = 250;
 
 /**
- * `now`: the time at which keys count as expired. Rejects with RdbError RDB_DOES_NOT_FIT, with
- * nothing changed.
+ * Checks that the file fits in the node's memory. Keys that have expired at `now` are ignored.
+ * Rejects with RdbError RDB_DOES_NOT_FIT, with nothing changed.
  */
 export async function requireMemory(
   node: NodeConnection,
@@ -41,7 +44,7 @@ export async function requireMemory(
   }
 }
 
-/** Returns the most bytes by which the node's memory grows at any point of the import. */
+/** Returns the peak growth of the node's memory during the import, in bytes. */
 async function measureGrowth(
   node: NodeConnection,
   file: RdbFile,
@@ -108,7 +111,7 @@ interface Weight {
 
 /** Adds up how the node's memory grows during the import. A key that is replaced frees its memory. */
 class Growth {
-  /** The most bytes by which the memory has grown at any point. */
+  /** The peak growth so far, in bytes. */
   peak = 0;
   readonly #node: NodeConnection;
   readonly #ringShare: number;
@@ -120,7 +123,7 @@ class Growth {
     this.#ringShare = ringShare;
   }
 
-  /** Returns whether it is time to call settle(). */
+  /** Adds a key to the batch. Returns true if the batch is full and settle() should be called. */
   add(database: number, key: Uint8Array, weight: Weight): boolean {
     return (
       weight.bytes > 0 && this.#batch.push({ database, key: key.slice(), weight }) >= BATCH_KEYS

@@ -36,7 +36,7 @@ export interface CheckedFile {
   readonly now: number;
 }
 
-/** Bytes of commands that wait for their replies. */
+/** Maximum bytes of commands in flight. */
 const AHEAD_BYTES = 1024 * 1024;
 /** The bytes that may follow an RDB file: padding, or the marker that ends a transfer to a replica. */
 const PADDING = /^([\0\s]*|[0-9a-f]{40})$/;

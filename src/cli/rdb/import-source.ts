@@ -22,14 +22,14 @@ export interface ImportSource {
 }
 
 const MANIFEST_SUFFIX = ".manifest";
-/** How a server names the parts of a folder. */
+/** Matches the file names that a server uses in an append-only folder. */
 const PART_NAME = /\.\d+\.(base\.rdb|base\.aof|incr\.aof)(\.gz)?$/;
 const MANIFEST_HEAD = /^(\xef\xbb\xbf)?\s*file\s+\S/i;
 const COMMANDS_HEAD = /^(\*\d+\r?\n|#TS:\d)/;
 
 /**
- * Returns undefined for a file of another kind, such as a snapshot of a node. Throws RdbError, and
- * errors of the file system.
+ * Opens the files that `path` refers to. Returns undefined for another kind of file, such as a
+ * Ringlet snapshot. Throws RdbError and file system errors.
  */
 export async function openSource(path: string, codec: Codec): Promise<ImportSource | undefined> {
   if (statSync(path).isDirectory()) {
@@ -116,7 +116,10 @@ function findInFolder(folder: string): string | undefined {
   throw new RdbError("RDB_IS_FOLDER", `${folder} is a folder; import ${choices}`);
 }
 
-/** Returns none for a path that is not a folder which can be listed, such as lost+found. */
+/**
+ * Lists the manifests in a folder. Returns an empty array if the path cannot be listed, such as a
+ * file or lost+found.
+ */
 function manifestsIn(folder: string): string[] {
   let names: string[];
   try {
@@ -129,5 +132,8 @@ function manifestsIn(folder: string): string[] {
     .map((name) => join(folder, name));
 }
 
-/** A server's files during a rewrite, and the metadata files that macOS adds to a copy. */
+/**
+ * Matches a server's temporary files during a rewrite, and the metadata files that macOS adds to a
+ * copy.
+ */
 const isTemporary = (path: string): boolean => /^(temp-|\._)/.test(basename(path));

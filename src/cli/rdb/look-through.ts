@@ -13,7 +13,7 @@ export type Feature = ValueKind | "expiring field";
 
 export interface RdbContents {
   keys: number;
-  /** Keys whose time has passed: they are not imported. */
+  /** Number of expired keys, which are not imported. */
   expired: number;
   /** For each database with keys, the features that it needs, each with a key that needs it. */
   readonly databases: Map<number, Map<Feature, Uint8Array>>;
@@ -39,7 +39,10 @@ const MOST_BYTES_PER_BYTE = 6;
 /** The type byte, the version and the checksum around a value in a RESTORE payload. */
 const PAYLOAD_FRAME_BYTES = 11;
 
-/** Reads up to the end of the RDB data. `now`: in ms since the epoch. Throws RdbError. */
+/**
+ * Validates and summarizes the input up to the end of the RDB data. `now` is in ms since the epoch.
+ * Throws RdbError.
+ */
 export function lookThrough(input: RdbInput, now: number): RdbContents {
   const contents: RdbContents = {
     keys: 0,
@@ -67,7 +70,9 @@ export function lookThrough(input: RdbInput, now: number): RdbContents {
   return contents;
 }
 
-/** `which`: the modules, such as "of ReJSON-RL". */
+/**
+ * Builds the error for a file with module keys. `which` names the modules, as in "of ReJSON-RL".
+ */
 export const moduleKeysRefusal = (which: string): RdbError =>
   new RdbError(
     "RDB_DOES_NOT_FIT",

@@ -1,4 +1,4 @@
-// A connection to a node, or a Redis server, as its clients have it.
+// A client connection to a Ringlet node or a Redis server, used for imports and exports.
 
 import type { RingletError } from "../../base/errors.ts";
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
@@ -22,7 +22,7 @@ export class NodeConnection {
     this.at = at;
   }
 
-  /** Rejects with CannotAskError. */
+  /** Connects and authenticates. Rejects with CannotAskError. */
   static async open(
     node: HostPort,
     codec: Codec,
@@ -38,7 +38,10 @@ export class NodeConnection {
     throw new CannotAskError(`the node at ${connection.at} says: ${refusal}${advice}`);
   }
 
-  /** Resolves to the reply, an error too. Rejects with CannotAskError where there is none. */
+  /**
+   * Sends a command and resolves to its reply, which may be an error reply. Rejects with
+   * CannotAskError if no reply arrives.
+   */
   ask(...command: readonly RequestArgument[]): Promise<RespValue> {
     return new Promise((resolve, reject) => {
       const failed = ({ message }: RingletError) =>

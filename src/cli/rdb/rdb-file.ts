@@ -1,4 +1,4 @@
-// A file of Redis or Valkey that is open for reading, and temporary files of that kind.
+// Reads RDB and append-only files, decompresses gzip files, and creates temporary files.
 
 import {
   closeSync,
@@ -20,10 +20,10 @@ import { RdbError } from "../../store/rdb/rdb-error.ts";
 import { RdbInput } from "../../store/rdb/rdb-input.ts";
 import { versionIn } from "../../store/rdb/read-file.ts";
 
-/** Bytes that are read at a time. */
+/** Bytes per read. */
 export const PIECE_BYTES = 1024 * 1024;
 const HEAD_BYTES = 16;
-/** How files begin that other programs have packed, and what unpacks them. */
+/** Magic bytes of unsupported compression formats, each with the command that decompresses it. */
 const PACKED: readonly (readonly [head: string, advice: string])[] = [
   ["(\xb5/\xfd", "zstd -d"],
   ["BZh", "bunzip2"],
@@ -33,9 +33,9 @@ const PACKED: readonly (readonly [head: string, advice: string])[] = [
 
 export class RdbFile {
   readonly #file: number;
-  /** The size when the file was opened. What a server appends later is not read. */
+  /** The size when the file was opened. Data that a server appends later is not read. */
   readonly size: number;
-  /** The first bytes, one character for each. */
+  /** The first bytes of the file, as a Latin-1 string. */
   readonly head: string;
   /** Whether the file starts with RDB data. */
   readonly isRdb: boolean;
@@ -50,7 +50,7 @@ export class RdbFile {
     this.isRdb = versionIn(head) !== undefined;
   }
 
-  /** Reads it from its beginning. */
+  /** Returns a reader positioned at the start of the file. */
   input(): RdbInput {
     let at = 0;
     const more = () => {
@@ -61,7 +61,7 @@ export class RdbFile {
     return new RdbInput(this.size, more, this.isRdb);
   }
 
-  /** As many of these bytes as there are. */
+  /** Reads `length` bytes at an offset, or fewer at the end of the file. */
   read(at: number, length: number): Uint8Array {
     const bytes = Buffer.allocUnsafeSlow(length);
     let done = 0;
@@ -70,7 +70,8 @@ export class RdbFile {
       if (count === 0) break;
       done += count;
     }
-    // A slice() of a Buffer would keep all of it.
+    // Return a plain Uint8Array, because slice() on a Buffer does not copy and would retain the
+    // whole buffer.
     return new Uint8Array(bytes.buffer, bytes.byteOffset, done);
   }
 

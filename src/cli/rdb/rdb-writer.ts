@@ -1,4 +1,4 @@
-// An RDB file that is being written: it has its name only when it is whole.
+// Writes an RDB file under a temporary name, and renames it once it is complete.
 
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeSync } from "node:fs";
 import { fromLatin1 } from "../../base/latin1.ts";
@@ -8,10 +8,10 @@ import { RdbOutput } from "../../store/rdb/rdb-output.ts";
 import { FIRST_OF_VALKEY, OLDEST_VERSION } from "../../store/rdb/value-types.ts";
 
 const PART = { fact: 250, expiryMs: 252, database: 254, end: 255 } as const;
-/** Bytes that are written at a time, about. */
+/** Approximate bytes per write. */
 const WRITE_BYTES = 1024 * 1024;
 
-/** How a file begins: 9 bytes, whatever its version. */
+/** Returns the file header, which has 9 bytes in every version. */
 function headOf(version: number): Uint8Array {
   const isValkey = version >= FIRST_OF_VALKEY;
   const digits = String(version).padStart(isValkey ? 3 : 4, "0");
@@ -27,10 +27,10 @@ export class RdbWriter {
   #database = -1;
   #isOpen = true;
   #version: number = OLDEST_VERSION;
-  /** Bytes that were written. */
+  /** Bytes written so far. */
   size = 0;
 
-  /** Throws the error of the file system. */
+  /** Creates the temporary file. Throws file system errors. */
   constructor(path: string) {
     this.#path = path;
     this.#part = `${path}.part`;
@@ -55,14 +55,14 @@ export class RdbWriter {
     }
   }
 
-  /** Adds parts that are written already. `version`: of the format that they are in. */
+  /** Appends encoded data. `version` is the RDB version that the encoding needs. */
   parts(bytes: Uint8Array, version: number): void {
     this.#version = Math.max(this.#version, version);
     this.#output.raw(bytes);
     this.#write(WRITE_BYTES);
   }
 
-  /** `expiry`: in ms since the epoch, 0 for never. */
+  /** Appends a key. `expiry` is in ms since the epoch, or 0 for no expiry. */
   key(database: number, key: Uint8Array, expiry: number, { body, version }: OpenPayload): void {
     if (database !== this.#database) this.#output.u8(PART.database).length(database);
     this.#database = database;
@@ -71,11 +71,12 @@ export class RdbWriter {
     this.parts(body.subarray(1), version);
   }
 
-  /** Ends the file, and gives it its name once it is on the disk. */
+  /** Completes the file, syncs it, and renames it to its final name. */
   finish(): void {
     this.#output.u8(PART.end);
     this.#write(0);
-    // The head was written before all versions were known.
+    // The header was written before the final version was known, so rewrite it and correct the
+    // checksum.
     const [first, last] = [OLDEST_VERSION, this.#version].map(headOf) as [Uint8Array, Uint8Array];
     const difference = new Crc64().add(first).value ^ new Crc64().add(last).value;
     const sum = this.#sum.value ^ behindZeros(difference, this.size - first.length);
@@ -87,7 +88,7 @@ export class RdbWriter {
     renameSync(this.#part, this.#path);
   }
 
-  /** Leaves nothing of it. Safe to call behind finish(). */
+  /** Deletes the incomplete file. Does nothing after finish(). */
   abandon(): void {
     if (!this.#isOpen) return;
     this.#close();
@@ -99,7 +100,7 @@ export class RdbWriter {
     this.#isOpen = false;
   }
 
-  /** Writes what has been put together, if that is so many bytes. */
+  /** Writes the buffered output if it has at least `least` bytes. */
   #write(least: number): void {
     const bytes = this.#output.done();
     if (bytes.length < least) return;

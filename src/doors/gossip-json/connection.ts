@@ -1,20 +1,21 @@
-// A program that is connected at the gossip JSON door: what it sends is answered at once, and nothing is read from it while its answers wait.
+// A connection from a gossip JSON peer. Messages are answered immediately, and reading pauses while
+// too many replies are unsent.
 
 import { RingletError } from "../../base/errors.ts";
 import type { GossipJsonPeer } from "../../members/gossip-json-peer.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
 
-/** Bytes of answers that may wait for a program before nothing more is read from it. */
+/** Reading from a peer pauses when its unsent replies exceed this size. */
 const MAX_WAITING_BYTES = 64 * 1024;
 
-/** Why the door closed a connection. */
+/** The reasons for which the door closes a connection. */
 export const GOSSIP_CLOSINGS = ["too-long", "junk", "stalled", "idle", "internal"] as const;
 
 export type GossipClosing = (typeof GOSSIP_CLOSINGS)[number];
 
 export interface GossipJsonOwner {
   now(): number;
-  /** The connection is closed by this node, for what came or did not come; `message` says it of a program at an address. */
+  /** Reports that this node is closing the connection. `message` gives the reason for the log. */
   closing(connection: GossipJsonConnection, why: GossipClosing, message: string): void;
   closed(connection: GossipJsonConnection): void;
 }
@@ -25,9 +26,9 @@ export class GossipJsonConnection implements StreamHandler {
   readonly #stream: ByteStream;
   readonly #peer: GossipJsonPeer;
   #isEnding = false;
-  /** Since when its answers wait, in ms since the epoch; undefined: it takes them. */
+  /** When reading paused for unsent replies, in ms since the epoch. Undefined if not paused. */
   #waitsSince: number | undefined;
-  /** When the message began to come that is not whole yet. */
+  /** When input last arrived for an incomplete message. Undefined if there is no such message. */
   #partSince: number | undefined;
   #lastInputAt: number;
 
@@ -45,7 +46,7 @@ export class GossipJsonConnection implements StreamHandler {
     try {
       this.#peer.received(bytes, (frame) => this.#stream.write(frame));
     } catch (error) {
-      // After a trap nobody may go on: memory that all share may be torn.
+      // Rethrow a trap, because shared memory may be corrupt and no connection may continue.
       if (error instanceof WebAssembly.RuntimeError) throw error;
       this.#end(closingFor(error), error instanceof Error ? error.message : String(error));
       return;
@@ -71,19 +72,22 @@ export class GossipJsonConnection implements StreamHandler {
     this.#owner.closed(this);
   }
 
-  /** Sends the answers that wait, and closes. */
+  /** Sends the pending replies, then closes the connection. */
   finish(): void {
     this.#isEnding = true;
     this.#stream.end();
   }
 
-  /** Closes now. */
+  /** Closes the connection immediately. */
   kill(): void {
     this.#isEnding = true;
     this.#stream.destroy();
   }
 
-  /** Closes it where it has made no progress for `stalledMs`, or sent nothing for `idleMs` (0: it may). */
+  /**
+   * Closes the connection if it has made no progress for `stalledMs`, or sent nothing for `idleMs`.
+   * An `idleMs` of 0 disables the idle timeout.
+   */
   tick(now: number, stalledMs: number, idleMs: number): void {
     const since = this.#waitsSince ?? this.#partSince;
     if (since !== undefined && now - since >= stalledMs) {

@@ -1,4 +1,5 @@
-// The door for programs that speak gossip JSON: they write to the cluster-wide map of the node, and ask whether it lives.
+// The door (listener) for gossip JSON. Peers use it to write to the cluster-wide map and to check
+// that the node is alive.
 
 import type { Crc32Face } from "../../codec/crc32.ts";
 import { countOne } from "../../link/counters.ts";
@@ -17,7 +18,7 @@ import { isLoopback } from "../open-connections.ts";
 import { type GossipClosing, GossipJsonConnection, type GossipJsonOwner } from "./connection.ts";
 
 export class GossipJsonDoor implements GossipJsonOwner {
-  /** Counted since the node started. */
+  /** Counters since the node started. */
   readonly messages: Record<string, number> = {};
   readonly refusals: Record<string, number> = {};
   readonly closings: Record<string, number> = {};
@@ -40,7 +41,7 @@ export class GossipJsonDoor implements GossipJsonOwner {
     node.onTick(() => this.#tick());
   }
 
-  /** Programs that are connected. */
+  /** The open connections. */
   get connections(): ReadonlySet<GossipJsonConnection> {
     return this.#open;
   }
@@ -66,13 +67,16 @@ export class GossipJsonDoor implements GossipJsonOwner {
     stream.start(connection);
   }
 
-  /** A program is not let in. */
+  /** Counts and logs a refused connection. */
   refuse(remoteAddress: string, reason: string): void {
     this.rejected++;
     this.#say(remoteAddress, `Refused a gossip JSON connection: ${reason}.`);
   }
 
-  /** Takes no more programs; resolves when all are gone, what they sent being answered. */
+  /**
+   * Stops accepting connections. Resolves when all peers have received their replies and
+   * disconnected.
+   */
   drain(): Promise<void> {
     this.#isDraining = true;
     for (const connection of [...this.#open]) connection.finish();
@@ -115,7 +119,7 @@ export class GossipJsonDoor implements GossipJsonOwner {
 
   #refusedEntry(remoteAddress: string, why: GossipRefusal, entry: MapEntry): void {
     countOne(this.refusals, why);
-    // Who gossips sends what is known again and again.
+    // Do not log superseded entries, because gossip resends known entries all the time.
     if (why === "superseded") return;
     this.#node.map.refusals.add(entry, why);
     this.#say(remoteAddress, `An entry of gossip JSON was ignored: ${why}.`);

@@ -1,4 +1,4 @@
-// Lets programs in to a node that speak gossip JSON.
+// Opens a node's gossip JSON listener.
 
 import type { Crc32Face } from "../../codec/crc32.ts";
 import type { Listener } from "../../transport/stream.ts";
@@ -6,7 +6,7 @@ import type { Listen, ServedNode } from "../served-node.ts";
 import { GossipJsonDoor } from "./door.ts";
 import { addGossipJsonMetrics } from "./metrics.ts";
 
-/** Resolves to where they connect. Call it once for a node. */
+/** Starts listening and resolves to the listener. Call it at most once per node. */
 export async function listenGossipJson(
   served: ServedNode,
   listen: Listen,

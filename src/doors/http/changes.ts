@@ -1,16 +1,19 @@
-// Who may change a node over HTTP: programs on its machine, and whoever brings the token.
+// Authorizes administrative HTTP requests. They must come from the node's own machine, or carry the
+// token.
 
 import { sameBytes } from "../../base/same-bytes.ts";
 
 const TEXT = new TextEncoder();
 
-/** What browsers send with a request that is of a page: what may come from anywhere. */
+/** Headers that browsers add to requests made by a web page, which could be from any site. */
 const OF_A_BROWSER = ["origin", "referer", "sec-fetch-site"];
 
 /**
- * Why a request may not change the node; undefined: it may. A page that a browser on this machine shows may come from anywhere, so
- * what a page sends needs the token like a request from another machine. So does what asks for this node by a name: a name of
- * somebody else's may lead here, and his pages are then of the same origin.
+ * Returns the reason why a request may not change the node, or undefined if it may.
+ *
+ * A browser on this machine can show a page from any site, so requests from web pages need the
+ * token like remote requests. So do requests that address the node by a host name: a third party's
+ * name can resolve to this machine (DNS rebinding), which makes that party's pages same-origin.
  */
 export function refuseChange(
   request: Request,
@@ -31,7 +34,7 @@ export function refuseChange(
   return "Nothing was changed: only programs on the node's own machine may change it without the token of --stats-token (Authorization: Bearer …).";
 }
 
-/** Whether "host:port" is an address and no name but localhost; null: nothing was said. */
+/** Returns true if the Host header is absent, an IP address or localhost. */
 function isAddress(host: string | null): boolean {
   return host === null || /^(?:localhost|[\d.]+|\[[\da-f:.]+\])(?::\d+)?$/i.test(host);
 }

@@ -1,4 +1,5 @@
-// What the page /info of Dynomite tells, by its names, as far as this node counts it; what it does not count is left out.
+// Builds the Dynomite-compatible fields of /info. Statistics that this node does not collect are
+// omitted.
 
 import { LATENCY_BOUNDS_SECONDS } from "../../base/histogram.ts";
 import type { CommandRow } from "../../engine/command-table.ts";
@@ -10,16 +11,16 @@ export interface EngineInfoSource {
   readonly dispatcher: Dispatcher;
   readonly ring: RingView | undefined;
   readonly backend: Backend | undefined;
-  /** Clients that are connected, at all doors. */
+  /** Number of connected clients across all doors. */
   readonly clientCount: number;
 }
 
-/** An object of numbers and texts, and of such objects. */
+/** A nested object of numbers and strings. */
 export interface EngineInfo {
   readonly [name: string]: string | number | EngineInfo;
 }
 
-/** What most configurations of Dynomite call their pool, and its tools expect. */
+/** The pool name that most Dynomite configurations use, and that its tools expect. */
 const POOL = "dyn_o_mite";
 const MICROSECONDS = 1e6;
 
@@ -116,7 +117,10 @@ function peers(ring: RingView): EngineInfo {
   };
 }
 
-/** How long requests waited for other members, in µs: the bound that so many of them stayed below. */
+/**
+ * Returns percentiles of the time that requests waited for other members, in µs. Each percentile is
+ * the upper bound of a histogram bucket.
+ */
 function latencies(ring: RingView): EngineInfo {
   const cells: number[] = [];
   let sumSeconds = 0;
@@ -132,7 +136,7 @@ function latencies(ring: RingView): EngineInfo {
       return seen > 0 && seen >= total * share;
     });
     if (index < 0) return 0;
-    // What took longer than all bounds is told as the last of them.
+    // Report the overflow bucket as the largest bound.
     const bound = LATENCY_BOUNDS_SECONDS[index] ?? LATENCY_BOUNDS_SECONDS.at(-1)!;
     return Math.round(bound * MICROSECONDS);
   };

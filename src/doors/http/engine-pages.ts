@@ -1,4 +1,5 @@
-// The pages of Dynomite, in its shapes: what its tools ask a node for, and change of it while it runs.
+// Dynomite's HTTP endpoints, in Dynomite's formats, so that its tools can query and control a
+// running node.
 
 import { formatHostPort } from "../../base/host-port.ts";
 import type { Settings } from "../../base/settings/settings.ts";
@@ -97,12 +98,12 @@ export const ENGINE_PAGES: readonly Page[] = [
   },
 ];
 
-/** What Dynomite says of every change. */
+/** Returns Dynomite's response to a successful change. */
 function done(): Response {
   return text(200, "OK\r\n");
 }
 
-/** A change that cannot be made, and why. */
+/** Returns a 400 response with the reason why nothing was changed. */
 function unchanged(reason: string): Response {
   return text(400, `Nothing was changed: ${reason}.\n`);
 }
@@ -128,7 +129,10 @@ function setConsistency(
   return done();
 }
 
-/** A node that takes no requests yet, or that gossips and has heard of nobody, is one that joins. */
+/**
+ * Reports the serving state. A node is JOINING if it does not accept requests yet, or if it uses
+ * gossip and has not heard from any peer.
+ */
 function tellState({ state, ring }: StatsSource): Response {
   const isAlone = ring?.refusal !== undefined || ring?.isJoining === true;
   const isJoining = state.name === "normal" && isAlone;
@@ -148,7 +152,7 @@ function setState({ state, backend, log }: StatsSource, [name]: readonly string[
   return done();
 }
 
-/** Links are taken down, let up again, or made anew. Members are named by host, or by host and port. */
+/** Disables, enables or reconnects links. Members are identified by host, or by host and port. */
 function changePeer(
   ring: RingView,
   { links, log }: StatsSource,

@@ -1,4 +1,4 @@
-/** The page /: what there is, for people with a browser. */
+/** Renders the HTML index at /, which lists the HTTP endpoints for operators. */
 import { isChange, type Page, type StatsSource } from "./page.ts";
 import { whyNotReady } from "./readiness.ts";
 import { respond } from "./responses.ts";

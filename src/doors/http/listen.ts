@@ -1,4 +1,4 @@
-// Serves the HTTP door for operators.
+// Opens the HTTP listener for operators.
 
 import { infoSnapshot } from "../../server/commands/info/index.ts";
 import type { Listener } from "../../transport/stream.ts";
@@ -7,13 +7,16 @@ import { engineInfo } from "./engine-info.ts";
 import { type HttpHandler, statsHandler } from "./stats.ts";
 import { TimeoutFactor } from "./timeout-factor.ts";
 
-/** Opens a place for HTTP: listenHttp() of a runtime with its address. */
+/** Starts an HTTP server. This is a runtime's listenHttp() bound to an address. */
 export type ListenHttp = (handler: HttpHandler) => Promise<Listener>;
 
-/** How long a page waits for the server behind the node to say how it is, in ms: those who probe wait a second. */
+/** Timeout for the backend's health check, in ms. Probes typically time out after one second. */
 const SERVER_TIMEOUT_MS = 500;
 
-/** Resolves to where it is. It answers until the node is closed, also while it drains. */
+/**
+ * Starts listening and resolves to the listener. It responds until the node is closed, including
+ * while the node drains.
+ */
 export async function listenStats(served: ServedNode, listen: ListenHttp): Promise<Listener> {
   const { node, dispatcher, metrics, ring } = served;
   const { settings, backend, groups, log, map } = node;

@@ -1,17 +1,17 @@
-// The log levels of Dynomite, 0 (emergencies) to 11 (everything), as those that a node has.
+// Maps Dynomite's log levels, 0 (emergencies) to 11 (everything), to Ringlet's.
 
 import { LOG_LEVELS, type LogLevel } from "../../base/logger.ts";
 
-/** From Dynomite's 0 on; the last one holds for all above. */
+/** Indexed by Dynomite's level. The last entry also applies to all higher levels. */
 const LEVELS_OF_C: readonly LogLevel[] = [
   ...(["silent", "error", "error", "error", "warn", "info", "info"] as const),
   "debug",
 ];
 
-/** Largest level of Dynomite. */
+/** Dynomite's highest log level. */
 const MAX_LEVEL = 11;
 
-/** The level that a number of Dynomite, or one of our own names, stands for; undefined: none. */
+/** Parses a Dynomite level number or a Ringlet level name. Returns undefined for anything else. */
 export function parseLogLevel(text: string): LogLevel | undefined {
   const name = LOG_LEVELS.find((level) => level === text.toLowerCase());
   if (name !== undefined) return name;
@@ -19,9 +19,9 @@ export function parseLogLevel(text: string): LogLevel | undefined {
   return LEVELS_OF_C[Math.min(Number(text), LEVELS_OF_C.length - 1)]!;
 }
 
-/** The next level that says more (`by` 1) or less (-1); the last one where there is none. */
+/** Returns the next more verbose (`by` is 1) or less verbose (-1) level, stopping at either end. */
 export function neighbourOf(level: LogLevel, by: 1 | -1): LogLevel {
-  // They are listed from all to nothing.
+  // LOG_LEVELS is ordered from most to least verbose.
   const index = LOG_LEVELS.indexOf(level) - by;
   return LOG_LEVELS[Math.min(Math.max(0, index), LOG_LEVELS.length - 1)]!;
 }

@@ -1,4 +1,4 @@
-// The pages of the cluster-wide map: all of it, one key, and deleting that.
+// HTTP endpoints for the cluster-wide map: read the whole map, read one key, or delete a key.
 
 import { RingletError } from "../../base/errors.ts";
 import type { MapEntry } from "../../members/map-entry.ts";
@@ -21,7 +21,10 @@ export const MAP_PAGES: readonly Page[] = [
   },
 ];
 
-/** Numbers of 64 bits are text: most readers of JSON keep 53. */
+/**
+ * Converts the map to JSON. 64-bit numbers are strings, because most JSON parsers keep only 53
+ * bits.
+ */
 function describeMap({ map, gossip }: StatsSource): unknown {
   const entries = Array.from(map.entries(), (entry) => [entry.key, describeEntry(entry)]);
   const peers = gossip?.peers() ?? [];

@@ -5,7 +5,7 @@ import type { HistogramSample, MetricFamily, MetricRegistry, Sample } from "../.
 
 export const OPEN_METRICS_TYPE = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/** The registry's families as they are now, with their descriptions, ended by `# EOF`. */
+/** Renders the current value and help text of every metric family, followed by `# EOF`. */
 export function openMetrics(registry: MetricRegistry): string {
   const lines: string[] = [];
   for (const family of registry) writeFamily(lines, family);
@@ -29,7 +29,7 @@ function writeFamily(lines: string[], family: MetricFamily): void {
   }
 }
 
-/** A histogram's buckets count what is at most their bound, so each holds those before it too. */
+/** Writes a histogram. Buckets are cumulative: each counts all values up to its bound. */
 function writeHistogram(lines: string[], name: string, sample: HistogramSample): void {
   const { labels = {}, counts } = sample;
   let total = 0;
@@ -42,7 +42,7 @@ function writeHistogram(lines: string[], name: string, sample: HistogramSample):
   lines.push(`${name}_sum${writeLabels(labels)} ${writeNumber(counts.sumSeconds)}`);
 }
 
-/** Bounds are canonical floats: with a point, without superfluous digits. */
+/** Formats a bucket bound as a canonical float, with a decimal point and no redundant digits. */
 function writeBound(bound: number): string {
   const text = writeNumber(bound);
   return /^\d+$/.test(text) ? `${text}.0` : text;

@@ -1,4 +1,4 @@
-// A page of the HTTP door: where it is, who may ask for it, and what it is made of.
+// Types and helpers for defining an HTTP endpoint: its path, its methods and its handler.
 
 import type { Logger } from "../../base/logger.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
@@ -15,30 +15,33 @@ import type { Backend } from "../../store/backend/backend.ts";
 import { text } from "./responses.ts";
 import type { TimeoutFactor } from "./timeout-factor.ts";
 
-/** What the door tells of, and changes. */
+/** The parts of the node that the HTTP endpoints report on and control. */
 export interface StatsSource {
-  /** Whether the node takes no more clients because it is closing. */
+  /** Returns true if the node is shutting down and no longer accepts clients. */
   readonly isDraining: () => boolean;
   readonly metrics: MetricRegistry;
-  /** The facts that INFO tells, by section, in a form that JSON can hold. */
+  /** Returns the INFO fields by section, as a JSON-serializable value. */
   readonly info: () => unknown;
   readonly settings: Settings;
-  /** The ring that the node is a member of; undefined: it is alone. */
+  /** The node's ring. Undefined for a standalone node. */
   readonly ring: RingView | undefined;
   /** The cluster-wide map. */
   readonly map: Pick<ClusterMap, "size" | "deletedKeys" | "entries" | "newest" | "delete">;
-  /** Programs that share it by gossip JSON. */
+  /** The peers that share the map over gossip JSON. */
   readonly gossip?: Pick<NodeMap, "peers" | "refused"> | undefined;
-  /** The links to the other members; undefined for a node that is alone. */
+  /** The links to the other members. Undefined for a standalone node. */
   readonly links?: Pick<LinkHub, "hold" | "release" | "reset"> | undefined;
   readonly groups?: Pick<Groups, "all"> | undefined;
-  /** Who agrees on strict databases; undefined: there are none. */
+  /** The Raft group of the strict databases. Undefined if there are no strict databases. */
   readonly strict?: Pick<GroupView, "isReady" | "unavailableReason"> | undefined;
-  /** The same for people; undefined: there are none. */
+  /** Describes the Raft group of the strict databases for operators, if there is one. */
   readonly strictView?: (() => DescribedGroup | undefined) | undefined;
-  /** The server that keeps the data; undefined: the node does. */
+  /** The backend in proxy mode. Undefined if the node stores the data itself. */
   readonly backend?: Pick<Backend, "isUp" | "address" | "error"> | undefined;
-  /** Asks the server that has all the data why it refuses commands; undefined: it does not, or there is none. */
+  /**
+   * Asks the backend that holds all data why it refuses commands. Resolves to undefined if it
+   * accepts commands, or if there is no such backend.
+   */
   readonly askServer?: (() => Promise<string | undefined>) | undefined;
   readonly state: ServingState;
   readonly timeoutFactor: TimeoutFactor;
@@ -46,16 +49,16 @@ export interface StatsSource {
 }
 
 export interface Page {
-  /** A part in braces stands for any one word. */
+  /** A segment in braces matches any single segment. */
   readonly path: string;
   readonly methods: readonly string[];
-  /** What it tells or does, for the index: a sentence without its end. */
+  /** The description on the index page, without a final period. */
   readonly about: string;
-  /** Only members of a ring have it: its answer is of ofRing(). */
+  /** Set if only ring members have the endpoint. Its handler must be wrapped in ofRing(). */
   readonly isOfRing?: true;
-  /** The last part in braces stands for all that follows, as it was sent. */
+  /** Set if the last segment in braces matches the rest of the path, exactly as it was sent. */
   readonly takesRest?: true;
-  /** `words`: what the path has in the place of each part in braces, and behind the first part. */
+  /** The handler. `words` holds the path segments after the first. */
   readonly answer: (
     source: StatsSource,
     words: readonly string[],
@@ -63,18 +66,21 @@ export interface Page {
   ) => Response | Promise<Response>;
 }
 
-/** Methods of a page that tells, and of one that changes the node; Dynomite tools change by GET. */
+/**
+ * The methods of read-only endpoints, and of administrative ones. Dynomite's tools make changes
+ * with GET.
+ */
 export const TELL: readonly string[] = ["GET", "HEAD"];
 export const CHANGE: readonly string[] = ["GET", "POST"];
-/** It changes the node on every page that has it. */
+/** A DELETE request counts as a change on every endpoint that accepts it. */
 export const DELETE = "DELETE";
 
-/** Whether a request with this method changes the node. */
+/** Returns true if a request with this method changes the node. */
 export function isChange({ methods }: Page, method: string): boolean {
   return methods === CHANGE || method === DELETE;
 }
 
-/** What a page of a ring answers on a node that is alone. */
+/** Wraps a handler that needs a ring, so that a standalone node responds with 404. */
 export function ofRing(
   answer: (ring: RingView, source: StatsSource, words: readonly string[]) => Response,
 ): Page["answer"] {

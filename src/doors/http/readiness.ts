@@ -1,9 +1,9 @@
-/** The page /readyz: whether clients are answered, and why not. */
+/** Implements /readyz, which reports whether the node can serve clients and, if not, why. */
 import type { TroubledServer } from "../../ring/report/view.ts";
 import type { StatsSource } from "./page.ts";
 import { text } from "./responses.ts";
 
-/** 200, or 503 with the reason. */
+/** Responds with 200, or with 503 and the reason. */
 export async function tellReadiness(source: StatsSource): Promise<Response> {
   const reason = await whyNotReady(source);
   if (reason !== undefined) return text(503, `${reason}\n`);
@@ -12,8 +12,8 @@ export async function tellReadiness(source: StatsSource): Promise<Response> {
 }
 
 /**
- * The same for members that are started one after the other, each when the one before it is ready: those that start later are not waited
- * for, or they would never come.
+ * Readiness for members that are started in order, each after the previous one is ready. It does
+ * not wait for members that start later, because they would then never be started.
  */
 export async function tellOrderedReadiness(source: StatsSource): Promise<Response> {
   if (source.ring?.awaitsLater !== true) return tellReadiness(source);
@@ -23,14 +23,17 @@ export async function tellOrderedReadiness(source: StatsSource): Promise<Respons
     : text(503, `${reason}\n`);
 }
 
-/** Why clients should not come here now; undefined: they are answered. `alone`: whatever other members have to do with it. */
+/**
+ * Returns the reason why the node is not ready, or undefined if it is ready. With `alone`, reasons
+ * that depend on other members are ignored.
+ */
 export async function whyNotReady(source: StatsSource, alone = false): Promise<string | undefined> {
   const says = await source.askServer?.();
   if (says !== undefined) return `refusing: the backend refuses commands: ${says}`;
   return whyNotAlone(source) ?? (alone ? undefined : whyNotWithOthers(source));
 }
 
-/** What has nothing to do with other members. */
+/** Checks the conditions that do not depend on other members. */
 function whyNotAlone({ isDraining, ring, backend, state }: StatsSource): string | undefined {
   if (isDraining()) return "draining";
   if (backend?.isUp === false) {
@@ -40,13 +43,14 @@ function whyNotAlone({ isDraining, ring, backend, state }: StatsSource): string 
   return state.name === "normal" ? undefined : state.refusal(false);
 }
 
-/** A node that has not reached most of its datacenter says this. */
+/** Prefix of the refusal of a node that has not yet reached a majority of its datacenter. */
 const STARTS = "LOADING ";
 
 function whyNotWithOthers(source: StatsSource): string | undefined {
   const { ring, settings } = source;
   if (ring?.refusal !== undefined) return ring.refusal;
-  // Where no server takes writes, clients are no better off elsewhere: they still read, and free memory.
+  // If no backend accepts writes, stay ready: no other member is better, and clients can still read
+  // and free memory.
   if (ring?.trouble !== undefined && (!ring.trouble.answersReads || ring.trouble.isOutdone)) {
     return refusing(ring.trouble);
   }
@@ -76,7 +80,10 @@ const refusing = ({ says, isOutdone }: TroubledServer): string =>
       : "; the backends of all other reachable members refuse commands too"
   }`;
 
-/** A group in which the node is about to get its vote back; one that has lost its majority gives none. */
+/**
+ * Returns the name of a group in which this node is about to regain its vote. Groups without a
+ * majority are skipped, because they cannot restore the vote.
+ */
 function groupWithoutVote({ groups }: StatsSource): string | undefined {
   return [...(groups?.all ?? [])].find(([, { status }]) => {
     if (status?.role !== "returns") return false;

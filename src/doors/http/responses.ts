@@ -1,4 +1,4 @@
-// Answers of the HTTP door.
+// Builds the responses of the HTTP endpoints.
 
 export function text(status: number, body: string): Response {
   return respond(status, "text/plain; charset=utf-8", body);

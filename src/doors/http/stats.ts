@@ -1,4 +1,5 @@
-// The HTTP door for operators: health, metrics and facts of a node, as a `fetch`-style handler that any runtime can serve.
+// The HTTP endpoints for operators (health, metrics and node information), as a `fetch`-style
+// handler that any runtime can serve.
 
 import { describeRing } from "../../ring/report/view.ts";
 import { refuseChange } from "./changes.ts";
@@ -10,13 +11,16 @@ import { isChange, ofRing, type Page, type StatsSource, TELL } from "./page.ts";
 import { tellOrderedReadiness, tellReadiness } from "./readiness.ts";
 import { json, respond, text } from "./responses.ts";
 
-/** Who sent a request, as the runtime knows it. */
+/** The runtime's information about the sender of a request. */
 export interface HttpClient {
-  /** It is a program on this machine. */
+  /** True if the request comes from this machine. */
   readonly isLocal: boolean;
-  /** Where it is, "host:port". */
+  /** The sender's address, as "host:port". */
   readonly remoteAddress: string;
-  /** Path and query as they were sent, where the runtime knows them: a Request has no parts "." and ".." any more. */
+  /**
+   * The raw path and query, if the runtime has them. A Request normalizes "." and ".." segments
+   * away.
+   */
   readonly target?: string;
   /**
    * Opens a pipe for a response body, whose writes fail after the client has disconnected. Runtimes
@@ -25,19 +29,19 @@ export interface HttpClient {
   readonly openPipe?: () => TransformStream<Uint8Array, Uint8Array>;
 }
 
-/** Why a request is not answered, and the status that says so. */
+/** The status and reason with which a request is refused. */
 export interface HttpRefusal {
   readonly status: number;
   readonly reason: string;
 }
 
-/** Answers a request. It never rejects: what goes wrong is an answer too. */
+/** Handles a request. It never rejects: failures become error responses. */
 export type HttpHandler = (request: Request, client: HttpClient) => Promise<Response>;
 
 /**
- * Makes the handler. Any path that is not in PAGES is 404, any method that a page does not have 405, both with a text that says what
- * there is. A request that changes the node is refused (403) unless it comes from this machine or brings the token of the
- * setting statsToken.
+ * Creates the handler. An unknown path gets 404 and an unsupported method gets 405, both with a
+ * list of the alternatives. A request that changes the node gets 403 unless it comes from this
+ * machine or carries the token of the `statsToken` setting.
  */
 export function statsHandler(source: StatsSource): HttpHandler {
   return async (request, client) => {
@@ -128,7 +132,7 @@ const PAGES: readonly Page[] = [
 
 const PATHS = PAGES.map(({ path }) => path);
 
-/** The page at a path; a part in braces stands for any one word. */
+/** Finds the endpoint for a path. A segment in braces matches any single segment. */
 function findPage(pathname: string): Page | undefined {
   const words = pathname.split("/");
   return PAGES.find(({ path, takesRest }) => {
@@ -143,7 +147,7 @@ function findPage(pathname: string): Page | undefined {
   });
 }
 
-/** What a path has behind its first part. */
+/** Returns the path segments after the first. */
 function wordsOf(pathname: string, { path, takesRest }: Page): readonly string[] {
   const words = pathname.split("/").slice(2);
   if (takesRest !== true) return words;
@@ -151,7 +155,10 @@ function wordsOf(pathname: string, { path, takesRest }: Page): readonly string[]
   return [...words.slice(0, last), words.slice(last).join("/")];
 }
 
-/** A Request has no parts "." and ".." any more, which keys of the map may be. */
+/**
+ * Returns the request's path. Map keys use the raw path, because a key may be "." or "..", which a
+ * Request normalizes away.
+ */
 function pathOf(request: Request, { target }: HttpClient): string {
   const sent = target?.replace(/[?#].*$/s, "");
   return sent?.startsWith("/map/") ? sent : new URL(request.url).pathname;

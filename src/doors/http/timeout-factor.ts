@@ -1,4 +1,4 @@
-// The timeout factor of Dynomite: so many times the configured time are commands allowed to wait for other members.
+// Dynomite's timeout factor, which multiplies the time that commands may wait for other members.
 
 import { SETTINGS } from "../../base/settings/setting-table.ts";
 import type { Settings } from "../../base/settings/settings.ts";
@@ -9,7 +9,7 @@ export const MAX_TIMEOUT_FACTOR = 10;
 export class TimeoutFactor {
   readonly #settings: Settings;
   #factor = 1;
-  /** `requestTimeoutMs` as it was set by others, in ms. */
+  /** The value of `requestTimeoutMs` before the factor is applied. */
   #configuredMs: number;
   #isOwnChange = false;
 
@@ -27,7 +27,10 @@ export class TimeoutFactor {
     return this.#factor;
   }
 
-  /** Changes the setting `requestTimeoutMs` to its configured value times the factor, which is brought within 1 and MAX_TIMEOUT_FACTOR. */
+  /**
+   * Sets `requestTimeoutMs` to its configured value times the factor, which is clamped between 1
+   * and MAX_TIMEOUT_FACTOR.
+   */
   set(factor: number): void {
     const within = Math.min(Math.max(1, factor), MAX_TIMEOUT_FACTOR);
     const timeoutMs = Math.min(this.#configuredMs * within, SETTINGS.requestTimeoutMs.max);

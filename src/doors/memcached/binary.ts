@@ -1,9 +1,11 @@
 /**
- * The binary protocol of memcached, which is not spoken here: who begins with it is told so in it, since a line of text would leave such
- * a client waiting. Requests and answers begin alike:
+ * Refuses memcached's binary protocol, which is not supported. The refusal is itself binary,
+ * because a text line would leave such a client waiting. Requests and responses have the same
+ * header:
  *
- *   0 magic (0x80 request, 0x81 answer)   1 opcode   2 bytes of the key (u16)   4 bytes of extras   5 data type
- *   6 vbucket, or status (u16)   8 bytes behind the header (u32)   12 opaque: comes back as it was sent (u32)   16 cas (u64)
+ *   0 magic (0x80 request, 0x81 response)   1 opcode   2 key length (u16)   4 extras length
+ *   5 data type   6 vbucket or status (u16)   8 body length (u32)
+ *   12 opaque, echoed in the response (u32)   16 cas (u64)
  */
 
 import type { MemcachedRun } from "../../codec/memcached-relay.ts";
@@ -11,19 +13,22 @@ import type { MemcachedRun } from "../../codec/memcached-relay.ts";
 const REQUEST = 0x80;
 const ANSWER = 0x81;
 export const BINARY_HEADER_BYTES = 24;
-/** "Unknown command", which clients of every kind take for an error. */
+/** The status "Unknown command", which every client treats as an error. */
 const UNKNOWN_COMMAND = 0x81;
 
 const TEXT = new TextEncoder().encode(
   "this address supports only the memcached text protocol: set the client to text (ASCII)",
 );
 
-/** Whether what a client begins with is of the binary protocol. No line of text begins so. */
+/**
+ * Returns true if a client's first byte belongs to the binary protocol. No text command starts with
+ * that byte.
+ */
 export function isBinary(bytes: Uint8Array, at = 0): boolean {
   return bytes[at] === REQUEST;
 }
 
-/** The answer to the request whose header begins at `at`. */
+/** Builds the error response to the request whose header starts at `at`. */
 export function refuseBinary(bytes: Uint8Array, at = 0): Uint8Array {
   const answer = new Uint8Array(BINARY_HEADER_BYTES + TEXT.length);
   const header = new DataView(answer.buffer);
@@ -36,7 +41,10 @@ export function refuseBinary(bytes: Uint8Array, at = 0): Uint8Array {
   return answer;
 }
 
-/** What the relay of a server reads of such a request, which comes from `at` up to `limit` at least. */
+/**
+ * Returns the run that makes the backend relay stop at a binary request. The bytes from `at` to
+ * `limit` have arrived so far.
+ */
 export function binaryRun(at: number, limit: number): MemcachedRun {
   const missing = BINARY_HEADER_BYTES - (limit - at);
   const isWhole = missing <= 0;

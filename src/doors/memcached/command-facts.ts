@@ -1,10 +1,13 @@
-/** What is known of each command of memcached's text protocol, beside how it runs. A missing row is an error of the types. */
+/** Metadata for each command of the memcached text protocol. A missing row is a type error. */
 import type { MemcachedInvalid, MemcachedRequest } from "../../codec/memcached-message.ts";
 
 export interface MemcachedFacts {
-  /** What it does with items. A read with "touch" changes when they expire. Left out: it writes them. */
+  /**
+   * How the command accesses items. "touch and read" also changes their expiry. If omitted, the
+   * command writes.
+   */
   readonly does?: "read" | "touch and read" | "nothing";
-  /** "noreply" may stand at its end. */
+  /** Set if the command line may end with "noreply". */
   readonly mayBeQuiet?: true;
 }
 
@@ -32,7 +35,7 @@ const FACTS: Readonly<Record<(MemcachedRequest | MemcachedInvalid)["command"], M
   stats: NOTHING,
   version: NOTHING,
   quit: NOTHING,
-  // The meta commands have a flag in the place of "noreply".
+  // The meta commands use a flag instead of "noreply".
   mg: READ,
   me: READ,
   ms: {},
@@ -46,6 +49,6 @@ export const factsOf = ({
   command,
 }: Pick<MemcachedRequest | MemcachedInvalid, "command">): MemcachedFacts => FACTS[command];
 
-/** Whether "noreply" may stand at the end of a line that begins with this word. */
+/** Returns true if the command with this name accepts "noreply". */
 export const mayBeQuiet = (word: string): boolean =>
   Object.hasOwn(FACTS, word) && FACTS[word as keyof typeof FACTS].mayBeQuiet === true;

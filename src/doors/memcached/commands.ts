@@ -1,4 +1,4 @@
-// Runs the requests of memcached clients, one after the other, and writes their answers.
+// Runs the requests of memcached clients in order, and writes their replies.
 
 import { latin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -46,7 +46,7 @@ export class MemcachedCommands {
     this.#retrieval = new Retrieval(parts);
   }
 
-  /** Runs a request, whose bytes are there until this returns. */
+  /** Runs a request. The request's bytes only need to be valid during the call. */
   run(request: MemcachedRequest | MemcachedInvalid, client: Requester): Ran | Promise<Ran> {
     const { mode, over } = this.#parts.pause;
     const { does } = factsOf(request);
@@ -58,7 +58,7 @@ export class MemcachedCommands {
     return this.#answer(request, client);
   }
 
-  /** Forgets a flush_all that has not come yet. */
+  /** Cancels a delayed flush_all. */
   close(): void {
     this.#flushTimer?.cancel();
   }
@@ -70,11 +70,11 @@ export class MemcachedCommands {
       this.#checkState(request);
       const ran = this.#dispatch(request, client);
       if (!(ran instanceof Promise)) return ran;
-      // Its bytes are gone by then.
+      // Copy the key, because the request's bytes are no longer valid when the promise settles.
       const kept = { ...request, ...("key" in request ? { key: request.key.slice() } : {}) };
       return ran.catch((error: unknown) => this.#failStore(error, kept, client, replies.length));
     } catch (error) {
-      // The values that were found stay: some may have left.
+      // Keep the values that a get has already written, because some of them may have been sent.
       const isGet = "keys" in request;
       return this.#failStore(error, request, client, isGet ? replies.length : before);
     }
@@ -87,7 +87,10 @@ export class MemcachedCommands {
     if (refusal !== undefined) throw new ItemError(refusal);
   }
 
-  /** Answers with an error; what there was no memory for goes with it. */
+  /**
+   * Replies with an error. If a set ran out of memory, the item that it would have replaced is
+   * removed.
+   */
   #failStore(
     error: unknown,
     request: MemcachedRequest | MemcachedInvalid,
@@ -194,13 +197,13 @@ export class MemcachedCommands {
     return removes === undefined ? answer() : this.#remove(removes.key, client, answer);
   }
 
-  /** Removes an item as its client may, and goes on however that ends. */
+  /** Deletes an item on behalf of the client, then calls `then` whether or not that succeeded. */
   #remove(key: Uint8Array, client: Requester, then: () => Ran): Ran | Promise<Ran> {
     const ran = this.run({ command: "delete", key, noreply: true }, client);
     return ran instanceof Promise ? ran.then(then) : then();
   }
 
-  /** Runs an operation on one item, and has `answer` write what it came to. */
+  /** Runs an operation on one item, and calls `answer` to write the reply. */
   #item(
     key: Uint8Array,
     operation: ItemOperation,

@@ -1,4 +1,5 @@
-// One client of the memcached door: keeps what came of a request in part, runs whole ones, sends their answers together.
+// A memcached client connection. It buffers incomplete requests, runs complete ones, and sends
+// their replies in batches.
 
 import { concat } from "../../codec/concat.ts";
 import type { MemcachedRequests } from "../../codec/memcached.ts";
@@ -11,10 +12,10 @@ import type { MemcachedCommands } from "./commands.ts";
 import { ReplyBuffer } from "./reply-buffer.ts";
 import type { Ran, Requester } from "./requester.ts";
 
-/** What a connection needs of the door that it came in by. */
+/** The services that a connection needs from the memcached door. */
 export interface MemcachedOwner extends ConnectionDoor<MemcachedConnection> {
   readonly commands: MemcachedCommands;
-  /** Every whole request in `bytes`. */
+  /** Parses every complete request in `bytes`. */
   parse(bytes: Uint8Array): MemcachedRequests;
 }
 
@@ -23,22 +24,22 @@ type ClientState = OpenConnection["session"];
 export class MemcachedConnection extends ClientConnection<ClientState> implements Requester {
   readonly replies: ReplyBuffer;
   readonly #door: MemcachedOwner;
-  /** What has come and was not read yet, and how much of it there must be before it is worth looking at. */
+  /** Unparsed input. It is not parsed again until it has #neededBytes bytes. */
   #pending: Uint8Array[] = [];
   #pendingBytes = 0;
   #neededBytes = 0;
-  /** Requests that were read and have not run, from #next on; their bytes are #queued bytes of this connection. */
+  /** Parsed requests. Those from #next on have not run yet. They occupy #queuedBytes bytes. */
   #requests: readonly (MemcachedRequest | MemcachedInvalid)[] = [];
   #next = 0;
   #queuedBytes = 0;
-  /** Bytes to come that belong to a value which was refused. */
+  /** Bytes still to be skipped, because they belong to a refused value. */
   #discard = 0;
-  /** Nothing of it has been read yet. */
+  /** True until the first bytes have been parsed. */
   #isNew = true;
   keysDone = 0;
-  /** Nothing more runs: close when what is answered has been sent. */
+  /** True if no more requests will run. The connection closes once its replies are sent. */
   #ending = false;
-  /** The other side sends nothing more. */
+  /** True if the client has closed its side of the connection. */
   #ended = false;
 
   constructor(door: MemcachedOwner, stream: ByteStream, facts: ClientState["facts"]) {
@@ -51,7 +52,7 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
     return this.#pendingBytes + this.#queuedBytes + this.heldInFrontBytes;
   }
 
-  /** Whether it is to close when what has come is answered. */
+  /** True if the connection will close once the received requests are answered. */
   get isFinishing(): boolean {
     return this.#ended;
   }
@@ -76,12 +77,12 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
     this.#requests = [];
   }
 
-  /** Answers what has come, then closes. */
+  /** Answers the received requests, then closes the connection. */
   finish(): void {
     this.ended();
   }
 
-  /** Closes the connection: after what has been answered is sent, or at once. */
+  /** Closes the connection, either after sending the pending replies or immediately. */
   kill(afterReplies: boolean): void {
     if (this.isClosed) return;
     this.#ending = true;
@@ -106,7 +107,7 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
     if (this.#next < this.#requests.length) this.#keepRequests(rest);
   }
 
-  /** Reads the whole requests in `bytes`, and keeps the rest. */
+  /** Parses the complete requests in `bytes`, and buffers the rest. */
   #read(bytes: Uint8Array): void {
     if (this.#isNew && isBinary(bytes)) {
       this.#readBinary(bytes);
@@ -122,7 +123,7 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
       this.#setPending([rest], rest.length);
       this.#neededBytes = rest.length + wanted;
     } else if (error !== null) {
-      // What follows cannot be read any more.
+      // The rest of the input cannot be parsed, so reply with an error and close.
       this.#requests = [
         ...requests,
         { command: "invalid", error, reply: TOO_LONG, line: NOTHING },
@@ -131,7 +132,9 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
     }
   }
 
-  /** Says in the binary protocol that this is none. */
+  /**
+   * Replies in the binary protocol that it is not supported, once the request header is complete.
+   */
   #readBinary(bytes: Uint8Array): void {
     if (bytes.length >= BINARY_HEADER_BYTES) {
       this.write(refuseBinary(bytes));
@@ -143,7 +146,7 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
     }
   }
 
-  /** Runs what has been read, and reads on, until something has to wait. */
+  /** Runs parsed requests and parses more input, until the client has to wait. */
   #advance(): void {
     this.#door.updateClock();
     while (!this.waiting && !this.#ending && !this.isClosed) {
@@ -205,7 +208,10 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
     if (this.#ended && !this.#ending) this.#end();
   }
 
-  /** Requests wait, and their bytes are the stream's: reads them again from a copy. */
+  /**
+   * Parses waiting requests again from a copy, because they point into a buffer that the stream
+   * reuses.
+   */
   #keepRequests(bytes: Uint8Array): void {
     const copy = bytes.slice();
     const run = this.#next;

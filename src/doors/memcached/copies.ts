@@ -1,9 +1,9 @@
-// What must outlive the bytes that it was read from: requests and outcomes that wait.
+// Copies requests and outcomes that must outlive the buffers that they point into.
 
 import type { MemcachedInvalid, MemcachedRequest } from "../../codec/memcached-message.ts";
 import type { ItemOutcome } from "../../store/items.ts";
 
-/** An outcome that stays when the next operation runs. */
+/** Returns a copy of an outcome that stays valid after the next operation. */
 export function copyOfOutcome(outcome: ItemOutcome): ItemOutcome {
   const { item } = outcome;
   return item === undefined
@@ -11,7 +11,7 @@ export function copyOfOutcome(outcome: ItemOutcome): ItemOutcome {
     : { ...outcome, item: { ...item, value: item.value.slice() } };
 }
 
-/** A request whose bytes stay. */
+/** Returns a copy of a request that owns its bytes. */
 export function copyOfRequest<T extends MemcachedRequest | MemcachedInvalid>(request: T): T {
   const copy: Record<string, unknown> = { ...request };
   for (const [name, field] of Object.entries(copy)) {

@@ -1,4 +1,5 @@
-// The memcached door: takes streams in, one connection each, and holds all of them to the limits of the RESP door.
+// The memcached door (listener). It creates a connection for each stream, and enforces the same
+// limits as the RESP door.
 
 import type { Logger } from "../../base/logger.ts";
 import type { MemcachedFace, MemcachedRequests } from "../../codec/memcached.ts";
@@ -16,7 +17,7 @@ import { PeerItems } from "./peer-items.ts";
 import { RelayedRequests } from "./relayed-requests.ts";
 import { type Measured, MemcachedStatistics } from "./statistics.ts";
 
-/** What a door works with. */
+/** The dependencies of the memcached door. */
 export interface MemcachedDoorParts {
   readonly node: RingletNode;
   readonly dispatcher: Dispatcher;
@@ -86,12 +87,12 @@ export class MemcachedDoor implements MemcachedOwner {
     return this.#open.isOverBudget;
   }
 
-  /** Clients that are connected. */
+  /** The open connections. */
   get connections(): ReadonlySet<MemcachedConnection> {
     return this.#open.all;
   }
 
-  /** Takes a client in, or refuses it with the reason. */
+  /** Accepts a client, or refuses it with an error reply. */
   accept(stream: ByteStream): void {
     const refusal = this.#refusal(stream);
     if (refusal !== undefined) {
@@ -106,7 +107,10 @@ export class MemcachedDoor implements MemcachedOwner {
     served.start(connection);
   }
 
-  /** The client's stream as its connection sees it: with a server behind the node, without what passes to that. */
+  /**
+   * Returns the stream that the connection reads. In proxy mode, requests that are relayed to the
+   * backend bypass it.
+   */
   #serve(stream: ByteStream): ByteStream {
     const { node, dispatcher, limits } = this.#parts;
     const { behind, runtime, store } = node;
@@ -121,7 +125,9 @@ export class MemcachedDoor implements MemcachedOwner {
     });
   }
 
-  /** The transport does not let a client in; `stream`: where it can be told why. */
+  /**
+   * Refuses a client that the transport rejected. `stream`, if given, can carry the error reply.
+   */
   refuse(stream: ByteStream | undefined, reason: string): void {
     this.#reject(stream, `TLS: ${reason}`);
   }
@@ -142,12 +148,15 @@ export class MemcachedDoor implements MemcachedOwner {
     return undefined;
   }
 
-  /** Stops taking clients, and closes each one when what it has sent is answered; resolves when all are gone. */
+  /**
+   * Stops accepting clients, and closes each connection once its requests are answered. Resolves
+   * when all are closed.
+   */
   drain(): Promise<void> {
     return this.#open.drain();
   }
 
-  /** Closes every connection now, and the door for good. */
+  /** Closes every connection immediately, and closes the door permanently. */
   close(): void {
     this.commands.close();
     this.#open.close();
@@ -208,7 +217,7 @@ export class MemcachedDoor implements MemcachedOwner {
   }
 }
 
-/** Undefined: the database of memcached clients is not strict. */
+/** Returns access to the database of memcached clients if it is strict, and undefined otherwise. */
 function strictItems({ strict }: Dispatcher): StrictItems | undefined {
   if (strict?.covers(0) !== true) return undefined;
   const client = { database: 0, protocol: 3, noTouch: false, reads: "newest" } as const;

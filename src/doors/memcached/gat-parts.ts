@@ -1,17 +1,17 @@
-// gat and gats of many keys on their way to a memcached server, which reads long lines of get and gets alone: several lines, whose
-// replies become one.
+// Splits a long gat or gats request into several lines for a memcached backend, and merges the
+// replies. Memcached accepts long lines only for get and gets.
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { ReplySink } from "../../store/backend/connection.ts";
 import type { BackendError } from "../../store/backend/failure.ts";
 
-/** Longest line that is sent, its line end included. */
+/** Maximum length of a line, including CR LF. */
 const MAX_LINE_BYTES = 2048;
-/** "END" and its line end, and the byte in front of them where they are a line. */
+/** The bytes of "END\r\n". They form a line only at the start of the reply or after LF. */
 const END = [69, 78, 68, 13, 10];
 const LF = 10;
 
-/** The request, in lines that are not too long. */
+/** Splits a request into lines of at most MAX_LINE_BYTES. */
 export function partsOfGat(line: Uint8Array): Uint8Array[] {
   const [command, exptime, ...keys] = latin1(line)
     .split(/[ \r\n]+/)
@@ -30,19 +30,19 @@ export function partsOfGat(line: Uint8Array): Uint8Array[] {
 }
 
 export interface MergedReplies {
-  /** Bytes of the one reply. */
+  /** Receives bytes of the merged reply. */
   reply(bytes: Uint8Array): void;
-  /** It ends with an error; `torn`: in the middle of a value. */
+  /** Ends the reply with an error. `torn` is true if it ends in the middle of a value. */
   fail(error: BackendError, torn: boolean): void;
-  /** So many parts have been answered since the last time. */
+  /** Reports the number of parts answered since the previous call. */
   settled(count: number): void;
 }
 
-/** Takes the replies of the parts, and hands out one: all values, and the END of the last. */
+/** Merges the replies to the parts into one reply, with all values and the END of the last part. */
 export class MergedParts implements ReplySink {
   #left: number;
   #answered = 0;
-  /** An error has ended the reply: what other parts have found is left out. */
+  /** True after an error has ended the reply. Values from the remaining parts are dropped. */
   #isOver = false;
   readonly #merged: MergedReplies;
 
@@ -62,7 +62,7 @@ export class MergedParts implements ReplySink {
       (end === 0 || bytes[end - 1] === LF);
     const given = hasEnd && this.#left !== 0 ? bytes.subarray(0, end) : bytes;
     if (given.length !== 0) this.#merged.reply(given);
-    // A line that ends a part otherwise is an error of the server.
+    // A part that ends with any line other than END is an error from the backend.
     if (count !== 0 && !hasEnd) this.#isOver = true;
   }
 

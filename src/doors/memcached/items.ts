@@ -1,5 +1,5 @@
-// The items of the node for the memcached door: on the node's own table, in a ring by way of the replicas of their keys, or by the log of
-// strict databases.
+// Runs memcached item operations on the local table, on the replicas of a ring, or through the Raft
+// log of a strict database.
 
 import { RingletError } from "../../base/errors.ts";
 import type { RespReplyFace } from "../../codec/resp-reply.ts";
@@ -15,22 +15,22 @@ import {
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { bytesNeeded, type ItemOperation, type ItemOutcome, runItem } from "../../store/items.ts";
 
-/** An operation that the node could not do, or does not know the outcome of; the message is that of the ring. */
+/** An operation failed, or its outcome is unknown. The message is the ring's error text. */
 export class ItemError extends Error {}
 
-/** What the door needs of the ring. */
+/** The parts of a ring that the memcached door uses. */
 export interface ItemsRing {
   readonly port: RingPort;
   readonly commands: Pick<RingCommands, "run">;
   readonly defaultLevels: SessionLevels;
-  /** Where memcached servers keep the items: what removes them all. */
+  /** Flushes the backends, if memcached backends store the items. */
   readonly server: { flush(): Promise<void> } | undefined;
 }
 
-/** What the door needs of a strict database. */
+/** The parts of a strict database that the memcached door uses. */
 export interface StrictItems {
   readonly store: EmbeddedStore | undefined;
-  /** Runs a command; what goes wrong is the reply. */
+  /** Runs a command. A failure is returned as an error reply. */
   run(words: readonly Uint8Array[], isRead: boolean): Promise<Uint8Array>;
 }
 
@@ -56,9 +56,9 @@ export class Items {
   }
 
   /**
-   * Runs an operation: at once where this node can by itself. `versions`: the client is told the version of the item, by which it may
-   * change it later. Throws, or rejects with, OutOfMemory (nothing was changed) and
-   * ItemError. The item of an outcome at once is there until the next operation.
+   * Runs an operation, synchronously if no other node is involved. `versions` is true if the client
+   * will see the item's CAS value. The item in a synchronous outcome is valid only until the next
+   * operation. Throws, or rejects with, OutOfMemory (nothing was changed) or ItemError.
    */
   run(
     key: Uint8Array,
@@ -84,12 +84,12 @@ export class Items {
     return undefined;
   }
 
-  /** Items that are there, those included that have expired and were not found yet. */
+  /** The number of items, including expired items that have not been removed yet. */
   get count(): number {
     return (this.#strict?.store ?? this.#store).databases[DATABASE]!.size;
   }
 
-  /** Whether this node's own copy is what a read answers. */
+  /** Returns true if this node's own copy is enough to answer a read. */
   #readsHere({ port, defaultLevels }: ItemsRing, key: Uint8Array): boolean {
     if (port.isFenced || port.refusal !== undefined) return false;
     const { local } = port.replicasOf(key);
@@ -111,7 +111,10 @@ export class Items {
     }
   }
 
-  /** A version is that of one server, which the executor has. */
+  /**
+   * Runs an operation on memcached backends. A CAS value is valid only on the backend of the key's
+   * executor, so a read that returns one is routed like a write.
+   */
   #runAtServer(
     ring: ItemsRing,
     key: Uint8Array,

@@ -1,24 +1,30 @@
-/** What memcached does about a line in error: it answers unless the line says noreply, and a value that is too large removes the old one. */
+/**
+ * Reproduces how memcached handles an invalid request line. It replies unless the line has noreply,
+ * and a value that is too large removes the old value.
+ */
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { MemcachedInvalid, MemcachedRequest } from "../../codec/memcached-message.ts";
 import { mayBeQuiet } from "./command-facts.ts";
 import { readMeta } from "./meta.ts";
 
 export interface LineFault {
-  /** Undefined: the client wants no answer. */
+  /** The error reply. Undefined if the client asked for no reply. */
   readonly reply: string | undefined;
   /**
-   * The item that "set" and "ms" were to replace, and the line that has a server remove it: nobody may take the old value for the one
-   * that a client has sent.
+   * The item that "set" or "ms" should have replaced, and the line that deletes it on a backend. It
+   * is removed so that no reader mistakes the old value for the new one.
    */
   readonly removes?: { readonly key: Uint8Array; readonly line: string } | undefined;
 }
 
-/** The answer to a line that is of no command, and so can say nothing of answers. */
+/** The reply to an unknown command, for which noreply has no meaning. */
 const UNKNOWN = "ERROR";
 const TOO_LARGE = "SERVER_ERROR object too large";
 
-/** `line`: as it came; `reply`: what such a line is answered with. */
+/**
+ * Decides how to handle an invalid line. `line` is the raw request, and `reply` is its default
+ * error reply.
+ */
 export function faultOf({ line, reply }: Pick<MemcachedInvalid, "line" | "reply">): LineFault {
   const [command = "", key = "", ...words] = latin1(line)
     .replace(/\r?\n$/, "")
@@ -39,7 +45,10 @@ export function faultOf({ line, reply }: Pick<MemcachedInvalid, "line" | "reply"
 
 const NOTHING = new Uint8Array(0);
 
-/** The item that goes when there is no memory for a request: that of "set" and of "ms"; undefined: none. */
+/**
+ * Returns the key to remove when a "set" or "ms" runs out of memory, or undefined for other
+ * requests.
+ */
 export function replacedItem(request: MemcachedRequest | MemcachedInvalid): Uint8Array | undefined {
   if (request.command === "set") return request.key;
   if (request.command !== "ms") return undefined;

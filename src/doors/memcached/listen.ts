@@ -1,4 +1,4 @@
-// Lets memcached clients in to a node.
+// Opens a node's memcached listener.
 
 import { RingletError } from "../../base/errors.ts";
 import type { Listener } from "../../transport/stream.ts";
@@ -8,8 +8,11 @@ import { addMemcachedMetrics } from "./metrics.ts";
 import { holdPasswordRule } from "./password-rule.ts";
 
 /**
- * Resolves to where they connect. Call it once for a node. Throws SettingError while a password is set, which the memcached protocol cannot
- * ask for (none can be set from then on), and RingletError MEMCACHED_NEEDS_EMBEDDED_STORE for a node with a Redis server behind it.
+ * Starts listening and resolves to the listener. Call it at most once per node.
+ *
+ * Throws SettingError if a password is set, because the memcached protocol has no authentication.
+ * No password can be set afterwards. Throws RingletError MEMCACHED_NEEDS_EMBEDDED_STORE if the node
+ * has a Redis backend.
  */
 export async function listenMemcached(
   served: ServedNode,

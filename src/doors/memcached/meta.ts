@@ -1,4 +1,4 @@
-// The meta commands mg, ms, md, ma and me: their flags, what they do to an item, and their answers (memcached, doc/protocol.txt).
+// Parses and answers the meta commands mg, ms, md, ma and me. See doc/protocol.txt in memcached.
 
 import { decodeBase64 } from "../../base/base64.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -11,10 +11,10 @@ export type MetaRequest = Extract<
   { readonly key: Uint8Array; readonly tokens: readonly string[] }
 >;
 
-/** A request that was understood. */
+/** A parsed meta command. */
 export interface MetaCommand {
   readonly command: MetaRequest["command"];
-  /** The key itself, and as the client wrote it. */
+  /** The decoded key. `keyText` is the key as the client wrote it. */
   readonly key: Uint8Array;
   readonly keyText: string;
   readonly operation: ItemOperation;
@@ -28,8 +28,9 @@ interface MetaFlag {
 }
 
 /**
- * The flags that are known, most of them by every command: one that says nothing to a command is passed over, as memcached does. Not
- * known: those about stale items, about who fetches one anew, and whether one was fetched before (I, R, h, and N of mg).
+ * The flags that every command accepts. As in memcached, a flag that does not apply to a command is
+ * ignored. The flags for stale items, recaching and hit tracking (I, R, h, and N for mg) are not
+ * supported.
  */
 const KNOWN = "bcfklOqstvTCDFJM";
 const KNOWN_BESIDE: Readonly<Record<MetaRequest["command"], string>> = {
@@ -40,7 +41,7 @@ const KNOWN_BESIDE: Readonly<Record<MetaRequest["command"], string>> = {
   ma: "N",
 };
 
-/** Flags that take an argument: a number of 64 bits, of 32 bits, seconds, or anything. */
+/** Flags whose argument is a 64-bit number. The flags in SECONDS take a time in seconds. */
 const NUMBERS = "CDJ";
 const SECONDS = "NT";
 
@@ -55,7 +56,7 @@ const COUNT_MODES: Readonly<Record<string, boolean>> = { I: false, "+": false, D
 
 const MAX_NUMBER = 0xffff_ffff_ffff_ffffn;
 
-/** The command of a request, or the line that answers one that cannot be understood. */
+/** Parses a request. Returns the error line if the request is invalid. */
 export function readMeta(request: MetaRequest): MetaCommand | string {
   const { command } = request;
   const flags: MetaFlag[] = [];
@@ -84,13 +85,16 @@ export function readMeta(request: MetaRequest): MetaCommand | string {
   return { command, key, keyText: latin1(request.key), operation, flags, isQuiet };
 }
 
-/** What memcached says where it says `text` to mg and ms: the same to md and ma, whatever is wrong with a flag. */
+/**
+ * Returns memcached's error for a bad flag: `text` for mg and ms, and one generic error for md and
+ * ma.
+ */
 function refusal(command: MetaRequest["command"], text: string): string {
   const isShort = (command === "md" || command === "ma") && text !== LONG_OPAQUE;
   return isShort ? "CLIENT_ERROR invalid or duplicate flag" : text;
 }
 
-/** What is wrong with the argument of a flag. */
+/** Returns the error line for an invalid flag argument, or undefined if it is valid. */
 function wrongArgument(letter: string, argument: string): string | undefined {
   if (NUMBERS.includes(letter)) {
     const isNumber = /^\d{1,20}$/.test(argument) && BigInt(argument) <= MAX_NUMBER;
@@ -158,13 +162,16 @@ function operationOf(request: MetaRequest, has: Has): ItemOperation | string {
   }
 }
 
-/** An answer: its line, and a value in a block behind it; undefined: the client wants none. */
+/** A reply line, optionally followed by a data block. */
 export interface MetaAnswer {
   readonly line: string;
   readonly value?: Uint8Array | undefined;
 }
 
-/** The answer to a command that ended so. `now` in ms since the epoch. */
+/**
+ * Builds the reply for an outcome, or returns undefined if quiet mode suppresses it. `now` is in ms
+ * since the epoch.
+ */
 export function answerMeta(
   meta: MetaCommand,
   { status, item }: ItemOutcome,
@@ -197,14 +204,14 @@ export function answerMeta(
   return { line: `HD${returned(meta, item, now)}` };
 }
 
-/** What is known of an item. */
+/** Builds the reply to `me`, which shows an item's metadata. */
 function debugLine({ keyText }: MetaCommand, item: Item, now: number): string {
   const { idleSeconds, cas, value } = item;
   const left = secondsLeft(item, now);
   return `ME ${keyText} exp=${left} la=${idleSeconds} cas=${cas} fetch=no cls=1 size=${value.length}`;
 }
 
-/** What the flags of a command have its answer say, in their order. */
+/** Returns the return flags of a reply, in the order of the request's flags. */
 function returned(meta: MetaCommand, item?: Item, now = 0): string {
   let text = "";
   for (const { letter, argument } of meta.flags) {
@@ -241,7 +248,7 @@ function ofItem({ command }: MetaCommand, letter: string, item: Item, now: numbe
 
 const mayTellTime = (command: string) => command === "mg" || command === "ma";
 
-/** Seconds until an item expires, -1 for never. */
+/** Returns the seconds until an item expires, or -1 if it never does. */
 function secondsLeft({ expiry }: Item, now: number): number {
   return expiry === 0 ? -1 : Math.max(0, Math.ceil((expiry - now) / 1000));
 }

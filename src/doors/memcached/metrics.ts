@@ -5,7 +5,10 @@ import type { MemcachedDoor } from "./door.ts";
 
 const COMMANDS = ["get", "set", "touch", "flush", "meta"] as const;
 
-/** `isRelayed`: a server behind the node answers, and counts what it does. */
+/**
+ * Registers the metrics. If `isRelayed`, the backend runs and counts the commands, so only
+ * connections are counted here.
+ */
 export function addMemcachedMetrics(
   metrics: MetricRegistry,
   door: MemcachedDoor,

@@ -1,8 +1,12 @@
-// The memcached protocol has no password and no tickets, so a node that asks for either does not speak it.
+// The memcached protocol has no passwords or tickets, so a node that requires either must not serve
+// it.
 
 import { SettingError, type Settings } from "../../base/settings/settings.ts";
 
-/** Refuses a password, now and later, and keys of tickets. `servedBy`: what was asked for that lets memcached clients in. Throws SettingError. */
+/**
+ * Throws SettingError if a password or ticket keys are set, and rejects any later attempt to set a
+ * password. `servedBy` names the option that enabled memcached, for the message.
+ */
 export function holdPasswordRule(settings: Settings, servedBy: string): void {
   const check = (password: string): void => {
     if (password === "") return;

@@ -1,5 +1,6 @@
-// Requests of version 1 peers in the memcached text protocol, run as those of clients: by this node's own copy, or where a peer of another
-// datacenter forwards them, for all racks of this one.
+// Runs memcached text requests from Dynomite (dnode) peers like client requests. A request applies
+// to this node's own copy, or to all racks of this datacenter if a peer in another datacenter
+// forwarded it.
 
 import { concat } from "../../codec/concat.ts";
 import type { MemcachedFace } from "../../codec/memcached.ts";
@@ -16,11 +17,11 @@ export interface PeerItemsParts {
   readonly node: RingletNode;
   readonly clients: RingKeyspace;
   readonly codec: Pick<MemcachedFace, "parseMemcachedRequests"> & Pick<RespReplyFace, "parseReply">;
-  /** What runs requests on items, as for clients. */
+  /** Creates the command runner that clients also use. */
   readonly commandsOn: (items: Items) => MemcachedCommands;
 }
 
-/** A peer has chosen the replicas itself. */
+/** The peer has already chosen the replicas, so one is enough. */
 const ONE = { read: "DC_ONE", write: "DC_ONE" } as const;
 const NOTHING = new Uint8Array(0);
 const NOT_ALL = new TextEncoder().encode(
@@ -31,7 +32,7 @@ export class PeerItems {
   readonly #parts: PeerItemsParts;
   readonly #own: MemcachedCommands;
   readonly #forwarded: MemcachedCommands;
-  /** What a memcached server behind this node runs by itself. */
+  /** Passes requests directly to this node's memcached backend, if there is one. */
   readonly #passed: PassedRequests | undefined;
 
   constructor(parts: PeerItemsParts) {
@@ -42,7 +43,9 @@ export class PeerItems {
     this.#passed = node.behind && new PassedRequests(node.behind.backend);
   }
 
-  /** The reply; nothing where the peer wants none. `request` is kept until then. */
+  /**
+   * Returns the reply, which is empty if the peer wants none. `request` must stay valid until then.
+   */
   run(request: Uint8Array, isForwarded: boolean): Uint8Array | Promise<Uint8Array> {
     if (this.#passed !== undefined && !isForwarded) return this.#passed.run(request);
     const { node, codec } = this.#parts;

@@ -1,5 +1,5 @@
-// The requests of one memcached client on a node with a memcached server behind it: they go to the server in runs, as they came, over
-// a connection that clients share.
+// Relays the requests of one memcached client to a memcached backend. Requests are passed on
+// unchanged, in runs (batches), over a connection that clients share.
 
 import { fromLatin1 } from "../../base/latin1.ts";
 import type { MemcachedRelay, MemcachedRun } from "../../codec/memcached-relay.ts";
@@ -20,19 +20,19 @@ import { MergedParts, partsOfGat } from "./gat-parts.ts";
 import { faultOf } from "./line-faults.ts";
 
 const TEXT = new TextEncoder();
-/** Its answer ends the replies of a run whose number nobody knows. */
+/** Appended to a run with an unknown number of replies. Its reply marks the end of the run. */
 const VERSION = TEXT.encode("version\r\n");
-/** More bytes than the line of a long request has. */
+/** An upper bound on the command line of a request with a long value. */
 const HEAD_BYTES = 4096;
 const LF = 10;
 
-/** What of a run decides how it is sent. */
+/** The fields of a run that determine how it is sent. */
 type Sending = Pick<MemcachedRun, "answered" | "isMarked" | "versions">;
 
 export interface RelayedParts {
   readonly backend: Backend;
   readonly state: Pick<ServingState, "refusal">;
-  /** Longest value that the node holds for a client. */
+  /** Returns the maximum value size that the node buffers for a client. */
   readonly maxValueBytes: () => number;
 }
 
@@ -41,14 +41,16 @@ export class RelayedRequests implements ClientRequests<MemcachedRun>, ReplySink 
   readonly isBlocking = false;
   readonly isRaw = false;
   outstanding = 0;
-  /** Nothing of the client has been read yet. */
+  /** True until the client's first bytes have been parsed. */
   #isNew = true;
   readonly #client: RequestClient;
   readonly #backend: Backend;
   readonly #relay: MemcachedRelay;
   readonly #maxValueBytes: () => number;
   readonly #state: Pick<ServingState, "refusal">;
-  /** The shared connection that it is on: its order holds on one only. */
+  /**
+   * The shared backend connection of this client. Order is guaranteed only on a single connection.
+   */
   #shared: BackendConnection | undefined;
 
   constructor(client: RequestClient, { backend, state, maxValueBytes }: RelayedParts) {
@@ -76,7 +78,7 @@ export class RelayedRequests implements ClientRequests<MemcachedRun>, ReplySink 
     return this.#pass(held.peek(end), { answered: 1, isMarked: false, ...block, versions: 0 });
   }
 
-  /** A request has one data block: nothing is read on behind it. */
+  /** A request has only one data block, so there is never more to read after it. */
   rest(): CommandRest {
     return { status: "error", end: 0, wanted: 0, left: 0 };
   }
@@ -100,7 +102,7 @@ export class RelayedRequests implements ClientRequests<MemcachedRun>, ReplySink 
     }
   }
 
-  /** Answers a request that is not passed on; `request`: all that has come of it. */
+  /** Answers an invalid request instead of relaying it. `request` is the part received so far. */
   #answerFault(request: Uint8Array, reply: string): boolean {
     const line = request.subarray(0, request.indexOf(LF) + 1);
     const fault = faultOf({ line, reply });
@@ -146,7 +148,10 @@ export class RelayedRequests implements ClientRequests<MemcachedRun>, ReplySink 
     return true;
   }
 
-  /** Passes on a run with gets that go together, and what stands between them as it came. */
+  /**
+   * Relays a run in which consecutive gets are merged. The requests between them are sent
+   * unchanged.
+   */
   #passJoined(bytes: Uint8Array, { answered, joined }: MemcachedRun): boolean {
     const connection = this.#open(answered);
     if (connection === undefined) return false;
@@ -164,7 +169,10 @@ export class RelayedRequests implements ClientRequests<MemcachedRun>, ReplySink 
     return true;
   }
 
-  /** Takes the replies of a run that is marked: the last one that is counted is the mark. */
+  /**
+   * Returns the sink for a run that ends with a VERSION marker. The last counted reply is the
+   * marker's.
+   */
   #markedSink(): ReplySink {
     return {
       replies: (bytes, count) => {
@@ -179,7 +187,10 @@ export class RelayedRequests implements ClientRequests<MemcachedRun>, ReplySink 
     };
   }
 
-  /** Passes on gat or gats in several lines, since the server takes no longer ones; the client gets one answer. */
+  /**
+   * Relays a long gat or gats as several lines, because the backend limits their length. The client
+   * gets a single reply.
+   */
   #passGat(line: Uint8Array): boolean {
     const connection = this.#open(1);
     if (connection === undefined) return false;
@@ -198,14 +209,17 @@ export class RelayedRequests implements ClientRequests<MemcachedRun>, ReplySink 
     return true;
   }
 
-  /** Undefined: the next requests must wait; FAILED: they have been answered with an error, `answered` times. */
+  /**
+   * Returns the backend connection. Returns undefined if the requests must wait, or FAILED if
+   * `answered` error replies have been sent instead.
+   */
   #open(answered: number): BackendConnection | typeof FAILED | undefined {
     const refusal = this.#state.refusal(true);
     if (refusal !== undefined)
       return this.#answer(`SERVER_ERROR ${refusal}`, answered) ? FAILED : undefined;
     if (this.#client.isFull) return this.#client.waitFor("output");
     if (this.#shared?.isOpen !== true) {
-      // What was lost with it has been answered.
+      // Requests that were lost with the previous connection have already been answered.
       this.#shared = this.#backend.share();
       if (this.#shared === undefined) {
         this.#backend.counters.droppedRequests += answered;
@@ -216,7 +230,10 @@ export class RelayedRequests implements ClientRequests<MemcachedRun>, ReplySink 
     return withRoom(this.#shared, this.#client);
   }
 
-  /** Answers a line of the node's own, behind all replies; false: it must wait. */
+  /**
+   * Sends a reply from the node itself, after all outstanding replies. Returns false if it has to
+   * wait for them.
+   */
   #answer(line: string | undefined, count = 1): boolean {
     if (this.outstanding !== 0) {
       this.#client.waitFor("replies");
@@ -235,7 +252,7 @@ export class RelayedRequests implements ClientRequests<MemcachedRun>, ReplySink 
     }
   }
 
-  // ---- What the server answers --------------------------------------------------------------------------------------
+  // ReplySink: replies from the backend.
 
   replies(bytes: Uint8Array, count: number): void {
     this.outstanding -= count;

@@ -1,8 +1,11 @@
-// Replies of the memcached protocol on their way to a client: they are gathered, and leave together.
+// Buffers memcached replies, so that they are sent to the client in batches.
 
 import type { Item } from "../../store/items.ts";
 
-/** Bytes to begin with, from which on they leave, and above which a value is not copied before it is sent. */
+/**
+ * The initial buffer size, the size that triggers a flush, and the size above which a value is sent
+ * without copying.
+ */
 const FIRST_BYTES = 16 * 1024;
 const MANY_BYTES = 256 * 1024;
 const LARGE_VALUE_BYTES = 64 * 1024;
@@ -16,22 +19,22 @@ export class ReplyBuffer {
   #bytes = new Uint8Array(FIRST_BYTES);
   #length = 0;
 
-  /** `send` takes bytes that are there until it returns. */
+  /** The bytes passed to `send` are valid only during the call. */
   constructor(send: (bytes: Uint8Array) => void) {
     this.#send = send;
   }
 
-  /** Bytes that have not left. */
+  /** Number of buffered bytes. */
   get length(): number {
     return this.#length;
   }
 
-  /** Takes back what was written since there were `length` bytes. */
+  /** Discards everything after the first `length` buffered bytes. */
   truncate(length: number): void {
     this.#length = Math.min(this.#length, length);
   }
 
-  /** Sends what is there. */
+  /** Sends the buffered bytes. */
   flush(): void {
     if (this.#length === 0) return;
     this.#send(this.#bytes.subarray(0, this.#length));
@@ -39,14 +42,16 @@ export class ReplyBuffer {
     if (this.#bytes.length > MANY_BYTES * 2) this.#bytes = new Uint8Array(FIRST_BYTES);
   }
 
-  /** A line of text, one character per byte. */
+  /** Appends a line of Latin-1 text. */
   line(text: string): void {
     this.#reserve(text.length + 2);
     this.#text(text);
     this.#end();
   }
 
-  /** VALUE of get and its kind; `cas`: with the version of the item. */
+  /**
+   * Appends a VALUE line and its data block. With `cas`, the line includes the item's CAS value.
+   */
   value(key: Uint8Array, item: Item, cas: boolean): void {
     this.#reserve(key.length + 64);
     this.#text("VALUE ");
@@ -60,7 +65,7 @@ export class ReplyBuffer {
     this.block(item.value);
   }
 
-  /** A block of data and the end of its line. */
+  /** Appends a data block followed by CR LF. */
   block(bytes: Uint8Array): void {
     if (bytes.length > LARGE_VALUE_BYTES) {
       this.flush();

@@ -1,15 +1,18 @@
-// What the requests of a memcached client see of it, and what becomes of them.
+// The view of a client that memcached commands work with, and the result of running a request.
 
 import type { ReplyBuffer } from "./reply-buffer.ts";
 
-/** The client of a request. */
+/** The client that sent a request. */
 export interface Requester {
   readonly replies: ReplyBuffer;
-  /** How many keys of the request that runs have been answered. */
+  /** Number of keys of the current request that have been answered. */
   keysDone: number;
-  /** Whether replies must leave before there are more. */
+  /** True if output must drain before more replies are written. */
   readonly mustWait: boolean;
 }
 
-/** What became of a request: it is answered, it goes on when replies have left, the connection is to close. */
+/**
+ * The result of running a request: it is complete, it continues after output drains, or the
+ * connection must close.
+ */
 export type Ran = "answered" | "held" | "quit";

@@ -1,4 +1,4 @@
-// get, gets, gat and gats: many keys in one request, some of which other nodes have.
+// Implements get, gets, gat and gats, whose keys may be stored on other nodes.
 
 import type { ItemOperation, ItemOutcome } from "../../store/items.ts";
 import { copyOfOutcome } from "./copies.ts";
@@ -6,7 +6,7 @@ import type { Items } from "./items.ts";
 import type { Ran, Requester } from "./requester.ts";
 import type { MemcachedStatistics } from "./statistics.ts";
 
-/** Keys of one request that other nodes are asked for at a time. */
+/** Maximum number of keys of one request that are fetched from other nodes concurrently. */
 const KEYS_AT_ONCE = 64;
 
 /** Looks up the keys of get, gets, gat and gats. */
@@ -19,7 +19,7 @@ export class Retrieval {
     this.#statistics = statistics;
   }
 
-  /** Answers as many keys of a request as the client takes now. */
+  /** Answers the keys of a request until it is complete or the client's output is full. */
   run(
     keys: readonly Uint8Array[],
     operation: ItemOperation,
@@ -41,7 +41,7 @@ export class Retrieval {
     return "answered";
   }
 
-  /** Asks for some keys at a time. `first`: the outcome of the first key, which was asked for already. */
+  /** Fetches a batch of keys concurrently. `first` is the pending outcome of the first key. */
   async #getElsewhere(
     keys: readonly Uint8Array[],
     first: Promise<ItemOutcome>,

@@ -1,13 +1,16 @@
-// What the memcached door counts, and the answer to "stats".
+// The counters of the memcached door, and the reply to "stats".
 
 import type { Settings } from "../../base/settings/settings.ts";
 import type { NodeFacts } from "../../server/session-command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 
-/** The version of memcached whose commands the door speaks: what clients look at before they use a command. */
+/**
+ * The memcached version that the door is compatible with. Clients check it before they use a
+ * command.
+ */
 export const MEMCACHED_VERSION = "1.6.18";
 
-/** What is counted, by the names that "stats" gives it. */
+/** The counters, by their names in "stats". */
 const COUNTERS = [
   "cmd_get",
   "cmd_set",
@@ -34,7 +37,7 @@ const COUNTERS = [
 
 export type CounterName = (typeof COUNTERS)[number];
 
-/** What the answer to "stats" tells of beside the counters. */
+/** The values other than counters that "stats" reports. */
 export interface Measured {
   readonly store: EmbeddedStore;
   readonly settings: Settings;
@@ -50,24 +53,24 @@ type Counter = readonly [name: string, value: string | number];
 
 export class MemcachedStatistics {
   readonly #counts = new Map<CounterName, number>(COUNTERS.map((name) => [name, 0]));
-  /** What the counters were at "stats reset". */
+  /** The values of the counters at the last "stats reset". */
   readonly #before = new Map<CounterName, number>(COUNTERS.map((name) => [name, 0]));
 
   count(name: CounterName, by = 1): void {
     this.#counts.set(name, this.#counts.get(name)! + by);
   }
 
-  /** Has "stats" count anew. */
+  /** Restarts the counters that "stats" reports from zero. */
   reset(): void {
     for (const name of COUNTERS) this.#before.set(name, this.#counts.get(name)!);
   }
 
-  /** What was counted since the start. */
+  /** Returns a counter's total since the node started, ignoring resets. */
   total(name: CounterName): number {
     return this.#counts.get(name)!;
   }
 
-  /** "stats" without a word behind it. */
+  /** Returns the fields of "stats" without arguments. */
   general(measured: Measured): Counter[] {
     const { store, settings, facts, upSeconds } = measured;
     const cpu = facts.cpuSeconds();
@@ -109,14 +112,14 @@ export class MemcachedStatistics {
   }
 }
 
-/** Counters that stand elsewhere in the answer. */
+/** Counters that appear separately from the others in the reply. */
 const LATER: ReadonlySet<CounterName> = new Set([
   "total_connections",
   "rejected_connections",
   "total_items",
 ]);
 
-/** The lines that answer "stats" with these words behind it. */
+/** Returns the reply lines for "stats" with the given arguments. */
 export function statisticsLines(
   tokens: readonly string[],
   { statistics, measure, port }: StatisticsParts,
@@ -150,7 +153,7 @@ export interface StatisticsParts {
   readonly port: () => number;
 }
 
-/** "stats settings", by memcached's names. */
+/** Returns the fields of "stats settings", with memcached's names. */
 function settingsCounters(settings: Settings, port: number): Counter[] {
   const policy = settings.get("maxMemoryPolicy");
   return [

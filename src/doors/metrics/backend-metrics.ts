@@ -1,11 +1,11 @@
-// The metrics of the server behind a node: connections, requests, and what went wrong.
+// Metrics of the backend in proxy mode: connections, requests and errors.
 
 import type { MetricRegistry } from "../../base/metrics.ts";
 import type { RingServer } from "../../ring/redis-servers/ring-server.ts";
 import type { Backend } from "../../store/backend/backend.ts";
 import { codeWordOf, TROUBLES } from "../../store/backend/server-trouble.ts";
 
-/** What a member of a ring has seen of the server behind it. */
+/** Registers the additional backend metrics of a ring member. */
 export function addRingServerMetrics(metrics: MetricRegistry, server: RingServer): void {
   const { store } = server;
   metrics.add({

@@ -1,4 +1,4 @@
-// The metrics of those who follow changes.
+// Metrics of the change feed and its subscribers.
 
 import type { MetricRegistry } from "../../base/metrics.ts";
 import type { ChangePushes } from "../../server/pushes/change-pushes.ts";

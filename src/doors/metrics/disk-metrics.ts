@@ -1,4 +1,4 @@
-// The metrics of a node that keeps its data on a disk.
+// Metrics of a node that persists its data to disk.
 
 import type { MetricRegistry } from "../../base/metrics.ts";
 import type { PersistedTable } from "../../store/disk/persisted-table.ts";

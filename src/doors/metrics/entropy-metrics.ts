@@ -1,4 +1,4 @@
-// The metrics of the entropy channel.
+// Metrics of the entropy channel, which transfers snapshots.
 
 import type { MetricRegistry } from "../../base/metrics.ts";
 import type { CycleCounts, EntropyChannel } from "../../entropy/channel.ts";

@@ -1,4 +1,4 @@
-// The metrics of groups, and of the collections in them.
+// Metrics of Raft groups and their collections.
 
 import type { CounterFamily, MetricRegistry, Sample } from "../../base/metrics.ts";
 import { frontOf } from "../../collections/front.ts";

@@ -1,4 +1,4 @@
-// The metrics of the links of a member to its peers, Dynomite nodes too.
+// Metrics of a member's links to its peers, including Dynomite nodes.
 
 import type { MetricRegistry, Sample } from "../../base/metrics.ts";
 import type { DnodeCounters } from "../../link/dnode/counters.ts";
@@ -60,7 +60,7 @@ export function addLinkMetrics(metrics: MetricRegistry, ring: RingView): void {
   });
 }
 
-/** Connections of framing version 1, which Dynomite nodes speak. */
+/** Registers the metrics of dnode connections (framing version 1), which Dynomite nodes use. */
 function addDnode(metrics: MetricRegistry, ring: RingView): void {
   const add = (name: string, help: string, read: (of: DnodeCounters) => number | Sample[]) =>
     metrics.add({

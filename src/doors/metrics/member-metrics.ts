@@ -1,4 +1,4 @@
-// The metrics of what the members tell each other about themselves, and of finding those that do not answer.
+// Metrics of membership gossip and failure detection.
 
 import type { MetricRegistry } from "../../base/metrics.ts";
 import { HEALTH_STATES } from "../../members/failure-detector.ts";

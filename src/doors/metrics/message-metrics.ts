@@ -1,4 +1,4 @@
-// The metrics of messages that clients publish.
+// Metrics of Pub/Sub.
 
 import type { MetricRegistry } from "../../base/metrics.ts";
 import type { MessageLinks } from "../../ring/messages/message-links.ts";

@@ -1,4 +1,5 @@
-// The metrics of a node: what /metrics shows, read from the parts that count.
+// The metrics that every node has. Values are read from the node's components when /metrics is
+// requested.
 
 import { KERNEL_COMMANDS } from "../../base/generated/commands.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";

@@ -1,4 +1,4 @@
-// The metrics of comparing and repairing the replicas of a ring.
+// Metrics of anti-entropy repair, which compares and synchronizes the replicas of a ring.
 
 import type { MetricRegistry } from "../../base/metrics.ts";
 import type { RepairView, RingView } from "../../ring/report/view.ts";

@@ -1,4 +1,4 @@
-// The metrics of a member of a ring: what it has counted, and how each other member is.
+// Metrics of a ring member: its own counters, and the state of every other member.
 
 import type { MetricRegistry, Sample } from "../../base/metrics.ts";
 import { FRAME, FRAME_FIRST_OF } from "../../link/frame.ts";
@@ -164,7 +164,7 @@ function addMembers(metrics: MetricRegistry, ring: RingView): void {
 
 type LinkValue = (link: NonNullable<MemberView["link"]>) => number | undefined;
 
-/** Figures of the kernel that count one thing each. */
+/** Kernel counters that each map to one metric without labels. */
 const REQUEST_COUNTERS: readonly [name: string, counter: RingCounter, help: string][] = [
   ["requests", "slotsOpened", "Requests that waited for other members."],
   ["requests_failed", "slotsFailed", "Requests that could not get the answers they needed."],
@@ -264,7 +264,7 @@ function addRequests(metrics: MetricRegistry, ring: RingView): void {
   });
 }
 
-/** The kernel's types of frames by name. */
+/** The frame types that the kernel handles, with their names. */
 const KERNEL_FRAMES = Object.entries(FRAME).filter(([, type]) => type < FRAME_FIRST_OF.host);
 
 function addFrames(metrics: MetricRegistry, ring: RingView): void {

@@ -1,14 +1,14 @@
-// Samples as several metrics of a ring have them.
+// Helpers that build labelled samples for the ring metrics.
 
 import { formatHostPort } from "../../base/host-port.ts";
 import type { Sample } from "../../base/metrics.ts";
 import type { MemberView, RingView } from "../../ring/report/view.ts";
 
-/** A sample for each of several counts by name. */
+/** Returns one sample per entry of `counts`, with the entry's key as the label value. */
 export const samplesOf = (label: string, counts: Readonly<Record<string, number>>): Sample[] =>
   Object.entries(counts).map(([key, value]) => ({ labels: { [label]: key }, value }));
 
-/** A sample for each other member that has a value. */
+/** Returns one sample for each other member for which `read` returns a value. */
 export function perPeer(ring: RingView, read: (view: MemberView) => number | undefined): Sample[] {
   const { self } = ring.placement.topology;
   return ring.members().flatMap((view) => {

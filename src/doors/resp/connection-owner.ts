@@ -1,4 +1,4 @@
-/** The door of a client's connection. */
+/** The interface between a RESP connection and its door. */
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { RequestDriver } from "../../engine/client.ts";
 import type { Outcome } from "../../engine/kernel-driver.ts";
@@ -9,28 +9,31 @@ import type { Pace } from "../pace.ts";
 import type { InputOwner } from "./pending-input.ts";
 import type { ReplyGate } from "./reply-gate.ts";
 
-/** What a connection needs of the door that it came in by. */
+/** The services that a connection needs from the RESP door. */
 export interface ConnectionOwner<Connection> extends ConnectionDoor<Connection>, InputOwner {
   readonly driver: RequestDriver;
-  /** Longest command in bytes. */
+  /** Maximum size of a command, in bytes. */
   readonly maxRequestBytes: number;
-  /** Runs a command that the kernel hands over. */
+  /** Runs the commands that the kernel hands over to the host. */
   readonly dispatcher: {
     execute(session: ClientState, args: Arguments, reply: RespWriter): Outcome;
     mayReplyMuch(args: Arguments): boolean;
   };
-  /** Where replies wait for other nodes, in a ring. */
+  /** In a ring, holds back replies until other nodes have acknowledged them. */
   readonly gate: ReplyGate | undefined;
-  /** How fast clients may send. */
+  /** The rate limiter. */
   readonly pace: Pace;
-  /** Commands of all clients that have been run or refused. */
+  /** Total number of commands that have been run or refused, across all clients. */
   readonly commandCount: number;
-  /** A client is not read from: keepPace() is to be called until it is. */
+  /** Registers a throttled client. The door calls its keepPace() until reading resumes. */
   noteSlowed(connection: Connection): void;
-  /** How many bytes of the command in progress the kernel has read, when it is a long one; else 0. */
+  /**
+   * Returns how many bytes of a long, incomplete command the kernel has read, or 0 if there is no
+   * such command.
+   */
   readBytes(kernelConnection: number): number;
-  /** The client takes no answer any more: whether it waited for one that may never come, and does so no longer. */
+  /** Cancels the blocking command of a client that is closing. Returns true if there was one. */
   giveUpWait(connection: Connection): boolean;
-  /** Has `write` write a reply that came late, and sends it. */
+  /** Calls `write` to encode an asynchronous reply, and sends the reply. */
   writeLate(connection: Connection, write: (reply: RespWriter) => void): void;
 }

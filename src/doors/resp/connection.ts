@@ -1,4 +1,5 @@
-// One client of the RESP door: keeps what came of a command in progress, feeds whole commands, sends replies in order.
+// A RESP client connection. It buffers incomplete commands, feeds complete ones to the kernel, and
+// sends the replies in order.
 
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { SessionClient } from "../../engine/client.ts";
@@ -34,16 +35,18 @@ export class RespConnection
   readonly #door: ConnectionOwner<RespConnection>;
   readonly #pending: PendingInput;
   readonly #single: Uint8Array[] = [EMPTY];
-  /** The other side sends nothing more: close when everything is answered. */
+  /**
+   * True if the client has closed its side. The connection closes once every command is answered.
+   */
   #ended = false;
-  /** Close when no reply waits for other nodes any more. */
+  /** True if the connection must close once no reply is waiting for other nodes. */
   #endsWhenReleased = false;
   readonly #pushes = new ClientPushes();
-  /** What is still to come of a reply that is sent in parts; undefined: nothing. */
+  /** The unsent remainder of a reply that is sent in parts, if any. */
   #rest: RestOfReply | undefined;
   readonly #hasPace: boolean;
 
-  /** `hasPace`: whether it may send only so fast. */
+  /** `hasPace` is true if rate limits apply to this client. */
   constructor(
     door: ConnectionOwner<RespConnection>,
     stream: ByteStream,
@@ -69,17 +72,17 @@ export class RespConnection
     return this.#pending.bytes + this.heldInFrontBytes + (this.stream.heldBytes ?? 0);
   }
 
-  /** Whether replies wait for other nodes. */
+  /** Returns true if replies are waiting for other nodes. */
   #isGated(): boolean {
     return this.#door.gate?.isGated(this.kernelConnection) === true;
   }
 
-  /** Whether it is sent what it does not ask for each time. */
+  /** True if the client receives push messages. */
   get isPushedTo(): boolean {
     return this.#pushes.isExpected;
   }
 
-  /** Whether it is to close when what has come is answered. */
+  /** True if the connection will close once the received commands are answered. */
   get isFinishing(): boolean {
     return this.#ended;
   }
@@ -91,7 +94,7 @@ export class RespConnection
     return this.#isFull() || this.#door.isOverBudget;
   }
 
-  /** Whether more replies wait than may. */
+  /** Returns true if the unsent replies exceed the output limit. */
   #isFull(): boolean {
     return this.unsentBytes > this.#door.outputLimitBytes;
   }
@@ -179,32 +182,35 @@ export class RespConnection
     else if (this.takesReplies) this.#door.gate!.append(this.kernelConnection, bytes);
   }
 
-  /** Sends replies that have waited for other nodes. */
+  /** Sends replies that were waiting for other nodes. */
   release(bytes: Uint8Array): void {
     this.write(bytes);
   }
 
-  /** No reply waits for other nodes any more. */
+  /** Called when no reply is waiting for other nodes any longer. */
   released(): void {
     this.#pushes.drained();
     if (this.#endsWhenReleased && !this.isClosed) this.stream.end();
   }
 
-  /** Counts bytes that came from the client and do not come here: they are for the server behind the node. */
+  /** Counts input that bypasses this connection on its way to the backend. */
   override passedIn(bytes: number): void {
     super.passedIn(bytes);
     if (this.#hasPace && this.#door.pace.isLimited) this.#spend({ commands: 0, bytes });
     this.session.lastCommandAt = this.lastInputAt;
   }
 
-  /** Answers what has come, then closes. What may wait for ever gets no answer: the client can send it again elsewhere. */
+  /**
+   * Answers the received commands, then closes. A blocking command gets no reply, so that the
+   * client can retry it on another node.
+   */
   finish(): void {
     this.#ended = true;
     const isFree = this.waiting ? this.#door.giveUpWait(this) : !this.waitsInFront;
     if (isFree) this.kill(true);
   }
 
-  /** Closes the connection: after what has been answered is sent, or at once. */
+  /** Closes the connection, either after sending the pending replies or immediately. */
   kill(afterReplies: boolean): void {
     if (this.isClosed) return;
     this.session.closing = true;
@@ -212,13 +218,13 @@ export class RespConnection
     else this.stream.destroy();
   }
 
-  /** Closes the connection when what has been answered is sent. */
+  /** Closes the connection once the pending replies are sent. */
   #endAfterReplies(): void {
     if (this.#isGated()) this.#endsWhenReleased = true;
     else this.stream.end();
   }
 
-  /** Runs what has waited: after a reply that came late, or when clients are no longer paused. */
+  /** Runs the buffered input, after an asynchronous reply or at the end of a client pause. */
   #runPending(): void {
     const { bytes } = this.#pending;
     if (bytes === 0) return;
@@ -257,7 +263,7 @@ export class RespConnection
     if (!this.isSlowed) this.keepPace();
   }
 
-  /** Reads nothing from the client while it has sent more than it may, over whatever connection. */
+  /** Pauses reading while the client is over its rate limit, counting all of its connections. */
   keepPace(): void {
     if (!this.#hasPace || this.isClosed) return;
     const { pace } = this.#door;
@@ -269,16 +275,17 @@ export class RespConnection
     this.setSlowed(mustWait);
   }
 
-  /** Who is behind the connection: whom the ticket names, or else an address. */
+  /** The client's identity for rate limiting: the subject of its ticket, or else its host. */
   get #clientName(): string {
     const { ticket, facts } = this.session;
     return ticket?.subject === undefined ? hostOf(facts.remoteAddress) : `"${ticket.subject}"`;
   }
 
-  /** Keeps what has not been run. */
+  /** Buffers the input that has not been run. */
   #keep(parts: readonly Uint8Array[], total: number, outcome: FeedOutcome): void {
     const left = total - outcome.consumed;
-    // What waits behind another command may be many.
+    // The size limit applies to a single command. Input after a waiting command may hold many
+    // commands.
     const isOne = outcome.later === undefined && !outcome.stopped && !this.isWaiting;
     if (isOne && left + outcome.wanted > this.#door.maxRequestBytes) {
       this.#refuse("-ERR Protocol error: the command is longer than the limit of a request\r\n");
@@ -290,7 +297,10 @@ export class RespConnection
     this.#pending.scannedBytes = this.#door.readBytes(this.kernelConnection);
   }
 
-  /** Has the kernel read on in a long command, without copying what it has read; whether all of it may be there. */
+  /**
+   * Lets the kernel continue scanning a long command, without copying the part already scanned.
+   * Returns true if the command may be complete.
+   */
   #scanIsWhole(): boolean {
     const pending = this.#pending;
     let wanted: number;
@@ -350,7 +360,7 @@ export class RespConnection
     if (this.#ended) this.#endAfterReplies();
   }
 
-  /** Has the next part of a reply made, as soon as the client has taken most of those before. */
+  /** Requests the next part of a reply as soon as the client has read most of the earlier parts. */
   #replyOn(rest: RestOfReply): void {
     if (this.mustWait) this.hold(this.#pending.bytes);
     else this.#waitFor(rest.next());
@@ -369,7 +379,7 @@ export class RespConnection
     this.#isAnswered();
   }
 
-  /** A reply that came late is sent as a whole. */
+  /** Continues after an asynchronous reply has been sent completely. */
   #isAnswered(): void {
     for (const push of this.#pushes.take()) this.send(push);
     if (this.session.closing) {
@@ -380,7 +390,7 @@ export class RespConnection
     this.resume();
   }
 
-  /** What has come does not fit into linear memory. */
+  /** Refuses input that does not fit into linear memory. Rethrows any other error. */
   #refuseForMemory(error: unknown): void {
     if (!(error instanceof OutOfMemory)) throw error;
     this.#refuse("-OOM the command is longer than memory can hold now; nothing of it was run\r\n");
@@ -395,5 +405,5 @@ export class RespConnection
 }
 
 const EMPTY = new Uint8Array(0);
-/** Bytes that the client has not taken, from which on the next part of a reply waits. */
+/** The next part of a reply waits while more than this many bytes are unread. */
 const MAX_AHEAD_BYTES = 1024 * 1024;

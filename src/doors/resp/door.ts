@@ -1,4 +1,5 @@
-// The RESP door: takes streams in, one connection each, and holds all of them to their limits.
+// The RESP door (listener). It creates a connection for each stream, and enforces the limits on
+// clients.
 
 import type { Logger } from "../../base/logger.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
@@ -16,32 +17,41 @@ import type { ConnectionOwner } from "./connection-owner.ts";
 import { InputBlocks } from "./input-blocks.ts";
 import type { ReplyGate } from "./reply-gate.ts";
 
-/** What a door works with. */
+/** The dependencies of the RESP door. */
 export interface RespDoorParts {
   readonly node: RingletNode;
   readonly dispatcher: Dispatcher;
   readonly limits: RespDoorLimits;
-  /** The stream of a client as its connection sees it: with a server behind the node, without what passes to that. */
+  /**
+   * Returns the stream that the connection reads. In proxy mode, commands that are relayed to the
+   * backend bypass it.
+   */
   readonly serve: (stream: ByteStream, session: ClientState) => ByteStream;
 }
 
-/** The limits of a door; read at every use, so they may change while it is open. */
+/** The limits of a door. They are read on every use, so they can change at run time. */
 export interface RespDoorLimits extends PaceLimits {
-  /** Clients at most; more are refused with an error. */
+  /** Maximum number of clients. Further clients are refused with an error. */
   readonly maxClients: number;
-  /** The same of one address. */
+  /** Maximum number of clients from one address. */
   readonly clientsPerAddress: number;
-  /** Bytes of replies that may wait for one client: beyond them nothing more of it runs. */
+  /** Maximum bytes of unsent replies per client. Beyond it, the client's commands are suspended. */
   readonly outputLimitBytes: number;
-  /** Longest command in bytes, all its arguments together. */
+  /** Maximum size of a command including all arguments, in bytes. */
   readonly maxRequestBytes: number;
-  /** Bytes of commands in part and replies not taken, of all clients, before reading from the heavy ones stops. */
+  /**
+   * Maximum total bytes of incomplete commands and unread replies. Beyond it, reading from the
+   * largest clients pauses.
+   */
   readonly inFlightBudgetBytes: number;
-  /** A client that is heavy while the budget is exceeded is cut off when it makes no progress for so long. */
+  /**
+   * While the budget is exceeded, a client with large buffers is disconnected after this many ms
+   * without progress.
+   */
   readonly stalledRequestMs: number;
-  /** A client that sends nothing for so long is closed; 0: never. */
+  /** A client that sends nothing for this many ms is disconnected. 0 disables the timeout. */
   readonly idleTimeoutMs: number;
-  /** Whether clients from other machines are refused while nothing is asked of clients. */
+  /** Whether remote clients are refused while no authentication is configured. */
   readonly protectedMode: boolean;
 }
 
@@ -56,9 +66,9 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
   readonly #limits: RespDoorLimits;
   readonly #serve: RespDoorParts["serve"];
   readonly #open: OpenConnections<RespConnection>;
-  /** By the address of the connection in the kernel. */
+  /** The connections, by their address in kernel memory. */
   readonly #byAddress = new Map<number, RespConnection>();
-  /** Clients that are not read from because they have sent more than they may. */
+  /** Clients that are currently throttled. */
   readonly #slowed = new Set<RespConnection>();
   readonly #late = new RespWriter();
   #nextId = 1;
@@ -94,17 +104,20 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     return this.#open.isOverBudget;
   }
 
-  /** Bytes that are held for clients. */
+  /** Total bytes buffered for clients. */
   get heldBytes(): number {
     return this.#open.heldBytes;
   }
 
-  /** Clients that are connected. */
+  /** The open connections. */
   get connections(): ReadonlySet<RespConnection> {
     return this.#open.all;
   }
 
-  /** Takes a client in, or refuses it with the reason. `isTrusted`: it is the node's own program, of which nothing is asked. */
+  /**
+   * Accepts a client, or refuses it with an error reply. `isTrusted` marks the embedding
+   * application, which needs no authentication and has no rate limit.
+   */
   accept(stream: ByteStream, isTrusted = false): void {
     const refusal = this.#refusal(stream);
     if (refusal !== undefined) {
@@ -140,7 +153,9 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     connection.keepPace();
   }
 
-  /** The transport does not let a client in; `stream`: where it can be told why. */
+  /**
+   * Refuses a client that the transport rejected. `stream`, if given, can carry the error reply.
+   */
   refuse(stream: ByteStream | undefined, reason: string): void {
     this.#reject(stream, { text: `ERR TLS: ${reason}`, why: "denied" });
   }
@@ -168,7 +183,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     return undefined;
   }
 
-  /** Clients of an address; 0 where nobody counts them. */
+  /** Counts the clients from a host. Returns 0 if there is no limit per address. */
   #clientsAt(host: string): number {
     if (this.#limits.clientsPerAddress === Number.POSITIVE_INFINITY) return 0;
     let count = 0;
@@ -178,12 +193,15 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     return count;
   }
 
-  /** Stops taking clients, and closes each one when what it has sent is answered; resolves when all are gone. */
+  /**
+   * Stops accepting clients, and closes each connection once its commands are answered. Resolves
+   * when all are closed.
+   */
   drain(): Promise<void> {
     return this.#open.drain();
   }
 
-  /** Closes every connection now, and the door for good. */
+  /** Closes every connection immediately, and closes the door permanently. */
   close(): void {
     this.#open.close();
   }
@@ -204,7 +222,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     this.#slowed.add(connection);
   }
 
-  /** Reads on from clients that have waited for long enough. */
+  /** Resumes reading from throttled clients that have waited long enough. */
   #keepPace(): void {
     this.pace.tick();
     for (const connection of this.#slowed) {
@@ -228,7 +246,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
       write(this.#late);
       connection.send(this.#late.view());
     } finally {
-      // Nothing of it may come before what is written for the next client.
+      // The writer is shared, so none of these bytes may leak into the next client's reply.
       this.#late.clear();
     }
   }

@@ -1,17 +1,21 @@
 /**
- * Memory that a door lends to clients who go on sending while a command of theirs waits. With a new buffer for each chunk, V8 collects all its
- * garbage after every few MB, and all clients wait for that.
+ * A pool of input buffers for clients that keep sending while one of their commands is waiting.
+ * Allocating a buffer per chunk would make V8 run a full garbage collection every few MB, which
+ * stalls all clients.
  */
 
 const BLOCK_BYTES = 256 * 1024;
-/** Further clients have buffers of their own: a block takes more than most of them keep in it. */
+/**
+ * Maximum number of blocks. Further clients allocate their own buffers, because a block is larger
+ * than most clients need.
+ */
 const MAX_BLOCKS = 8;
 
 export class InputBlocks {
   readonly #free: Uint8Array[] = [];
   #made = 0;
 
-  /** A block with room for `bytes`; undefined: there is none. */
+  /** Returns a block that can hold `bytes` bytes, or undefined if none is available. */
   lend(bytes: number): Uint8Array | undefined {
     if (bytes > BLOCK_BYTES) return undefined;
     if (this.#free.length !== 0 || this.#made === MAX_BLOCKS) return this.#free.pop();

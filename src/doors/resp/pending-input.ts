@@ -1,26 +1,27 @@
-// What a client has sent that was not run yet: the beginning of a command, or what waits behind one.
+// Buffers client input that has not run yet: an incomplete command, or the commands after one that
+// is waiting.
 
 import type { InputBlocks } from "./input-blocks.ts";
 
 const EMPTY = new Uint8Array(0);
 
-/** The door of the client. */
+/** The services that the buffer needs from the door. */
 export interface InputOwner {
   readonly inputBlocks: InputBlocks;
-  /** Hears how many bytes come, or, below 0, go. */
+  /** Reports a change in the number of buffered bytes, which may be negative. */
   addPending(bytes: number): void;
 }
 
 export class PendingInput {
   readonly #door: InputOwner;
   #parts: Uint8Array[] = [];
-  /** What is lent, and the part that lies in it. */
+  /** The block borrowed from the pool. #inBlock is the part of it that is in use. */
   #block: Uint8Array | undefined;
   #inBlock: Uint8Array = EMPTY;
   #bytes = 0;
-  /** How many bytes there must be before it is worth looking at them. */
+  /** The minimum number of buffered bytes at which parsing is worth another attempt. */
   neededBytes = 0;
-  /** Bytes that the kernel has read already of a long command. */
+  /** Bytes of a long command that the kernel has already scanned. */
   scannedBytes = 0;
 
   constructor(door: InputOwner) {
@@ -31,12 +32,15 @@ export class PendingInput {
     return this.#bytes;
   }
 
-  /** Whether it is worth looking at all there is and at bytes that follow, none of which the kernel has read. */
+  /**
+   * Returns true if the buffered input plus `bytes` is worth parsing, and the kernel has scanned
+   * none of it.
+   */
   isWholeWith(bytes: Uint8Array): boolean {
     return this.scannedBytes === 0 && this.#bytes + bytes.length >= this.neededBytes;
   }
 
-  /** Takes a copy of bytes that follow. */
+  /** Appends a copy of `bytes`. */
   push(bytes: Uint8Array): void {
     if (!this.#putInBlock(bytes)) this.#parts.push(bytes.slice());
     this.#bytes += bytes.length;
@@ -55,13 +59,13 @@ export class PendingInput {
     return true;
   }
 
-  /** Puts bytes in front of all, or, `alone`, in the place of all. */
+  /** Prepends `bytes`, or replaces the whole buffer with them if `alone` is set. */
   begin(bytes: Uint8Array, alone = false): void {
     const parts = alone ? [] : this.#parts;
     this.#set([bytes, ...parts], bytes.length + (alone ? 0 : this.#bytes));
   }
 
-  /** Gives `use` all that there is, until that returns; from now on there is nothing. */
+  /** Empties the buffer and passes its contents to `use`. They are valid only during that call. */
   take(use?: (parts: readonly Uint8Array[]) => void): void {
     const [parts, block] = [this.#parts, this.#block];
     this.#block = undefined;
@@ -74,12 +78,12 @@ export class PendingInput {
     }
   }
 
-  /** A copy of what the kernel has not read. */
+  /** Returns a copy of the input that the kernel has not scanned. */
   unread(): Uint8Array {
     return tail(this.#parts, this.scannedBytes, this.#bytes - this.scannedBytes);
   }
 
-  /** It is looked at anew with whatever comes. */
+  /** Resets the parsing progress, so that the next input triggers a new attempt. */
   forgetProgress(): void {
     this.neededBytes = 0;
     this.scannedBytes = 0;
@@ -94,7 +98,7 @@ export class PendingInput {
   }
 }
 
-/** A copy of the last `length` bytes of `parts`, which begin at `offset`. */
+/** Returns a copy of the last `length` bytes of `parts`, which start at `offset`. */
 export function tail(parts: readonly Uint8Array[], offset: number, length: number): Uint8Array {
   if (length === 0) return EMPTY;
   if (parts.length === 1) return parts[0]!.slice(offset);

@@ -1,4 +1,5 @@
-// Redis clients of a node with a server behind it: what they send that the server can answer passes by the node's connections.
+// Serves Redis clients in proxy mode. Commands that the backend can answer bypass the node's own
+// connection handling.
 
 import type { Release } from "../../engine/client.ts";
 import type { ServerBehind } from "../../node/backend.ts";
@@ -12,7 +13,7 @@ import { addBackendMetrics, addRingServerMetrics } from "../metrics/backend-metr
 import type { BehindParts } from "../served-node.ts";
 import type { RespDoorParts } from "./door.ts";
 
-/** Serves clients from the server behind a node. */
+/** Returns the function that wraps each client's stream, so that its commands reach the backend. */
 export function serveFromBehind(
   { backend, redis }: ServerBehind,
   { runtime, dispatcher, metrics, limits }: BehindParts,
@@ -35,7 +36,8 @@ export function serveFromBehind(
           dispatcher.clients.setWaiting(session.facts.id, release);
         const { pause, ring, settings, state } = dispatcher;
         const common = { backend, session, pause, state, setWaiting };
-        // A member of a ring has the ring run commands; a node that is alone passes them to its server.
+        // A ring member runs commands through the ring. A standalone node relays them to its
+        // backend.
         const requests =
           ring === undefined || redis === undefined
             ? new BackendRequests(client, common)

@@ -1,9 +1,15 @@
-/** The replies of clients that wait for acknowledgements of other nodes, by the address of the connection in the kernel. */
+/**
+ * Holds back replies until other nodes have acknowledged the commands. Connections are identified
+ * by their address in kernel memory.
+ */
 export interface ReplyGate {
-  /** Whether replies of a connection wait, so that whatever it is sent must go behind them. */
+  /**
+   * Returns true if a connection has held replies, so that any further output must be queued after
+   * them.
+   */
   isGated(kernelConnection: number): boolean;
-  /** Puts reply bytes behind those that wait. Throws OutOfMemory. */
+  /** Queues reply bytes after the held replies. Throws OutOfMemory. */
   append(kernelConnection: number, bytes: Uint8Array): void;
-  /** Bytes that wait. */
+  /** Returns the number of held bytes. */
   waitingBytes(kernelConnection: number): number;
 }

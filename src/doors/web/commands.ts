@@ -1,4 +1,6 @@
-/** What the paths of the web door run, each request on a connection of its own. */
+/**
+ * Maps the paths of the web door to commands and runs them. Each request uses its own connection.
+ */
 import type { Runtime } from "../../base/runtime.ts";
 import type { MemoryClient } from "../../client/memory-client.ts";
 import type { CommandArgument, PipelinedClient } from "../../client/pipelined-client.ts";
@@ -11,20 +13,20 @@ import { pathCommand, type Target } from "./path-command.ts";
 import { type Company, whyUnanswerable } from "./unanswerable.ts";
 import type { WrittenReply } from "./written-reply.ts";
 
-/** What is answered. */
+/** The response to a request. */
 export interface WebAnswer {
   readonly status: number;
   readonly type?: string;
-  /** A stream lasts as long as the connection of its client. */
+  /** A streamed body stays open as long as the client is connected. */
   readonly body: WebBody | ReadableStream<Uint8Array>;
   /** The error reply that the body contains, if the request has failed as a whole. */
   readonly error?: string;
 }
 
-/** How a path runs what a request says. */
+/** Defines how an endpoint parses and runs a request. */
 export interface WebPage {
   readonly methods: readonly string[];
-  /** Throws RingletError BAD_REQUEST. */
+  /** Parses the request into commands. Throws RingletError BAD_REQUEST. */
   readonly read: (target: Target, body: Uint8Array) => readonly JsonCommand[];
   readonly run: (
     client: MemoryClient,
@@ -45,17 +47,17 @@ const WEB_PAGES: ReadonlyMap<string, WebPage> = new Map<string, WebPage>([
   ],
 ]);
 
-/** Every other path is a command itself. */
+/** Handles every other path, which is itself a command. */
 const COMMAND_PAGE: WebPage = {
   methods: ["GET", "HEAD", ...WITH_BODY],
   read: (target, body) => [pathCommand(target, body)],
   run: runOne,
 };
 
-/** What others publish, for as long as the client likes. */
+/** Streams published messages until the client disconnects. */
 const SUBSCRIPTION_PAGE: WebPage = {
   methods: ["GET", "POST"],
-  // The client of Upstash sends an empty command besides.
+  // Ignore the body, because the Upstash client sends an empty command in it.
   read: (target) => [pathCommand(target, NO_BODY)],
   run: runForever,
 };
@@ -118,7 +120,7 @@ async function runTransaction(
   }
   const queued = [["MULTI"], ...commands].map((command) => reply(client, command));
   const [result] = await Promise.all([reply(client, ["EXEC"]), ...queued]);
-  // Of what could not be queued, EXEC says only that there was something.
+  // EXEC reports only that some command could not be queued, so return that command's own error.
   const refused = (await Promise.all(queued)).find(({ type }) => type === "error");
   if (result.type !== "array") return answer(refused ?? result, format);
   return { status: 200, type: format.type, body: format.all(result.items) };
@@ -138,22 +140,25 @@ function answerable(
   });
 }
 
-/** The reply to one command. Rejects with RingletError when the connection has closed. */
+/**
+ * Sends one command and resolves to its reply. Rejects with RingletError if the connection has
+ * closed.
+ */
 export function reply(client: PipelinedClient, command: JsonCommand): Promise<RespValue> {
   return new Promise((resolve, reject) => client.send(command, resolve, reject));
 }
 
-/** A command's reply as the whole answer: errors have a status of their own. */
+/** Converts a single reply into a response. An error reply gets an error status. */
 function answer(value: RespValue | WrittenReply, format: ReplyFormat): WebAnswer {
   if (value.type !== "error") return { status: 200, type: format.type, body: format.one(value) };
   return failure(value.text);
 }
 
-/** The answer that is the error of one command, which is JSON whatever was asked for. */
+/** Builds the response for an error reply. It is always JSON, whichever format was requested. */
 export function failure(text: string): WebAnswer {
   const status = UNKNOWN_CLIENT.test(text) ? 401 : 400;
   return { status, type: JSON_TYPE, body: errorJson(text), error: text };
 }
 
-/** Errors about who has sent a command. */
+/** Matches authentication errors, which get status 401. */
 const UNKNOWN_CLIENT = /^(?:NOAUTH|WRONGPASS|DENIED|ERR AUTH) /;

@@ -1,6 +1,7 @@
 /**
- * The web door: commands of Redis for programs that have no TCP, in JSON over HTTP, and as RESP over a WebSocket. Each request, and
- * each WebSocket, is a client of the RESP door, with its rules, its limits and its password.
+ * The web door (listener) serves Redis commands to applications that cannot use TCP: as JSON over
+ * HTTP, and as RESP over a WebSocket. Each request and each WebSocket is a client of the RESP door,
+ * so the same rules, limits and password apply.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -24,22 +25,22 @@ export interface WebDoorParts {
   readonly runtime: Pick<Runtime, "after" | "every">;
   readonly settings: Settings;
   readonly codec: ClientCodec;
-  /** What a command may be. */
+  /** The size limits of a command. */
   readonly limits: RequestLimits;
   readonly log: Logger;
-  /** Whether nothing is asked of clients: no password, no ticket. */
+  /** Returns true if clients need neither a password nor a ticket. */
   readonly isOpen: () => boolean;
-  /** Takes a client of the RESP door in. */
+  /** Hands a client to the RESP door. */
   readonly accept: (stream: ByteStream) => void;
 }
 
-/** What becomes of a request: "ok", or why it was refused. */
+/** The outcomes of a request: "ok", or the reason why it failed. */
 export const WEB_OUTCOMES = ["ok", "error", "origin", "password", "request"] as const;
 export type WebOutcome = (typeof WEB_OUTCOMES)[number];
 
 export class WebDoor {
   readonly #parts: WebDoorParts;
-  /** Requests by what became of them, and WebSockets that were let in or refused. */
+  /** Request counts by outcome. */
   readonly requests: Record<WebOutcome, number> = {
     ok: 0,
     error: 0,
@@ -47,7 +48,7 @@ export class WebDoor {
     password: 0,
     request: 0,
   };
-  /** WebSockets that this side has closed, by code. */
+  /** Counts of WebSockets that this node closed, by close code. */
   readonly socketsClosed = new Map<number, number>();
   readonly #said: RepeatedLog;
   socketsAccepted = 0;
@@ -59,7 +60,7 @@ export class WebDoor {
     for (const { code } of Object.values(CLOSINGS)) this.socketsClosed.set(code, 0);
   }
 
-  /** Answers a request; never rejects. */
+  /** Handles a request. Never rejects. */
   async answer(request: Request, client: HttpClient): Promise<Response> {
     const { method, headers, signal } = request;
     const origin = headers.get("origin");
@@ -103,27 +104,33 @@ export class WebDoor {
     }
   }
 
-  /** The answer to a request that brings this Origin and of which nothing was run; also to one that could not be given to answer(). */
+  /**
+   * Builds the response for a request that was refused before anything ran, including a request
+   * that could not be passed to answer().
+   */
   refuse({ status, reason }: HttpRefusal, origin: string | null): Response {
     const body = errorJson(`ERR nothing was run: ${reason}`);
     const outcome = status === 403 ? "origin" : "request";
     return this.#respond(outcome, { status, body }, this.#isAllowed(origin) ? origin : null);
   }
 
-  /** Why a WebSocket is refused that brings this Origin (null: none); undefined: it is not. */
+  /**
+   * Returns the reason for refusing a WebSocket with this Origin header (null if absent), or
+   * undefined to accept it.
+   */
   refuseSocket(origin: string | null): string | undefined {
     if (this.#isAllowed(origin)) return undefined;
     this.socketsRefused++;
     return foreignOrigin(origin!);
   }
 
-  /** Takes a WebSocket in, whose messages are a stream of RESP. */
+  /** Accepts a WebSocket whose messages carry a RESP stream. */
   acceptSocket(stream: ByteStream): void {
     this.socketsAccepted++;
     this.#parts.accept(stream);
   }
 
-  /** A WebSocket was closed by this side, with a code of CLOSINGS. */
+  /** Records that this node closed a WebSocket, with a code from CLOSINGS. */
   closedSocket(remoteAddress: string, code: number): void {
     this.socketsClosed.set(code, this.socketsClosed.get(code)! + 1);
     const fault = FAULTS.find((why) => CLOSINGS[why].code === code);
@@ -133,7 +140,7 @@ export class WebDoor {
     this.#said.say(`${host} ${code}`, text, `Closed a WebSocket of ${host} (${code}): ${text}.`);
   }
 
-  /** Runs `work` with a connection that has the rights of the request, and ends with it. */
+  /** Runs `work` on a connection that has the request's credentials and closes with the request. */
   async #asClient(
     request: Request,
     peer: Pick<ByteStream, "remoteAddress" | "probePeer">,
@@ -146,7 +153,7 @@ export class WebDoor {
     request.signal.addEventListener("abort", hangUp);
     if (request.signal.aborted) hangUp();
     const end = (answer?: WebAnswer): void => {
-      // A stream ends with the request.
+      // A streamed response keeps its connection until the request is aborted.
       if (answer?.body instanceof ReadableStream) return;
       request.signal.removeEventListener("abort", hangUp);
       hangUp();
@@ -155,7 +162,8 @@ export class WebDoor {
     try {
       const bearer = /^Bearer +(\S+)$/i.exec(request.headers.get("authorization") ?? "")?.[1];
       const token = bearer ?? target.token;
-      // What is sent before the door takes the client in hears why it does not.
+      // Queue the commands before the door accepts the client, so that they receive the reason if
+      // it refuses.
       const known = token === undefined ? undefined : reply(connection, ["AUTH", token]);
       const done = work(connection);
       this.#parts.accept(connection);
@@ -184,7 +192,7 @@ export class WebDoor {
   }
 }
 
-/** What clients do wrong and nobody else tells the operator of. */
+/** Client errors that are logged here, because nothing else reports them to the operator. */
 const FAULTS: readonly ClosingReason[] = ["noFrame", "notBinary", "noRequest", "tooLong"];
 
 const OUTCOME_OF: ReadonlyMap<number, WebOutcome> = new Map([
@@ -192,7 +200,7 @@ const OUTCOME_OF: ReadonlyMap<number, WebOutcome> = new Map([
   [401, "password"],
 ]);
 
-/** Of errors that say that nothing was run. */
+/** The HTTP status for each error code that means that nothing was run. */
 const STATUS_OF: ReadonlyMap<string, number> = new Map([
   ["BAD_REQUEST", 400],
   ["BAD_ARGUMENT", 400],
@@ -204,7 +212,7 @@ const USAGE =
 
 const COMMON_HEADERS = { "cache-control": "no-store", "x-content-type-options": "nosniff" };
 
-/** How long a browser may remember what a page of an allowed origin may send, in s. */
+/** How long a browser may cache a CORS preflight response, in seconds. */
 const PREFLIGHT_SECONDS = 600;
 const PREFLIGHT = {
   "access-control-allow-methods": "GET, HEAD, POST, PUT",
@@ -212,18 +220,21 @@ const PREFLIGHT = {
   "access-control-max-age": String(PREFLIGHT_SECONDS),
 };
 
-/** Lets a page of this origin read the answer. */
+/** Returns the CORS headers that let a page from this origin read the response. */
 function sharedWith(origin: string | null): Record<string, string> {
   return origin === null ? {} : { "access-control-allow-origin": origin, vary: "origin" };
 }
 
-/** Path and query of a URL. */
+/** Returns the path and query of a URL. */
 function targetOf(url: string): string {
   const { pathname, search } = new URL(url);
   return `${pathname}${search}`;
 }
 
-/** The body; of GET and HEAD it has been left behind on the way, so one that was there is refused. */
+/**
+ * Reads the request body. The body of a GET or HEAD has already been dropped at this point, so such
+ * a request is refused if it had one.
+ */
 async function bodyOf(request: Request): Promise<Uint8Array> {
   const { method, headers } = request;
   const isSent = headers.has("transfer-encoding") || Number(headers.get("content-length")) > 0;

@@ -1,8 +1,10 @@
 /**
- * Messages of channels as server-sent events: /subscribe/CHANNEL/…, and /psubscribe/PATTERN/… for patterns. Each event is a line as
- * Upstash has it, which browsers (EventSource) read, too:
+ * Delivers Pub/Sub messages as server-sent events, at /subscribe/CHANNEL/… and
+ * /psubscribe/PATTERN/…. Events use Upstash's format, which EventSource in browsers also reads:
  *
- *   data: subscribe,CHANNEL,1        data: message,CHANNEL,TEXT        data: pmessage,PATTERN,CHANNEL,TEXT
+ *   data: subscribe,CHANNEL,1
+ *   data: message,CHANNEL,TEXT
+ *   data: pmessage,PATTERN,CHANNEL,TEXT
  */
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import type { MemoryClient } from "../../client/memory-client.ts";
@@ -10,9 +12,12 @@ import type { CommandArgument } from "../../client/pipelined-client.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
 import type { EventFormat } from "./event-formats.ts";
 
-/** The type of such an answer. */
+/** The content type of an event stream. */
 export const EVENT_STREAM_TYPE = "text/event-stream";
-/** Proxies close what is silent for a minute, in ms. */
+/**
+ * Interval between keep-alive comments, in ms. Proxies close connections that are idle for a
+ * minute.
+ */
 const COMMENT_MS = 25_000;
 
 const TEXT = new TextEncoder();
@@ -25,7 +30,10 @@ export class EventStream {
   readonly #timer: Timer;
   #controller!: ReadableStreamDefaultController<Uint8Array>;
 
-  /** Has `client`, which speaks protocol 3 and has not subscribed yet, tell what it hears. */
+  /**
+   * Forwards the messages that `client` receives. The client must use RESP3 and must not have
+   * subscribed yet.
+   */
   constructor(client: MemoryClient, runtime: Pick<Runtime, "every">, format: EventFormat) {
     this.#client = client;
     this.#format = format;
@@ -58,7 +66,7 @@ export class EventStream {
     this.#noteUnread();
   }
 
-  /** The node sees what the client has not taken, and cuts it off where that is too much. */
+  /** Reports the unread bytes to the node, which disconnects the client if there are too many. */
   #noteUnread(): void {
     this.#client.unreadBytes = Math.max(0, -(this.#controller.desiredSize ?? 0));
   }
@@ -69,12 +77,14 @@ export class EventStream {
       if (this.#client.unreadBytes === 0) this.#controller.close();
       else this.#controller.error(new Error("the client is not reading its events"));
     } catch {
-      // The client has hung up.
+      // The client has already disconnected.
     }
   }
 }
 
-/** Whether a command of a path is answered by such a stream. */
+/**
+ * Returns true if a command is SUBSCRIBE or PSUBSCRIBE, which are answered with an event stream.
+ */
 export const isSubscription = ([name]: readonly CommandArgument[]): boolean =>
   /^p?subscribe$/i.test(name instanceof Uint8Array ? UTF8.decode(name) : String(name));
 

@@ -1,4 +1,4 @@
-/** What replies are written as: JSON, or the protocol's own bytes where a program asks for them. */
+/** The reply formats of the web door: JSON, or raw RESP if the application requests it. */
 import { RingletError } from "../../base/errors.ts";
 import type { Elements, ReplyMaker } from "../../client/reply-reader.ts";
 import type { ClientCodec } from "../../codec/client-codec.ts";
@@ -7,7 +7,7 @@ import { jsonElement, jsonReply } from "./json-reply.ts";
 import type { Target } from "./path-command.ts";
 import { joinPieces, type Piece, WrittenReply } from "./written-reply.ts";
 
-/** The headers with which a program says how it wants replies. */
+/** The request headers that select the reply format. */
 const ENCODING = "upstash-encoding";
 const FORMAT = "upstash-response-format";
 
@@ -17,16 +17,22 @@ export interface ReplyFormat {
   readonly type: string;
   /** Text that may precede a reply without changing its meaning; empty if the format has none. */
   readonly padding: string;
-  /** Writes a long reply while it comes. */
+  /** Encodes a long reply incrementally as it arrives. */
   readonly maker: ReplyMaker<Piece>;
-  /** Both throw RingletError REPLIES_TOO_LONG for more than a client may be sent. */
+  /**
+   * Encodes one reply. Like `all`, it throws RingletError REPLIES_TOO_LONG above the client's
+   * output limit.
+   */
   readonly one: (value: RespValue | WrittenReply) => WebBody;
   readonly all: (values: readonly (RespValue | WrittenReply)[]) => WebBody;
 }
 
 export const JSON_TYPE = "application/json";
 
-/** The format that a request wants. `mostBytes`: of its replies, together. Throws RingletError BAD_REQUEST. */
+/**
+ * Returns the format that a request asks for. `mostBytes` limits the total size of its replies.
+ * Throws RingletError BAD_REQUEST.
+ */
 export function formatOf(
   { path }: Pick<Target, "path">,
   headers: Headers,
@@ -34,7 +40,7 @@ export function formatOf(
   mostBytes: number,
 ): ReplyFormat {
   const isBase64 = headers.get(ENCODING)?.toLowerCase() === "base64";
-  // The answer to a transaction is JSON in any case.
+  // The response to a transaction is always JSON.
   const format = path === "/multi-exec" ? "json" : (headers.get(FORMAT)?.toLowerCase() ?? "json");
   let total = 0;
   const count = (bytes: number) => {
@@ -91,7 +97,7 @@ export function formatOf(
   };
 }
 
-/** Writes elements one behind the other. */
+/** Returns a writer that concatenates the elements of a list. */
 function listOf(
   mostBytes: number,
   {
@@ -118,7 +124,7 @@ function listOf(
 
 const TEXT = new TextEncoder();
 
-/** The JSON of an error of a command, its code in front. */
+/** Encodes an error reply, which starts with its code, as JSON. */
 export function errorJson(text: string): string {
   return `{"error":${JSON.stringify(text)}}`;
 }

@@ -1,4 +1,4 @@
-/** Commands as JSON: arrays of text and numbers, whose digits all count. */
+/** Parses commands sent as JSON arrays of strings and numbers, without losing digits. */
 import { RingletError } from "../../base/errors.ts";
 import { mayLoseDigits, numberText, rewriteNumbers } from "../../base/json-numbers.ts";
 import type { CommandArgument } from "../../client/pipelined-client.ts";
@@ -7,19 +7,22 @@ export type JsonCommand = readonly CommandArgument[];
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
 
-/** Reads a body that is one command. Throws RingletError BAD_REQUEST. */
+/** Parses a body that holds one command. Throws RingletError BAD_REQUEST. */
 export function readCommand(body: Uint8Array): JsonCommand {
   const text = textOf(body);
   return exactly([commandOf(parse(text))], text, (again) => [commandOf(again)])[0]!;
 }
 
-/** Reads a body that is a list of commands. Throws RingletError BAD_REQUEST. */
+/** Parses a body that holds a list of commands. Throws RingletError BAD_REQUEST. */
 export function readCommands(body: Uint8Array): readonly JsonCommand[] {
   const text = textOf(body);
   return exactly(commandsOf(parse(text)), text, commandsOf);
 }
 
-/** The commands; where JSON.parse() may have changed one of their numbers, read again with each number as text. */
+/**
+ * Returns the commands. If JSON.parse() may have rounded a number, the text is parsed again with
+ * numbers as strings.
+ */
 function exactly(
   commands: readonly JsonCommand[],
   text: string,

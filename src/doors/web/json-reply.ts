@@ -1,4 +1,4 @@
-// Replies as JSON: what programs get that send commands over HTTP.
+// Encodes replies as JSON for applications that send commands over HTTP.
 
 import type { RespValue } from "../../codec/resp-value.ts";
 import { doubleText } from "../../codec/resp-writer.ts";
@@ -6,20 +6,21 @@ import { doubleText } from "../../codec/resp-writer.ts";
 const UTF8 = new TextDecoder();
 
 /**
- * A reply as JSON. Integers keep all their digits, maps are arrays of names and values in turn. `isBase64`: strings go as base64, so
- * that bytes come as they are; a reply that is just OK stays one.
+ * Encodes a reply as JSON. Integers keep all their digits, and maps become arrays of alternating
+ * names and values. With `isBase64`, strings are base64-encoded to preserve binary data, except for
+ * a plain OK reply.
  */
 export function jsonReply(value: RespValue, isBase64: boolean): string {
   if (value.type === "simple" && value.text === "OK") return '"OK"';
   return jsonElement(value, isBase64);
 }
 
-/** The same of an element of a reply. */
+/** Encodes one element of a reply as JSON. */
 export function jsonElement(value: RespValue, isBase64: boolean): string {
   return json(value, isBase64 ? base64 : (bytes) => JSON.stringify(UTF8.decode(bytes)));
 }
 
-/** Strings of one character for each byte are made of so many bytes at a time. */
+/** Number of bytes converted per call of String.fromCharCode(). */
 const BASE64_STEP = 0x2000;
 const TEXT = new TextEncoder();
 

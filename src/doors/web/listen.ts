@@ -1,4 +1,4 @@
-// Lets clients in to a node over HTTP and WebSockets.
+// Opens a node's listener for HTTP and WebSocket clients.
 
 import type { ClientCodec } from "../../codec/client-codec.ts";
 import type { Listener } from "../../transport/stream.ts";
@@ -6,10 +6,13 @@ import type { ServedNode } from "../served-node.ts";
 import { WebDoor } from "./door.ts";
 import { addWebMetrics } from "./metrics.ts";
 
-/** Opens a place for HTTP requests and WebSockets of clients. */
+/** Starts a server for the HTTP requests and WebSockets of clients. */
 export type ListenWeb = (door: WebDoor) => Promise<Listener>;
 
-/** Resolves to where they connect. Call it once for a node. Throws RingletError MEMCACHED_BEHIND for a node with a memcached server behind it. */
+/**
+ * Starts listening and resolves to the listener. Call it at most once per node. Throws RingletError
+ * MEMCACHED_BEHIND if the node has a memcached backend.
+ */
 export async function listenWeb(
   served: ServedNode,
   listen: ListenWeb,

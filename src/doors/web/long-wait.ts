@@ -1,17 +1,20 @@
-/** How long a command waits that comes over HTTP, where a request must not last for ever. */
+/** Limits the timeout of blocking commands over HTTP, where a request must not last forever. */
 import { BLOCKING_COMMANDS, MAYBE_BLOCKING_COMMANDS } from "../../base/generated/commands.ts";
 
-/** The longest that one may: proxies and programs give up on longer requests. */
+/** The maximum timeout. Proxies and applications abandon longer requests. */
 const MAX_SECONDS = 60;
 
-/** Those whose first argument is the time; of all others it is the last one. */
+/** Commands whose timeout is the first argument. For the others, it is the last argument. */
 const TIME_FIRST = ["blmpop", "bzmpop"];
 
-/** Why a command waits for too long, as an error of a command; undefined: it does not. `words`: in lower case. */
+/**
+ * Returns an error reply if a command could block for too long, and undefined otherwise. `words`
+ * must be in lower case.
+ */
 export function whyTooLong(words: readonly string[]): string | undefined {
   const [name = ""] = words;
   const seconds = secondsOf(name, words);
-  // The node says what is wrong with a time that is none.
+  // Leave an invalid timeout for the command itself to report.
   if (seconds === undefined || Number.isNaN(seconds) || seconds < 0) return undefined;
   if (seconds !== 0 && seconds <= MAX_SECONDS) return undefined;
   return `ERR ${name.toUpperCase()} was not run: over HTTP, a blocking command needs a timeout of at most ${MAX_SECONDS} seconds, and 0 is not allowed; use such a timeout and retry, or send it over a WebSocket to /`;

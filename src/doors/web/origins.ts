@@ -1,9 +1,13 @@
-// Which pages may use a node: a browser says with each request, and with each WebSocket, where the page comes from.
+// Decides which web pages may use a node, based on the origin that browsers send with requests and
+// WebSockets.
 
 /**
- * Whether a request may be answered that brings this Origin; null: it is not of a page. `allowed`: origins as browsers write them
- * (https://example.org), separated by commas, or *. That the node has been asked for under the page's own name says nothing: a name
- * of anybody's can lead to this machine.
+ * Returns true if a request with this Origin header is allowed. A null origin means that the
+ * request is not from a web page. `allowed` is a comma-separated list of origins such as
+ * https://example.org, or *.
+ *
+ * An origin that matches the Host header is not trusted, because anyone's domain name can resolve
+ * to this machine (DNS rebinding).
  */
 export function isAllowedOrigin(origin: string | null, allowed: string): boolean {
   if (origin === null) return true;
@@ -14,14 +18,20 @@ export function isAllowedOrigin(origin: string | null, allowed: string): boolean
 export interface PageRule {
   /** See isAllowedOrigin(). */
   readonly allowed: string;
-  /** Whether the node asks nothing of clients, so that a browser that is led here may do everything. */
+  /**
+   * True if the node requires no authentication, so that any browser directed to it has full
+   * access.
+   */
   readonly isOpen: boolean;
 }
 
 /**
- * Why a request is refused that is, or may be, of a page; undefined: it is not. With a GET a browser sends no Origin; it says then where the
- * page is from in Referer and Sec-Fetch-Site, but for a page whose own name leads here: nobody may ask for a node without a password by
- * a name that can be anybody's.
+ * Returns the reason for refusing a request that may come from a web page, or undefined to allow
+ * it.
+ *
+ * Browsers send no Origin with GET, so Referer and Sec-Fetch-Site identify the page instead. These
+ * headers do not expose a page whose own domain resolves to this machine. A node without a password
+ * therefore refuses host names that anyone could register.
  */
 export function refusePage(
   { url, method, headers }: Pick<Request, "url" | "method" | "headers">,
@@ -36,16 +46,19 @@ export function refusePage(
     const from = referer !== null && URL.canParse(referer) ? new URL(referer).origin : "null";
     return isAllowedOrigin(from, allowed) ? undefined : foreignOrigin(from);
   }
-  // Over HTTPS a browser compares the name with the certificate.
+  // Over HTTPS, the browser checks the host name against the certificate.
   const host = url.startsWith("https:") ? "" : (headers.get("host") ?? "");
   if (!isOpen || !isAnybodys(host) || isAllowedOrigin(`http://${host}`, allowed)) return undefined;
   return `a node without a password accepts commands in a path only if the request names it by an address or a local name, and not as ${host}: set --requirepass, or use POST`;
 }
 
-/** Names that only the own network gives (RFC 6761, RFC 8375, and those of Kubernetes). */
+/** Domains that only the local network can assign (RFC 6761, RFC 8375 and Kubernetes). */
 const OWN_NAMES = /(?:^|\.)(?:localhost|local|internal|lan|home\.arpa|test|svc)$/i;
 
-/** Whether "host:port" is a name that somebody else can have lead here. */
+/**
+ * Returns true if "host:port" has a public domain name, which a third party could point at this
+ * machine.
+ */
 function isAnybodys(host: string): boolean {
   const name = host.replace(/:\d+$/, "");
   const isAddress = name.startsWith("[") || /^[\d.]+$/.test(name);

@@ -1,17 +1,18 @@
 /**
- * Commands as paths: /set/key/value?EX=100 is SET key value EX 100. Each part may be any bytes, percent-encoded, and may be empty; a body
- * is one argument more, behind those of the path and before those of the query.
+ * Parses commands written as URL paths: /set/key/value?EX=100 means SET key value EX 100. A segment
+ * may be empty, and may contain any percent-encoded bytes. A request body becomes one more
+ * argument, between those of the path and those of the query.
  */
 import { fromLatin1 } from "../../base/latin1.ts";
 import type { JsonCommand } from "./json-command.ts";
 
-/** What a request asks for, as it was sent. */
+/** The parsed target of a request. */
 export interface Target {
-  /** With one slash at its beginning. */
+  /** The raw path, with exactly one leading slash. */
   readonly path: string;
-  /** Arguments that the query has, in their order, without the token. */
+  /** The arguments from the query, in order, without the token. */
   readonly parameters: readonly Uint8Array[];
-  /** The token that the query has: where a program can send no header. */
+  /** The token from the query, for applications that cannot send headers. */
   readonly token: Uint8Array | undefined;
 }
 
@@ -29,19 +30,19 @@ export function readTarget(target: string): Target {
   return { path: path.replace(/^\/*/, "/"), parameters, token };
 }
 
-/** What is before the first `mark`, and what is behind it; undefined: there is none. */
+/** Splits `text` at the first `mark`. The second part is undefined if there is no mark. */
 function cut(text: string, mark: string): [string, string | undefined] {
   const at = text.indexOf(mark);
   return at === -1 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)];
 }
 
-/** The command of a path that is not "/". */
+/** Returns the command for any path other than "/". */
 export function pathCommand({ path, parameters }: Target, body: Uint8Array): JsonCommand {
   const parts = path.slice(1).split("/").map(decodePart);
   return [...parts, ...(body.length === 0 ? [] : [body]), ...parameters];
 }
 
-/** The bytes that a part stands for. A % that begins no byte is one itself. */
+/** Percent-decodes a segment. A % that does not start a valid escape stands for itself. */
 function decodePart(text: string): Uint8Array {
   const byte = (_: string, digits: string) => String.fromCharCode(Number.parseInt(digits, 16));
   return fromLatin1(text.replace(/%([\da-f]{2})/gi, byte));

@@ -1,4 +1,7 @@
-/** Commands that HTTP has no answer for: a server is silent behind them, says more than one thing, or forgets them with the request. */
+/**
+ * Detects commands that cannot work over HTTP, because they have no reply, have several replies, or
+ * set state that ends with the request.
+ */
 import { ENDLESS_COMMANDS, TRANSACTION_COMMANDS } from "../../base/generated/commands.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { CommandArgument } from "../../client/pipelined-client.ts";
@@ -6,10 +9,12 @@ import { isSubscription } from "./event-stream.ts";
 import type { JsonCommand } from "./json-command.ts";
 import { whyTooLong } from "./long-wait.ts";
 
-/** How a command comes: as the only one of its connection, with others, or in a transaction. */
+/**
+ * How a command was sent: as the only command of its request, in a pipeline, or in a transaction.
+ */
 export type Company = "alone" | "pipeline" | "transaction";
 
-/** Why a command is not run over HTTP, as an error of a command; undefined: it is. */
+/** Returns an error reply if a command cannot run over HTTP, and undefined otherwise. */
 export function whyUnanswerable(command: JsonCommand, company: Company): string | undefined {
   const name = wordOf(command[0]);
   const shown = name.toUpperCase();

@@ -1,28 +1,30 @@
+// Accumulates a long HTTP reply in chunks, with a limit on the memory that it uses.
+
 import { concat } from "../../codec/concat.ts";
 
-/** What a reply is written in. */
+/** A fragment of an encoded reply. */
 export type Piece = string | Uint8Array | WrittenReply;
 
-/** Characters that are encoded together, and bytes that are kept as one. */
+/** Text and short byte arrays are merged into parts of about this length. */
 const PART_LENGTH = 64 * 1024;
 
-/** A long reply that is written while it comes, piece by piece. */
+/** A long reply that is encoded piece by piece as it arrives. */
 export class WrittenReply {
   readonly type = "written";
   readonly #mostBytes: number;
   #parts: Uint8Array[] = [];
   #text = "";
-  /** Those that are too short for a part. */
+  /** Byte arrays that are still too short to form a part. */
   #short: Uint8Array[] = [];
   #shortBytes = 0;
   #length = 0;
 
-  /** What is longer than `mostBytes` is not kept. */
+  /** A reply longer than `mostBytes` is counted but not stored. */
   constructor(mostBytes: number) {
     this.#mostBytes = mostBytes;
   }
 
-  /** Bytes of all of it, also where they are not kept. */
+  /** The total length in bytes, including bytes that were not stored. */
   get length(): number {
     this.#endPart();
     return this.#length;
@@ -45,7 +47,7 @@ export class WrittenReply {
     }
   }
 
-  /** All that is kept, which is gone from here. */
+  /** Removes and returns the stored parts. */
   takeParts(): readonly Uint8Array[] {
     this.#endPart();
     const parts = this.#parts;
@@ -73,7 +75,7 @@ export class WrittenReply {
   }
 }
 
-/** Pieces as one body: text where all are. */
+/** Joins pieces into one body, which is a string if all pieces are strings. */
 export function joinPieces(pieces: readonly Piece[]): string | Uint8Array<ArrayBuffer> {
   if (pieces.every((piece) => typeof piece === "string")) return pieces.join("");
   const whole = new WrittenReply(Number.POSITIVE_INFINITY);
