@@ -52,7 +52,7 @@ it("lets go of what clients remove through any node, whatever its type, and take
   const contents = await becomeEqual(ring.servers);
   expect(Object.keys(contents).filter((name) => !name.startsWith("stamp of "))).toHaveLength(8);
   // Where nobody does better, clients may come as before.
-  await until(async () => /^200 ready\nrefusing: .* says: OOM /.test(await readiness(ring)));
+  await until(async () => /^200 ready\nrefusing: .* reports: OOM /.test(await readiness(ring)));
 
   expect(await two.flushall()).toBe("OK");
   await until(async () => (await one.dbsize()) === 0);

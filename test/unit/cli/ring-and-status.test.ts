@@ -169,7 +169,7 @@ RING SHARE  LAST IN SYNC  REPLICAS
   it("says why a node takes no requests", () => {
     const ring = { ...RING, coordinating: false, refusal: "LOADING it has reached 1 of 3" };
     expect(statusText(ring, NOW)).toContain(
-      "not accepting requests: LOADING it has reached 1 of 3\n",
+      "not accepting requests: LOADING it has reached 1 of\n3\n",
     );
   });
 

@@ -399,11 +399,11 @@ describe("of a configuration file is said:", () => {
     ],
     [
       "p:\n  data_store: 2\n",
-      ["f:1:1: error: the pool p has no listen: say where clients connect"],
+      ["f:1:1: error: the pool p has no listen: specify where clients connect"],
     ],
     [
       "p:\n  listen: a:1\n",
-      ["f:1:1: error: the pool p has no servers: say the redis server that keeps the data"],
+      ["f:1:1: error: the pool p has no servers: specify the redis server that keeps the data"],
     ],
     [
       pool("data_store: 3"),

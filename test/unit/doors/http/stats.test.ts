@@ -146,7 +146,7 @@ describe("any other request", () => {
     const answer = await door()("/metrics", "POST");
     expect(answer.status).toBe(405);
     expect(answer.headers.get("allow")).toBe("GET, HEAD");
-    expect(await answer.text()).toBe("/metrics answers GET and HEAD, not POST.\n");
+    expect(await answer.text()).toBe("/metrics accepts GET and HEAD, not POST.\n");
   });
 
   it("with HEAD is answered like GET", async () => {
