@@ -1,5 +1,5 @@
-// Asking a seed source for the members: again and again for a while, as a whole site may be starting. They are asked for at the start of
-// a node only; members do not change while it runs.
+// Fetches the list of members from a seed provider. It retries for a while, because a whole site
+// may be starting at once. Seeds are fetched only when the node starts.
 
 import { RingletError } from "../base/errors.ts";
 import { formatHostPort } from "../base/host-port.ts";
@@ -8,11 +8,11 @@ import type { Runtime } from "../base/runtime.ts";
 import { parseSeed, shown } from "../ring/placement/seed.ts";
 import type { SeedSource } from "./seed-source.ts";
 
-/** How a runtime asks; both reject when there is no answer. */
+/** The lookups that a runtime provides. Both reject if there is no response. */
 export interface SeedLookup {
-  /** The body of the answer to GET, which must have status 200. */
+  /** Resolves to the body of a GET response, which must have status 200. */
   http(source: Extract<SeedSource, { kind: "http" }>): Promise<string>;
-  /** The texts of the TXT records. */
+  /** Resolves to the contents of the TXT records. */
   dns(source: Extract<SeedSource, { kind: "dns" }>): Promise<readonly string[]>;
 }
 
@@ -22,12 +22,13 @@ export interface SeedAsking {
   readonly log: Logger;
 }
 
-/** Waits before the source is asked again. */
+/** The delays between attempts. */
 const WAITS_MS = [500, 1000, 2000, 4000, 8000] as const;
 
 /**
- * The members that a source names, in the form of seeds. Throws RingletError SEEDS_UNAVAILABLE when it did not answer, six times within
- * some 16 s and the time that each attempt takes, and BAD_SEED when what it answered names no members: asking again would not help.
+ * Resolves to the seeds that a source lists. Throws RingletError SEEDS_UNAVAILABLE after six failed
+ * attempts, which take about 16 s plus the time of each attempt. Throws BAD_SEED immediately for a
+ * malformed response, because retrying would not help.
  */
 export async function askSeeds(
   source: SeedSource,
@@ -66,7 +67,7 @@ async function ask(source: SeedSource, lookup: SeedLookup): Promise<readonly str
   }
 }
 
-/** The seeds of texts that separate them by | or white space. */
+/** Splits the responses into seeds, which are separated by | or white space, and validates them. */
 function readSeeds(texts: readonly string[], source: SeedSource): string[] {
   const seeds = texts.flatMap((text) => text.split(/[|\s]+/)).filter((seed) => seed !== "");
   if (seeds.length === 0) throw new Error("the answer is empty");
@@ -84,7 +85,7 @@ function readSeeds(texts: readonly string[], source: SeedSource): string[] {
   return seeds;
 }
 
-/** A source in messages. */
+/** Describes a source for messages. */
 function nameOf(source: SeedSource): string {
   switch (source.kind) {
     case "http":

@@ -1,4 +1,4 @@
-// The flags that make a node a member of a cluster, and the options of a program that do the same.
+// The flags that make a node a member of a cluster, and the equivalent options for applications.
 
 import { type AddressOption, address, choice, text } from "../base/options/readers.ts";
 import type { Flag, OptionNameOf } from "../base/settings/flag.ts";
@@ -13,17 +13,20 @@ import {
 import { CLUSTER_READERS, type GivenCluster } from "../ring/placement/cluster-readers.ts";
 import { SEED_PROVIDERS, type SeedProvider } from "./seed-source.ts";
 
-/** A cluster as a program, or a person, describes it: with the places where more of it is to be found. */
+/** The cluster that a node belongs to, including where to find its secret and further members. */
 export interface ClusterSettings extends GivenCluster {
-  /** A file with the secret of the cluster, in the place of `secret`. */
+  /** Path of a file that contains the cluster secret. Use it instead of `secret`. */
   readonly secretFile?: string | undefined;
-  /** Who is asked at the start for more members; nobody by default. */
+  /**
+   * How the node discovers more members at startup. Default: `simple_provider`, which does no
+   * discovery.
+   */
   readonly seedProvider?: SeedProvider | undefined;
-  /** The server that dns_provider asks; that of the system by default. */
+  /** The DNS server for `dns_provider`. Default: the system's resolver. */
   readonly dnsServer?: AddressOption | undefined;
 }
 
-/** How all of it is read. */
+/** The parser for each cluster option. */
 export const CLUSTER_OPTIONS = {
   ...CLUSTER_READERS,
   secretFile: text,
@@ -31,7 +34,7 @@ export const CLUSTER_OPTIONS = {
   dnsServer: address,
 } as const;
 
-/** What makes a node a member of a cluster. `option`: what does the same within the option `cluster`. */
+/** The cluster flags. `option` names the equivalent property of the `cluster` option. */
 export const CLUSTER_FLAGS = [
   {
     name: "tokens",
@@ -150,7 +153,7 @@ export const CLUSTER_FLAGS = [
   },
 ] as const satisfies readonly (Flag & { readonly option: keyof typeof CLUSTER_OPTIONS })[];
 
-/** The same as options of their own. */
+/** The cluster flags as top-level options, each named after its flag. */
 export type ClusterFlagOptions = {
   readonly [Row in (typeof CLUSTER_FLAGS)[number] as OptionNameOf<
     Row["name"]

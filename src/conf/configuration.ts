@@ -1,4 +1,5 @@
-// A configuration file as a typed object, or what is wrong with it. Pure: text in, configuration and diagnostics out.
+// Parses a configuration file into a typed object and a list of diagnostics. This module does no
+// I/O.
 
 import type { HostPort } from "../base/host-port.ts";
 import type { LogLevel } from "../base/logger.ts";
@@ -15,39 +16,39 @@ import { findKey, type Key, type KeyName, type KeyValues, nearestKey, settingOf 
 import type { SeedProvider } from "./seed-source.ts";
 import type { Placed } from "./value-readers.ts";
 
-/** What a file says. Where it says nothing, a part is undefined or has Dynomite's default. */
+/** The contents of a configuration file. A missing key is undefined or has Dynomite's default. */
 export interface Configuration {
   /** The name of the pool. */
   readonly pool: string;
   readonly listen: HostPort | undefined;
-  /** Undefined: the file does not say. */
+  /** Undefined if the file does not set it. */
   readonly memcachedListen: HostPort | "off" | undefined;
   readonly gossipJsonListen: HostPort | "off" | undefined;
   readonly webListen: HostPort | "off" | undefined;
   readonly statsListen: HostPort | "off";
-  /** Undefined: the file does not say. */
+  /** Undefined if the file does not set it. */
   readonly entropyListen: HostPort | "off" | undefined;
   readonly logLevel: LogLevel | undefined;
   readonly settings: Partial<SettingValues>;
   readonly member: MemberConfiguration;
   readonly peers: PeerConfiguration;
-  /** The server that keeps the data; undefined: the node itself does. */
+  /** The backend in proxy mode. Undefined if the node stores the data itself. */
   readonly backend: BackendOptions | undefined;
-  /** Each key that the file has, its place and its value as written. */
+  /** Every key in the file, with its position and its value as written. */
   readonly entries: ReadonlyMap<string, ConfiguredEntry>;
 }
 
 export interface ConfiguredEntry extends Position {
-  /** Two files say the same of a key where these are equal. */
+  /** The value in a form that can be compared to detect changes. */
   readonly written: string;
 }
 
-/** The node's place in its cluster, and the cluster. */
+/** The node's cluster and its position in it. */
 export interface MemberConfiguration {
   readonly clusterName: string | undefined;
   readonly datacenter: string | undefined;
   readonly rack: string | undefined;
-  /** Undefined: the file makes the node no member. */
+  /** Undefined if the file configures a standalone node. */
   readonly tokens: readonly string[] | undefined;
   readonly listen: HostPort | undefined;
   readonly advertise: HostPort | undefined;
@@ -59,37 +60,37 @@ export interface MemberConfiguration {
   readonly secretFile: string | undefined;
 }
 
-/** How members are found and spoken to, those of Dynomite too. */
+/** How the node discovers and talks to other members, including Dynomite nodes. */
 export interface PeerConfiguration {
   readonly seedProvider: SeedProvider;
   readonly dnsServer: HostPort | undefined;
-  /** Which environment variables name this node to the others: see advertisedHost(). */
+  /** Selects the environment variables that hold the advertised address. See advertisedHost(). */
   readonly env: string;
   readonly secureServerOption: SecureServerOption;
   readonly pemKeyFile: string;
   readonly gossip: boolean;
   readonly gossipIntervalMs: number;
-  /** The buffers of Dynomite, of which its encrypted chunks are made. */
+  /** Dynomite's buffer size, which determines the size of its encrypted chunks. */
   readonly mbufSize: number;
-  /** Messages a second to peers in other datacenters. */
+  /** Maximum messages per second to peers in other datacenters. */
   readonly messageRate: number;
 }
 
 export interface ReadOptions {
-  /** Keys that the command line or the environment gives, so that the file need not. */
+  /** Keys that flags or environment variables set, so that the file may omit them. */
   readonly given?: ReadonlySet<string>;
 }
 
-/** What reading a file came to: a configuration, unless there are errors. */
+/** The result of reading a file. `configuration` is undefined if there are errors. */
 export interface ReadResult {
   readonly configuration: Configuration | undefined;
-  /** All that is wrong, and all that is in vain, in the order of the text. */
+  /** All errors and warnings, in the order of the text. */
   readonly diagnostics: readonly Diagnostic[];
 }
 
 const DEFAULT_STATS_LISTEN: HostPort = { host: "0.0.0.0", port: 22222 };
 
-/** Reads a configuration file. It never throws, whatever the text. */
+/** Parses a configuration file. Never throws, whatever the input. */
 export function readConfiguration(text: string, options: ReadOptions = {}): ReadResult {
   const findings = new Findings();
   const document = readDocument(text, findings, (word) => findKey(word) !== undefined);
@@ -140,7 +141,7 @@ function sayInVain({ key, at }: Entry, { noEffect }: Key<unknown>, findings: Fin
   if (noEffect !== undefined) findings.warn(at, key, `${key} has no effect: ${noEffect}`);
 }
 
-/** What the keys say together. */
+/** Validates the keys in combination, and builds the configuration. */
 class Whole {
   readonly #document: PoolDocument;
   readonly #values: KeyValues;
@@ -181,7 +182,10 @@ class Whole {
     };
   }
 
-  /** Files of Dynomite name keys of a channel that it does not open by default, nor do we. */
+  /**
+   * Warns about unused key files. Dynomite's files name them although the entropy channel is off by
+   * default, as it is in Ringlet.
+   */
   #checkEntropy({ entropyPeers = "" }: Partial<SettingValues>): void {
     const { entropy_listen: listen = "off" } = this.#values;
     if (listen !== "off" || entropyPeers !== "") return;
@@ -306,7 +310,10 @@ class Whole {
     if (entry !== undefined) this.#findings.warn(entry.at, key, `${key} has no effect: ${why}`);
   }
 
-  /** What only members have would be in vain, and a node that was to be a member would run alone. */
+  /**
+   * Rejects member-only keys if there are no tokens. Otherwise they would be ignored, and an
+   * intended member would run standalone.
+   */
   #refuseWithoutTokens(): void {
     const secured = (this.#values.secure_server_option ?? "none") !== "none";
     for (const key of [
@@ -324,7 +331,7 @@ class Whole {
   }
 
   #checkTokens(): void {
-    // Another hash function than the file's may take other tokens.
+    // The hash function is overridden, and the other function may accept different tokens.
     if (this.#given.has("hash")) return;
     const words = wordsOf(this.#values.hash ?? DEFAULT_HASH);
     for (const token of this.#values.tokens ?? []) this.#checkToken("tokens", token, words);
@@ -350,7 +357,7 @@ class Whole {
   }
 }
 
-/** Keys about the server behind a node. */
+/** The keys that configure the backend. */
 const BACKEND_KEYS = [
   "servers",
   "datastore_connections",

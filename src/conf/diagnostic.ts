@@ -1,23 +1,24 @@
-// What is wrong with a configuration file, and where: errors, with which it is not used, and warnings.
+// Diagnostics for configuration files. An error prevents the file from being used, and a warning
+// does not.
 
-/** A place in a text; both count from 1. */
+/** A position in a text. Lines and columns start at 1. */
 export interface Position {
   readonly line: number;
   readonly column: number;
 }
 
-/** One sentence about a configuration file. It names the key and what to write instead. */
+/** One error or warning. The message names the key and says what to write instead. */
 export interface Diagnostic extends Position {
   readonly severity: "error" | "warning";
-  /** The key that it is about; undefined: the file as a whole, or its form. */
+  /** The affected key. Undefined if the diagnostic is about the whole file or its syntax. */
   readonly key: string | undefined;
   readonly message: string;
 }
 
-/** Where the file begins: for what it lacks. */
+/** The start of the file, where missing content is reported. */
 export const BEGINNING: Position = { line: 1, column: 1 };
 
-/** What has been found so far. */
+/** Collects diagnostics. */
 export class Findings {
   readonly #found: Diagnostic[] = [];
 
@@ -33,7 +34,7 @@ export class Findings {
     return this.#found.some(({ severity }) => severity === "error");
   }
 
-  /** All of it, in the order of the text. */
+  /** Returns all diagnostics, in the order of the text. */
   all(): Diagnostic[] {
     return this.#found.toSorted((a, b) => a.line - b.line || a.column - b.column);
   }
@@ -43,7 +44,9 @@ export class Findings {
   }
 }
 
-/** A finding as one line, in the form that editors and terminals make clickable: `file:line:column: error: …`. */
+/**
+ * Formats a diagnostic as `file:line:column: error: …`, which editors and terminals make clickable.
+ */
 export function formatDiagnostic(file: string, diagnostic: Diagnostic): string {
   const { line, column, severity, message } = diagnostic;
   return `${file}:${line}:${column}: ${severity}: ${message}`;

@@ -1,5 +1,6 @@
-// A configuration file as YAML: one pool with keys, each with one value or a list of values. Scalars stay texts as written, so
-// that a token of 20 digits stays what it is, and every one keeps its place.
+// Parses a configuration file as YAML: one pool with keys, each of which has a value or a list of
+// values. Scalars remain strings, so that a 20-digit token keeps its precision, and every value
+// keeps its position.
 
 import {
   type Document,
@@ -19,14 +20,14 @@ import { BEGINNING, type Findings, type Position } from "./diagnostic.ts";
 import { findFault } from "./faults.ts";
 import { type MendedText, mendPlain, mendText } from "./mended-text.ts";
 
-/** What stands behind a key. */
+/** The value of a key. */
 export type Value =
   | { readonly kind: "text"; readonly at: Position; readonly text: string }
   | { readonly kind: "list"; readonly at: Position; readonly items: readonly Value[] }
   | { readonly kind: "mapping"; readonly at: Position }
-  /** `isComment`: what stands there begins with #. */
+  /** An empty value. `isComment` is true if the text after the key starts with #. */
   | { readonly kind: "nothing"; readonly at: Position; readonly isComment: boolean }
-  /** What is wrong with it has been said. */
+  /** An invalid value whose error has already been reported. */
   | { readonly kind: "refused"; readonly at: Position };
 
 export interface Entry {
@@ -35,17 +36,17 @@ export interface Entry {
   readonly value: Value;
 }
 
-/** A file with one pool. No key is there twice. */
+/** A file with one pool and no duplicate keys. */
 export interface PoolDocument {
   readonly pool: string;
   readonly at: Position;
   readonly entries: ReadonlyMap<string, Entry>;
 }
 
-/** Longest configuration file, in characters: 1023 members with some hundred tokens each. */
+/** Maximum file length in characters. It allows 1023 members with a few hundred tokens each. */
 export const MAX_FILE_LENGTH = 4 * 1024 * 1024;
 
-/** Reads a file; undefined where it has no pool that can be looked at, which `findings` then say why. */
+/** Parses a file. Returns undefined if it has no usable pool, and adds the reason to `findings`. */
 export function readDocument(
   text: string,
   findings: Findings,
@@ -62,17 +63,17 @@ export function readDocument(
   try {
     return new DocumentReader(text, findings, isKey).read();
   } catch (error) {
-    // Where the parser itself has not noticed that the stack is full.
+    // Catch a stack overflow that the parser has not handled itself.
     if (!(error instanceof RangeError)) throw error;
     findings.error(BEGINNING, undefined, TOO_DEEP);
     return undefined;
   }
 }
 
-/** What a pool is called whose keys are all that the file has. */
+/** The pool name for a file that has only top-level keys. */
 const DEFAULT_POOL = "ringlet";
 
-/** Errors of form that are said at a time. */
+/** Maximum number of syntax errors to report. */
 const MAX_YAML_ERRORS = 10;
 
 const TOO_DEEP = "the file is nested too deeply: a pool has keys, and these a value or a list";
@@ -80,11 +81,11 @@ const TOO_DEEP = "the file is nested too deeply: a pool has keys, and these a va
 const POOL_FORM =
   "write one name with the keys below it, indented, as in `dyn_o_mite:` and `  listen: 127.0.0.1:8102`";
 
-/** A text that has been parsed, and where things are in it. */
+/** A parsed text with its line positions. */
 interface Parsed {
   readonly documents: readonly Document.Parsed[];
   readonly lines: LineCounter;
-  /** Undefined: the text was parsed as it is written. */
+  /** The repaired text. Undefined if the text was parsed as written. */
   readonly mended?: MendedText;
 }
 
@@ -101,7 +102,10 @@ function parse(text: string): Parsed {
   return { documents: "empty" in documents ? [] : documents, lines };
 }
 
-/** Parses a text as it is written, or, where that is no YAML with keys, as it is most likely meant. */
+/**
+ * Parses a text as written. If that does not give a valid pool, repairs common mistakes and parses
+ * it again.
+ */
 function parseAsMeant(text: string, isKey: (word: string) => boolean): Parsed {
   const written = parse(text);
   const isRight = written.documents.every(
@@ -115,7 +119,9 @@ function parseAsMeant(text: string, isKey: (word: string) => boolean): Parsed {
   return { ...parse(mended.text), mended };
 }
 
-/** Whether a list is taken for a text, since there is no space behind its hyphens. */
+/**
+ * Returns true if a list was parsed as a string because its hyphens are not followed by a space.
+ */
 const isLostList = ({ key, value }: Pair): boolean =>
   isScalar(value) &&
   value.type === "PLAIN" &&
@@ -151,7 +157,10 @@ class DocumentReader {
     return this.#findings.hasErrors ? undefined : this.#pool(document.contents);
   }
 
-  /** The line that is the cause, or else what the parser says: of several errors at one place the first, and not more than a few. */
+  /**
+   * Reports syntax errors. Prefers the line that is the likely cause, and otherwise reports the
+   * parser's first error at each position, up to MAX_YAML_ERRORS.
+   */
   #sayNoYaml(errors: readonly YAMLParseError[]): void {
     const isTooDeep = errors.some(({ code }) => code === "RESOURCE_EXHAUSTION");
     if (errors.length > 0 && !isTooDeep && this.#sayFault()) return;
@@ -163,13 +172,13 @@ class DocumentReader {
       this.#findings.error(
         this.#at(pos[0]),
         undefined,
-        // The parser calls itself for everything nested, and the stack of a program is finite.
+        // The parser is recursive, so deep nesting exhausts the stack.
         code === "RESOURCE_EXHAUSTION" ? TOO_DEEP : `this is not YAML: ${onOneLine(message)}`,
       );
     }
   }
 
-  /** Says which line cannot be right; whether there is one. */
+  /** Reports the first line that is invalid by itself. Returns true if there is one. */
   #sayFault(): boolean {
     const { mended } = this.#parsed;
     const fault = mended && findFault(mended.text);
@@ -189,7 +198,7 @@ class DocumentReader {
       );
       return undefined;
     }
-    // Keys alone are clear, too.
+    // A file may also consist of keys without a pool name.
     const isPool = contents.items.every(
       ({ key, value }) => isScalar(key) && this.#isKey(String(key.value)) && !isMap(value),
     );
@@ -252,7 +261,10 @@ class DocumentReader {
     entries.set(name, { key: name, at, value: this.#value(valueNode, at, name) });
   }
 
-  /** A value, and the values of a list. What lies deeper is refused by who wants no mapping there. */
+  /**
+   * Converts a value or a list of values. Deeper nesting becomes a mapping, which the key's reader
+   * rejects.
+   */
   #value(node: unknown, fallback: Position = BEGINNING, key?: string): Value {
     const at = this.#placeOf(node, fallback);
     if (this.#refuseMarks(node, key)) return { kind: "refused", at };
@@ -272,7 +284,10 @@ class DocumentReader {
       : { kind: "text", at, text };
   }
 
-  /** Anchors, aliases and tags would make a file mean something else to Dynomite, which refuses them. */
+  /**
+   * Rejects anchors, aliases and tags, because Dynomite rejects them and a file must mean the same
+   * to both. Returns true if the node has one.
+   */
   #refuseMarks(node: unknown, key: string | undefined): boolean {
     const marked = isAlias(node) || (isNode(node) && (hasAnchor(node) || node.tag !== undefined));
     if (!marked) return false;
@@ -300,13 +315,13 @@ function hasAnchor(node: { anchor?: string | undefined }): boolean {
   return node.anchor !== undefined;
 }
 
-/** What the parser says may quote the file, control characters and all. */
+/** Escapes and truncates a parser message, which may quote control characters from the file. */
 function onOneLine(message: string): string {
   const line = message.replace(/\p{Cc}/gu, (char) => JSON.stringify(char).slice(1, -1));
   return line.length > 200 ? `${line.slice(0, 200)}…` : line;
 }
 
-/** A key in a message: as it is, where it is a word, else quoted. */
+/** Formats a key for a message, quoting it unless it is a single word. */
 export function shownKey(key: string): string {
   return /^\w{1,60}$/.test(key) ? key : shown(key);
 }

@@ -1,13 +1,14 @@
-// What is wrong with a file that is no YAML, in words of the line that is the cause: a parser often notices it later, and speaks of itself.
+// Finds the line that makes a file invalid YAML. A parser often reports a later position, and
+// describes the error in its own terms.
 
-/** A fault of one line; both places count from 1. */
+/** An error in one line. Lines and columns start at 1. */
 export interface Fault {
   readonly line: number;
   readonly column: number;
   readonly message: string;
 }
 
-/** The first line of a text that cannot be right; undefined: none is wrong by itself. */
+/** Returns the first line that is invalid by itself, or undefined if there is none. */
 export function findFault(text: string): Fault | undefined {
   for (const [i, line] of text.split("\n").entries()) {
     const fault = faultOf(line);
@@ -16,7 +17,7 @@ export function findFault(text: string): Fault | undefined {
   return undefined;
 }
 
-/** A key with its colon, or the hyphen of a list, and what is behind it. */
+/** Splits a line into its prefix (a list hyphen, a key with its colon) and its value. */
 const LINE = /^( *(?:- +)?(?:[\w-]+:(?: +|$))?)(.*)$/;
 
 function faultOf(line: string): Omit<Fault, "line"> | undefined {

@@ -1,5 +1,5 @@
-// Every key of a configuration file: those of Dynomite with their limits, and our own. The settings of a node are here by
-// themselves, from the table of settings.
+// Defines every key of a configuration file: Dynomite's keys with their limits, and Ringlet's own.
+// Keys for node settings are derived from the settings table.
 
 import { LOG_LEVELS } from "../base/logger.ts";
 import { nearest } from "../base/nearest.ts";
@@ -28,19 +28,21 @@ import {
   word,
 } from "./value-readers.ts";
 
-/** A key: how its value is read and, where it is accepted in vain, why. */
+/** The definition of a key. */
 export interface Key<T> {
   readonly read: Reader<T>;
-  /** What holds instead; a file that has the key gets a warning. */
+  /**
+   * Set for a key that is accepted but ignored. The text explains why, and is shown as a warning.
+   */
   readonly noEffect?: string;
 }
 
-/** The largest number of Dynomite. */
+/** The largest number that Dynomite accepts. */
 const MOST = 2_147_483_647;
-/** Dynomite keeps these in one byte. */
+/** The limit for values that Dynomite stores in one byte. */
 const ONE_BYTE = 255;
 
-/** Where the data is kept, by the names that files use. Dynomite has 0 and 1. */
+/** The accepted values of `data_store`. Dynomite has only 0 and 1. */
 const DATA_STORES = {
   0: "redis",
   1: "memcached",
@@ -55,7 +57,7 @@ const DATA_STORES = {
 const ONE_CONNECTION =
   "all that is sent to a member goes over one connection, which keeps writes of a key in their order";
 
-/** The keys besides those of settings. */
+/** All keys that do not come from the settings table. */
 export const KEYS = {
   // The node and its clients.
   listen: { read: address() },
@@ -83,7 +85,7 @@ export const KEYS = {
     noEffect: "max_pending_requests bounds the requests that wait",
   },
 
-  // Its place in the cluster.
+  // The node's position in the cluster.
   tokens: { read: tokens() },
   cluster_name: { read: name("cluster") },
   datacenter: { read: name("datacenter") },
@@ -132,7 +134,7 @@ export const KEYS = {
     noEffect: "Dynomite ignores it too; two members of this kind have one connection",
   },
 
-  // The server that keeps the data.
+  // The backend.
   data_store: { read: word(DATA_STORES) },
   servers: { read: server() },
   datastore_connections: { read: count({ max: ONE_BYTE }) },
@@ -151,28 +153,28 @@ export type KeyName = keyof typeof KEYS;
 
 type ReadBy<K> = K extends Key<infer T> ? T : never;
 
-/** What has been read of a file, by key. */
+/** The parsed values of a file, by key. */
 export type KeyValues = { readonly [K in KeyName]?: ReadBy<(typeof KEYS)[K]> };
 
-/** The setting that a key sets; undefined: it sets none. */
+/** Returns the setting that a key sets, or undefined. */
 export function settingOf(key: string): SettingName | undefined {
   if (key === "timeout") return "requestTimeoutMs";
   return settingNames.find((name) => confKeyOf(SETTINGS[name]) === key);
 }
 
-/** The key of that name; undefined: there is none. */
+/** Returns the definition of a key, or undefined if the key is unknown. */
 export function findKey(key: string): Key<unknown> | undefined {
   if (Object.hasOwn(KEYS, key)) return KEYS[key as KeyName];
   const name = settingOf(key);
   return name === undefined ? undefined : { read: setting(name) };
 }
 
-/** The names of all keys. */
+/** Returns the names of all keys. */
 export function keyNames(): string[] {
   return [...Object.keys(KEYS), ...settingNames.flatMap((name) => confKeyOf(SETTINGS[name]) ?? [])];
 }
 
-/** The key that was most likely meant; undefined: none is near. */
+/** Returns the key that the user most likely meant, or undefined if no key is close. */
 export function nearestKey(key: string): string | undefined {
   return nearest(key, keyNames());
 }

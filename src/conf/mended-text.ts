@@ -1,23 +1,27 @@
-// Configuration files as people save them: with tabs, no-break spaces, the fences of Markdown, or an address that YAML takes for a list. What is
-// clear is made into YAML, line by line, so that every place stays known.
+// Repairs common mistakes in configuration files, such as tabs, no-break spaces, Markdown fences,
+// or an IPv6 address that YAML reads as a list. Only unambiguous cases are repaired, line by line,
+// so that errors can still be reported at their original position.
 
-/** A text that has been mended. */
+/** A repaired text. */
 export interface MendedText {
   readonly text: string;
-  /** The column that something had in the text as written; both count from 1. */
+  /** Maps a column of the repaired text back to the original. Lines and columns start at 1. */
   columnAsWritten(line: number, column: number): number;
 }
 
-/** A part of a line, and where it began as written. */
+/** A part of a line, and its offset in the original line. */
 type Piece = readonly [text: string, from: number];
 
-/** Indentation where no line shows another one. */
+/** The default indentation, used if no line is indented. */
 const INDENT = 2;
 
-/** The marks around a block of code in Markdown. */
+/** Matches a Markdown code fence. */
 const FENCE = /^\s*(```|~~~)/;
 
-/** Makes YAML of a text, as far as it is clear. `isKey`: whether a word is a key, which needs no space behind its colon then. */
+/**
+ * Repairs a text into YAML where the intent is clear. `isKey` identifies known keys, which are
+ * recognized even without a space after the colon.
+ */
 export function mendText(text: string, isKey: (word: string) => boolean): MendedText {
   const lines = withoutFences(text.split(/\r\n|\r|\n/));
   const margin = marginOf(lines);
@@ -42,7 +46,9 @@ export function mendText(text: string, isKey: (word: string) => boolean): Mended
   };
 }
 
-/** Empties all lines but those between two fences, or on the side of a single one that has any. */
+/**
+ * Blanks all lines outside a pair of fences. With a single fence, keeps the side that has content.
+ */
 function withoutFences(lines: readonly string[]): readonly string[] {
   const fences = lines.flatMap((line, i) => (FENCE.test(line) ? [i] : []));
   if (fences.length === 0 || fences.length > 2) return lines;
@@ -53,7 +59,10 @@ function withoutFences(lines: readonly string[]): readonly string[] {
 
 const LINE = /^([\s\u200b\u2060]*)(.*)$/;
 
-/** Characters of space that stand before every line, as where a block is part of a list. */
+/**
+ * Returns the length of the white space common to all lines, as in a block copied from a Markdown
+ * list.
+ */
 function marginOf(lines: readonly string[]): number {
   const spaces = lines.flatMap((line) => {
     const [, space = "", rest = ""] = LINE.exec(line)!;
@@ -65,11 +74,11 @@ function marginOf(lines: readonly string[]): number {
   return length;
 }
 
-/** How the lines of a text are indented. */
+/** The indentation of a text. */
 interface Shape {
   readonly margin: number;
   readonly indent: number;
-  /** Whether keys are below the name of a pool, where they are indented. */
+  /** True if the keys are indented under a pool name. */
   readonly hasPool: boolean;
 }
 
@@ -95,29 +104,32 @@ function mendLine(
     pieces.push([`${key}: `, at]);
     at += whole.length;
   }
-  // All keys of a pool stand in one column, and what belongs to a list may.
+  // Align all keys of the pool in one column. List items may use the same column.
   const width = isOurs || item !== null ? indent : widthOf(space, indent);
   const isOuter = space === "" && !(hasPool && item !== null);
   const margin: Piece = [isOuter ? "" : " ".repeat(width), 0];
   return [margin, ...pieces, ...mendValue(line.slice(at), at)];
 }
 
-/** The mark of an item of a list; no key and no value of ours begins with a hyphen. */
+/** Matches the marker of a list item. No valid key or value starts with a hyphen. */
 const ITEM = /^[-\u2013\u2014\u2022](?:\s+|(?=[^\s-]))/;
 
-/** Comments as YAML has them, and as other files do. */
+/** Matches a comment in the syntax of YAML or of other common formats. */
 const COMMENT = /^(#|\/\/|;)/;
 
-/** A key and what is between it and its value. */
+/** Matches a key and the separator before its value. */
 const PAIR = /^([\w-]+)\s*([:\uff1a=])(\s*)/;
 
-/** Columns of the space before a line: a tab is one step, and some characters have no width. */
+/**
+ * Returns the width of leading white space. A tab is one indentation step, and zero-width
+ * characters do not count.
+ */
 function widthOf(space: string, indent: number): number {
   const visible = space.replace(/[\u200b\u2060\ufeff]/g, "");
   return visible.replaceAll("\t", " ".repeat(indent)).length;
 }
 
-/** An IPv6 address in brackets, with its port and what may follow. */
+/** Matches a bracketed IPv6 address with its port and any suffix. */
 const ADDRESS = /^\[[\da-f:.]+(?:%\w+)?\]:\d[^#]*?(?=\s*$|\s+#)/i;
 
 function mendValue(value: string, at: number): Piece[] {
@@ -128,7 +140,8 @@ function mendValue(value: string, at: number): Piece[] {
       [address, at],
       [`"`, at + address.length],
     ];
-  // In quotes, every character is meant. Where a value ends, and a comment begins, YAML knows by a space.
+  // Leave quoted text unchanged. Normalize the white space before a comment or the end of the line,
+  // because YAML needs a plain space there.
   const [quoted = ""] = QUOTED.exec(value) ?? [];
   const rest = value.slice(quoted.length);
   const spaced = rest.replace(/\s+(?=#|$)/g, (spaces) => " ".repeat(spaces.length));
@@ -137,7 +150,10 @@ function mendValue(value: string, at: number): Piece[] {
 
 const QUOTED = /^"(?:[^"\\]|\\.)*"|^'(?:[^']|'')*'/;
 
-/** A value without quotes: spaces of any kind around it do not count, nor do the quotes of a word processor, nor a comment. */
+/**
+ * Cleans an unquoted value by removing surrounding white space of any kind, typographic quotes and
+ * a trailing comment.
+ */
 export function mendPlain(text: string): string {
   const value = text
     .replace(/[^\S ]\s*#.*$/s, "")

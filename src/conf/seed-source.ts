@@ -1,27 +1,27 @@
-// Where a node asks at its start who the other members are, besides those that the configuration names: the seed providers of the
-// Dynomite, with its environment variables.
+// Dynomite's seed providers and their environment variables. At startup, a node asks a provider for
+// members in addition to those in its configuration.
 
 import { RingletError } from "../base/errors.ts";
 import { type HostPort, parseHostPort } from "../base/host-port.ts";
 import { shown } from "../ring/placement/seed.ts";
 
-/** `simple_provider`: nobody is asked. */
+/** The seed providers. `simple_provider` does no discovery. */
 export const SEED_PROVIDERS = ["simple_provider", "florida_provider", "dns_provider"] as const;
 
 export type SeedProvider = (typeof SEED_PROVIDERS)[number];
 
-/** Who is asked for the members. */
+/** The server to query for seeds. */
 export type SeedSource =
   | { readonly kind: "http"; readonly server: HostPort; readonly path: string }
   | {
       readonly kind: "dns";
-      /** Its TXT records hold the members. */
+      /** The DNS name whose TXT records list the members. */
       readonly name: string;
-      /** The DNS server; undefined: that of the system. */
+      /** The DNS server. Undefined for the system's resolver. */
       readonly server: HostPort | undefined;
     };
 
-/** The value of an environment variable; undefined where it is not set, or empty. */
+/** Returns the value of an environment variable, or undefined if it is unset or empty. */
 export type Variable = (name: string) => string | undefined;
 
 const FLORIDA_IP = "127.0.0.1";
@@ -30,8 +30,9 @@ const FLORIDA_PATH = "/REST/v1/admin/get_seeds";
 const DNS_NAME = "_dynomite.ec2-internal";
 
 /**
- * Who a provider asks: florida_provider the HTTP server of DYNOMITE_FLORIDA_IP, _PORT and _REQUEST, dns_provider the TXT records of
- * DYNOMITE_DNS_NAME; undefined: nobody. Throws RingletError BAD_SEED_SOURCE for a variable that cannot be.
+ * Returns the source for a provider, or undefined for simple_provider. florida_provider uses the
+ * HTTP server given by DYNOMITE_FLORIDA_IP, _PORT and _REQUEST. dns_provider uses the TXT records
+ * of DYNOMITE_DNS_NAME. Throws RingletError BAD_SEED_SOURCE for an invalid variable.
  */
 export function seedSourceOf(
   provider: SeedProvider,
@@ -65,7 +66,10 @@ function floridaServer(variable: Variable): HostPort {
   );
 }
 
-/** The path of a request as Dynomite has it, head of HTTP and all; a path alone will do. */
+/**
+ * Extracts the path from DYNOMITE_FLORIDA_REQUEST, which is a full HTTP request as in Dynomite, or
+ * only a path.
+ */
 function floridaPath(request: string | undefined): string {
   if (request === undefined) return FLORIDA_PATH;
   const path = /^(?:GET +)?(\/[\x21-\x7e]*)(?:[ \r\n\\]|$)/.exec(request)?.[1];
@@ -76,7 +80,10 @@ function floridaPath(request: string | undefined): string {
   );
 }
 
-/** An address record has no rack, datacenter and tokens. Dynomite asks for them, and discards every answer. */
+/**
+ * Accepts only TXT lookups. An A record has no rack, datacenter or tokens; Dynomite allows that
+ * query, but discards every response.
+ */
 function refuseAddresses(type: string | undefined): void {
   if (type === undefined || type.toUpperCase() === "TXT") return;
   throw new RingletError(

@@ -1,5 +1,5 @@
-// Reading the value of one key as what it should be. A reader returns undefined for a value that it refuses, having said why, and
-// for one that counts as not set.
+// Parsers for the values of configuration keys. A reader returns undefined for an invalid value,
+// after reporting the error, and for a value that counts as unset.
 
 import { RingletError } from "../base/errors.ts";
 import { formatHostPort, type HostPort, parseAddress } from "../base/host-port.ts";
@@ -13,7 +13,7 @@ import type { UnixSocket } from "../store/backend-options.ts";
 import type { Findings, Position } from "./diagnostic.ts";
 import type { Value } from "./document.ts";
 
-/** The key whose value is read, and where what is wrong with it is said. */
+/** The key being read, and the collector for its errors. */
 export interface Reading {
   readonly key: string;
   readonly findings: Findings;
@@ -21,18 +21,18 @@ export interface Reading {
 
 export type Reader<T> = (value: Value, reading: Reading) => T | undefined;
 
-/** A text and where it stands. */
+/** A text and its position. */
 export interface Placed {
   readonly at: Position;
   readonly text: string;
 }
 
-/** Any one value. */
+/** Reads any single value. */
 export function text(): Reader<string> {
   return (value, reading) => textOf(value, reading)?.text;
 }
 
-/** A whole number of Dynomite, to which 0 means "not set". */
+/** Reads an integer. As in Dynomite, 0 means unset. */
 export function count(bounds: {
   readonly min?: number;
   readonly max: number;
@@ -51,7 +51,7 @@ export function count(bounds: {
   };
 }
 
-/** true or false, as Dynomite has it; yes and no too. */
+/** Reads true or false, as in Dynomite, and also yes or no. */
 export function truth(): Reader<boolean> {
   return (value, reading) => {
     const found = textOf(value, reading);
@@ -61,7 +61,10 @@ export function truth(): Reader<boolean> {
   };
 }
 
-/** One of the choices, with _ or - in it. What is `ignored` is accepted too, with a warning that says what holds instead. */
+/**
+ * Reads one of `choices`, treating - as _. The names in `ignored` are accepted with a warning, and
+ * replaced by `ignored.instead`.
+ */
 export function choice<Choice extends string>(
   choices: readonly Choice[],
   ignored:
@@ -87,10 +90,10 @@ export function choice<Choice extends string>(
   };
 }
 
-/** A word as it is meant: case does not count, nor the wide letters of East Asian keyboards. */
+/** Normalizes a word to lower case, and converts the full-width letters of East Asian keyboards. */
 const wordOf = ({ text }: Placed): string => text.normalize("NFKC").toLowerCase();
 
-/** One of several words, each of which stands for a value. */
+/** Reads one of several words, and returns the value that it maps to. */
 export function word<T>(meanings: Readonly<Record<string, T>>): Reader<T> {
   return (value, reading) => {
     const found = textOf(value, reading);
@@ -102,7 +105,7 @@ export function word<T>(meanings: Readonly<Record<string, T>>): Reader<T> {
   };
 }
 
-/** An address to listen on or to dial. */
+/** Reads an address to listen on or connect to. */
 export function address(): Reader<HostPort> {
   return (value, reading) => {
     const found = textOf(value, reading);
@@ -110,7 +113,7 @@ export function address(): Reader<HostPort> {
   };
 }
 
-/** An address to listen on, or `off`. */
+/** Reads an address to listen on, or `off`. */
 export function addressOrOff(): Reader<HostPort | "off"> {
   return (value, reading) => {
     const found = textOf(value, reading);
@@ -119,7 +122,7 @@ export function addressOrOff(): Reader<HostPort | "off"> {
   };
 }
 
-/** Two characters that open and close a part of a key. */
+/** Reads the two characters that delimit a hash tag. */
 export function hashTag(): Reader<string> {
   return (value, reading) => {
     if (value.kind === "mapping") {
@@ -137,7 +140,7 @@ export function hashTag(): Reader<string> {
   };
 }
 
-/** The name of a cluster, datacenter or rack. */
+/** Reads the name of a cluster, datacenter or rack. */
 export function name(what: string): Reader<string> {
   return (value, reading) => {
     const found = textOf(value, reading);
@@ -146,7 +149,10 @@ export function name(what: string): Reader<string> {
   };
 }
 
-/** Tokens in one text, separated by commas, or in a list. They are checked when the hash function is known. */
+/**
+ * Reads tokens from a comma-separated string or a list. They are validated once the hash function
+ * is known.
+ */
 export function tokens(): Reader<readonly Placed[]> {
   return (value, reading) => {
     const texts = value.kind === "list" ? textsOf(value, reading) : [textOf(value, reading)];
@@ -158,12 +164,12 @@ export function tokens(): Reader<readonly Placed[]> {
   };
 }
 
-/** A seed as written, and what it says. */
+/** A seed as written, with its parsed form. */
 export interface PlacedSeed extends Placed {
   readonly seed: Seed;
 }
 
-/** A list of members. Their tokens are checked when the hash function is known. */
+/** Reads a list of seeds. Their tokens are validated once the hash function is known. */
 export function seeds(): Reader<readonly PlacedSeed[]> {
   return (value, reading) =>
     textsOf(value, reading).flatMap((found) => {
@@ -177,19 +183,22 @@ export function seeds(): Reader<readonly PlacedSeed[]> {
     });
 }
 
-/** A list of texts. */
+/** Reads a list of strings. */
 export function texts(): Reader<readonly Placed[]> {
   return textsOf;
 }
 
-/** The server behind a node: where it is and what it is called. */
+/** The address and name of a backend. */
 export interface PlacedServer {
   readonly at: Position;
   readonly address: HostPort | UnixSocket;
   readonly name: string;
 }
 
-/** A list of one `host:port:weight [name]` or `/path:weight [name]`; the weight counts for nothing. */
+/**
+ * Reads a list with exactly one `host:port:weight [name]` or `/path:weight [name]`. The weight is
+ * ignored.
+ */
 export function server(): Reader<PlacedServer> {
   return (value, reading) => {
     const found = textsOf(value, reading);
@@ -206,7 +215,7 @@ export function server(): Reader<PlacedServer> {
   };
 }
 
-/** A setting of the node. */
+/** Reads the value of a node setting. */
 export function setting<Name extends SettingName>(settingName: Name): Reader<SettingValues[Name]> {
   const facts: Setting = SETTINGS[settingName];
   return (value, reading) => {
@@ -223,7 +232,7 @@ export function setting<Name extends SettingName>(settingName: Name): Reader<Set
   };
 }
 
-/** A setting for which Dynomite takes 0 for "not set". */
+/** Reads a setting for which 0 means unset, as in Dynomite. */
 export function countSetting<Name extends SettingName>(
   settingName: Name,
 ): Reader<SettingValues[Name]> {
@@ -264,7 +273,9 @@ function addressOf(found: Placed, reading: Reading, also = ""): HostPort | undef
   );
 }
 
-/** Dynomite reads these from the right, so that an IPv6 address needs no brackets. */
+/**
+ * Matches a server entry. Dynomite parses it from the right, so an IPv6 address needs no brackets.
+ */
 const SERVER = /^(?<path>\/.*):\d+$|^(?<host>\[[^\]\s]+\]|[^\s[\]/]+):(?<port>\d{1,5}):\d+$/;
 
 function serverOf(found: Placed, reading: Reading): PlacedServer | undefined {
@@ -286,7 +297,7 @@ function serverOf(found: Placed, reading: Reading): PlacedServer | undefined {
   return { at: found.at, address, name: name ?? formatHostPort(address) };
 }
 
-/** The text of a value that must be one. */
+/** Returns the text of a single value, or reports an error for any other kind of value. */
 function textOf(value: Value, { key, findings }: Reading): Placed | undefined {
   switch (value.kind) {
     case "text":
@@ -334,7 +345,7 @@ function refuse(found: Placed, { key, findings }: Reading, wanted: string): unde
   return undefined;
 }
 
-/** What `read` returns; an error that it throws is said with the key. */
+/** Returns the result of `read`, or reports its RingletError under the key. */
 function orRefused<T>(found: Placed, { key, findings }: Reading, read: () => T): T | undefined {
   try {
     return read();

@@ -1,9 +1,10 @@
-// Where snapshots go to, and where on this machine they are sent from, as settings say it.
+// Parses the address settings of the entropy channel: the peers to send to, and the local address
+// to send from.
 
 import { type HostPort, LOCAL_HOST, parseAddress } from "../base/host-port.ts";
 import { EntropyError } from "./entropy-error.ts";
 
-/** The channels of entropyPeers. Throws EntropyError ENTROPY_BAD_SETTING. */
+/** Parses `entropyPeers`. Throws EntropyError ENTROPY_BAD_SETTING. */
 export function readPeers(text: string): HostPort[] {
   const names = text.split(",").map((name) => name.trim());
   return names
@@ -15,14 +16,17 @@ export function readPeers(text: string): HostPort[] {
     });
 }
 
-/** The address of entropySendAddress, with port 0 where it names none; undefined: "". Throws EntropyError ENTROPY_BAD_SETTING. */
+/**
+ * Parses `entropySendAddress`. The port defaults to 0, and an empty setting gives undefined. Throws
+ * EntropyError ENTROPY_BAD_SETTING.
+ */
 export function readSendAddress(text: string): HostPort | undefined {
   const name = text.trim();
   if (name === "") return undefined;
   const address = parseAddress(name) ?? { host: name.replace(/^\[(.*)\]$/, "$1"), port: 0 };
   const { port } = address;
   const host = address.host === "localhost" ? LOCAL_HOST : address.host;
-  // Only addresses can be bound, and names not always say which one is meant.
+  // Require an IP address, because only addresses can be bound and a name may resolve to several.
   if (/^\d+(\.\d+){3}$/.test(host) || /^[\da-f.]*:[\da-f:.]+(%\w+)?$/i.test(host)) {
     return { host, port };
   }

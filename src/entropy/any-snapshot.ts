@@ -1,4 +1,5 @@
-// Takes what others call a snapshot: records of Ringlet nodes, commands as in an append-only file of Redis, or nothing.
+// A sink that detects the format of a stream: Ringlet records, commands as in a Redis append-only
+// file, or an empty stream.
 
 import { latin1 } from "../base/latin1.ts";
 import { sameBytes } from "../base/same-bytes.ts";
@@ -25,7 +26,10 @@ export class AnySnapshot implements StreamSink {
   }
 }
 
-/** Whether a stream has records or commands. Throws EntropyError ENTROPY_NOT_A_SNAPSHOT for what has neither. */
+/**
+ * Returns the format of a stream from its first bytes. Throws EntropyError ENTROPY_NOT_A_SNAPSHOT
+ * for an unsupported format.
+ */
 export function kindOf(beginning: Uint8Array): "records" | "commands" {
   if (sameBytes(beginning, BODY_HEAD)) return "records";
   const text = latin1(beginning);
@@ -38,7 +42,7 @@ export function kindOf(beginning: Uint8Array): "records" | "commands" {
   return "commands";
 }
 
-/** The first bytes of a stream, by default as many as say what it is. */
+/** Returns the first bytes of a stream, by default enough to detect its format. */
 export async function beginningOf(
   stream: StreamBytes,
   length = BODY_HEAD.length,

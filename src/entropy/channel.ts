@@ -1,4 +1,5 @@
-// The entropy channel of a node: takes snapshots in, and sends its own to others when it is told to, and every now and then.
+// A node's entropy channel. It receives snapshots, and sends the node's own snapshot on request and
+// periodically.
 
 import { RingletError } from "../base/errors.ts";
 import { formatHostPort, type HostPort } from "../base/host-port.ts";
@@ -22,23 +23,23 @@ export interface EntropyChannelParts {
   readonly settings: Settings;
   readonly transport: Transport;
   readonly codec: EntropyFace;
-  /** Undefined: streams are plain, which the setting entropyAllowPlain must allow. */
+  /** If undefined, streams are not encrypted, which `entropyAllowPlain` must allow. */
   readonly cipher: EntropyCipher | undefined;
   readonly source: StreamSource;
   readonly sink: StreamSink;
-  /** Whether only Ringlet nodes can read what is sent now; left out: no. */
+  /** Returns true if only Ringlet nodes can read the current format. Default: false. */
   readonly isForNodes?: () => boolean;
-  /** Where long streams wait until they are whole; left out: in memory. */
+  /** Opens a temporary file for a long, incomplete stream. By default, streams stay in memory. */
   readonly openScratch?: StagingParts["openScratch"];
-  /** Where streams come in; undefined: nowhere. */
+  /** The listen address. If undefined, the channel only sends. */
   readonly listen: HostPort | undefined;
 }
 
-/** What one cycle, or all together, have come to. */
+/** The counters of one send cycle, or of all cycles. */
 export interface CycleCounts {
   readonly peersAttempted: number;
   readonly peersExchanged: number;
-  /** Streams with records that were sent, and those of them that the receiver has taken. */
+  /** Streams with records that were sent, and (next field) those that the receiver accepted. */
   readonly rangesDiverged: number;
   readonly rangesRepaired: number;
 }
@@ -58,15 +59,15 @@ export class EntropyChannel {
   #timer: Timer | undefined;
   #inCycle = false;
   #closed = false;
-  /** The last cycle, all cycles together, and how many there were. */
+  /** The counters of the last cycle, their totals, and the number of cycles. */
   lastCycle = NO_COUNTS;
   total = NO_COUNTS;
   cycles = 0;
-  /** Streams that came in and were taken, or not, and their records. */
+  /** Incoming streams that were accepted or refused, and the records applied. */
   streamsTaken = 0;
   streamsRefused = 0;
   recordsApplied = 0;
-  /** Streams that went out, and their plain bytes. */
+  /** Outgoing streams, and their size before encryption. */
   streamsSent = 0;
   bytesSent = 0;
 
@@ -107,22 +108,22 @@ export class EntropyChannel {
     });
   }
 
-  /** Where streams come in. */
+  /** The listener for incoming streams, if any. */
   get listener(): Listener | undefined {
     return this.#listener;
   }
 
-  /** Connections on which streams come in. */
+  /** Number of open incoming connections. */
   get connections(): number {
     return this.#receiver.connections;
   }
 
-  /** Bytes of streams that are not whole yet. */
+  /** Bytes of incomplete incoming streams. */
   get stagedBytes(): number {
     return this.#receiver.stagedBytes;
   }
 
-  /** Listens, and begins the first cycle. Rejects with ListenError. */
+  /** Starts listening, and starts the first send cycle. Rejects with ListenError. */
   async start(): Promise<void> {
     const { transport, listen } = this.#parts;
     if (listen !== undefined) {
@@ -131,7 +132,7 @@ export class EntropyChannel {
     if (this.#peers.length > 0) this.#beginCycle();
   }
 
-  /** Sends a snapshot of this node, as sendSnapshot(). */
+  /** Sends a snapshot of this node. See sendSnapshot(). */
   async send(to: HostPort): Promise<SentSnapshot> {
     const { isForNodes, log } = this.#parts;
     const sent = await sendSnapshot(to, {
@@ -151,7 +152,7 @@ export class EntropyChannel {
     return sent;
   }
 
-  /** Ends all of it; what is being applied is applied to its end. */
+  /** Closes the channel. A stream that is being applied is still applied completely. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#timer?.cancel();
@@ -162,7 +163,7 @@ export class EntropyChannel {
   #beginCycle(): void {
     const { runtime, settings } = this.#parts;
     this.#timer = runtime.after(settings.get("entropyIntervalMs"), () => this.#beginCycle());
-    // One that still runs goes on instead.
+    // Skip this cycle if the previous one is still running.
     if (!this.#inCycle) void this.#cycle();
   }
 
@@ -196,10 +197,10 @@ export class EntropyChannel {
   }
 }
 
-/** Bytes of a block of AES. */
+/** The AES block size. */
 const BLOCK_BYTES = 16;
 
-/** What the settings of a node say, at every use. */
+/** Returns receiver limits that read the current settings on every use. */
 export function receiverLimits(settings: Settings) {
   return {
     get maxConnections() {

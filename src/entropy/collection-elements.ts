@@ -1,5 +1,5 @@
-// The elements of a collection that only nodes which are alone have, as a record of a snapshot tells them: assembly/kernel/disk/elements.ts
-// draws them.
+// Decodes the elements of a collection from a snapshot record. Ring databases do not have these
+// types. The layout is described in assembly/kernel/disk/elements.ts.
 
 import { RingletError } from "../base/errors.ts";
 import { FRAME_FLAG, type WriteFrame } from "../link/frame.ts";
@@ -7,19 +7,19 @@ import { KIND, TYPE_NAMES } from "../store/kernel/kernel-types.ts";
 import { AUX_ELEMENTS, ELEMENT, ELEMENT_BYTES } from "../store/replication/element-frames.ts";
 
 /**
- * A collection with its elements as a Redis server answers them: of a hash with values, of a sorted set with scores. Of a stream: names and values
- * as the kernel keeps them.
+ * A collection's elements in the order of a Redis reply: fields with values for a hash, and members
+ * with scores for a sorted set. A stream has the names and values that the kernel stores.
  */
 export interface CollectionElements {
   readonly type: (typeof TYPE_NAMES)[number];
   readonly items: readonly Uint8Array[];
-  /** The fields of a hash that expire, with the time in ms since the epoch. */
+  /** The hash fields that expire, with their expiry in ms since the epoch. */
   readonly expiring: readonly (readonly [field: Uint8Array, expiry: number])[];
 }
 
 const SCORE_BYTES = 8;
 
-/** Reads a whole collection. Throws RingletError BAD_FRAME for what is none. */
+/** Decodes a complete collection. Throws RingletError BAD_FRAME if it is malformed. */
 export function readElements(frame: Uint8Array, { flags, value }: WriteFrame): CollectionElements {
   const data = new DataView(value.buffer, value.byteOffset, value.length);
   const aux = new DataView(frame.buffer, frame.byteOffset).getUint16(6, true);

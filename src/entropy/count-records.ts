@@ -1,3 +1,5 @@
+// Validates a snapshot stream and counts its records, without applying it.
+
 import type { RespRequestFace } from "../codec/resp-request.ts";
 import { beginningOf, kindOf } from "./any-snapshot.ts";
 import { readCommands } from "./commands/read-commands.ts";
@@ -5,7 +7,8 @@ import type { StreamBytes } from "./snapshot.ts";
 import { checkRecord, readFrames } from "./snapshot-body.ts";
 
 /**
- * How many records or commands a stream has, all of which are looked at. Throws EntropyError ENTROPY_NOT_A_SNAPSHOT and ENTROPY_BAD_RECORD.
+ * Reads the whole stream and returns the number of records or commands. Throws EntropyError
+ * ENTROPY_NOT_A_SNAPSHOT or ENTROPY_BAD_RECORD.
  */
 export async function countRecords(
   codec: Pick<RespRequestFace, "parseRequests">,

@@ -1,19 +1,26 @@
+// The error type of the entropy channel, which transfers snapshots between nodes.
+
 import { RingletError } from "../base/errors.ts";
 
 /**
- * What goes wrong on the entropy channel besides the bytes themselves (CodecError, codec/entropy-format.ts). `code`:
+ * An error on the entropy channel. Errors in the wire format are CodecErrors instead (see
+ * codec/entropy-format.ts). The codes are:
  *
- *   ENTROPY_KEY_UNREADABLE, ENTROPY_KEY_TOO_SHORT, ENTROPY_BAD_PEM     a file of the key or the iv cannot be used
- *   ENTROPY_NO_KEY                       there is no key, and plain streams are not allowed
- *   ENTROPY_BAD_SETTING                  settings of the channel do not fit together
- *   ENTROPY_TIMEOUT, ENTROPY_CUT         the other side took too long for a step; the connection was lost
- *   ENTROPY_BUSY, ENTROPY_NO_ROOM        too many connections, or too many bytes that wait for the rest of their stream
- *   ENTROPY_STAGING                      the disk did not keep a long stream until it was whole
- *   ENTROPY_NOT_A_SNAPSHOT, ENTROPY_BAD_RECORD   the plain bytes are no snapshot that this node can apply
- *   ENTROPY_DOES_NOT_FIT                 the node lacks the types or the memory that an import needs
- *   ENTROPY_NOT_APPLIED                  applying a whole stream broke off
- *   ENTROPY_REFUSED                      the receiver has said that it did not take a stream; its own code is in the message
- *   ENTROPY_SOURCE                       the snapshot could not be read to its end
- *   ENTROPY_SINK                         the program that snapshots go to has not taken one
+ * - ENTROPY_KEY_UNREADABLE, ENTROPY_KEY_TOO_SHORT, ENTROPY_BAD_PEM: the key file or IV file is
+ *   unusable.
+ * - ENTROPY_NO_KEY: there is no key, and unencrypted streams are not allowed.
+ * - ENTROPY_BAD_SETTING: the channel's settings are invalid or inconsistent.
+ * - ENTROPY_TIMEOUT: the other side took too long for a step.
+ * - ENTROPY_CUT: the connection was lost.
+ * - ENTROPY_BUSY: there are too many connections.
+ * - ENTROPY_NO_ROOM: incomplete streams hold too many bytes.
+ * - ENTROPY_STAGING: buffering a long stream on disk failed.
+ * - ENTROPY_NOT_A_SNAPSHOT, ENTROPY_BAD_RECORD: the data is not a snapshot that this node can
+ *   apply.
+ * - ENTROPY_DOES_NOT_FIT: the node lacks the data types or the memory that an import needs.
+ * - ENTROPY_NOT_APPLIED: applying a complete stream failed partway.
+ * - ENTROPY_REFUSED: the receiver refused a stream. The message contains its error code.
+ * - ENTROPY_SOURCE: the snapshot could not be read to the end.
+ * - ENTROPY_SINK: the receiving application failed to apply a snapshot.
  */
 export class EntropyError extends RingletError {}

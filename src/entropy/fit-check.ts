@@ -24,7 +24,7 @@ import { NOTHING_TAKEN, type StreamBytes, type StreamSink, type TakenStream } fr
 import { badRecord } from "./snapshot-body.ts";
 import { nextTurn } from "./turns.ts";
 
-/** It reads as an inline command without arguments. */
+/** The header of a size list. It parses as an inline command without arguments. */
 export const SIZE_LIST_HEAD: Uint8Array = fromLatin1("RINGLET\x02sizes\r\n");
 /** The memory that a key uses in the index, in addition to its record. */
 const SLOT_BYTES = 16;
@@ -37,7 +37,7 @@ export interface FitCheckParts {
   readonly runtime: Runtime;
   readonly settings: Settings;
   readonly codec: Pick<RespRequestFace, "parseRequests">;
-  /** Returns the store of a database. Undefined: its memory cannot be checked here. */
+  /** Returns the store of a database, or undefined if its memory cannot be checked here. */
   storeOf(database: number): EmbeddedStore | undefined;
   /** Returns whether this member of a ring stores a key. */
   holds(key: Uint8Array): boolean;
@@ -65,14 +65,14 @@ export class FitCheck implements StreamSink {
           ceilingBytes: settings.get("ceilingBytes"),
           evicts: settings.get("maxMemoryPolicy") !== "noeviction",
         });
-      // What was flushed counts until it is freed.
+      // Flushed keys count as used memory until they are freed.
       while (growth > free().bytes && store.free()) await nextTurn(runtime);
       if (growth > free().bytes) throw misfit(lackOfMemory(growth, free()));
     }
     return NOTHING_TAKEN;
   }
 
-  /** Returns the most bytes by which each store would have grown at any point of the import. */
+  /** Returns the peak growth of each store during the import, in bytes. */
   async #growthOfStores(stream: StreamBytes): Promise<Map<EmbeddedStore, number>> {
     const { runtime, codec, storeOf, holds } = this.#parts;
     const known = new KnownKeys(new DataView(runtime.randomBytes(4).slice().buffer).getUint32(0));

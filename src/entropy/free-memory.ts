@@ -1,10 +1,10 @@
-// How much more data a node can take without refusing a write or evicting a key.
+// Computes how much more data a node can store without refusing a write or evicting a key.
 
 export interface MemoryState {
   readonly usedBytes: number;
-  /** 0: no limit. */
+  /** 0 means no limit. */
   readonly maxMemoryBytes: number;
-  /** 0: no limit. */
+  /** 0 means no limit. */
   readonly ceilingBytes: number;
   /** Whether --maxmemory-policy evicts keys. */
   readonly evicts: boolean;

@@ -1,18 +1,21 @@
-// Records put together to streams: each as long as it may be, and whole by itself.
+// Packs records into self-contained streams of limited size.
 
 import type { StreamBytes } from "./snapshot.ts";
 import { StagedBytes, type Staging } from "./staged-bytes.ts";
 
-/** Bytes that stay together. */
+/** Bytes that must not be split across streams. */
 export interface Unit {
   readonly bytes: Uint8Array;
-  /** What a stream has to begin with that begins with these. */
+  /** The prefix that a stream needs if this is its first unit. */
   readonly start: Uint8Array;
-  /** They belong to the unit before them, and go where that has gone. */
+  /** True if the unit must go into the same stream as the previous unit. */
   readonly continues?: boolean;
 }
 
-/** The units in streams of at most `maxBytes`, unless a single one takes more; without any unit, one stream with `empty`. */
+/**
+ * Yields streams of at most `maxBytes`, unless a single unit is larger. If there are no units,
+ * yields one stream that contains `empty`.
+ */
 export async function* inStreams(
   units: AsyncIterable<Unit>,
   maxBytes: number,

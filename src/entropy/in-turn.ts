@@ -1,13 +1,15 @@
+// Serializes the application of incoming snapshot streams.
+
 import type { StreamBytes, StreamSink, TakenStream } from "./snapshot.ts";
 
 /**
- * Has streams wait for each other, whichever sink they go to. Commands of two streams about one key would mix: its elements would be there
- * twice.
+ * Applies streams one at a time, across all wrapped sinks. Otherwise the commands of two streams
+ * for the same key could interleave and duplicate its elements.
  */
 export class InTurn {
   #last: Promise<unknown> = Promise.resolve();
 
-  /** The same sink, which takes a stream when all before it are through. */
+  /** Wraps a sink so that it receives a stream only after all earlier streams have finished. */
   sink(sink: StreamSink): StreamSink {
     return {
       take: (stream: StreamBytes, from: string): Promise<TakenStream> => {

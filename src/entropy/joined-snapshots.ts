@@ -1,15 +1,15 @@
-// Snapshots of a node that keeps its databases in several places: each part is read from one, and taken by all.
+// Combines the snapshot sources and sinks of a node whose databases are in several stores.
 
 import type { StreamBytes, StreamSink, StreamSource, TakenStream } from "./snapshot.ts";
 
-/** The streams of all sources, one behind the other. */
+/** Concatenates the streams of all sources. */
 export const joinedSources = (sources: () => Promise<readonly StreamSource[]>): StreamSource => ({
   async *streams(maxBytes) {
     for (const source of await sources()) yield* source.streams(maxBytes);
   },
 });
 
-/** Gives each stream to every sink, which takes what is its own. */
+/** Passes each stream to every sink. Each sink applies the records of its own databases. */
 export const joinedSinks = (sinks: () => readonly StreamSink[]): StreamSink => ({
   async take(stream: StreamBytes, from: string): Promise<TakenStream> {
     const all = { records: 0, applied: 0, refused: 0, elsewhere: 0 };

@@ -1,19 +1,19 @@
-// Key and iv of the entropy channel as files hold them: a PEM block, or text whose end of white space does not count. The first 16
-// bytes are the key, or the iv.
+// Reads the entropy channel's key and IV from files. A file holds a PEM block, or text whose
+// trailing white space is ignored. The first 16 bytes are used.
 
 import { decodeBase64 } from "../base/base64.ts";
 import { latin1 } from "../base/latin1.ts";
 import { EntropyError } from "./entropy-error.ts";
 
-/** Bytes of a key of AES-128, and of its iv. */
+/** The size of an AES-128 key, and of its IV. */
 export const MATERIAL_BYTES = 16;
 
 const BEGIN = "-----BEGIN";
 const END = "-----END";
 
 /**
- * Key ("key") or iv ("IV") of the bytes of a file. Throws EntropyError ENTROPY_KEY_TOO_SHORT, or ENTROPY_BAD_PEM for a block without
- * an end or with something else than base64 in it.
+ * Extracts the key or IV from a file's contents. Throws EntropyError ENTROPY_KEY_TOO_SHORT, or
+ * ENTROPY_BAD_PEM if a PEM block is unterminated or not base64.
  */
 export function readMaterial(what: "key" | "IV", path: string, file: Uint8Array): Uint8Array {
   const text = latin1(file);

@@ -1,6 +1,6 @@
 /**
- * Snapshots for databases that a log keeps: records go into the log as they are, some at a time, and all members apply them by stamp, as a node that is
- * alone does (TableSnapshot).
+ * Applies snapshots to strict databases. Records are appended to the Raft log unchanged, in
+ * batches, and every member applies them by stamp like a standalone node (see TableSnapshot).
  */
 import type { Runtime } from "../base/runtime.ts";
 import { concat } from "../codec/concat.ts";
@@ -10,9 +10,9 @@ import { checkRecord, readFrames } from "./snapshot-body.ts";
 import { nextTurn } from "./turns.ts";
 
 export interface RecordsLog {
-  /** Whether a database is kept by the log. */
+  /** Returns true if a database is replicated through the log. */
   covers(database: number): boolean;
-  /** Has all members apply frames, one behind the other. Rejects with EntropyError ENTROPY_NOT_APPLIED. */
+  /** Applies concatenated frames on all members. Rejects with EntropyError ENTROPY_NOT_APPLIED. */
   takeRecords(frames: Uint8Array): Promise<Pick<TakenStream, "applied" | "refused">>;
 }
 

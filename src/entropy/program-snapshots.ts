@@ -1,4 +1,5 @@
-// Snapshots of a program's own: any bytes, which it gives and takes.
+// Application-defined snapshots: arbitrary bytes that an application sends and receives over the
+// entropy channel.
 
 import { typeName } from "../base/type-name.ts";
 import { concat } from "../codec/concat.ts";
@@ -15,19 +16,28 @@ import {
 } from "./snapshot.ts";
 import { StagedBytes, type Staging } from "./staged-bytes.ts";
 
-/** A ReadableStream: not all of its types say that it can be iterated. */
+/**
+ * A web ReadableStream. It has its own type here because not every declaration of ReadableStream is
+ * async iterable.
+ */
 export interface WebStream {
   getReader(): unknown;
 }
 
-/** Bytes that can be read in pieces, as often as wanted: a Blob is so, and a ReceivedSnapshot. */
+/**
+ * Bytes of known size that can be streamed any number of times, such as a Blob or a
+ * ReceivedSnapshot.
+ */
 export interface SizedBytes {
-  /** How many there are: up to 2^32 - 2. */
+  /** The size in bytes, at most 2^32 - 2. */
   readonly size: number;
   stream(): AsyncIterable<Uint8Array> | WebStream;
 }
 
-/** What a snapshot may be: text goes as UTF-8; of pieces, all together are the snapshot. */
+/**
+ * The content of a snapshot. A string is sent as UTF-8. The chunks of an iterable or a stream are
+ * concatenated.
+ */
 export type SnapshotContent =
   | string
   | ArrayBufferView
@@ -37,25 +47,32 @@ export type SnapshotContent =
   | AsyncIterable<Uint8Array>
   | WebStream;
 
-/** Where a program's snapshots come from. */
+/** Provides an application's snapshots. */
 export interface SnapshotSource {
-  /** The snapshot as it is now; called for each receiver. What it throws ends the sending, and the receiver keeps what it had. */
+  /**
+   * Returns the current snapshot. Called once for each receiver. If it throws, sending fails with
+   * ENTROPY_SOURCE and the receiver's data is unchanged.
+   */
   snapshot(): SnapshotContent | Promise<SnapshotContent>;
 }
 
-/** Where snapshots go that a program takes. */
+/** Receives snapshots for an application. */
 export interface SnapshotSink {
   /**
-   * Called once for each snapshot that has come whole. Its sender hears that it was taken when this has returned, or what it returns has
-   * resolved; and what it throws.
+   * Called once for each completely received snapshot. The sender gets its acknowledgement when
+   * this method returns, or when the promise that it returns resolves. If it throws, the error is
+   * reported to the sender as ENTROPY_SINK.
    */
   apply(snapshot: ReceivedSnapshot): unknown;
 }
 
-/** A snapshot that has come whole. It is there until apply() is through. */
+/**
+ * A completely received snapshot. It can be read only until apply() finishes. Later reads throw
+ * ENTROPY_SINK.
+ */
 export class ReceivedSnapshot implements SizedBytes {
   readonly #stream: StreamBytes;
-  /** Where its sender is, "host:port". */
+  /** The sender's address, as "host:port". */
   readonly from: string;
   #isOver = false;
 
@@ -64,12 +81,15 @@ export class ReceivedSnapshot implements SizedBytes {
     this.from = from;
   }
 
-  /** Its bytes. */
+  /** The size in bytes. */
   get size(): number {
     return this.#stream.size;
   }
 
-  /** All of it in pieces, from the beginning at each call: a long one is on the disk. */
+  /**
+   * Yields the content in chunks, from the start on every call. Use it for large snapshots, which
+   * are buffered on disk.
+   */
   async *stream(): AsyncGenerator<Uint8Array> {
     this.#check();
     for await (const piece of this.#stream.pieces()) {
@@ -78,14 +98,14 @@ export class ReceivedSnapshot implements SizedBytes {
     }
   }
 
-  /** All of it in one array. */
+  /** Returns the whole content as one array. */
   async bytes(): Promise<Uint8Array> {
     const pieces: Uint8Array[] = [];
     for await (const piece of this.stream()) pieces.push(piece);
     return concat(pieces);
   }
 
-  /** All of it as UTF-8. */
+  /** Returns the whole content decoded as UTF-8. */
   async text(): Promise<string> {
     return new TextDecoder().decode(await this.bytes());
   }
@@ -104,7 +124,7 @@ export class ReceivedSnapshot implements SizedBytes {
   }
 }
 
-/** Has a program take snapshots. */
+/** Adapts an application's sink to the channel. */
 export const programSink = (sink: SnapshotSink): StreamSink => ({
   async take(stream, from): Promise<TakenStream> {
     if (await isSizeList(stream)) return NOTHING_TAKEN;
@@ -124,7 +144,7 @@ export const programSink = (sink: SnapshotSink): StreamSink => ({
   },
 });
 
-/** Has a program give snapshots, each of which is one stream. */
+/** Adapts an application's source to the channel. Each snapshot is one stream. */
 export const programSource = (source: SnapshotSource, staging: Staging): StreamSource => ({
   async *streams() {
     let staged: StagedBytes | undefined;
@@ -139,7 +159,7 @@ export const programSource = (source: SnapshotSource, staging: Staging): StreamS
       for await (const piece of piecesOf(content)) {
         staged.add(bytesOf(piece).slice());
         if (staged.isFull) await staged.settled();
-        // It would be noticed when all has been kept.
+        // Stop early, instead of buffering everything before the size check fails.
         if (staged.size > MAX_SNAPSHOT_BYTES) break;
       }
       await staged.settled();
@@ -155,7 +175,7 @@ export const programSource = (source: SnapshotSource, staging: Staging): StreamS
   },
 });
 
-/** What has a length; undefined for pieces, of which nobody knows how many come. */
+/** Returns a stream for content of known size, or undefined for an iterable of unknown size. */
 function sizedStream(content: SnapshotContent): StreamBytes | undefined {
   if (typeof content === "string") return streamOf([new TextEncoder().encode(content)]);
   if (content instanceof ArrayBuffer || ArrayBuffer.isView(content)) {

@@ -1,4 +1,5 @@
-// The receiving end of the channel: takes streams in, over several connections at a time, and gives each to the sink when it is whole.
+// The receiving end of the entropy channel. It receives streams on several connections
+// concurrently, and passes each complete stream to the sink.
 
 import { RingletError } from "../base/errors.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
@@ -11,15 +12,15 @@ import type { StreamSink, TakenStream } from "./snapshot.ts";
 import { StagedBytes, Staging, type StagingParts } from "./staged-bytes.ts";
 import { encodeVerdict } from "./verdict.ts";
 
-/** Limits of a receiver, read at every use. */
+/** The limits of a receiver. They are read on every use. */
 export interface ReceiverLimits {
-  /** Connections at a time. */
+  /** Maximum number of concurrent connections. */
   readonly maxConnections: number;
-  /** Plain bytes of a stream: its header is refused above that. */
+  /** Maximum size of a stream before encryption. A larger stream is refused at its header. */
   readonly maxStreamBytes: number;
-  /** Plain bytes of all streams that are not whole yet. */
+  /** Maximum total size of all incomplete streams. */
   readonly maxStagedBytes: number;
-  /** How long each step may take (the negotiation, the header, each chunk, the end), in ms. */
+  /** Timeout for each step (the negotiation, the header, each chunk and the end), in ms. */
   readonly timeoutMs: number;
 }
 
@@ -28,14 +29,14 @@ export interface ReceiverParts {
   readonly codec: EntropyFace;
   readonly sink: StreamSink;
   readonly cipher: EntropyCipher | undefined;
-  /** Whether streams that are not encrypted are taken. */
+  /** Whether unencrypted streams are accepted. */
   readonly allowPlain: boolean;
   readonly limits: ReceiverLimits;
-  /** Where long streams wait until they are whole. */
+  /** Opens a temporary file for a long, incomplete stream. */
   readonly openScratch?: StagingParts["openScratch"];
-  /** A stream was taken. */
+  /** Called after a stream has been applied. */
   taken(from: string, outcome: TakenStream): void;
-  /** One was not, and why. */
+  /** Called when a stream is refused. */
   refused(from: string, error: RingletError): void;
 }
 
@@ -52,17 +53,17 @@ export class EntropyReceiver {
     });
   }
 
-  /** Connections that are open. */
+  /** Number of open connections. */
   get connections(): number {
     return this.#open.size;
   }
 
-  /** Bytes of streams that are not whole yet. */
+  /** Bytes of incomplete streams. */
   get stagedBytes(): number {
     return this.#staging.heldBytes;
   }
 
-  /** Takes a connection in, as a listener of the transport hands it over. */
+  /** Accepts a connection from the transport's listener. */
   accept(stream: ByteStream): void {
     const { maxConnections } = this.#parts.limits;
     const isOneTooMany = this.#open.size >= maxConnections;
@@ -80,18 +81,21 @@ export class EntropyReceiver {
     );
   }
 
-  /** Cuts every connection; what is being applied is applied to its end. */
+  /** Closes every connection. A stream that is being applied is still applied completely. */
   close(): void {
     for (const receiving of this.#open) receiving.cut();
   }
 }
 
-/** How long a sender that has sent all, and has not ended its half, may take to send more than it should, in ms. */
+/**
+ * Time to wait for invalid extra bytes after a complete stream, if the sender has not closed its
+ * side, in ms.
+ */
 const QUIET_MS = 200;
-/** What a verdict may have in front of it. */
+/** The keep-alive byte that may precede a verdict. */
 const SIGN = new TextEncoder().encode(" ");
 
-/** What no sink should throw must not end the node. */
+/** Wraps an unexpected error from a sink, so that it cannot crash the node. */
 function asFailure(error: unknown): RingletError {
   if (error instanceof RingletError) return error;
   return new EntropyError(
@@ -130,7 +134,8 @@ class Receiving implements StreamHandler {
       const { negotiation, header } = this.#opener;
       const chunks = this.#opener.push(bytes);
       for (const chunk of chunks) this.#staged.add(chunk);
-      // Single bytes are no step: who sends one now and then would hold the connection for ever.
+      // Only a completed step resets the timeout. Otherwise a sender could hold the connection
+      // forever by trickling bytes.
       const isStep =
         chunks.length > 0 ||
         negotiation !== this.#opener.negotiation ||
@@ -156,26 +161,32 @@ class Receiving implements StreamHandler {
 
   drained(): void {}
 
-  /** A connection that is lost behind the last byte has brought all of its stream. */
+  /** A connection that is lost after the last byte has still delivered its complete stream. */
   closed(): void {
     this.ended();
   }
 
-  /** Says why nothing was taken, and closes. */
+  /** Sends the reason for the refusal and closes the connection. */
   refuse(error: RingletError): void {
     if (this.#state === "over") return;
     this.#parts.refused(this.#stream.remoteAddress, error);
     this.#say(error);
   }
 
-  /** Ends it, but for a stream that is being applied: its sender hears what comes of that. */
+  /**
+   * Closes the connection, unless its stream is being applied. In that case the sender still gets
+   * the verdict.
+   */
   cut(): void {
     if (this.#state === "applying") return;
     if (this.#state === "receiving") this.#finish();
     this.#stream.destroy();
   }
 
-  /** All has come. A sender need not end its half, but what it still sends is wrong, and shows at once. */
+  /**
+   * Applies a complete stream after a short delay. The sender need not close its side, but extra
+   * bytes are an error and would arrive right away.
+   */
   #applySoon(): void {
     this.#timer?.cancel();
     this.#timer = this.#parts.runtime.after(QUIET_MS, () => this.#apply());
@@ -186,7 +197,7 @@ class Receiving implements StreamHandler {
     this.#timer?.cancel();
     const { runtime, limits, sink, taken } = this.#parts;
     const { remoteAddress } = this.#stream;
-    // The sender waits for a verdict as long as it hears that somebody works on it.
+    // Send keep-alives, so that the sender keeps waiting for the verdict.
     const signs = runtime.every(Math.ceil(limits.timeoutMs / 2), () => this.#stream.write(SIGN));
     this.#staged
       .settled()
@@ -201,7 +212,10 @@ class Receiving implements StreamHandler {
       );
   }
 
-  /** Reads no more before the disk has what waits for it: that takes none of the sender's time. */
+  /**
+   * Pauses reading until the buffered data is on disk. This time does not count toward the sender's
+   * timeout.
+   */
   #waitForDisk(): void {
     this.#stream.pause();
     if (!this.#opener.finished) this.#timer?.cancel();

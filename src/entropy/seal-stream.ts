@@ -1,4 +1,5 @@
-// A stream of the channel as bytes: negotiation, header, and the chunks of the plain bytes (codec/entropy.ts).
+// Encodes a stream for the entropy channel: negotiation, header and chunks. See codec/entropy.ts
+// for the format.
 
 import type { EntropyFace } from "../codec/entropy.ts";
 import { type EntropyCipher, MAX_CHUNK_BYTES } from "../codec/entropy-format.ts";
@@ -6,20 +7,21 @@ import { EntropyError } from "./entropy-error.ts";
 import type { StreamBytes } from "./snapshot.ts";
 
 export interface SealOptions {
-  /** Encrypts the chunks; undefined: they are plain. */
+  /** Encrypts the chunks. If undefined, they are not encrypted. */
   readonly cipher: EntropyCipher | undefined;
-  /** Length of the snapshot header in bytes, zeros included: 8 to 1,024. */
+  /** Length of the snapshot header in bytes, including zero padding: 8 to 1,024. */
   readonly headerBytes: number;
-  /** Plain bytes of every chunk but the last: 1 to 5 MiB. */
+  /** Size of every chunk except the last, before encryption: 1 byte to 5 MiB. */
   readonly bufferBytes: number;
 }
 
-/** Bytes that encryption adds to a chunk at most. */
+/** Maximum bytes that encryption adds to a chunk. */
 const PADDING_BYTES = 16;
 
 /**
- * The bytes of a stream, one chunk at a time. Throws CodecError, with the first part, for sizes that cannot be, or a stream above
- * 2^32 - 2 bytes; EntropyError ENTROPY_SOURCE for one that is not as long as it says.
+ * Yields the encoded stream, one chunk at a time. Throws CodecError before the first part for
+ * invalid sizes or a stream above 2^32 - 2 bytes. Throws EntropyError ENTROPY_SOURCE if the
+ * stream's length differs from its declared size.
  */
 export async function* sealStream(
   codec: EntropyFace,
@@ -33,7 +35,7 @@ export async function* sealStream(
   );
   yield codec.encodeNegotiation({ headerBytes, bufferBytes });
   yield header;
-  // With its padding a chunk is within the limit, too.
+  // A chunk must fit the limit including its padding.
   const most = MAX_CHUNK_BYTES - (cipher === undefined ? 0 : PADDING_BYTES);
   const chunk = new Uint8Array(Math.min(bufferBytes, most, size));
   let left = size;

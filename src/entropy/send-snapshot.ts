@@ -1,4 +1,4 @@
-// Sends a snapshot, stream by stream, each over a connection of its own.
+// Sends a snapshot as a sequence of streams, each over its own connection.
 
 import { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
@@ -21,26 +21,36 @@ export interface SendSnapshotParts {
   readonly transport: Transport;
   readonly settings: Settings;
   readonly codec: EntropyFace;
-  /** Undefined: the streams are plain. */
+  /** Encrypts the streams. If undefined, they are not encrypted. */
   readonly cipher: EntropyCipher | undefined;
   readonly source: StreamSource;
-  /** Whether the next stream is to be sent; always, where it is left out. */
+  /**
+   * Called before each stream. Returning false aborts with CLOSED. By default, all streams are
+   * sent.
+   */
   goesOn?(): boolean;
-  /** A stream of so many plain bytes has been sent. */
+  /** Called after each stream with its size before encryption. */
   sent?(bytes: number): void;
 }
 
-/** A snapshot that was sent: its streams and their plain bytes, and what its receiver has said of them together. */
+/**
+ * The result of sending a snapshot: the number of streams, their total size in bytes before
+ * encryption, and the receiver's totals.
+ */
 export interface SentSnapshot {
   readonly streams: number;
   readonly bytes: number;
-  /** Undefined where the receiver has not spoken of each stream: those of other engines never do. */
+  /**
+   * The receiver's totals. Undefined if it did not acknowledge every stream, which receivers other
+   * than Ringlet never do.
+   */
   readonly taken: TakenStream | undefined;
 }
 
 /**
- * Sends all streams of a snapshot. Rejects with the errors of its source, of Transport.dial(), CodecError, EntropyError
- * (ENTROPY_TIMEOUT, ENTROPY_CUT, ENTROPY_REFUSED), or RingletError CLOSED; the streams before that one have been taken.
+ * Sends all streams of a snapshot. Rejects with an error of the source or of Transport.dial(), with
+ * CodecError, with EntropyError (ENTROPY_TIMEOUT, ENTROPY_CUT, ENTROPY_REFUSED), or with
+ * RingletError CLOSED. Streams before the failed one have been accepted.
  */
 export async function sendSnapshot(to: HostPort, parts: SendSnapshotParts): Promise<SentSnapshot> {
   const { settings, source } = parts;
@@ -64,7 +74,7 @@ async function send(
 ): Promise<TakenStream | undefined> {
   const timeoutMs = settings.get("entropyTimeoutMs");
   const headerBytes = settings.get("entropyHeaderBytes");
-  // What is too long is told before anybody is bothered.
+  // Reject an oversized stream before connecting.
   checkTotal(stream.size);
   const connection = await transport.dial(to, timeoutMs);
   const bytes = sealStream(codec, stream, {

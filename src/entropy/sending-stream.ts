@@ -1,4 +1,5 @@
-// One stream on its way out: writes as fast as the other side takes it, ends its half, and waits for what the receiver says.
+// Sends one stream. It writes as fast as the receiver reads, half-closes the connection, and waits
+// for the receiver's verdict.
 
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { ByteStream, StreamHandler } from "../transport/stream.ts";
@@ -7,22 +8,30 @@ import type { TakenStream } from "./snapshot.ts";
 import { nextTurn } from "./turns.ts";
 import { decodeVerdict, MAX_VERDICT_BYTES } from "./verdict.ts";
 
-/** Bytes that may wait in the transport before the next chunk is made, and that are written before others have their turn. */
+/**
+ * Maximum bytes buffered in the transport before the next chunk is produced. The sender also yields
+ * to the event loop after this many bytes.
+ */
 const HIGH_WATER_BYTES = 1024 * 1024;
 
-/** The longest time that a timer can take. */
+/** The maximum delay of a timer. */
 const LONGEST_MS = 2 ** 31 - 1;
 
 export interface SendingParts {
   readonly runtime: Runtime;
-  /** How long the other side may take for each step: what waits to leave, then its verdict; in ms. */
+  /**
+   * Timeout for each step of the receiver (reading the buffered data, then sending its verdict), in
+   * ms.
+   */
   readonly timeoutMs: number;
 }
 
 /**
- * Sends the bytes of a stream. Resolves to what the receiver says of it, or to undefined where it closes without a word, as those of
- * other engines do. Rejects with EntropyError ENTROPY_TIMEOUT, ENTROPY_CUT or ENTROPY_REFUSED, and with what `bytes` throws; whether the
- * stream was taken is unknown after the first two.
+ * Sends an encoded stream. Resolves to the receiver's verdict, or to undefined if it closes without
+ * one, as receivers other than Ringlet do.
+ *
+ * Rejects with EntropyError ENTROPY_TIMEOUT, ENTROPY_CUT or ENTROPY_REFUSED, or with an error from
+ * `bytes`. After the first two, it is unknown whether the stream was applied.
  */
 export function sendStream(
   stream: ByteStream,
@@ -58,7 +67,7 @@ class Sending implements StreamHandler {
     this.#parts = parts;
     this.#resolve = resolve;
     this.#reject = reject;
-    // The handler is told nothing before start() has returned.
+    // Start later, because the handler gets no events until start() has returned.
     parts.runtime.endOfTurn(() => void this.#pump());
   }
 
@@ -68,7 +77,7 @@ class Sending implements StreamHandler {
     const end = this.#said.indexOf("\n");
     if (end >= 0) this.#judge(this.#said.slice(0, end));
     else if (this.#said.length > MAX_VERDICT_BYTES) this.#judge("");
-    // A receiver that applies a long stream says now and then that it is there.
+    // A receiver sends keep-alives while it applies a long stream.
     else if (this.#allSent) this.#arm();
   }
 
@@ -90,7 +99,7 @@ class Sending implements StreamHandler {
   async #pump(): Promise<void> {
     if (this.#over || this.#allSent || this.#isPumping) return;
     this.#isPumping = true;
-    // How long the source takes is no matter of the other side.
+    // Time spent in the source does not count toward the receiver's timeout.
     this.#timer?.cancel();
     try {
       let written = 0;
@@ -99,7 +108,7 @@ class Sending implements StreamHandler {
         if (this.#over) return;
         if (done === true) {
           this.#allSent = true;
-          // It stays half open for as long as the receiver gives a sign now and then.
+          // Stay half-open for as long as the receiver sends keep-alives.
           this.#stream.end(LONGEST_MS);
           break;
         }
@@ -118,7 +127,7 @@ class Sending implements StreamHandler {
     }
   }
 
-  /** Takes what the receiver has said; "" for nothing that could be read. */
+  /** Settles with the receiver's verdict. `line` is "" if no readable verdict arrived. */
   #judge(line: string): void {
     try {
       const taken = decodeVerdict(line);
@@ -148,7 +157,7 @@ class Sending implements StreamHandler {
     this.#over = true;
     this.#timer?.cancel();
     this.#stream.destroy();
-    // What it reads from is let go of.
+    // Let the source release its resources.
     void this.#bytes.return(undefined).catch(() => {});
   }
 

@@ -1,7 +1,8 @@
 /**
- * The plain bytes of a stream, as nodes of ours send them:
+ * Parses and validates the unencrypted content of a stream of Ringlet records:
  *
- *   0 "RINGLET" 0x01   8 frames, WRITE (with what its record is: value, tombstone, object) and FLOOR, as in link/frame.ts
+ *   0 "RINGLET" 0x01
+ *   8 frames as in link/frame.ts: WRITE (a value, tombstone or object) and FLOOR
  */
 import { RingletError } from "../base/errors.ts";
 import { sameBytes } from "../base/same-bytes.ts";
@@ -16,12 +17,12 @@ import { EntropyError } from "./entropy-error.ts";
 import type { StreamBytes } from "./snapshot.ts";
 import { TURN_BYTES } from "./turns.ts";
 
-/** What the plain bytes of a stream begin with. */
+/** The magic bytes at the start of a record stream. */
 export const BODY_HEAD: Uint8Array = Uint8Array.of(...new TextEncoder().encode("RINGLET"), 1);
 
 /**
- * The frames of a stream, those of about TURN_BYTES at a time. A stream without a byte has none. Throws EntropyError
- * ENTROPY_NOT_A_SNAPSHOT, or ENTROPY_BAD_RECORD where frames do not end as they say.
+ * Yields the frames of a stream in batches of about TURN_BYTES. An empty stream has no frames.
+ * Throws EntropyError ENTROPY_NOT_A_SNAPSHOT, or ENTROPY_BAD_RECORD if the frame lengths are wrong.
  */
 export async function* readFrames(stream: StreamBytes): AsyncGenerator<readonly Uint8Array[]> {
   if (stream.size === 0) return;
@@ -30,7 +31,8 @@ export async function* readFrames(stream: StreamBytes): AsyncGenerator<readonly 
   let frameBytes = 0;
   let frames: Uint8Array[] = [];
   let pageBytes = 0;
-  // No length that a frame states makes more memory be taken than the stream has.
+  // Limit frames to the stream's size, so that a false length cannot allocate more memory than
+  // that.
   const splitter = new FrameSplitter(stream.size);
   const take = (frame: Uint8Array) => {
     frames.push(frame);
@@ -82,7 +84,7 @@ function checkHead(head: Uint8Array): void {
   );
 }
 
-/** Throws EntropyError ENTROPY_BAD_RECORD for a frame that is no record. */
+/** Throws EntropyError ENTROPY_BAD_RECORD if a frame is not a valid record. */
 export function checkRecord(frame: Uint8Array): void {
   try {
     readRecord(frame);
@@ -100,7 +102,7 @@ function readRecord(frame: Uint8Array): void {
     case FRAME.write: {
       const write = decodeWrite(frame);
       const { flags, stamp, node, expiry, value } = write;
-      // The kernel checks what is in a stream, when it takes it.
+      // The contents of a Redis stream are validated by the kernel when it applies the record.
       if (hasElements(frame)) {
         if (value[0] !== KIND.stream) readElements(frame, write);
       } else if ((flags & FRAME_FLAG.object) !== 0) {

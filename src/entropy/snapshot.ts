@@ -1,46 +1,56 @@
-// What a snapshot is to the channel: streams of plain bytes that a source gives and a sink takes. Each stream is whole by itself.
+// The interfaces between the entropy channel and snapshot data. A snapshot is a sequence of
+// self-contained byte streams, which a source produces and a sink applies.
 
-/** The plain bytes of one stream. */
+/** The unencrypted content of one stream. */
 export interface StreamBytes {
   readonly size: number;
-  /** All of them in pieces cut anywhere, from the beginning at each call. The pieces are the caller's. */
+  /**
+   * Yields the content in arbitrary chunks, from the start on every call. The caller owns the
+   * chunks.
+   */
   pieces(): AsyncIterable<Uint8Array>;
 }
 
-/** Where streams come from. */
+/** Produces the streams of a snapshot. */
 export interface StreamSource {
   /**
-   * The streams of one snapshot, at least one: each at most `maxBytes` long, unless a single record takes more. A stream is there until the
-   * next one is asked for. Throws where the snapshot cannot be read to its end.
+   * Yields at least one stream. Each has at most `maxBytes`, unless a single record is larger, and
+   * is valid until the next stream is requested. Throws if the snapshot cannot be read to the end.
    */
   streams(maxBytes: number): AsyncIterable<StreamBytes>;
 }
 
-/** Where streams go. */
+/** Applies incoming streams. */
 export interface StreamSink {
   /**
-   * Takes one whole stream, which is there until this settles. `from`: where its sender is. Rejects with EntropyError ENTROPY_NOT_A_SNAPSHOT
-   * or ENTROPY_BAD_RECORD, and nothing was taken, ENTROPY_NOT_APPLIED, whose message says how much was, or ENTROPY_SINK.
+   * Applies one complete stream, which is valid until the promise settles. `from` is the sender's
+   * address. Rejects with EntropyError:
+   * - ENTROPY_NOT_A_SNAPSHOT or ENTROPY_BAD_RECORD: nothing was applied.
+   * - ENTROPY_NOT_APPLIED: the message says how much was applied.
+   * - ENTROPY_SINK: the application failed to apply the snapshot.
    */
   take(stream: StreamBytes, from: string): Promise<TakenStream>;
 }
 
-/** What became of the records of a stream. */
+/** The result of applying a stream. */
 export interface TakenStream {
-  /** Records, tombstones and floors; or commands; a snapshot of a program is one. */
+  /**
+   * Number of records (including tombstones and floors) or commands. An application's snapshot
+   * counts as one.
+   */
   readonly records: number;
-  /** Those that were new here. */
+  /** Number of records that were new to the receiver. */
   readonly applied: number;
-  /** Those whose stamp is too far ahead of this node's clock. */
+  /** Number of records refused because their stamp is too far ahead of the receiver's clock. */
   readonly refused: number;
-  /** Those that other nodes hold. */
+  /** Number of records skipped because they belong to other members. */
   readonly elsewhere: number;
 }
 
-/** Of a stream that is empty. */
+/** The result for an empty stream. */
 export const NOTHING_TAKEN: TakenStream = { records: 0, applied: 0, refused: 0, elsewhere: 0 };
 
-/** Bytes in memory as those of a stream. */
+/** Wraps in-memory bytes as a stream. */
 export function streamOf(parts: readonly Uint8Array[]): StreamBytes {
   return {
     size: parts.reduce((sum, part) => sum + part.length, 0),

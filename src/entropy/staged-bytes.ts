@@ -1,37 +1,43 @@
-// The plain bytes of a stream that is not whole yet: in memory, and from some length on, on a disk. A budget that all streams of a node
-// share bounds them by what has come, never by what a header promises.
+// Buffers incomplete streams in memory, and spills long ones to disk. All streams of a node share
+// one budget, which is charged for the bytes received and never for the size that a header
+// declares.
 
 import { concat } from "../codec/concat.ts";
 import { EntropyError } from "./entropy-error.ts";
 import type { StreamBytes } from "./snapshot.ts";
 
-/** A place on a disk for bytes that are gone when it is closed. Its methods reject with the errors of the file system. */
+/**
+ * A temporary file that disappears when it is closed. Its methods reject with file system errors.
+ */
 export interface Scratch {
-  /** Adds bytes, which stay as they are until it resolves. */
+  /** Appends bytes, which must stay unchanged until the promise resolves. */
   append(bytes: Uint8Array): Promise<void>;
-  /** As many bytes as asked for, in memory of their own. */
+  /** Reads exactly `length` bytes into a new array. */
   read(at: number, length: number): Promise<Uint8Array>;
   close(): Promise<void>;
 }
 
 export interface StagingParts {
-  /** Bytes that all streams may hold together; read at every use. */
+  /** Returns the maximum total size of all streams. Called on every use. */
   readonly limitBytes: () => number;
-  /** Undefined: all stays in memory. */
+  /** Opens a temporary file. If undefined, all streams stay in memory. */
   readonly openScratch?: (() => Promise<Scratch>) | undefined;
 }
 
-/** Bytes of a stream that stay in memory; of a longer one all goes to the disk, so many at a time. */
+/**
+ * A stream stays in memory up to this size. A longer stream goes to disk entirely, PART_BYTES at a
+ * time.
+ */
 const MEMORY_BYTES = 64 * 1024 * 1024;
 const PART_BYTES = 4 * 1024 * 1024;
-/** Bytes that are written, or read back, at a time. */
+/** Bytes per disk write or read. */
 const STEP_BYTES = 1024 * 1024;
-/** Pieces below this are put together: each by itself would cost more than it holds. */
+/** Chunks below this size are merged, because their overhead would exceed their content. */
 const LONG_PIECE_BYTES = 4096;
-/** Bytes of the memory that they are put together in. */
+/** Size of the blocks into which small chunks are merged. */
 const BLOCK_BYTES = 64 * 1024;
 
-/** All unfinished streams of a node. */
+/** The shared budget of all incomplete streams of a node. */
 export class Staging {
   readonly #parts: StagingParts;
   #heldBytes = 0;
@@ -48,7 +54,7 @@ export class Staging {
     return this.#parts.openScratch;
   }
 
-  /** Throws EntropyError ENTROPY_NO_ROOM. */
+  /** Reserves bytes. Throws EntropyError ENTROPY_NO_ROOM. */
   take(bytes: number): void {
     const limitBytes = this.#parts.limitBytes();
     if (this.#heldBytes + bytes > limitBytes) {
@@ -67,7 +73,7 @@ export class Staging {
 
 export class StagedBytes implements StreamBytes {
   readonly #staging: Staging;
-  /** What is in memory, behind all that is on the disk. */
+  /** The chunks in memory, which follow the data on disk. */
   #pieces: Uint8Array[] = [];
   #pieceBytes = 0;
   #block = new Uint8Array(0);
@@ -87,12 +93,15 @@ export class StagedBytes implements StreamBytes {
     return this.#size;
   }
 
-  /** Whether the disk must take some of it before more is added: settled() says when. */
+  /** True if the caller must await settled() before adding more. */
   get isFull(): boolean {
     return this.#writing !== undefined && this.#pieceBytes >= PART_BYTES;
   }
 
-  /** Adds a piece, which is the stage's from then on. Throws EntropyError ENTROPY_NO_ROOM and ENTROPY_STAGING. */
+  /**
+   * Appends a chunk and takes ownership of it. Throws EntropyError ENTROPY_NO_ROOM or
+   * ENTROPY_STAGING.
+   */
   add(piece: Uint8Array): void {
     if (this.#failure !== undefined) throw this.#failure;
     this.#staging.take(piece.length);
@@ -115,13 +124,17 @@ export class StagedBytes implements StreamBytes {
     this.#writing = this.#write(openScratch);
   }
 
-  /** Resolves when the disk has what it is to take. Rejects with EntropyError ENTROPY_STAGING. */
+  /**
+   * Resolves when the pending disk writes have finished. Rejects with EntropyError ENTROPY_STAGING.
+   */
   async settled(): Promise<void> {
     await this.#writing;
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  /** All that was added; settle it before. Throws EntropyError ENTROPY_STAGING. */
+  /**
+   * Yields everything that was added. Await settled() first. Throws EntropyError ENTROPY_STAGING.
+   */
   async *pieces(): AsyncGenerator<Uint8Array> {
     this.#closeBlock();
     for (let at = 0; at < this.#writtenBytes; ) {
@@ -132,7 +145,7 @@ export class StagedBytes implements StreamBytes {
     yield* this.#pieces;
   }
 
-  /** Lets go of all of it. Safe to call again. */
+  /** Frees the memory and the temporary file. Safe to call more than once. */
   release(): void {
     if (this.#isReleased) return;
     this.#isReleased = true;
@@ -161,7 +174,7 @@ export class StagedBytes implements StreamBytes {
     }
   }
 
-  /** All that is in memory, put together for the disk. */
+  /** Removes the chunks from memory, and yields them merged into disk writes. */
   *#takeParts(): Generator<Uint8Array> {
     this.#closeBlock();
     const pieces = this.#pieces;

@@ -1,5 +1,6 @@
-// Snapshots of a node's own table: source and sink of the channel. Records travel as they are, with stamp, expiry and tag, tombstones
-// and floors too, and are applied by stamp: what is newer here stays, and taking a stream twice changes nothing.
+// The snapshot source and sink for a node's own table. Records are sent unchanged, with their
+// stamp, expiry and tag, and include tombstones and floors. They are applied by stamp, so newer
+// local data wins and applying a stream is idempotent.
 
 import { RingletError } from "../base/errors.ts";
 import type { Runtime } from "../base/runtime.ts";
@@ -20,19 +21,22 @@ import { nextTurn, TURN_BYTES } from "./turns.ts";
 export interface TableSnapshotParts {
   readonly store: EmbeddedStore;
   readonly runtime: Runtime;
-  /** Where streams wait until they are as long as they are to be. */
+  /** Buffers outgoing streams until they reach their full size. */
   readonly staging: Staging;
-  /** What a member of a ring holds, and how it tells the others; undefined for a node that is alone. */
+  /** The node's ring. Undefined for a standalone node. */
   readonly ring?: SnapshotRing | undefined;
-  /** Whether the table has a database; left out: it has all. */
+  /** Returns true if the table holds a database. By default, it holds all databases. */
   readonly covers?: ((database: number) => boolean) | undefined;
 }
 
-/** What a snapshot needs of a ring. */
+/** The parts of a ring that a snapshot uses. */
 export interface SnapshotRing {
-  /** Whether this node is a replica of the key. */
+  /** Returns true if this node is a replica of the key. */
   holds(key: Uint8Array): boolean;
-  /** Records with at least this stamp were new here: the other members of the datacenter may lack them. */
+  /**
+   * Reports that records with stamps from `oldest` on were new here, so other members of the
+   * datacenter may be missing them.
+   */
   brought(oldest: bigint): void;
 }
 
@@ -92,7 +96,7 @@ export class TableSnapshot implements StreamSource, StreamSink {
   #apply(frames: readonly Uint8Array[], taken: { -readonly [K in keyof TakenStream]: number }) {
     const { store, ring } = this.#parts;
     let oldest: bigint | undefined;
-    // Whoever takes a snapshot in wants what is in it, however long ago a key was deleted since.
+    // An import must restore its records, however long ago their keys were deleted.
     store.kernel.trustRecords(1);
     try {
       for (const frame of frames) {
@@ -117,7 +121,10 @@ export class TableSnapshot implements StreamSource, StreamSink {
   }
 }
 
-/** All records of a store as frames, whole ones in each part. Others have their turn meanwhile. */
+/**
+ * Yields all records of a store as chunks of complete frames, and yields to the event loop between
+ * pages.
+ */
 export async function* readTable(
   { store, runtime }: Pick<TableSnapshotParts, "store" | "runtime">,
   maxBytes: number,
@@ -137,7 +144,7 @@ export async function* readTable(
   }
 }
 
-/** Floors concern every member. */
+/** Returns true if this member should apply a frame. Floors apply to every member. */
 function isHeld(ring: SnapshotRing, frame: Uint8Array): boolean {
   return frameHead(frame).type !== FRAME.write || ring.holds(decodeWrite(frame).key);
 }

@@ -1,11 +1,11 @@
-// The clients of a node have their turn while a snapshot is read, sent or applied.
+// Yields to the event loop, so that clients are served while a snapshot is read, sent or applied.
 
 import type { Runtime } from "../base/runtime.ts";
 
-/** Bytes that are worked on before others have their turn. */
+/** Bytes to process before yielding. */
 export const TURN_BYTES = 256 * 1024;
 
-/** Resolves when others have had their turn. */
+/** Resolves in a later turn of the event loop. */
 export function nextTurn(runtime: Pick<Runtime, "after">): Promise<void> {
   return new Promise((resolve) => runtime.after(0, resolve));
 }

@@ -1,6 +1,7 @@
 /**
- * What a receiver says of a stream before it closes the connection, in the direction that the channel leaves unused: one line that
- * receivers of other engines do not send, and their senders do not read.
+ * The verdict is a single line that a receiver sends before it closes the connection, in the
+ * direction that the channel's format leaves unused. Other implementations neither send nor read
+ * it.
  *
  *   OK <records> <applied> <refused> <elsewhere> LF
  *   ERR <code> <message> LF
@@ -9,7 +10,7 @@ import { RingletError } from "../base/errors.ts";
 import { EntropyError } from "./entropy-error.ts";
 import type { TakenStream } from "./snapshot.ts";
 
-/** Longest verdict, in bytes: what is longer is none. */
+/** Maximum length of a verdict, in bytes. A longer line is not treated as a verdict. */
 export const MAX_VERDICT_BYTES = 4096;
 
 export function encodeVerdict(verdict: TakenStream | RingletError): Uint8Array {
@@ -20,7 +21,10 @@ export function encodeVerdict(verdict: TakenStream | RingletError): Uint8Array {
   return new TextEncoder().encode(`${line.slice(0, MAX_VERDICT_BYTES / 4)}\n`);
 }
 
-/** Reads a verdict. Throws EntropyError ENTROPY_REFUSED with what the receiver has said; undefined for what is none. */
+/**
+ * Parses a verdict, or returns undefined if the line is not one. Throws EntropyError
+ * ENTROPY_REFUSED with the receiver's error.
+ */
 export function decodeVerdict(line: string): TakenStream | undefined {
   const good = /^OK (\d{1,15}) (\d{1,15}) (\d{1,15}) (\d{1,15})$/.exec(line);
   if (good !== null) {

@@ -1,11 +1,12 @@
-// Looks at every command of a stream before the first one is run: what cannot be run here must leave nothing behind.
+// Validates every command of a stream before any of them runs, so that a stream which cannot be
+// applied changes nothing.
 
 import type { RequestLimits } from "../../codec/request-writer.ts";
 import { EntropyError } from "../entropy-error.ts";
 import type { CommandFacts } from "./command-facts.ts";
 import { type Command, selected } from "./read-commands.ts";
 
-/** Commands about the stream itself: they are not run as they come. */
+/** Commands that structure the stream. They are not run as ordinary commands. */
 export const FRAMING: ReadonlySet<string> = new Set(["select", "multi", "exec"]);
 
 export class CommandCheck {
@@ -15,11 +16,14 @@ export class CommandCheck {
   #database = 0;
   #position = 0;
   #isInTransaction = false;
-  /** Commands that are to be run. */
+  /** Number of commands that will be run. */
   count = 0;
   readonly databases = new Set<number>();
 
-  /** `refused`: names of commands that the node knows, and does not run, except in databases that take all. */
+  /**
+   * `refused` lists commands that the node knows but runs only in databases for which `takesAll`
+   * returns true.
+   */
   constructor(
     limits: RequestLimits,
     refused: ReadonlySet<string>,
@@ -30,7 +34,10 @@ export class CommandCheck {
     this.#refused = refused;
   }
 
-  /** `facts`: undefined where the server has no such command. Throws EntropyError ENTROPY_BAD_RECORD and ENTROPY_NOT_A_SNAPSHOT. */
+  /**
+   * Validates the next command. `facts` is undefined if the server has no such command. Throws
+   * EntropyError ENTROPY_BAD_RECORD or ENTROPY_NOT_A_SNAPSHOT.
+   */
   add(name: string, command: Command, facts: CommandFacts | undefined): void {
     this.#position++;
     if (name === "select") {
@@ -44,7 +51,7 @@ export class CommandCheck {
     }
   }
 
-  /** The stream is over. Throws EntropyError ENTROPY_BAD_RECORD. */
+  /** Validates the end of the stream. Throws EntropyError ENTROPY_BAD_RECORD. */
   end(): void {
     if (this.#isInTransaction) throw this.#refusal("MULTI", "the stream ends before its EXEC");
   }
@@ -71,7 +78,8 @@ export class CommandCheck {
     if (arity < 0 ? command.length < -arity : command.length !== arity) {
       return `it has ${command.length - 1} arguments`;
     }
-    // A script may change data, and older servers write them to their file.
+    // Allow EVAL, because a script may write and older servers log scripts in their append-only
+    // file.
     if ((!flags.has("write") && name !== "eval") || flags.has("blocking") || name === "migrate") {
       return "it is not a write command";
     }
@@ -90,7 +98,7 @@ export class CommandCheck {
 
   #refusal(name: string, reason: string, isUnknown = false): EntropyError {
     const shown = name.toUpperCase().replace(/[^\x21-\x7e]/g, "?");
-    // What begins with an unknown word may be anything.
+    // A stream that starts with an unknown word may not be a snapshot at all.
     return isUnknown && this.#position === 1
       ? new EntropyError(
           "ENTROPY_NOT_A_SNAPSHOT",
@@ -103,5 +111,5 @@ export class CommandCheck {
   }
 }
 
-/** Bytes that an argument takes besides its own, about. */
+/** Approximate protocol overhead per argument, in bytes. */
 const ARGUMENT_HEAD_BYTES = 16;

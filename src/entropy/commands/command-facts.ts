@@ -1,22 +1,29 @@
-// What the server says of commands (COMMAND INFO): whether there is one, whether it changes data, and which keys it has.
+// Caches command metadata from COMMAND INFO: whether a command exists, whether it writes, and where
+// its keys are.
 
 import type { RespValue } from "../../codec/resp-value.ts";
 import { type Command, nameOf } from "./read-commands.ts";
 import { errorOf, itemsOf, numberOf, textOf } from "./reply-values.ts";
 
 export interface CommandFacts {
-  /** Arguments with the name; negative: at least so many. */
+  /** Number of arguments including the name. A negative value is a minimum. */
   readonly arity: number;
   readonly flags: ReadonlySet<string>;
-  /** Positions of the first and the last key, negative from the end, and the step between two; 0: it has none, or they stand anywhere. */
+  /**
+   * Position of the first key, or 0 if the command has no keys at fixed positions. `last` counts
+   * from the end if negative, and `step` is the distance between keys.
+   */
   readonly first: number;
   readonly last: number;
   readonly step: number;
-  /** Of one whose second word says what it does: that, by this word. */
+  /** The metadata of each subcommand, by name. */
   readonly subcommands: ReadonlyMap<string, CommandFacts>;
 }
 
-/** Sends a command and resolves to its reply, an error, too. Rejects with RingletError where there is none. */
+/**
+ * Sends a command and resolves to its reply, which may be an error reply. Rejects with RingletError
+ * if no reply arrives.
+ */
 export type AskServer = (command: readonly string[]) => Promise<RespValue>;
 
 export class KnownCommands {
@@ -27,19 +34,22 @@ export class KnownCommands {
     this.#ask = ask;
   }
 
-  /** Whether of() can say something of commands of this name. */
+  /** Returns true if learn() has been called for this name. */
   knows(name: string): boolean {
     return this.#facts.has(name);
   }
 
-  /** Asks the server. Rejects with RingletError where it does not answer. */
+  /** Fetches a command's metadata. Rejects with RingletError if the server does not respond. */
   async learn(name: string): Promise<void> {
     const reply = await this.#ask(["COMMAND", "INFO", name]);
     const row = errorOf(reply) === undefined ? itemsOf(reply)[0] : undefined;
     this.#facts.set(name, row === undefined || itemsOf(row).length < 6 ? undefined : factsOf(row));
   }
 
-  /** The facts of a command whose name was learnt; undefined: the server has none of this name. */
+  /**
+   * Returns the metadata of a command after learn(), or undefined if the server has no such
+   * command.
+   */
   of(name: string, command: Command): CommandFacts | undefined {
     const facts = this.#facts.get(name);
     if (facts === undefined || facts.subcommands.size === 0) return facts;
@@ -47,7 +57,7 @@ export class KnownCommands {
   }
 }
 
-/** Arguments of a command that are keys. */
+/** Returns the key arguments of a command. */
 export function keysOf(
   command: Command,
   { first, last, step }: Pick<CommandFacts, "first" | "last" | "step">,

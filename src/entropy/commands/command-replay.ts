@@ -1,9 +1,9 @@
 /**
- * Snapshots that are commands, as an append-only file has them: they are run as those of a client, so that the other members of a ring hear of
- * them, or the server behind the node does.
+ * Applies snapshots that consist of commands, as in an append-only file. They run as client
+ * commands, so they reach the other members of a ring, or the backend.
  *
- * Such a file begins with nothing. So a key that a stream names is empty before its first command, and taking a stream twice changes nothing.
- * Keys that it does not name stay.
+ * Such a file assumes an empty database. Each key is therefore deleted before its first command,
+ * which makes applying a stream idempotent. Keys that the stream does not mention are unchanged.
  */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -23,15 +23,18 @@ export interface CommandReplayParts {
   readonly runtime: Pick<Runtime, "after" | "randomBytes">;
   readonly log: Logger;
   readonly codec: Pick<RespRequestFace, "parseRequests">;
-  /** Opens a connection to what runs the commands, in database 0. */
+  /** Opens a connection, in database 0, to the server that runs the commands. */
   readonly connect: () => CommandConnection;
-  /** Asks who knows the commands; undefined: what runs them. */
+  /** Sends COMMAND INFO queries. If undefined, they go to the server that runs the commands. */
   readonly ask: AskServer | undefined;
-  /** What it takes. */
+  /** The server's request limits. */
   readonly limits: RequestLimits;
-  /** Names of commands that it knows, and does not run: a ring without servers has no lists, sets and sorted sets. */
+  /**
+   * Commands that the server knows but refuses. A ring without backends has no lists, sets or
+   * sorted sets.
+   */
   readonly refused: ReadonlySet<string>;
-  /** Whether a database has them all the same; left out: none has. */
+  /** Returns true if a database runs the refused commands anyway. By default, none does. */
   readonly takesAll?: ((database: number) => boolean) | undefined;
 }
 
@@ -66,7 +69,7 @@ export class CommandReplay implements StreamSink {
   }
 }
 
-/** Throws EntropyError ENTROPY_BAD_RECORD for one that the server does not give. */
+/** Checks that every database can be selected. Throws EntropyError ENTROPY_BAD_RECORD otherwise. */
 export async function checkDatabases(
   runner: CommandRunner,
   databases: ReadonlySet<number>,
@@ -83,14 +86,15 @@ export async function checkDatabases(
   if (databases.size > 0) await runner.ask(["SELECT", 0]);
 }
 
-/** What is run, and how many of these commands count as records. */
+/** A batch of commands, and the number of them that count as records. */
 export interface CommandBatch {
   readonly commands: readonly Command[];
   readonly records: number;
 }
 
 /**
- * Runs commands, a batch at a time. Throws EntropyError ENTROPY_NOT_APPLIED where that breaks off. `total`: records of all batches.
+ * Runs the commands one batch at a time. `total` is the number of records in all batches. Throws
+ * EntropyError ENTROPY_NOT_APPLIED if a command fails.
  */
 export async function runAll(
   runner: CommandRunner,
@@ -124,7 +128,7 @@ export async function runAll(
   return { records: total, applied: total - refused, refused, elsewhere: 0 };
 }
 
-/** Each key is removed before the first command that would find what was there. */
+/** Inserts a DEL before the first command on each key, unless that command overwrites the key. */
 async function* withEmptyKeys(
   batches: AsyncIterable<readonly Command[]>,
   known: KnownCommands,
@@ -156,9 +160,9 @@ async function* withEmptyKeys(
 
 const DEL = new TextEncoder().encode("DEL");
 
-/** Whether nothing of what was at its keys is left, or counts, behind a command. */
+/** Returns true if a command's effect does not depend on the previous values of its keys. */
 function isOverwriting(name: string, command: Command): boolean {
-  // With more arguments it may have conditions.
+  // A SET with more arguments may be conditional.
   return name === "set" ? command.length === 3 : OVERWRITING.has(name);
 }
 

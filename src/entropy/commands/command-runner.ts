@@ -1,13 +1,16 @@
-// Runs commands the way of a client's, many on their way at a time.
+// Runs pipelined commands over a client connection, and records their failures.
 
 import type { RingletError } from "../../base/errors.ts";
 import type { RequestArgument } from "../../codec/request-writer.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
 import { errorOf } from "./reply-values.ts";
 
-/** A connection to what runs commands: the node itself, or the server behind it. */
+/** A connection to the server that runs the commands: the node itself, or its backend. */
 export interface CommandConnection {
-  /** Sends a command behind those before it. Errors of the server are replies; `failed` hears of what has no reply. */
+  /**
+   * Sends a command after the earlier ones. Error replies go to `answered`. `failed` is called if
+   * no reply arrives.
+   */
   send(
     command: readonly RequestArgument[],
     answered: (reply: RespValue) => void,
@@ -16,7 +19,7 @@ export interface CommandConnection {
   hangUp(): void;
 }
 
-/** A command that was not run, and why. */
+/** A failed command and the reason. */
 export interface CommandFailure {
   readonly name: string;
   readonly reason: string;
@@ -26,9 +29,12 @@ export class CommandRunner {
   readonly #connection: CommandConnection;
   #waiting = 0;
   #settle: (() => void) | undefined;
-  /** Of the first that was not run, and after which nothing more should be. */
+  /** The first failure after which no more commands should be sent. */
   failure: CommandFailure | undefined;
-  /** Commands about keys that are gone, and the first of them. */
+  /**
+   * The number of commands that failed because their key is gone, and (next field) the first of
+   * them.
+   */
   refused = 0;
   refusal: CommandFailure | undefined;
 
@@ -36,7 +42,7 @@ export class CommandRunner {
     this.#connection = connection;
   }
 
-  /** Sends a command; settled() says when it has run. */
+  /** Sends a command. Use settled() to wait for it. */
   run(command: readonly RequestArgument[]): void {
     this.#waiting++;
     const over = (reason: string | undefined) => {
@@ -51,7 +57,7 @@ export class CommandRunner {
     );
   }
 
-  /** Resolves when all that was sent has run, or failed. */
+  /** Resolves when every command sent so far has finished or failed. */
   async settled(): Promise<void> {
     if (this.#waiting === 0) return;
     await new Promise<void>((resolve) => {
@@ -60,7 +66,10 @@ export class CommandRunner {
     this.#settle = undefined;
   }
 
-  /** Sends a command and resolves to its reply, an error, too. Rejects with RingletError where there is none. */
+  /**
+   * Sends a command and resolves to its reply, which may be an error reply. Rejects with
+   * RingletError if no reply arrives.
+   */
   ask(command: readonly RequestArgument[]): Promise<RespValue> {
     return new Promise((resolve, reject) => this.#connection.send(command, resolve, reject));
   }
@@ -79,7 +88,10 @@ export class CommandRunner {
   }
 }
 
-/** A key that a command needs has expired since the command was written down: a server that loads its file goes on, too. */
+/**
+ * Errors caused by a key that has expired since the command was logged. They are not fatal, just as
+ * when a server loads its own file.
+ */
 const OF_MISSING_KEYS = /^(ERR no such key|NOGROUP|ERR The XGROUP subcommand requires the key)/;
 
 const wordOf = (argument: RequestArgument): string =>

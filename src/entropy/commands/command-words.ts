@@ -1,4 +1,4 @@
-// Commands that are written here, word by word.
+// Helpers that build commands from strings and byte arrays.
 
 import type { Command } from "./read-commands.ts";
 
@@ -9,7 +9,7 @@ export const word = (text: string): Uint8Array => new TextEncoder().encode(text)
 export const words = (all: Words): Command =>
   all.map((one) => (typeof one === "string" ? word(one) : one));
 
-/** The command that has a key expire at a time, in ms since the epoch; none for 0. */
+/** Returns the PEXPIREAT command for an expiry in ms since the epoch, or no command for 0. */
 export const expiring = (key: Uint8Array, expiry: number): Command[] =>
   expiry === 0 ? [] : [words(["PEXPIREAT", key, String(expiry)])];
 

@@ -1,20 +1,24 @@
-// Which keys a stream has named so far, whatever their number: 64 bits of each, under a seed that nobody knows before.
+// A compact set of the keys that a stream has mentioned so far. It stores a 64-bit hash of each
+// key, with an unpredictable seed.
 
-/** Tables that the keys are shared out over: one that grows holds nobody up for long. */
+/**
+ * Number of hash tables. Keys are spread over many small tables, so that resizing one never blocks
+ * for long.
+ */
 const TABLES = 1024;
-/** Places of a table at first: a power of two. */
+/** Initial number of slots per table. Must be a power of two. */
 const FIRST_PLACES = 16;
 
 export class KnownKeys {
   readonly #seed: number;
   readonly #tables = Array.from({ length: TABLES }, () => new KeyTable());
 
-  /** `seed`: 32 bits. */
+  /** `seed` is a 32-bit number. */
   constructor(seed: number) {
     this.#seed = seed;
   }
 
-  /** Takes note of a key; whether it is new. */
+  /** Adds a key. Returns true if it was not in the set. */
   add(database: number, key: Uint8Array): boolean {
     let one = (this.#seed ^ database) | 0;
     let two = (~this.#seed + key.length) | 0;
@@ -29,14 +33,16 @@ export class KnownKeys {
   }
 }
 
-/** Pairs of words, the second of which is never 0. */
+/**
+ * An open-addressing table of pairs of 32-bit words. The second word is 0 only in an empty slot.
+ */
 class KeyTable {
   #words = new Uint32Array(2 * FIRST_PLACES);
   #count = 0;
 
   add(one: number, two: number): boolean {
     const isNew = this.#put(one, two);
-    // At most half of the places are taken.
+    // Keep the table at most half full.
     if (isNew && ++this.#count * 4 > this.#words.length) this.#grow();
     return isNew;
   }

@@ -1,4 +1,5 @@
-// A stream of commands as an append-only file of Redis has them: RESP arrays, with lines of remarks (#TS:…) in between.
+// Parses a stream in the format of a Redis append-only file: RESP arrays, with annotation lines
+// (#TS:…) between them.
 
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
@@ -7,17 +8,20 @@ import type { StreamBytes } from "../snapshot.ts";
 import { badRecord } from "../snapshot-body.ts";
 import { TURN_BYTES } from "../turns.ts";
 
-/** The name first. */
+/** A command's name, followed by its arguments. */
 export type Command = readonly Uint8Array[];
 
-/** The commands of a stream, those of about TURN_BYTES at a time. Throws EntropyError ENTROPY_BAD_RECORD. */
+/**
+ * Yields the commands of a stream in batches of about TURN_BYTES. Throws EntropyError
+ * ENTROPY_BAD_RECORD.
+ */
 export async function* readCommands(
   codec: Pick<RespRequestFace, "parseRequests">,
   stream: StreamBytes,
 ): AsyncGenerator<readonly Command[]> {
   let parts: Uint8Array[] = [];
   let partBytes = 0;
-  // A long command is looked at again only when it may be whole.
+  // Parse a long command again only when it may be complete.
   let neededBytes = TURN_BYTES;
   let readBytes = 0;
   for await (const piece of stream.pieces()) {
@@ -40,14 +44,14 @@ export async function* readCommands(
 
 const REMARK = "#".charCodeAt(0);
 
-/** The name of a command, as the server knows it. */
+/** Returns a command's name in lower case. */
 export const nameOf = ([name]: Command): string =>
   latin1(name!, 0, Math.min(name!.length, MAX_NAME_BYTES)).toLowerCase();
 
-/** No command has a longer name. */
+/** Upper bound on the length of a command name. */
 const MAX_NAME_BYTES = 64;
 
-/** The number that SELECT names. Throws EntropyError ENTROPY_BAD_RECORD. */
+/** Returns the database number of a SELECT. Throws EntropyError ENTROPY_BAD_RECORD. */
 export function selected([, number, ...more]: Command): number {
   const text = number === undefined ? "" : latin1(number.subarray(0, MAX_NAME_BYTES));
   if (more.length === 0 && /^\d{1,5}$/.test(text)) return Number(text);

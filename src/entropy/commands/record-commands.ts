@@ -1,4 +1,5 @@
-// Records of a table as the commands that make their keys anew, whatever was there, on a server that knows no stamps.
+// Translates table records into commands that recreate their keys, replacing any existing value,
+// for servers that have no stamps.
 
 import { fromLatin1 } from "../../base/latin1.ts";
 import { sameBytes } from "../../base/same-bytes.ts";
@@ -14,28 +15,28 @@ import { commandsOfStream } from "./stream-commands.ts";
 import { streamOfElements } from "./stream-elements.ts";
 import { commandsOfItems } from "./value-commands.ts";
 
-/** The commands of one record. */
+/** The commands for one record. */
 export interface RecordCommands {
   readonly database: number;
   readonly commands: readonly Command[];
-  /** They add to the key that the record before this one was about. */
+  /** True if the commands add to the key of the previous record. */
   readonly continues: boolean;
 }
 
-/** Bytes of fields that one HSET brings, about. */
+/** Approximate maximum bytes of fields per HSET. */
 const HSET_BYTES = 64 * 1024;
 
 export class RecordTranslator {
   readonly #now: () => number;
-  /** The last record that was a hash: a long one comes in several. */
+  /** The key of the last hash record. A large hash spans several records. */
   #last: { readonly database: number; readonly key: Uint8Array } | undefined;
 
-  /** `now`: in ms since the epoch. */
+  /** `now` returns the time in ms since the epoch. */
   constructor(now: () => number) {
     this.#now = now;
   }
 
-  /** What a frame says; undefined where that is no key: a floor, a tombstone, what has expired. */
+  /** Translates a frame. Returns undefined for a floor, a tombstone or an expired key. */
   translate(frame: Uint8Array): RecordCommands | undefined {
     if (frameHead(frame).type !== FRAME.write) return undefined;
     const write = decodeWrite(frame);
@@ -76,7 +77,7 @@ export class RecordTranslator {
     const hset: Uint8Array[][] = [];
     let bytes = 0;
     for (const { field, stamp: written, value: held } of fields) {
-      // What is older than a deletion, or than the expiry that has come, is gone.
+      // Skip fields that were written before a deletion, or before an expiry that has passed.
       if (held === undefined || isNewer(deleted, written)) continue;
       if (hasExpired && written.ms < expiry) continue;
       if (bytes === 0) hset.push([HSET, key]);
@@ -96,7 +97,7 @@ export class RecordTranslator {
   }
 }
 
-/** Arguments of one HSET. */
+/** Maximum number of arguments per HSET. */
 const HSET_ARGUMENTS = 1024;
 
 const SET = word("SET");

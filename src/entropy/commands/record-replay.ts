@@ -1,5 +1,6 @@
-// Snapshots of other Ringlet nodes for one that has a Redis server behind it: the server knows no stamps, so each key becomes what the
-// snapshot says of it. Keys that are deleted there stay here.
+// Applies record snapshots on a node with a Redis backend. The backend has no stamps, so each key
+// in the snapshot overwrites the local key. Keys that were deleted on the sender are not deleted
+// here.
 
 import type { StreamBytes, StreamSink, TakenStream } from "../snapshot.ts";
 import { checkRecord, readFrames } from "../snapshot-body.ts";
@@ -16,7 +17,7 @@ import type { Command } from "./read-commands.ts";
 import { RecordTranslator } from "./record-commands.ts";
 
 export interface RecordReplayParts extends CommandReplayParts {
-  /** In ms since the epoch. */
+  /** Returns the time in ms since the epoch. */
   readonly now: () => number;
 }
 

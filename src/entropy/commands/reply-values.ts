@@ -1,32 +1,32 @@
-// What replies hold, where it is known what they are like.
+// Accessors for RESP replies whose shape is known.
 
 import type { RespValue } from "../../codec/resp-value.ts";
 
-/** Of an array or a set; of everything else none. */
+/** Returns the items of an array or set, or an empty array for any other reply. */
 export function itemsOf(value: RespValue | undefined): readonly RespValue[] {
   return value !== undefined && "items" in value ? value.items : [];
 }
 
-/** Of everything but an integer 0. */
+/** Returns the value of an integer, or 0 for any other reply. */
 export function numberOf(value: RespValue | undefined): number {
   return value?.type === "integer" ? Number(value.value) : 0;
 }
 
-/** A string as UTF-8; of everything else none. */
+/** Returns a string decoded as UTF-8, or "" for any other reply. */
 export function textOf(value: RespValue | undefined): string {
   if (value === undefined) return "";
   if ("text" in value) return value.text;
   return "bytes" in value ? new TextDecoder().decode(value.bytes) : "";
 }
 
-/** The bytes of a string; of everything else none. */
+/** Returns the bytes of a string, or no bytes for any other reply. */
 export function bytesOf(value: RespValue | undefined): Uint8Array {
   return value !== undefined && "bytes" in value
     ? value.bytes
     : new TextEncoder().encode(textOf(value));
 }
 
-/** What an error reply says; undefined for every other one. */
+/** Returns the text of an error reply, or undefined for any other reply. */
 export function errorOf(value: RespValue | undefined): string | undefined {
   return value?.type === "error" || value?.type === "bulk-error" ? textOf(value) : undefined;
 }

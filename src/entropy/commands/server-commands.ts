@@ -1,4 +1,5 @@
-// Snapshots of the Redis server behind a node as commands: key by key, each as it is when its turn comes.
+// Produces a snapshot of a Redis backend as commands. Keys are read one after another, so the
+// snapshot is not a single point in time.
 
 import type { Runtime } from "../../base/runtime.ts";
 import { concat } from "../../codec/concat.ts";
@@ -22,15 +23,18 @@ export interface ServerCommandsParts {
   readonly backend: Backend;
   readonly runtime: Runtime;
   readonly staging: Staging;
-  /** Whether only database 0 has data: the server belongs to a ring, which keeps what is its own in others. */
+  /**
+   * True if the backend belongs to a ring. Only database 0 then has user data, and the ring stores
+   * its metadata in others.
+   */
   readonly isInRing: boolean;
 }
 
-/** Keys that are asked for at a time. */
+/** The COUNT of each SCAN. */
 const SCAN_COUNT = 256;
-/** Bytes of values that are read at a time, about, unless one is longer. */
+/** Approximate bytes of values per read, unless a single value is larger. */
 const VALUES_BYTES = 4 * 1024 * 1024;
-/** How often a key is read again that has got another type meanwhile. */
+/** Maximum number of attempts to read a key whose type keeps changing. */
 const MAX_READINGS = 10;
 
 export class ServerCommands implements StreamSource {
@@ -74,12 +78,12 @@ interface FoundKey {
   readonly bytes: number;
 }
 
-/** What is read over one connection. */
+/** Reads keys from the backend over one connection. */
 class Reading {
   readonly #connection: BackendConnection;
   readonly #codec: Backend["codec"];
   readonly #runtime: Runtime;
-  /** Whether fields of hashes can expire by themselves; undefined: not asked yet. */
+  /** Whether the backend supports hash field expiry. Undefined until it has been queried. */
   #fieldsExpire: boolean | undefined;
 
   constructor(connection: BackendConnection, codec: Backend["codec"], runtime: Runtime) {
@@ -88,7 +92,10 @@ class Reading {
     this.#runtime = runtime;
   }
 
-  /** Sends requests and resolves to their replies. Rejects with BackendError, and EntropyError ENTROPY_SOURCE for an error reply. */
+  /**
+   * Sends requests and resolves to their replies. Rejects with BackendError, or with EntropyError
+   * ENTROPY_SOURCE for an error reply.
+   */
   async ask(requests: readonly (readonly RequestArgument[])[]): Promise<readonly RespValue[]> {
     const values = await this.#ask(requests);
     const error = values.map(errorOf).find((text) => text !== undefined);
@@ -99,13 +106,16 @@ class Reading {
     );
   }
 
-  /** Those that have keys. */
+  /** Returns the numbers of the databases that have keys. */
   async databases(): Promise<number[]> {
     const [info] = await this.ask([["INFO", "keyspace"]]);
     return [...textOf(info).matchAll(/^db(\d+):/gm)].map(([, number]) => Number(number));
   }
 
-  /** The commands that make each of these keys, a key at a time; none for one that is gone. */
+  /**
+   * Yields the commands that recreate each key, one key at a time. Keys that no longer exist are
+   * skipped.
+   */
   async *keys(keys: readonly Uint8Array[]): AsyncGenerator<readonly Command[]> {
     let left = keys;
     for (let readings = 0; left.length > 0; readings++) {
@@ -130,12 +140,16 @@ class Reading {
     );
     return keys.flatMap((key, i) => {
       const type = textOf(values[2 * i]);
-      // Where the server does not say how long a value is, it is read with others.
+      // If the backend does not report a size, it counts as 0 and the key is read together with
+      // others.
       return type === "none" ? [] : [{ key, type, bytes: numberOf(values[2 * i + 1]) }];
     });
   }
 
-  /** Values and expiries as they are in one moment. */
+  /**
+   * Reads the values and expiries of a group of keys atomically. Keys whose type has changed are
+   * added to `changed`.
+   */
   async *#read(group: readonly FoundKey[], changed: Uint8Array[]) {
     const replies = await this.ask([
       ["MULTI"],
@@ -158,7 +172,7 @@ class Reading {
     }
   }
 
-  /** Commands that have fields of a hash expire by themselves. */
+  /** Returns the commands that set the expiries of a hash's fields. */
   async #fieldExpiries(key: Uint8Array, hash: RespValue): Promise<Command[]> {
     if (this.#fieldsExpire === undefined) {
       const [info] = await this.#ask([["COMMAND", "INFO", "HPEXPIRETIME"]]);
@@ -181,10 +195,10 @@ class Reading {
   }
 }
 
-/** What PTTL says of a key that there is not. */
+/** The reply of PTTL for a missing key. */
 const GONE = -2;
 
-/** Keys whose values are read together. */
+/** Splits keys into groups of about VALUES_BYTES. */
 function* groupsOf(keys: readonly FoundKey[]): Generator<readonly FoundKey[]> {
   let group: FoundKey[] = [];
   let bytes = 0;

@@ -1,15 +1,15 @@
-// Streams (XADD …) with their groups, as the commands that make them anew.
+// Converts a Redis stream and its consumer groups into the commands that recreate them.
 
 import type { RespValue } from "../../codec/resp-value.ts";
 import { words } from "./command-words.ts";
 import type { Command } from "./read-commands.ts";
 import { bytesOf, itemsOf, numberOf, textOf } from "./reply-values.ts";
 
-/** A stream, with IDs as clients write them. */
+/** A stream, with IDs in their text form. */
 export interface ToldStream {
   readonly entries: readonly { readonly id: string; readonly items: readonly Uint8Array[] }[];
   readonly lastId: string;
-  /** Entries that were ever added, and the highest ID that was deleted; undefined: not known. */
+  /** The number of entries ever added, and the highest deleted ID. Undefined if unknown. */
   readonly past: { readonly added: number; readonly maxDeletedId: string } | undefined;
   readonly groups: readonly ToldGroup[];
 }
@@ -17,7 +17,7 @@ export interface ToldStream {
 export interface ToldGroup {
   readonly name: Uint8Array;
   readonly lastId: string;
-  /** Undefined: not known. */
+  /** Undefined if unknown. */
   readonly entriesRead: number | undefined;
   readonly consumers: readonly Uint8Array[];
   readonly pending: readonly PendingOfGroup[];
@@ -26,16 +26,16 @@ export interface ToldGroup {
 export interface PendingOfGroup {
   readonly id: string;
   readonly consumer: Uint8Array;
-  /** In ms since the epoch. */
+  /** The time of the last delivery, in ms since the epoch. */
   readonly deliveredMs: number;
   readonly deliveries: number;
 }
 
-/** Commands that make a stream where there is none. */
+/** Returns the commands that create a stream at a key that does not exist. */
 export function commandsOfStream(key: Uint8Array, stream: ToldStream): Command[] {
   const { entries, lastId, past, groups } = stream;
   const commands = entries.map(({ id, items }) => words(["XADD", key, id, ...items]));
-  // An empty stream remembers its last entry.
+  // Create an empty stream by adding an entry and trimming it, so that it can keep its last ID.
   if (entries.length === 0) {
     const id = lastId === "0-0" ? "0-1" : lastId;
     commands.push(words(["XADD", key, "MAXLEN", "0", id, "x", "y"]));
@@ -74,7 +74,7 @@ function commandsOfGroup(key: Uint8Array, group: ToldGroup): Command[] {
   ];
 }
 
-/** What a Redis server answers to XINFO STREAM key FULL COUNT 0. */
+/** Parses the reply to XINFO STREAM key FULL COUNT 0. */
 export function streamOfInfo(info: RespValue): ToldStream {
   const facts = factsOf(info);
   const added = facts.get("entries-added");
@@ -112,7 +112,7 @@ function groupOfInfo(value: RespValue): ToldGroup {
   };
 }
 
-/** A row of names and values. */
+/** Converts a reply of alternating names and values into a map. */
 function factsOf(value: RespValue): ReadonlyMap<string, RespValue> {
   const items = itemsOf(value);
   const facts = new Map<string, RespValue>();

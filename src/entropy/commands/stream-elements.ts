@@ -1,5 +1,5 @@
-// The elements of a stream of a node that is alone: assembly/kernel/types/streams.ts draws entries and facts, and
-// store/commands/stream/groups.ts draws groups.
+// Decodes the stored elements of a Redis stream. The layout of entries and metadata is described in
+// assembly/kernel/types/streams.ts, and that of groups in store/commands/stream/groups.ts.
 
 import { latin1 } from "../../base/latin1.ts";
 import { formatId, ZERO_ID } from "../../store/commands/stream/ids.ts";
@@ -7,7 +7,7 @@ import { readItems } from "../../store/rdb/stream-items.ts";
 import type { PendingOfGroup, ToldStream } from "./stream-commands.ts";
 
 const ID_BYTES = 16;
-/** What follows the ID 0-0 in the names of groups, and of what they have. */
+/** The tag after the ID 0-0 in the element names of groups, consumers and pending entries. */
 const OF_GROUPS = { group: 1, consumer: 2, pending: 3 } as const;
 const NUMBER_BYTES = 4;
 
@@ -23,11 +23,11 @@ const idAt = (bytes: Uint8Array, at = 0): string => formatId(latin1(bytes, at, I
 const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
-/** Two numbers of 64 bits, the lowest byte first. */
+/** Reads an ID stored as two little-endian 64-bit numbers. */
 const idIn = (facts: DataView, at: number): string =>
   `${facts.getBigUint64(at, true)}-${facts.getBigUint64(at + 8, true)}`;
 
-/** `items`: names and values by turns, in their order. */
+/** Decodes a stream. `items` holds alternating names and values, in stored order. */
 export function streamOfElements(items: readonly Uint8Array[]): ToldStream {
   const facts = viewOf(items[1]!);
   const entries: { id: string; items: readonly Uint8Array[] }[] = [];

@@ -1,4 +1,5 @@
-// Snapshots of a node's own table as commands, for receivers that know no records of ours.
+// Produces a snapshot of a node's own table as commands, for receivers that cannot read Ringlet
+// records.
 
 import { concat } from "../../codec/concat.ts";
 import { writeRequest } from "../../codec/request-writer.ts";
@@ -35,7 +36,7 @@ export class TableCommands implements StreamSource {
   }
 }
 
-/** Commands as the units of streams, each of which says first which database it is about. */
+/** Encodes commands as stream units, so that every stream starts with a SELECT. */
 export class CommandUnits {
   #database = -1;
   #start: Uint8Array = NOTHING;
@@ -49,7 +50,7 @@ export class CommandUnits {
       const isFirst = this.#database === -1;
       this.#database = database;
       this.#start = writeRequest(selecting(database));
-      // A new stream says it anyway.
+      // The first unit needs no separate SELECT, because a new stream starts with one.
       if (!isFirst) yield { bytes: this.#start, start: NOTHING };
     }
     yield { bytes, start: this.#start, continues };

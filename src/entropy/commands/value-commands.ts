@@ -1,4 +1,5 @@
-// How the value of a key is read from a Redis server, and the commands that make it anew, whatever was there.
+// Commands that read a key's value from a Redis server, and commands that recreate the key,
+// replacing any existing value.
 
 import type { RequestArgument } from "../../codec/request-writer.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
@@ -7,7 +8,7 @@ import type { Command } from "./read-commands.ts";
 import { bytesOf, itemsOf } from "./reply-values.ts";
 import { commandsOfStream, streamOfInfo } from "./stream-commands.ts";
 
-/** Items and bytes of a value that one command brings, about. */
+/** Approximate maximum number of items, and of bytes, per command. */
 const ITEMS_AT_ONCE = 1000;
 const BYTES_AT_ONCE = 64 * 1024;
 
@@ -16,23 +17,26 @@ const COLLECTIONS: Readonly<
 > = {
   list: { read: ["LRANGE", "0", "-1"], write: "RPUSH", step: 1 },
   set: { read: ["SMEMBERS"], write: "SADD", step: 1 },
-  // The score comes behind its member, and is written in front of it.
+  // ZRANGE returns the score after the member, and ZADD takes it before the member.
   zset: { read: ["ZRANGE", "0", "-1", "WITHSCORES"], write: "ZADD", step: 2 },
   hash: { read: ["HGETALL"], write: "HSET", step: 2 },
 };
 
-/** The command that reads a value whole. */
+/** Returns the command that reads a complete value. */
 export function readingOf(type: string, key: Uint8Array): readonly RequestArgument[] {
   if (type === "string") return ["GET", key];
   if (type === "stream") return ["XINFO", "STREAM", key, "FULL", "COUNT", "0"];
   const collection = COLLECTIONS[type];
-  // What a module has made is told in the server's own words.
+  // Module types are copied in the server's own DUMP format.
   if (collection === undefined) return ["DUMP", key];
   const [name, ...more] = collection.read;
   return [name!, key, ...more];
 }
 
-/** The commands for what the server has answered; none where the key is gone. `expiry`: in ms since the epoch, 0 for never. */
+/**
+ * Returns the commands that recreate a key from the server's reply, or none if the key is gone.
+ * `expiry` is in ms since the epoch, or 0 for no expiry.
+ */
 export function commandsOfValue(
   type: string,
   key: Uint8Array,
@@ -55,7 +59,10 @@ export function commandsOfValue(
   ];
 }
 
-/** The same for the elements of a list, set, sorted set or hash, as a server answers them; none where there are none. */
+/**
+ * Returns the commands that recreate a list, set, sorted set or hash from its items in reply order,
+ * or none if there are no items.
+ */
 export function commandsOfItems(
   type: string,
   key: Uint8Array,
