@@ -39,7 +39,7 @@ export class RequestReader {
       send: () => {},
     } as const;
     driver.feed(client, [bytes], bytes.length);
-    if (read === undefined) throw new Error("a request that was read before cannot be read");
+    if (read === undefined) throw new Error("cannot parse a request that was parsed earlier");
     return read;
   }
 

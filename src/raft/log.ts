@@ -171,7 +171,7 @@ export class Log {
     if (index > this.last.index) {
       throw new RaftError(
         "RAFT_COMMIT_BEYOND_LOG",
-        `${index} is committed, and the log ends at ${this.last.index}`,
+        `commit index ${index} is beyond the last log index ${this.last.index}`,
       );
     }
     this.#committed = index;
@@ -217,7 +217,10 @@ export class Log {
   compact(index: LogIndex): void {
     if (index <= this.#start.index) return;
     if (index > this.#applied || index > this.durable) {
-      throw new RaftError("RAFT_COMPACTION_TOO_EARLY", `${index} is not applied and durable yet`);
+      throw new RaftError(
+        "RAFT_COMPACTION_TOO_EARLY",
+        `entry ${index} is not yet applied and durable`,
+      );
     }
     const configuration = this.configurationAt(index);
     const start = { index, term: this.termAt(index)! };
@@ -264,7 +267,7 @@ export class Log {
   #contradicts(index: LogIndex): never {
     throw new RaftError(
       "RAFT_COMMITTED_LOST",
-      `entry ${index} is committed here, but the leader has another one: two groups have the same name. If an operator has recovered the group without this member, start its node without data, so that it joins again`,
+      `entry ${index} is committed here, but the leader has a different entry at that index: two groups have the same name. If an operator has recovered the group without this member, restart this node without its data so that it rejoins`,
     );
   }
 }

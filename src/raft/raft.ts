@@ -388,7 +388,7 @@ export class Raft {
     if (this.role === "leader") {
       throw new RaftError(
         "RAFT_TWO_LEADERS",
-        `${from} and ${this.id} both lead in term ${this.term}`,
+        `${from} and ${this.id} are both leaders in term ${this.term}`,
       );
     }
     this.#elections.heardLeader(from);

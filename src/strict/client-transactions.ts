@@ -17,7 +17,7 @@ import type { PlacedKey } from "./watches.ts";
 
 /** The error of a transaction that uses or watches keys of both strict and other databases. */
 export const MIXED_KINDS =
-  "ERR a transaction cannot have strict databases and others together; nothing was run";
+  "ERR a transaction cannot use both strict and non-strict databases; nothing was run";
 
 export interface TransactionsParts {
   readonly member: StrictMember;

@@ -220,7 +220,7 @@ export class StrictKeyspace implements Keyspace {
     if (counts !== null) return { applied: Number(counts[1]), refused: Number(counts[2]) };
     throw new EntropyError(
       "ENTROPY_NOT_APPLIED",
-      `applying the snapshot broke off: ${reply.slice(1).trimEnd()}. What was applied is right by itself; send the snapshot again when the cause is mended`,
+      `the snapshot import failed: ${reply.slice(1).trimEnd()}. The records imported so far are valid. Fix the cause and send the snapshot again`,
     );
   }
 
@@ -236,7 +236,7 @@ export class StrictKeyspace implements Keyspace {
     const isOnKeys = facts.keys.first !== 0 || ON_OWN_TABLE.has(name);
     if (ofSession !== undefined && isOnKeys && !OWN_WAY.has(name)) {
       throw new CommandError(
-        `ERR strict databases do not have '${name}' yet; nothing was done. Use a database that is not strict`,
+        `ERR strict databases do not support '${name}' yet; nothing was done. Use a database that is not strict`,
       );
     }
     const queued = fullName === "exec" ? session.transaction : undefined;

@@ -16,6 +16,6 @@ export async function refuseLeftOut(persistence: Persistence): Promise<void> {
   if (!names.includes(FULL_NAME)) return;
   throw new RingletError(
     "STRICT_LEFT_OUT",
-    "the directory of --data has strict databases, which would be out of reach; nothing was changed. Start the node with --strict as before, or give it another directory",
+    "the --data directory contains strict databases, which are not accessible without --strict; nothing was changed. Start the node with --strict as before, or use another directory",
   );
 }

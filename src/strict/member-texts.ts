@@ -1,8 +1,9 @@
 /** Messages of a member of the strict databases. `name` is the display name of the group. */
 export const memberTexts = (name: string) => ({
-  begins: (founders: readonly string[]) => `The ${name} begin on ${founders.join(", ")}.`,
+  begins: (founders: readonly string[]) =>
+    `Founded the ${name} with members ${founders.join(", ")}.`,
   foreign: (node: string) =>
-    `This node ignores ${node}, which has strict databases of another cluster. Either two clusters were joined, or one of the two nodes has kept data of another cluster.`,
+    `This node ignores ${node}, which has the strict databases of another cluster. Either two clusters were joined, or one of the two nodes still has data from another cluster.`,
 });
 
 export const HAS_WRONG_DATA =

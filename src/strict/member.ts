@@ -174,7 +174,7 @@ export class StrictMember {
     this.#versions.start();
     this.hasState = await this.own.start();
     if (!this.hasState) return void this.#awaitState();
-    this.#parts.log.info("The strict databases go on with the data on the disk.");
+    this.#parts.log.info("Loaded the strict databases from disk.");
   }
 
   async #awaitState(): Promise<void> {
@@ -188,7 +188,7 @@ export class StrictMember {
     this.#isClosed = true;
     this.own.close();
     this.#checks?.close();
-    this.#requests.giveUpAll("the node closes");
+    this.#requests.giveUpAll("this node is shutting down");
     this.#reads.close();
     await this.#host?.close();
     await this.#parts.store?.close();
@@ -536,7 +536,9 @@ export class StrictMember {
     // The entries after this snapshot may have been compacted in the meantime.
     if (snapshot.at.index < this.#raft()!.log.start.index) return void this.#stream.repair();
     this.#host!.repair(snapshot, () => this.#install(snapshot));
-    this.#parts.log.warn("The strict databases of this node are a copy of another member's now.");
+    this.#parts.log.warn(
+      "Replaced the strict databases of this node with a copy from another member.",
+    );
   }
 
   /** Replaces the local state with the state that has arrived for a snapshot. */
@@ -545,7 +547,9 @@ export class StrictMember {
     this.#scriptEntries.reset();
     if (snapshot.at.index === this.#emptyAfter) {
       machine.beginAt(snapshot.at.index);
-      log.warn("The strict databases begin again empty, because no member has kept their log.");
+      log.warn(
+        "The strict databases restart empty, because no member has their Raft log. All earlier data is lost.",
+      );
     } else this.#stream.install(snapshot);
     this.#checks!.replaced();
     this.#requests.restored((session, number) => machine.isDone(session, number));

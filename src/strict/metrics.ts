@@ -42,52 +42,67 @@ interface Metric<T, V> {
 }
 
 const OF_GROUP: Readonly<Record<string, Metric<DescribedGroup, number | boolean>>> = {
-  leads: { help: "Whether this member leads.", of: ({ leader, self }) => leader === self },
-  has_leader: { help: "Whether anybody is known to lead.", of: ({ leader }) => leader !== null },
-  term: { help: "Number of the last election.", of: ({ term }) => term },
+  leads: {
+    help: "Whether this member is the Raft leader.",
+    of: ({ leader, self }) => leader === self,
+  },
+  has_leader: {
+    help: "Whether this member knows of a leader.",
+    of: ({ leader }) => leader !== null,
+  },
+  term: { help: "The current Raft term.", of: ({ term }) => term },
   voters_missing: {
-    help: "Voters that this member does not reach.",
+    help: "Number of voters that this member cannot reach.",
     of: ({ voters, votersPresent }) => voters - votersPresent,
   },
-  committed_index: { help: "Last entry that a majority has.", of: ({ committed }) => committed },
-  applied_index: { help: "Last entry that this member has run.", of: ({ applied }) => applied },
-  log_entries: { help: "Entries in the log of this member.", of: ({ logEntries }) => logEntries },
-  log_bytes: { help: "Their bytes.", of: ({ logBytes }) => logBytes },
+  committed_index: {
+    help: "Index of the last committed log entry.",
+    of: ({ committed }) => committed,
+  },
+  applied_index: {
+    help: "Index of the last log entry applied on this member.",
+    of: ({ applied }) => applied,
+  },
+  log_entries: {
+    help: "Number of entries in this member's Raft log.",
+    of: ({ logEntries }) => logEntries,
+  },
+  log_bytes: { help: "Size of this member's Raft log in bytes.", of: ({ logBytes }) => logBytes },
   snapshot_timestamp_seconds: {
-    help: "When the state of this member last took the place of the beginning of its log; 0: never.",
+    help: "Unix time of this member's last snapshot and log compaction, or 0 if there was none.",
     of: ({ snapshotAt }) => (snapshotAt ?? 0) / 1000,
   },
   copied_states: {
-    help: "Whole states that this member has copied from others.",
+    help: "Number of snapshots that this member has copied from other members.",
     of: ({ copiedStates }) => copiedStates,
   },
   differences: {
     type: "counter",
-    help: "Times that the data of this member was found to differ from that of the others.",
+    help: "Number of times that this member's data was found to differ from the other members' data.",
     of: ({ differences }) => differences,
   },
   matched_slices: {
     type: "counter",
-    help: "Slices of this member's data that were found equal to the majority's.",
+    help: "Number of slices of this member's data that matched the majority's.",
     of: ({ matchedSlices }) => matchedSlices,
   },
   full_scan_seconds: {
-    help: "Duration of the last full comparison of the members' data; 0 except at the leader.",
+    help: "Duration of the last full comparison of the members' data. Always 0 on followers.",
     of: ({ fullScanMs }) => (fullScanMs ?? 0) / 1000,
   },
   read_age_seconds: {
-    help: "How old reads may be that this member answers by itself (READONLY).",
+    help: "Maximum staleness of the reads that this member serves locally (READONLY).",
     of: ({ staleMs }) => (staleMs ?? Number.POSITIVE_INFINITY) / 1000,
   },
 };
 
 const OF_MEMBERS: Readonly<Record<string, Metric<DescribedGroupMember, number | null>>> = {
   member_lag_entries: {
-    help: "Entries that a member lacks, as the leader knows.",
+    help: "Number of committed entries by which a member lags, as seen by the leader.",
     of: ({ lacks }) => lacks,
   },
   member_lag_seconds: {
-    help: "For how long a member has lacked any, as the leader knows.",
+    help: "How long a member has been lagging, as seen by the leader.",
     of: ({ lagSeconds }) => lagSeconds,
   },
 };

@@ -64,7 +64,7 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
   if (node.backend !== undefined) {
     throw new RingletError(
       "STRICT_BEHIND",
-      "a server behind the node keeps the data, so the node has no strict databases: leave out --strict, or the server",
+      "strict databases are not available in proxy mode, where a backend stores the data. Remove either --strict or the backend",
     );
   }
   requireEmpty(node, databases);
@@ -181,7 +181,7 @@ function requireEmpty({ store }: RingletNode, databases: ReadonlySet<number>): v
     if (size === 0 || !databases.has(index)) continue;
     throw new RingletError(
       "STRICT_HAS_DATA",
-      `database ${index} has ${size} keys that were written without --strict, and they would be out of reach; nothing was changed. Start the node without --strict, export them with \`ringlet snapshot export\`, and import the file into members with --strict and another --data, as docs/strict.md shows`,
+      `database ${index} has ${size} keys that were written without --strict, and they would become inaccessible; nothing was changed. Start the node without --strict, export them with \`ringlet snapshot export\`, and import the file into members with --strict and another --data, as docs/strict.md shows`,
     );
   }
 }

@@ -14,7 +14,8 @@ export const takeRecords: Command = {
   group: "server",
   since: "7.0.0",
   complexity: "O(N) where N is the number of records.",
-  summary: "Applies records by stamp, and returns how many were new, and how many were refused.",
+  summary:
+    "Imports records, with the newest stamp winning, and returns the numbers applied and refused.",
   run({ store, args, reply }) {
     const frames = args.bytes(1);
     let [applied, refused] = [0, 0];

@@ -27,6 +27,6 @@ export function recoverStrict(group: GroupView, word: string | undefined): void 
   const { committed, votes, members, self } = status;
   const others = members.map(({ node }) => node).filter((node) => node !== self);
   throw new CommandError(
-    `MAYLOSE nothing was changed: ${votes.present} of ${votes.all} voters are connected, and ${votes.needed} are needed. This member would go on alone with its own log, which is known to be right up to entry ${committed}. Acknowledged writes that only ${others.join(" and ")} have would be lost, and these members must not go on with their data beside it. Start them if they still have it. If it is lost for good: ringlet group recover --group strict --accept-data-loss, at the member with the highest entry`,
+    `MAYLOSE nothing was changed: ${votes.present} of ${votes.all} voters are connected, and ${votes.needed} are needed. This member would continue as the only voter with its own log, which is known to be committed up to entry ${committed}. Acknowledged writes that only ${others.join(" and ")} have would be lost, and those members must not be restarted with their old data afterwards. If they still have their data, start them instead. If it is permanently lost, run this on the member with the highest entry: ringlet group recover --group strict --accept-data-loss`,
   );
 }

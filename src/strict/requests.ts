@@ -118,7 +118,7 @@ export class StrictRequests implements RepliesWanted {
       // No batch is pending, so it is safe to restart a session that the group has evicted.
       this.#since = undefined;
     } else if (this.#waitingBytes + length > this.#limits.maxWaitingBytes) {
-      return notRun("too much waits for the strict databases already (--group-max-waiting)");
+      return notRun("too many requests are waiting for the strict databases (--group-max-waiting)");
     }
     if (this.#writer.length !== 0 && this.#writer.length + length > MAX_BATCH_BYTES) this.#seal();
     if (this.#askers.length === 0) this.#deadline = clock.monotonic() + timeoutMs;
@@ -284,7 +284,7 @@ export class StrictRequests implements RepliesWanted {
       const number = this.#nextNumber++;
       this.#waiting.set(number, { ...batch, number });
     }
-    const why = "this member was away for long";
+    const why = "this member was disconnected for too long";
     for (const { askers, bytes } of sent!) {
       this.#waitingBytes = Math.max(0, this.#waitingBytes - bytes.length);
       this.scheduler.clientsAnswered(askers.length);

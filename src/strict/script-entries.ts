@@ -398,7 +398,7 @@ export class ScriptEntries {
     while (isSameScript()) {
       if (running.has(PART.hasWritten)) throw unkillable(runner);
       if (runtime.monotonic() >= until) {
-        throw busy(`ERR ${runner} runs the script and does not answer; try again`);
+        throw busy(`ERR ${runner} is running the script and does not respond; try again`);
       }
       const packet = new FieldWriter().u8(PACKET.kill).integer(at.index).integer(run);
       this.#send(runner, packet.u32(position).done());

@@ -202,7 +202,7 @@ export const scriptInLog: Command = {
   group: "scripting",
   since: "2.6.0",
   complexity: "Depends on subcommand.",
-  summary: "Manages the scripts that all members remember.",
+  summary: "Manages the script cache that all members share.",
   run({ store, args, reply }) {
     const action = (SCRIPT_ACTIONS as Readonly<Record<string, ScriptAction>>)[args.word(1)]!;
     action(store.scripts as Scripts, args as Arguments, reply);
@@ -214,7 +214,7 @@ export const functionInLog: Command = {
   ...scriptInLog,
   name: "function",
   since: "7.0.0",
-  summary: "Manages the functions that all members have.",
+  summary: "Manages the function libraries that all members share.",
   run({ store, args, reply }) {
     const action = (FUNCTION_ACTIONS as Readonly<Record<string, FunctionAction>>)[args.word(1)]!;
     const scripts = store.scripts as LogScripts;

@@ -25,7 +25,7 @@ export interface DataChecksParts
 }
 
 const DIFFERS = "The strict databases of this node differ from those of";
-const ADVICE = "Check its memory, and report it with the logs of all members.";
+const ADVICE = "Check this machine's memory, and report the problem with the logs of all members.";
 
 export class DataChecks {
   readonly #parts: DataChecksParts;

@@ -139,7 +139,7 @@ class LogFiles {
     const ends = logs.map((log, index) => {
       const next = logs[index + 1]?.begin;
       if (next !== undefined && next.previous !== log.number) {
-        throw this.#damage(`the log behind ${log.name} is missing`);
+        throw this.#damage(`the log after ${log.name} is missing`);
       }
       const last = this.#readEntries(log, next?.before);
       length = last.length;
@@ -212,7 +212,7 @@ class LogFiles {
     if (at < 0) return;
     if (at > this.#entries.length) {
       if (this.#isLenient) return;
-      throw this.#damage(`${name} lacks the entry before ${entry.index}`);
+      throw this.#damage(`${name} is missing the entry before ${entry.index}`);
     }
     this.#entries.length = at;
     this.#entries.push(entry);

@@ -106,13 +106,13 @@ export class StrictStore implements MemberStore {
     if (found.mayLack && !isAlone && !acceptsLoss) {
       await this.#setAside();
       log.error(
-        "The machine lost its power, and this node may lack the last commands of the strict databases, because --fsync is not always. It copies them from the other members. If a majority lost its power, the strict databases wait: start all members once with --accept-data-loss yes, and they go on with the newest log.",
+        "The machine lost its power, and this node may be missing the last writes to the strict databases because --fsync is not set to always. It will copy them from the other members. If a majority of the members lost power, the strict databases stay unavailable: start all members once with --accept-data-loss yes to continue with the newest log.",
       );
       return undefined;
     }
     if (found.mayLack) {
       log.warn(
-        "The machine lost its power: the last commands of the strict databases may be missing, because --fsync is not always.",
+        "The machine lost its power: the last writes to the strict databases may be missing because --fsync is not set to always.",
       );
     }
     await this.#goOn(found);
@@ -182,7 +182,7 @@ export class StrictStore implements MemberStore {
     await earlier.forget();
     await this.#noted.clear();
     await this.#noteLength();
-    log.info("The log of the strict databases is in files of its own now.");
+    log.info("Migrated the Raft log of the strict databases to separate files.");
     return persisted;
   }
 

@@ -44,7 +44,7 @@ describe.each([
     ["select 0 → swapdb 1 2", /^-ERR SWAPDB .*SELECT 1 first/],
     ["select 1 → swapdb 0 3", /^-ERR SWAPDB .*SELECT 0 first/],
     ["select 1 → flushall", /^-ERR FLUSHALL/],
-    ["select 1 → debug populate 3", /^-ERR strict databases do not have 'debug populate'/],
+    ["select 1 → debug populate 3", /^-ERR strict databases do not support 'debug populate'/],
     ["select 0 → multi → select 1 → move k 0", /^-ERR MOVE cannot/],
     ["select 1 → multi → select 0 → move k 1", /^-ERR MOVE cannot/],
     [`select 1 → eval "return redis.call('move', 'k', 0)" 0`, /^-ERR MOVE cannot/],
@@ -79,7 +79,7 @@ describe.each([
     const replies = await run(nodes(), script);
     expect(replies.at(-1)).toBe("$4 ring");
     expect(replies.find((reply) => reply.startsWith("-"))).toMatch(
-      /^-ERR a transaction cannot have strict databases and others together/,
+      /^-ERR a transaction cannot use both strict and non-strict databases/,
     );
     expect((await run(nodes(), "select 1 → get k")).at(-1)).not.toContain("lost");
   });
