@@ -44,8 +44,8 @@ export interface ElectingMember {
   send(to: NodeId, body: MessageBody): void;
   /** Sends a message that carries its own term, after the state that it depends on is durable. */
   reply(message: Message): void;
-  /** Makes the member the leader. `anew` is set if the election was for replacing a lost log. */
-  elected(anew: NewLog | undefined): Leadership;
+  /** Makes the member the leader. `newLog` is set if the election was for replacing a lost log. */
+  elected(newLog: NewLog | undefined): Leadership;
 }
 
 type Role =
@@ -60,7 +60,7 @@ type Role =
       readonly isPre: boolean;
       readonly votes: Map<NodeId, boolean>;
       /** The log that the candidate will start if the election is for replacing a lost log. */
-      readonly anew: NewLog | undefined;
+      readonly newLog: NewLog | undefined;
     }
   | { readonly is: "leader"; readonly leadership: Leadership };
 
@@ -134,22 +134,22 @@ export class Elections {
   }
 
   /** Starts an election to replace a lost log. Every witness must grant its vote. */
-  standFor(anew: NewLog): void {
-    this.#ask(true, anew);
+  standFor(newLog: NewLog): void {
+    this.#ask(true, newLog);
   }
 
-  #ask(isPre: boolean, anew: NewLog | undefined, isForced = false): void {
+  #ask(isPre: boolean, newLog: NewLog | undefined, isForced = false): void {
     const { id, log } = this.#member;
     const { configuration, last } = log;
     if (!isPre) {
       this.#term++;
       this.#vote = id;
     }
-    const role = { is: "candidate", isPre, votes: new Map([[id, true]]), anew } as const;
+    const role = { is: "candidate", isPre, votes: new Map([[id, true]]), newLog } as const;
     this.#role = role;
     const term = isPre ? this.#term + 1 : this.#term;
     const body = { type: "ask-vote", isPre, last, isForced } as const;
-    for (const to of anew?.witnesses ?? votersOf(configuration)) {
+    for (const to of newLog?.witnesses ?? votersOf(configuration)) {
       if (to !== id) this.#member.reply({ ...body, from: id, to, term });
     }
     this.#considerVotes(role);
@@ -161,7 +161,7 @@ export class Elections {
    */
   #askAgain(): void {
     const role = this.#role;
-    if (role.is !== "candidate" || !role.isPre || role.anew !== undefined) return;
+    if (role.is !== "candidate" || !role.isPre || role.newLog !== undefined) return;
     const { id, log } = this.#member;
     const { configuration, last } = log;
     const body = { type: "ask-vote", isPre: true, last, isForced: false } as const;
@@ -177,16 +177,16 @@ export class Elections {
     this.#considerVotes(this.#role);
   }
 
-  #considerVotes({ isPre, votes, anew }: Extract<Role, { is: "candidate" }>): void {
+  #considerVotes({ isPre, votes, newLog }: Extract<Role, { is: "candidate" }>): void {
     const result =
-      anew === undefined
+      newLog === undefined
         ? tally(this.#member.log.configuration, votes)
-        : tallyAll(anew.witnesses, votes);
+        : tallyAll(newLog.witnesses, votes);
     if (result === "lost") this.follow(this.#term, undefined);
     if (result !== "won") return;
-    if (isPre && anew === undefined) this.stand(false);
-    else if (isPre) this.#ask(false, anew);
-    else this.#role = { is: "leader", leadership: this.#member.elected(anew) };
+    if (isPre && newLog === undefined) this.stand(false);
+    else if (isPre) this.#ask(false, newLog);
+    else this.#role = { is: "leader", leadership: this.#member.elected(newLog) };
   }
 
   // ---- Following ----

@@ -49,7 +49,7 @@ export class Leadership {
    */
   #holdsEntries = false;
   /** Whether the next flush() also sends everything that could be deferred. */
-  #tellsAll = false;
+  #sendsAll = false;
   #committedAtTick: LogIndex = 0;
 
   constructor(member: LeadingMember) {
@@ -81,7 +81,7 @@ export class Leadership {
   /** Makes the next flush() send all deferred entries and commits. */
   tellAll(): void {
     if (!this.hasUntold) return;
-    this.#tellsAll = true;
+    this.#sendsAll = true;
     this.#hasNews = true;
   }
 
@@ -235,7 +235,7 @@ export class Leadership {
     this.#hasNews = false;
     this.#holdsEntries = false;
     for (const [id, progress] of this.#progress) this.#sendTo(id, progress);
-    this.#tellsAll = false;
+    this.#sendsAll = false;
     this.#hasSilentCommits = false;
     if (this.#lease === undefined) return;
     const { committed } = this.#member.log;
@@ -320,7 +320,7 @@ export class Leadership {
   /** Sends a member its pending entries. With `always`, sends an append even if it is empty. */
   #sendTo(id: NodeId, progress: Progress, always = false): void {
     const { log, limits, snapshot } = this.#member;
-    const isUrgent = always || this.#tellsAll || id === this.#heir;
+    const isUrgent = always || this.#sendsAll || id === this.#heir;
     if (!isUrgent && progress.mayWait(limits.maxHeldBytes)) {
       this.#holdsEntries ||= progress.unsentBytes !== 0;
       return;
@@ -338,7 +338,7 @@ export class Leadership {
       const entries = log.slice(progress.next, progress.allowedBytes);
       const committed = this.#newsFor(progress);
       const isProbe = progress.state === "probe" && progress.matches < log.last.index;
-      const mayWait = this.#hasSilentCommits && !this.#tellsAll;
+      const mayWait = this.#hasSilentCommits && !this.#sendsAll;
       const knows = progress.told >= committed || (mayWait && progress.awaits <= progress.told);
       if (entries.length === 0 && knows && !isProbe && !always) return;
       progress.told = Math.max(committed, this.#committedBy(id, previous + entries.length));

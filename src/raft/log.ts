@@ -248,7 +248,9 @@ export class Log {
 
   #push(entries: readonly Entry[]): void {
     for (const entry of entries) {
-      this.#entries.push(this.#memory === undefined ? entry : kept(entry, this.#memory));
+      this.#entries.push(
+        this.#memory === undefined ? entry : withStoredCommand(entry, this.#memory),
+      );
       if (entry.kind !== "configuration") continue;
       this.#configurations.push({ from: entry.index, configuration: entry.configuration });
     }
@@ -272,7 +274,7 @@ export class Log {
   }
 }
 
-function kept(entry: Entry, memory: EntryMemory): Entry {
+function withStoredCommand(entry: Entry, memory: EntryMemory): Entry {
   if (entry.kind !== "command") return entry;
   const { index, term, kind, command } = entry;
   return { index, term, kind, command: memory.keep(command, index) };

@@ -81,7 +81,7 @@ export class Raft {
       log: this.log,
       send: (to: NodeId, body: MessageBody) => this.send(to, body),
       reply: (message: Message) => this.#outbox.reply(message),
-      elected: (anew: NewLog | undefined) => this.#lead(anew),
+      elected: (newLog: NewLog | undefined) => this.#lead(newLog),
     };
     this.#elections = new Elections(member, state);
     this.#outbox = new Outbox(this.log, this.limits.maxAppliedBytes, this.#state());
@@ -224,11 +224,11 @@ export class Raft {
    * vote also has an empty log, and rejects entries of earlier terms from then on. A unanimous vote
    * therefore proves that the old log is gone, and this member starts a new log.
    */
-  beginAnew(anew: NewLog): void {
+  beginAnew(newLog: NewLog): void {
     // The remaining voters may still be able to elect a leader.
-    const isAlive = isAgreed(this.configuration, (id) => anew.witnesses.includes(id));
+    const isAlive = isAgreed(this.configuration, (id) => newLog.witnesses.includes(id));
     if (this.leader !== undefined || this.holdsLog || isAlive) return;
-    this.#elections.standFor(anew);
+    this.#elections.standFor(newLog);
   }
 
   /**
@@ -370,11 +370,11 @@ export class Raft {
     return role.is === "leader" ? role.leadership : undefined;
   }
 
-  #lead(anew: NewLog | undefined): Leadership {
-    if (anew !== undefined) {
+  #lead(newLog: NewLog | undefined): Leadership {
+    if (newLog !== undefined) {
       // The old log is lost. The new log starts after it, with an empty state.
-      const at = { index: anew.after, term: this.term };
-      this.#snapshot = { at, configuration: anew.configuration };
+      const at = { index: newLog.after, term: this.term };
+      this.#snapshot = { at, configuration: newLog.configuration };
       this.#outbox.install(this.#snapshot);
       this.log.restore(this.#snapshot);
     }

@@ -267,7 +267,7 @@ function decodeBatch(entry: Uint8Array, view: DataView, isSpread: boolean): Batc
     since: view.getFloat64(HEAD_BYTES + 8, true),
     number: view.getFloat64(HEAD_BYTES + 16, true),
     floor: view.getFloat64(HEAD_BYTES + 24, true),
-    proposals: (as) => (isSpread ? spreadUnits(entry, view, as) : proposalsOf(entry, view, as)),
+    proposals: (as) => (isSpread ? spreadProposals(entry, view, as) : proposalsOf(entry, view, as)),
   };
 }
 
@@ -303,7 +303,7 @@ function proposalsOf(entry: Uint8Array, view: DataView, as: ProposalsAs): readon
   return proposals;
 }
 
-function spreadUnits(entry: Uint8Array, view: DataView, as: ProposalsAs): readonly Proposal[] {
+function spreadProposals(entry: Uint8Array, view: DataView, as: ProposalsAs): readonly Proposal[] {
   const proposals: Proposal[] = [];
   for (let at = START; at < entry.length; ) {
     const start = at + PROPOSAL_HEAD_BYTES;

@@ -43,7 +43,7 @@ export class KnownLeader {
   }
 
   /** Returns the node names of `members`, with the leader last because it is the busiest. */
-  behindOthers(members: readonly NodeId[]): readonly string[] {
+  leaderLast(members: readonly NodeId[]): readonly string[] {
     const names = members.filter((id) => id !== this.#id).map(nodeOf);
     return names.length === members.length ? names : [...names, this.name!];
   }

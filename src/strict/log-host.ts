@@ -95,7 +95,7 @@ export class LogHost {
   #notBefore = Number.NEGATIVE_INFINITY;
   readonly #schedule: () => void;
   #isClosed = false;
-  #telling: Timer | undefined;
+  #announceTimer: Timer | undefined;
   /** The size of the applied entries that are still in the log. */
   #logBytes = 0;
   #shortenedAt: number | undefined;
@@ -159,7 +159,7 @@ export class LogHost {
   /** Stops the host. Resolves when any compaction in progress has ended. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#telling?.cancel();
+    this.#announceTimer?.cancel();
     this.#parts.machine.wake();
     await this.#compacting;
   }
@@ -173,7 +173,7 @@ export class LogHost {
     // Send the requests that were waiting for a batch that has just been applied.
     begin();
     this.#doWhatIsReady();
-    if (this.#telling === undefined && raft.hasUntold) this.#tellLater();
+    if (this.#announceTimer === undefined && raft.hasUntold) this.#announceLater();
     flush();
   }
 
@@ -181,15 +181,15 @@ export class LogHost {
    * Sends deferred entries and commits when no new entries follow, when the commit index stalls, or
    * after MOST_SILENCES waits.
    */
-  #tellLater(times = 1): void {
+  #announceLater(times = 1): void {
     const { raft, runtime, scheduler } = this.#parts;
     const { log } = raft;
     const [last, committed] = [log.last.index, log.committed];
-    this.#telling = runtime.after(scheduler.isBusy ? BUSY_SILENT_MS : SILENT_MS, () => {
-      this.#telling = undefined;
+    this.#announceTimer = runtime.after(scheduler.isBusy ? BUSY_SILENT_MS : SILENT_MS, () => {
+      this.#announceTimer = undefined;
       if (log.last.index === last || log.committed === committed || times === MOST_SILENCES) {
         this.tellAll();
-      } else if (raft.hasUntold) this.#tellLater(times + 1);
+      } else if (raft.hasUntold) this.#announceLater(times + 1);
     });
   }
 
@@ -204,13 +204,13 @@ export class LogHost {
       for (const message of ready.messages) this.#parts.send(message);
       if (ready.snapshot !== undefined) {
         if (store === undefined) this.#takeOver(ready, ready.snapshot);
-        else this.#keepState(store, ready, ready.snapshot);
+        else this.#persistSnapshot(store, ready, ready.snapshot);
         continue;
       }
       if (store === undefined) {
         for (const message of ready.replies) this.#parts.send(message);
         raft.advance();
-      } else this.#keep(store, ready);
+      } else this.#persistReady(store, ready);
       // Flush first, so that the other members work while this one applies. No local read can run
       // before the announced commits have been applied here.
       if (ready.committed.length !== 0) this.#parts.flush();
@@ -223,7 +223,7 @@ export class LogHost {
    * Persists a Ready. Replies that do not depend on it are sent at once, and the others when it is
    * as durable as --fsync requires.
    */
-  #keep(store: StrictStore, { persist, replies }: Ready): void {
+  #persistReady(store: StrictStore, { persist, replies }: Ready): void {
     const { raft, send } = this.#parts;
     // A change of only the commit index is not written, because the leader announces it again.
     const isToSync = persist?.isOptional === false && store.append(persist);
@@ -271,15 +271,15 @@ export class LogHost {
   }
 
   /** Installs a received snapshot in place of the log, in memory and on disk. */
-  #keepState(store: StrictStore, ready: Ready, snapshot: Snapshot): void {
+  #persistSnapshot(store: StrictStore, ready: Ready, snapshot: Snapshot): void {
     const { machine, guard, failed } = this.#parts;
     this.#isWriting = true;
-    const keep = async (): Promise<void> => {
+    const write = async (): Promise<void> => {
       await this.#compacting;
       this.#install(snapshot);
       await store.replace(ready.persist!, { snapshot, parts: machine.parts() });
     };
-    keep().then(
+    write().then(
       () => {
         this.#isWriting = false;
         guard(() => {
@@ -363,7 +363,7 @@ export class LogHost {
     const isLong = this.#logBytes >= this.#maxLogBytes + SPARE_BYTES;
     if (!isLong && raft.isLogNeeded(this.#middle(index))) return;
     if (store === undefined) {
-      this.#isKept(snapshot);
+      this.#snapshotStored(snapshot);
       return;
     }
     if (runtime.monotonic() < this.#notBefore) return;
@@ -375,7 +375,7 @@ export class LogHost {
       .then((persisted) => {
         this.#compacting = undefined;
         if (persisted === undefined) this.#notBefore = runtime.monotonic() + RETRY_MS;
-        else this.#isKept(persisted);
+        else this.#snapshotStored(persisted);
       });
   }
 
@@ -388,10 +388,10 @@ export class LogHost {
     const state = machine.moving();
     if (state === undefined) return undefined;
     // A pending snapshot from another member supersedes this snapshot.
-    const isInVain = () => this.#isClosed || this.#isWriting;
+    const isCancelled = () => this.#isClosed || this.#isWriting;
     function* parts(): Generator<StatePart> {
       for (const part of state!.parts()) {
-        if (isInVain()) return;
+        if (isCancelled()) return;
         yield part;
       }
     }
@@ -399,9 +399,9 @@ export class LogHost {
       return await store.compact({
         from,
         parts: parts(),
-        delay: () => (machine.isSettled || isInVain() ? undefined : machine.nextChance()),
+        delay: () => (machine.isSettled || isCancelled() ? undefined : machine.nextChance()),
         end: () => {
-          const snapshot = isInVain() ? undefined : this.position;
+          const snapshot = isCancelled() ? undefined : this.position;
           const last = snapshot && state.end();
           return last && { parts: last, snapshot };
         },
@@ -412,7 +412,7 @@ export class LogHost {
   }
 
   /** Registers a finished snapshot, and discards the older half of the log that it covers. */
-  #isKept(snapshot: Snapshot): void {
+  #snapshotStored(snapshot: Snapshot): void {
     const { raft, runtime } = this.#parts;
     this.#logBytes = Math.ceil(this.#logBytes / 2);
     this.#shortenedAt = runtime.monotonic();

@@ -40,7 +40,7 @@ import { StateStream } from "./state-stream.ts";
 /** The polling interval of whenReady(), in ms. */
 const READY_MS = 20;
 /** The timeout of each read index request while a new member waits for the state, in ms. */
-const HEARING_MS = 1000;
+const CATCH_UP_MS = 1000;
 
 export class StrictMember {
   readonly #parts: MemberParts;
@@ -71,7 +71,7 @@ export class StrictMember {
   /** Called after entries are applied. */
   onApplied = (): void => {};
   /** The last index loaded from disk. The age of the entries up to here is unknown. */
-  #keptUntil = 0;
+  #persistedUntil = 0;
   /**
    * The state from the disk, while --accept-data-loss may have to replay the log without an entry.
    */
@@ -110,7 +110,7 @@ export class StrictMember {
       runtime,
       peers: () =>
         this.#leader
-          .behindOthers(this.own.present.slice(1))
+          .leaderLast(this.own.present.slice(1))
           .filter((node) => this.#checks?.mayCopyFrom(node) !== false),
       guard: (task) => this.#guard(task),
       send: (to, packet) => this.own.tell(to, packet),
@@ -158,7 +158,7 @@ export class StrictMember {
         ticked: (raft) => {
           this.#writer.tick(raft);
           this.#scriptEntries.tick();
-          if (store !== undefined) this.#keepStore(store);
+          if (store !== undefined) this.#tickStore(store);
           this.#host!.shorten();
           this.#checks!.tick();
         },
@@ -179,7 +179,7 @@ export class StrictMember {
 
   async #awaitState(): Promise<void> {
     while (!this.hasState && !this.#isClosed) {
-      this.hasState = (await this.catchUp(HEARING_MS).catch(() => false)) !== false;
+      this.hasState = (await this.catchUp(CATCH_UP_MS).catch(() => false)) !== false;
     }
   }
 
@@ -355,7 +355,7 @@ export class StrictMember {
   #resume({ snapshot, parts, entries }: PersistedGroup): void {
     const { index } = snapshot.at;
     this.#parts.machine.resume(parts, index);
-    this.#keptUntil = entries.at(-1)?.index ?? index;
+    this.#persistedUntil = entries.at(-1)?.index ?? index;
     if (this.#parts.settings.get("acceptDataLoss")) this.#persistedState = { snapshot, parts };
   }
 
@@ -374,7 +374,7 @@ export class StrictMember {
       },
       flush: () => links.flush(),
       settled: () => this.#memory.settle(),
-      begin: () => this.#tellLeader(raft),
+      begin: () => this.#sendToLeader(raft),
       committed: (entry) => this.#scriptEntries.committed(entry),
       apply: (entry) => this.#apply(entry),
       applied: () => this.#reads.applied(machine.index),
@@ -412,19 +412,19 @@ export class StrictMember {
       if (running.kind === "batch") this.#requests.refuseAll(refusal, running.batch);
     }
     machine.wake();
-    if (machine.index >= this.#keptUntil) this.#persistedState = undefined;
+    if (machine.index >= this.#persistedUntil) this.#persistedState = undefined;
     this.#stream.tick();
     this.#versions.tick();
   }
 
-  #keepStore(store: StrictStore): void {
+  #tickStore(store: StrictStore): void {
     store.tick().catch((error: unknown) => this.#fail(error));
     // The old files are obsolete once this member has the log of the other members.
     if (store.hasUnsure && this.isReady) store.dropUnsure();
   }
 
   /** Sends the batches and reads collected in this turn to the leader. */
-  #tellLeader(raft: Raft): void {
+  #sendToLeader(raft: Raft): void {
     const { leader } = raft;
     if (leader !== this.#leader.id) {
       this.#leader.changed(raft, this.#now(), () => {
@@ -470,7 +470,7 @@ export class StrictMember {
       applied = this.#applyCommand(entry);
       if (applied === undefined) return false;
       store?.failedEntries.applied(entry);
-      this.#clock.applied(applied.time, entry.index <= this.#keptUntil);
+      this.#clock.applied(applied.time, entry.index <= this.#persistedUntil);
       this.#requests.applied(applied, this.#requestClock.monotonic());
       this.onApplied();
     }

@@ -154,7 +154,7 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
 /**
  * Creates the store for the log. Locks and counters depend on it, so --fsync defaults to "always".
  */
-function storeOf({ node, disk }: OpeningParts, alone: boolean): StrictStore | undefined {
+function storeOf({ node, disk }: OpeningParts, isOnlyFounder: boolean): StrictStore | undefined {
   if (disk === undefined) return undefined;
   const { settings, runtime, log } = node;
   let fsync = disk.fsync ?? "always";
@@ -168,7 +168,7 @@ function storeOf({ node, disk }: OpeningParts, alone: boolean): StrictStore | un
     runtime,
     log,
     fsync: () => fsync,
-    isAlone: alone,
+    isAlone: isOnlyFounder,
     acceptsLoss: settings.get("acceptDataLoss"),
   });
 }

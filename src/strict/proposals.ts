@@ -216,16 +216,16 @@ export class Proposals implements ProposalTaker {
 
   async #readLater(proposal: Proposal): Promise<Uint8Array> {
     // The socket's buffer is valid only during this turn.
-    const kept = { ...proposal, bytes: proposal.bytes.slice() };
+    const copy = { ...proposal, bytes: proposal.bytes.slice() };
     const { member } = this.#parts;
     await this.catchUp();
     try {
       return await member.whenSettled(
-        () => this.#read(kept).slice(),
+        () => this.#read(copy).slice(),
         this.#limits.requestTimeoutMs,
       );
     } catch (error) {
-      return (await this.propose(throughLog(kept, error))).replies;
+      return (await this.propose(throughLog(copy, error))).replies;
     }
   }
 

@@ -20,10 +20,10 @@ export interface Asker {
 
 const FIRST_BYTES = 64 * 1024;
 /** The largest buffer that is retained for the next batch. */
-const MOST_KEPT_BYTES = 4 * 1024 * 1024;
+const MAX_RETAINED_BYTES = 4 * 1024 * 1024;
 
 export class Replies {
-  #kept = new GrowingBytes(FIRST_BYTES);
+  #buffer = new GrowingBytes(FIRST_BYTES);
   /** The end offset of each proposal's replies. */
   #ends: number[] = [];
   /** By proposal index: its wait request, and the promise that delays its replies. */
@@ -33,7 +33,7 @@ export class Replies {
   >();
 
   /** Appends reply bytes of the running proposal. The bytes are copied. */
-  readonly take = (bytes: Uint8Array): void => this.#kept.add(bytes);
+  readonly take = (bytes: Uint8Array): void => this.#buffer.add(bytes);
 
   /**
    * Ends the replies of a proposal. They are not sent before `held` resolves. For joined proposals,
@@ -47,7 +47,7 @@ export class Replies {
     const all = this.#ends;
     const first = all.length;
     const from = first === 0 ? 0 : all[first - 1]!;
-    if (ends === undefined) all.push(this.#kept.length);
+    if (ends === undefined) all.push(this.#buffer.length);
     else for (const end of ends) all.push(from + end);
     if (waitRequest === undefined && held === undefined) return;
     for (let index = first; index < all.length; index++)
@@ -56,7 +56,7 @@ export class Replies {
 
   /** All reply bytes, valid until the next clear(). */
   get all(): Uint8Array {
-    return this.#kept.taken;
+    return this.#buffer.taken;
   }
 
   /** Passes each proposal's replies to its sender, in order. */
@@ -65,7 +65,7 @@ export class Replies {
     for (let index = 0; index < askers.length; index++) {
       const end = this.#ends[index]!;
       const asker = askers[index]!;
-      const replies = this.#kept.bytes.subarray(from, end);
+      const replies = this.#buffer.bytes.subarray(from, end);
       const waits = this.#waits.size === 0 ? undefined : this.#waits.get(index);
       if (waits?.held === undefined) asker.answer(replies, waits?.waitRequest);
       else waits.held.then(asker.answer.bind(asker, replies.slice(), waits.waitRequest));
@@ -74,11 +74,12 @@ export class Replies {
   }
 
   clear(): void {
-    this.#kept.length = 0;
+    this.#buffer.length = 0;
     if (this.#ends.length !== 0) {
       this.#ends = [];
       if (this.#waits.size !== 0) this.#waits.clear();
     }
-    if (this.#kept.bytes.length > MOST_KEPT_BYTES) this.#kept = new GrowingBytes(FIRST_BYTES);
+    if (this.#buffer.bytes.length > MAX_RETAINED_BYTES)
+      this.#buffer = new GrowingBytes(FIRST_BYTES);
   }
 }

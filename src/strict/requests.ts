@@ -179,7 +179,7 @@ export class StrictRequests implements RepliesWanted {
         this.sendAgain();
         return;
       case "forgotten":
-        this.#beginAnew();
+        this.#restartSession();
         return;
       case "done":
     }
@@ -271,7 +271,7 @@ export class StrictRequests implements RepliesWanted {
    * Starts a new session after the group has evicted the old session. The result of the batches
    * that were already sent is unknown.
    */
-  #beginAnew(): void {
+  #restartSession(): void {
     const all = [...this.#waiting.values()];
     const [sent, rest] = [true, false].map((was) => all.filter(({ wasSent }) => wasSent === was));
     this.#waiting.clear();

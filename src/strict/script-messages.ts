@@ -16,7 +16,7 @@ const LONGEST_MS = 1000;
 export class ScriptMessages implements OwnMessages {
   readonly #machine: Pick<StrictMachine, "index">;
   readonly #runtime: Pick<Runtime, "after" | "monotonic">;
-  #told = 0;
+  #lastPublished = 0;
 
   constructor(
     machine: Pick<StrictMachine, "index">,
@@ -28,11 +28,11 @@ export class ScriptMessages implements OwnMessages {
 
   /** Records that the entry being applied has published a message. */
   note(): void {
-    this.#told = this.#machine.index + 1;
+    this.#lastPublished = this.#machine.index + 1;
   }
 
   get heard(): number {
-    return Math.min(this.#told, this.#machine.index);
+    return Math.min(this.#lastPublished, this.#machine.index);
   }
 
   reach(place: number): Promise<void> | undefined {

@@ -39,7 +39,7 @@ export class ScriptWrites {
   readonly #heard = new Remembered();
   readonly #copies = new Copies();
   /** The last commit index sent to each member. */
-  readonly #toldTo = new Map<NodeId, LogIndex>();
+  readonly #announcedTo = new Map<NodeId, LogIndex>();
 
   /**
    * Calls `apply` with the script handling for an entry. With `leads`, records the scripts' writes.
@@ -67,9 +67,9 @@ export class ScriptWrites {
   }
 
   #newsFor(member: NodeId, committed: LogIndex): readonly WrittenEntry[] {
-    const before = this.#toldTo.get(member) ?? 0;
+    const before = this.#announcedTo.get(member) ?? 0;
     if (committed <= before) return NOTHING;
-    this.#toldTo.set(member, committed);
+    this.#announcedTo.set(member, committed);
     return this.#noted.between(before, committed);
   }
 

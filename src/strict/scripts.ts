@@ -118,14 +118,14 @@ class Supervisor implements LogSupervisor {
 export class LogScripts extends Scripts {
   readonly supervisor: Supervisor;
   readonly #store: EmbeddedStore;
-  readonly #tell: TellMessage;
+  readonly #publish: TellMessage;
 
   constructor(
     store: EmbeddedStore,
     log: Logger,
     guard: CrossDatabaseGuard,
     modules: () => LuaModules,
-    tell: TellMessage,
+    publish: TellMessage,
   ) {
     const supervisor = new Supervisor(store);
     super({
@@ -133,7 +133,7 @@ export class LogScripts extends Scripts {
       log,
       modules,
       redisVersion: REDIS_VERSION,
-      host: new LogCommands(store, guard, tell, supervisor),
+      host: new LogCommands(store, guard, publish, supervisor),
       maxBytes: MAX_BYTES,
       ofLog: supervisor,
       monotonic: () => supervisor.limit?.now() ?? store.now,
@@ -144,7 +144,7 @@ export class LogScripts extends Scripts {
     supervisor.flushWrites = () => this.lua.flushWrites();
     this.supervisor = supervisor;
     this.#store = store;
-    this.#tell = tell;
+    this.#publish = publish;
   }
 
   beginRecording(recorder: ScriptRecorder): void {
@@ -163,7 +163,7 @@ export class LogScripts extends Scripts {
     const name = args.word(0);
     if (name === "select") connection.database = selectedBy(args);
     else if (name === "seed") this.#store.types!.randomSeed(BigInt(args.text(1)));
-    else if (name === "publish" || name === "spublish") tellOf(this.#tell, name, args);
+    else if (name === "publish" || name === "spublish") publishWith(this.#publish, name, args);
     else if (name === "libraries") {
       this.libraries.flush();
       this.libraries.remember(
@@ -180,15 +180,15 @@ export function addLogScripts(
   log: Logger,
   guard: CrossDatabaseGuard,
   modules: () => LuaModules,
-  tell: TellMessage = () => {},
+  publish: TellMessage = () => {},
 ): LogScripts {
-  const scripts = new LogScripts(store, log, guard, modules, tell);
+  const scripts = new LogScripts(store, log, guard, modules, publish);
   store.scripts = scripts;
   return scripts;
 }
 
-const tellOf = (tell: TellMessage, name: "publish" | "spublish", args: Arguments): void =>
-  tell(name === "publish" ? "channel" : "shard", args.view(1), args.view(2));
+const publishWith = (publish: TellMessage, name: "publish" | "spublish", args: Arguments): void =>
+  publish(name === "publish" ? "channel" : "shard", args.view(1), args.view(2));
 
 /**
  * SCRIPT as it runs from the log, so that every member knows the scripts loaded on any member. The
@@ -237,20 +237,20 @@ export const SCRIPT_READS: ReadonlySet<string> = new Set(["exists", "show", ...F
 class LogCommands implements ScriptHost {
   readonly #table = new CommandTable(commands, [ECHO, PING, PUBLISH, SELECT, SPUBLISH, TIME]);
   readonly #guard: CrossDatabaseGuard;
-  readonly #tell: TellMessage;
+  readonly #publish: TellMessage;
   readonly #store: EmbeddedStore;
   readonly #supervisor: Supervisor;
 
   constructor(
     store: EmbeddedStore,
     guard: CrossDatabaseGuard,
-    tell: TellMessage,
+    publish: TellMessage,
     supervisor: Supervisor,
   ) {
     this.#store = store;
     this.#supervisor = supervisor;
     this.#guard = guard;
-    this.#tell = tell;
+    this.#publish = publish;
   }
 
   find(args: Arguments): CommandRow | undefined {
@@ -312,7 +312,7 @@ class LogCommands implements ScriptHost {
       this.#supervisor.note(fullName, args.view(1));
       reply.ok();
     } else if (fullName === "publish" || fullName === "spublish") {
-      tellOf(this.#tell, fullName, args);
+      publishWith(this.#publish, fullName, args);
       this.#supervisor.note(fullName, args.view(1), args.view(2));
       // The number of subscribers differs between members, so the reply is always 0.
       reply.integer(0);

@@ -54,7 +54,7 @@ const WINDOW = 128;
 /**
  * The receiver acknowledges every this many parts. The first release has a window of only eight.
  */
-const TOLD_AFTER = 4;
+const ACK_INTERVAL = 4;
 /**
  * The transfer is abandoned after this many ms of silence. It is long because machines can be slow.
  */
@@ -67,7 +67,7 @@ const AGAIN_MS = 1000;
 const TIMEOUT_MS = 500;
 const KINDS = ["page", "change", "head", "end"] as const;
 
-interface Giving {
+interface Sending {
   readonly to: string;
   readonly at: Position;
   readonly state: MovingState;
@@ -83,7 +83,7 @@ interface Giving {
   isOver: boolean;
 }
 
-interface Taking {
+interface Receiving {
   /** The leader's snapshot offer. Undefined if the copy repairs a wrong state. */
   message: SnapshotMessage | undefined;
   from: string;
@@ -101,8 +101,8 @@ interface Taking {
 export class StateStream implements States {
   readonly #parts: StreamParts;
   readonly #slices: Slices;
-  #giving: Giving | undefined;
-  #taking: Taking | undefined;
+  #sending: Sending | undefined;
+  #receiving: Receiving | undefined;
   #arrived: { readonly snapshot: Snapshot; readonly taker: StateTaker } | undefined;
   readonly #askedForRepair = new Set<string>();
   /** The number of states installed since startup. */
@@ -118,7 +118,7 @@ export class StateStream implements States {
    * although the group may have one.
    */
   get isTaking(): boolean {
-    return this.#taking !== undefined;
+    return this.#receiving !== undefined;
   }
 
   /** Handles the leader's message that this member needs a snapshot. */
@@ -129,8 +129,8 @@ export class StateStream implements States {
       this.#parts.arrived({ ...message, snapshot: arrived.snapshot });
       return;
     }
-    if (this.#taking !== undefined) {
-      this.#taking.message = message;
+    if (this.#receiving !== undefined) {
+      this.#receiving.message = message;
       return;
     }
     this.#ask(message, new Set());
@@ -141,7 +141,7 @@ export class StateStream implements States {
    * Returns false if a transfer is already in progress.
    */
   repair(): boolean {
-    if (this.#taking !== undefined) return false;
+    if (this.#receiving !== undefined) return false;
     this.#ask(undefined, this.#askedForRepair);
     return true;
   }
@@ -160,38 +160,39 @@ export class StateStream implements States {
         this.#give(from, packet.at);
         return;
       case "fetch":
-        if (this.#giving?.to !== from) return;
-        this.#giving.taken = packet.part;
-        this.#giving.heardAt = this.#now;
-        this.#giveOn(this.#giving);
+        if (this.#sending?.to !== from) return;
+        this.#sending.taken = packet.part;
+        this.#sending.heardAt = this.#now;
+        this.#sendMore(this.#sending);
         return;
       case "listed":
       case "part":
       case "gone":
-        if (this.#taking?.from === from) this.#take(this.#taking, packet);
+        if (this.#receiving?.from === from) this.#take(this.#receiving, packet);
     }
   }
 
   lost(name: string): void {
-    if (this.#giving?.to === name) this.#endGiving();
-    if (this.#taking?.from === name && !this.#taking.isComplete) this.#askNext(this.#taking);
+    if (this.#sending?.to === name) this.#endSending();
+    if (this.#receiving?.from === name && !this.#receiving.isComplete)
+      this.#askNext(this.#receiving);
   }
 
   tick(): void {
     const now = this.#now;
-    this.#giving?.pace.tick(this.#parts.machine.index);
-    if (this.#giving !== undefined && now - this.#giving.heardAt > SILENT_MS) this.#endGiving();
-    const taking = this.#taking;
-    if (taking === undefined || taking.isComplete) return;
-    if (now - taking.heardAt > SILENT_MS) this.#askNext(taking);
+    this.#sending?.pace.tick(this.#parts.machine.index);
+    if (this.#sending !== undefined && now - this.#sending.heardAt > SILENT_MS) this.#endSending();
+    const receiving = this.#receiving;
+    if (receiving === undefined || receiving.isComplete) return;
+    if (now - receiving.heardAt > SILENT_MS) this.#askNext(receiving);
   }
 
   // ---- Sending ----
 
   #give(to: string, wanted: Position): void {
     const { machine, log, send } = this.#parts;
-    if (this.#giving?.to === to) this.#endGiving();
-    const isFree = this.#giving === undefined && this.#taking === undefined;
+    if (this.#sending?.to === to) this.#endSending();
+    const isFree = this.#sending === undefined && this.#receiving === undefined;
     this.#unlessOutOfMemory(to, wanted, () => {
       const at = isFree && machine.index >= wanted.index ? log().position?.at : undefined;
       const state = at && machine.moving();
@@ -199,7 +200,7 @@ export class StateStream implements States {
         send(to, { type: "gone", at: wanted });
         return;
       }
-      this.#giving = {
+      this.#sending = {
         to,
         at,
         state,
@@ -213,57 +214,57 @@ export class StateStream implements States {
         isOver: false,
       };
       send(to, { type: "listed", at, hashes: [machine.beginning] });
-      this.#giveOn(this.#giving);
+      this.#sendMore(this.#sending);
     });
   }
 
-  #giveOn(giving: Giving): void {
-    if (giving.isResting) return;
+  #sendMore(sending: Sending): void {
+    if (sending.isResting) return;
     const { machine } = this.#parts;
-    this.#unlessOutOfMemory(giving.to, giving.at, () => {
+    this.#unlessOutOfMemory(sending.to, sending.at, () => {
       this.#slices.begin();
-      while (!giving.isOver && giving.sent < giving.taken + WINDOW) {
-        const next = giving.parts.next();
+      while (!sending.isOver && sending.sent < sending.taken + WINDOW) {
+        const next = sending.parts.next();
         // The last part must not be taken in the middle of an entry.
         const mustWait = next.done === true && !machine.isSettled;
-        if (next.done !== true) this.#sendPart(giving, next.value.kind, next.value.bytes);
-        else if (!mustWait) this.#giveLast(giving);
-        if (!mustWait && (giving.isOver || !this.#slices.isOver())) continue;
-        giving.isResting = true;
+        if (next.done !== true) this.#sendPart(sending, next.value.kind, next.value.bytes);
+        else if (!mustWait) this.#sendLast(sending);
+        if (!mustWait && (sending.isOver || !this.#slices.isOver())) continue;
+        sending.isResting = true;
         const goOn = () => {
-          giving.isResting = false;
-          if (!giving.isOver) this.#parts.guard(() => this.#giveOn(giving));
+          sending.isResting = false;
+          if (!sending.isOver) this.#parts.guard(() => this.#sendMore(sending));
         };
         if (mustWait) machine.nextChance().then(goOn);
-        else this.#slices.goOn(goOn, giving.pace.restMs(this.#now));
+        else this.#slices.goOn(goOn, sending.pace.restMs(this.#now));
         return;
       }
     });
   }
 
-  #giveLast(giving: Giving): void {
+  #sendLast(sending: Sending): void {
     const { log, send } = this.#parts;
     const { position: snapshot, term } = log();
-    const last = snapshot && giving.state.end();
-    giving.isOver = true;
+    const last = snapshot && sending.state.end();
+    sending.isOver = true;
     if (snapshot === undefined || last === undefined)
-      send(giving.to, { type: "gone", at: giving.at });
+      send(sending.to, { type: "gone", at: sending.at });
     else {
-      for (const { kind, bytes } of last) this.#sendPart(giving, kind, bytes);
+      for (const { kind, bytes } of last) this.#sendPart(sending, kind, bytes);
       const writer = new FieldWriter();
       writeSnapshot(writer, snapshot);
-      this.#sendPart(giving, "end", writer.integer(term).done());
+      this.#sendPart(sending, "end", writer.integer(term).done());
     }
     // All parts have been sent, so the table can be released.
-    this.#endGiving();
+    this.#endSending();
   }
 
-  #sendPart(giving: Giving, kind: (typeof KINDS)[number], bytes: Uint8Array): void {
-    const { to, at, part } = giving;
+  #sendPart(sending: Sending, kind: (typeof KINDS)[number], bytes: Uint8Array): void {
+    const { to, at, part } = sending;
     part.length = 0;
     part.view.setUint8(part.take(1), KINDS.indexOf(kind));
     part.add(bytes);
-    this.#parts.send(to, { type: "part", at, part: giving.sent++, bytes: part.taken });
+    this.#parts.send(to, { type: "part", at, part: sending.sent++, bytes: part.taken });
   }
 
   /**
@@ -274,18 +275,18 @@ export class StateStream implements States {
       give();
     } catch (error) {
       if (!(error instanceof OutOfMemory)) throw error;
-      this.#endGiving();
+      this.#endSending();
       this.#parts.send(to, { type: "gone", at });
     }
   }
 
-  #endGiving(): void {
-    const giving = this.#giving;
-    if (giving === undefined) return;
-    this.#giving = undefined;
-    giving.isOver = true;
-    giving.parts.return?.();
-    giving.state.close();
+  #endSending(): void {
+    const sending = this.#sending;
+    if (sending === undefined) return;
+    this.#sending = undefined;
+    sending.isOver = true;
+    sending.parts.return?.();
+    sending.state.close();
   }
 
   // ---- Receiving ----
@@ -294,13 +295,13 @@ export class StateStream implements States {
     const there = this.#peersFor(message);
     const from = there.find((name) => !asked.has(name)) ?? there[0];
     if (from === undefined) {
-      this.#taking = undefined;
+      this.#receiving = undefined;
       return;
     }
     const mayBetterWait =
       asked.size === 0 && message !== undefined && from === nodeOf(message.from);
     if (asked.has(from)) asked.clear();
-    const taking = {
+    const receiving = {
       message,
       asked,
       at: undefined,
@@ -310,11 +311,11 @@ export class StateStream implements States {
     };
     if (mayBetterWait && hasThird(message)) {
       asked.add(NOBODY);
-      this.#taking = { ...taking, from: NOBODY, heardAt: this.#now - SILENT_MS + TIMEOUT_MS };
+      this.#receiving = { ...receiving, from: NOBODY, heardAt: this.#now - SILENT_MS + TIMEOUT_MS };
       return;
     }
     asked.add(from);
-    this.#taking = { ...taking, from, heardAt: this.#now };
+    this.#receiving = { ...receiving, from, heardAt: this.#now };
     this.#parts.send(from, { type: "list", at: message?.snapshot.at ?? START });
   }
 
@@ -329,70 +330,77 @@ export class StateStream implements States {
     return [...there.filter((name) => name !== leader), leader];
   }
 
-  #askNext({ message, asked }: Taking): void {
+  #askNext({ message, asked }: Receiving): void {
     this.#ask(message, asked);
   }
 
-  #take(taking: Taking, packet: Extract<StatePacket, { type: "listed" | "part" | "gone" }>): void {
+  #take(
+    receiving: Receiving,
+    packet: Extract<StatePacket, { type: "listed" | "part" | "gone" }>,
+  ): void {
     const { peers, machine, send } = this.#parts;
-    taking.heardAt = this.#now;
+    receiving.heardAt = this.#now;
     if (packet.type === "gone") {
-      const others = peers().some((name) => !taking.asked.has(name));
-      if (others) this.#askNext(taking);
-      else taking.heardAt -= SILENT_MS - AGAIN_MS;
+      const others = peers().some((name) => !receiving.asked.has(name));
+      if (others) this.#askNext(receiving);
+      else receiving.heardAt -= SILENT_MS - AGAIN_MS;
       return;
     }
     const { at } = packet;
     if (packet.type === "listed") {
-      taking.at = at;
-      taking.taker = machine.restore();
-      taking.taker.begin(packet.hashes[0]!);
+      receiving.at = at;
+      receiving.taker = machine.restore();
+      receiving.taker.begin(packet.hashes[0]!);
       return;
     }
-    const { taker } = taking;
-    if (taking.at?.index !== at.index || taker === undefined || packet.part !== taking.taken) {
+    const { taker } = receiving;
+    if (
+      receiving.at?.index !== at.index ||
+      taker === undefined ||
+      packet.part !== receiving.taken
+    ) {
       return;
     }
-    taking.taken++;
+    receiving.taken++;
     const kind = KINDS[packet.bytes[0]!]!;
     const bytes = packet.bytes.subarray(1);
     if (kind !== "end") {
       taker.takeMoving({ kind, bytes });
-      if (taking.taken % TOLD_AFTER === 0) {
-        send(taking.from, { type: "fetch", at, part: taking.taken });
+      if (receiving.taken % ACK_INTERVAL === 0) {
+        send(receiving.from, { type: "fetch", at, part: receiving.taken });
       }
       return;
     }
-    taking.isComplete = true;
+    receiving.isComplete = true;
     const reader = new FieldReader(bytes);
     const snapshot = readSnapshot(reader);
     // Earlier releases do not send their term.
     const term = reader.isAtEnd ? snapshot.at.term : reader.integer();
-    this.#takeChanges(taking, taker, snapshot, term);
+    this.#takeChanges(receiving, taker, snapshot, term);
   }
 
   /**
    * Applies the changes made during the transfer, in slices. There can be so many that a single
    * step would make the other members consider this member dead, and the transfer would restart.
    */
-  #takeChanges(taking: Taking, taker: StateTaker, snapshot: Snapshot, term: Term): void {
+  #takeChanges(receiving: Receiving, taker: StateTaker, snapshot: Snapshot, term: Term): void {
     this.#slices.begin();
     while (taker.takeChange()) {
       if (!this.#slices.isOver()) continue;
-      const goOn = () => this.#takeChanges(taking, taker, snapshot, term);
+      const goOn = () => this.#takeChanges(receiving, taker, snapshot, term);
       this.#slices.goOn(() => this.#parts.guard(goOn));
       return;
     }
     // A later leader may have committed entries that the offering leader does not have. The
     // offering leader would then wrongly count this member as holding its own entries.
-    if (taking.message !== undefined && term > taking.message.term) {
-      this.#askNext(taking);
+    if (receiving.message !== undefined && term > receiving.message.term) {
+      this.#askNext(receiving);
       return;
     }
-    this.#taking = undefined;
+    this.#receiving = undefined;
     this.#arrived = { snapshot, taker };
-    if (taking.message === undefined) this.#parts.repaired(snapshot);
-    else this.#parts.arrived({ ...taking.message, snapshot });
+    if (receiving.message === undefined) this.#parts.repaired(snapshot);
+    else this.#parts.arrived({ ...receiving.message, snapshot });
   }
 
   get #now(): number {

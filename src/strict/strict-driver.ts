@@ -50,7 +50,7 @@ export const proposalOf = (
 
 export class StrictDriver implements RequestDriver {
   readonly #databases: ProposalTaker;
-  readonly #behind: KernelDriver;
+  readonly #driver: KernelDriver;
   readonly #scanner: RequestScanner;
   readonly #outcome: FeedOutcome = {
     consumed: 0,
@@ -62,18 +62,18 @@ export class StrictDriver implements RequestDriver {
   };
   #requests = 0;
 
-  constructor(databases: ProposalTaker, behind: KernelDriver, scanner: RequestScanner) {
+  constructor(databases: ProposalTaker, driver: KernelDriver, scanner: RequestScanner) {
     this.#databases = databases;
-    this.#behind = behind;
+    this.#driver = driver;
     this.#scanner = scanner;
   }
 
   get hostCommands(): number {
-    return this.#behind.hostCommands + this.#requests;
+    return this.#driver.hostCommands + this.#requests;
   }
 
   scan(...args: Parameters<KernelDriver["scan"]>): number {
-    return this.#behind.scan(...args);
+    return this.#driver.scan(...args);
   }
 
   feed(client: SessionClient, parts: readonly Uint8Array[], total: number): FeedOutcome {
@@ -81,7 +81,7 @@ export class StrictDriver implements RequestDriver {
     // Commands that may be redirected with MOVED must be dispatched one by one.
     const { isMoved } = session;
     if (!session.isPlainAndStrict || (isMoved && session.reads !== "here")) {
-      return this.#behind.feed(client, parts, total);
+      return this.#driver.feed(client, parts, total);
     }
     const databases = this.#databases;
     const scanner = this.#scanner;
@@ -113,7 +113,7 @@ export class StrictDriver implements RequestDriver {
       this.#outcome.consumed = at;
       return this.#outcome;
     }
-    const outcome = this.#behind.feed(client, at === 0 ? parts : [bytes.subarray(at)], total - at);
+    const outcome = this.#driver.feed(client, at === 0 ? parts : [bytes.subarray(at)], total - at);
     outcome.consumed += at;
     return outcome;
   }
