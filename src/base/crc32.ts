@@ -36,14 +36,14 @@ const LAST = Int32Array.from({ length: 256 }, (_, byte) => {
   for (let bit = 0; bit < 8; bit++) sum = sum & 1 ? POLYNOMIAL ^ (sum >>> 1) : sum >>> 1;
   return sum;
 });
-const BEFORE_1 = oneMoreBehind(LAST);
-const BEFORE_2 = oneMoreBehind(BEFORE_1);
-const BEFORE_3 = oneMoreBehind(BEFORE_2);
-const BEFORE_4 = oneMoreBehind(BEFORE_3);
-const BEFORE_5 = oneMoreBehind(BEFORE_4);
-const BEFORE_6 = oneMoreBehind(BEFORE_5);
-const BEFORE_7 = oneMoreBehind(BEFORE_6);
+const BEFORE_1 = nextTable(LAST);
+const BEFORE_2 = nextTable(BEFORE_1);
+const BEFORE_3 = nextTable(BEFORE_2);
+const BEFORE_4 = nextTable(BEFORE_3);
+const BEFORE_5 = nextTable(BEFORE_4);
+const BEFORE_6 = nextTable(BEFORE_5);
+const BEFORE_7 = nextTable(BEFORE_6);
 
-function oneMoreBehind(sums: Int32Array): Int32Array {
+function nextTable(sums: Int32Array): Int32Array {
   return sums.map((sum) => LAST[sum & 0xff]! ^ (sum >>> 8));
 }

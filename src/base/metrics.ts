@@ -16,7 +16,7 @@ export interface HistogramSample {
   readonly counts: HistogramCounts;
 }
 
-interface FamilyFacts {
+interface FamilyMetadata {
   /**
    * The name in snake case. It starts with `ringlet_` and ends with the unit, without a `_total` or
    * `_info` suffix.
@@ -26,7 +26,7 @@ interface FamilyFacts {
   readonly help: string;
 }
 
-interface ValueFamily extends FamilyFacts {
+interface ValueFamily extends FamilyMetadata {
   /** Returns the current value, or one sample per label set. */
   readonly read: () => number | readonly Sample[];
 }
@@ -49,7 +49,7 @@ export interface InfoFamily extends ValueFamily {
 }
 
 /** A distribution of durations. See base/histogram.ts. */
-export interface HistogramFamily extends FamilyFacts {
+export interface HistogramFamily extends FamilyMetadata {
   readonly type: "histogram";
   readonly unit: "seconds";
   readonly read: () => readonly HistogramSample[];

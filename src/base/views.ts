@@ -5,7 +5,7 @@
 export class Views<Bytes extends Uint8Array> {
   readonly #bytes: Bytes;
   /** A direct-mapped cache, indexed by the low bits of the length. */
-  readonly #kept: (Bytes | undefined)[] = new Array(KEPT).fill(undefined);
+  readonly #cached: (Bytes | undefined)[] = new Array(CACHE_SLOTS).fill(undefined);
 
   constructor(bytes: Bytes) {
     this.#bytes = bytes;
@@ -13,14 +13,14 @@ export class Views<Bytes extends Uint8Array> {
 
   /** Returns a view of the first `length` bytes. */
   first(length: number): Bytes {
-    const at = length & (KEPT - 1);
-    const kept = this.#kept[at];
-    if (kept !== undefined && kept.length === length) return kept;
+    const at = length & (CACHE_SLOTS - 1);
+    const cached = this.#cached[at];
+    if (cached !== undefined && cached.length === length) return cached;
     const view = this.#bytes.subarray(0, length) as Bytes;
-    this.#kept[at] = view;
+    this.#cached[at] = view;
     return view;
   }
 }
 
 /** The number of cache slots. Must be a power of two. */
-const KEPT = 256;
+const CACHE_SLOTS = 256;

@@ -80,7 +80,7 @@ export class ChangeSource implements AsyncIterableIterator<Change> {
   next(): Promise<IteratorResult<Change>> {
     return new Promise((resolve, reject) => {
       this.#readers.push({ resolve, reject });
-      this.#give();
+      this.#settleReaders();
     });
   }
 
@@ -102,11 +102,11 @@ export class ChangeSource implements AsyncIterableIterator<Change> {
     this.#options.signal?.removeEventListener("abort", this.#abort);
     this.#parts.closed(this);
     this.#connection.hangUp();
-    this.#give();
+    this.#settleReaders();
   }
 
   /** Settles pending next() calls, and reconnects if the buffer is empty. */
-  #give(): void {
+  #settleReaders(): void {
     while (this.#readers.length !== 0) {
       const change = this.#waiting.shift();
       if (change !== undefined) {
@@ -128,7 +128,7 @@ export class ChangeSource implements AsyncIterableIterator<Change> {
     this.#position = change.position;
     this.#waiting.push(change);
     this.#waitingBytes += bytesOf(change);
-    this.#give();
+    this.#settleReaders();
     // Apply backpressure. The connection is reopened when the reader has emptied the buffer.
     if (this.#waiting.length > MAX_WAITING || this.#waitingBytes > MAX_WAITING_BYTES)
       this.#connection.hangUp();

@@ -62,17 +62,17 @@ export class ClientConnections {
     this.#shared.delete(nameOf(kind));
     this.#lent.add(parted);
     this.#parted.add(parted);
-    const goOn = this.shared(kind).hold();
+    const release = this.shared(kind).hold();
     // The reply to PING arrives after the replies that other callers are waiting for.
     const free = () => {
-      goOn();
-      if (this.#parted.delete(parted) && !this.#isKept(parted)) parted.hangUp();
+      release();
+      if (this.#parted.delete(parted) && !this.#isPooled(parted)) parted.hangUp();
     };
     parted.send(["PING"], free, free);
     return parted;
   }
 
-  #isKept(connection: NodeConnection): boolean {
+  #isPooled(connection: NodeConnection): boolean {
     return this.#lent.has(connection) || [...this.#idle.values()].includes(connection);
   }
 
@@ -116,7 +116,7 @@ export class ClientConnections {
   #introduce(connection: FreshConnection, { consistency, database = 0 }: Kind): void {
     const fail = (error: RingletError) => connection.fail(error);
     // A connection whose handshake failed must not be used.
-    const mustBe = (value: RespValue) => {
+    const requireSuccess = (value: RespValue) => {
       if (value.type === "error") fail(replyError(value.text));
     };
     let password: string;
@@ -130,16 +130,16 @@ export class ClientConnections {
       );
       return;
     }
-    if (password !== "") connection.send(["AUTH", password], mustBe, fail);
-    connection.send(["HELLO", "3"], mustBe, fail);
+    if (password !== "") connection.send(["AUTH", password], requireSuccess, fail);
+    connection.send(["HELLO", "3"], requireSuccess, fail);
     connection.send(["CLIENT", "SETNAME", this.#parts.name], ignored, ignored);
     // Hold back commands until these succeed, so that none runs in the wrong database or at a
     // weaker consistency level.
-    if (database !== 0) connection.sendAhead(["SELECT", database], mustBe, fail);
+    if (database !== 0) connection.sendAhead(["SELECT", database], requireSuccess, fail);
     if (consistency === undefined) return;
     const levels = (value: RespValue) => {
       // Standalone nodes of version 0.1.0 reject every level, although they satisfy all of them.
-      if (value.type !== "error" || !value.text.startsWith(NO_RING)) mustBe(value);
+      if (value.type !== "error" || !value.text.startsWith(NO_RING)) requireSuccess(value);
     };
     connection.sendAhead(["RINGLET", "CONSISTENCY", consistency, consistency], levels, fail);
   }

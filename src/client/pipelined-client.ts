@@ -139,12 +139,12 @@ export abstract class PipelinedClient {
     failed: Waiter["failed"],
   ): void {
     const before = this.#requests.length;
-    const goOn = (value: RespValue) => {
+    const release = (value: RespValue) => {
       this.#isHeld = false;
       this.schedule();
       answered(value);
     };
-    this.send(command, goOn, failed);
+    this.send(command, release, failed);
     if (this.#requests.length > before) this.#gates.add(this.#requests.at(-1)!);
   }
 
@@ -245,20 +245,20 @@ export abstract class PipelinedClient {
 
   /** Fails each unsent request that exceeds `limits`. Other requests stay queued. */
   protected refuseLong(limits: RequestLimits): void {
-    const kept: Uint8Array[] = [];
+    const accepted: Uint8Array[] = [];
     const waiters = this.#waiters.splice(this.#waiters.length - this.#requests.length);
     const refused: (() => void)[] = [];
     for (const [at, request] of this.#requests.entries()) {
       const waiter = waiters[at]!;
       try {
         checkRequest(request, limits, waiter.ahead);
-        kept.push(request);
+        accepted.push(request);
         this.#waiters.push(waiter);
       } catch (error) {
         refused.push(() => waiter.failed(notSent(error)));
       }
     }
-    this.#requests = kept;
+    this.#requests = accepted;
     for (const refuse of refused) refuse();
   }
 

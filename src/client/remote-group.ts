@@ -114,7 +114,7 @@ export class RemoteGroup implements MachineHost {
       const of = group === undefined ? [] : ["GROUP", group];
       const refused: Refused = (error) => {
         // Retry: another client may create the machine shortly.
-        if (error.code === "GROUP_OFFLINE") this.#leftBy(machine, number);
+        if (error.code === "GROUP_OFFLINE") this.#retryMachine(machine, number);
         else this.#end(machine, error);
       };
       this.#send(["FOLLOW", name, number, kind, type, ...from, ...of], refused);
@@ -135,13 +135,13 @@ export class RemoteGroup implements MachineHost {
     const machine = this.#followed.get(Number(number.value));
     if (machine === undefined) return;
     try {
-      const told = decodeFeedMessage(message.bytes);
-      if (told.type === "opened") this.#backoff.reset();
-      if (told.type !== "ended" || told.code !== "GROUP_CLOSED") machine.received(told);
+      const update = decodeFeedMessage(message.bytes);
+      if (update.type === "opened") this.#backoff.reset();
+      if (update.type !== "ended" || update.code !== "GROUP_CLOSED") machine.received(update);
       else {
         // The member is leaving the group or shutting down. Retry, because another member or the
         // restarted member may serve the machine.
-        this.#leftBy(machine, Number(number.value));
+        this.#retryMachine(machine, Number(number.value));
       }
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;
@@ -151,7 +151,7 @@ export class RemoteGroup implements MachineHost {
   }
 
   /** Handles a machine that the member is not serving at the moment, and schedules a retry. */
-  #leftBy(machine: RemoteMachine, number: number): void {
+  #retryMachine(machine: RemoteMachine, number: number): void {
     this.#followed.delete(number);
     machine.disconnected();
     this.#retryLater();

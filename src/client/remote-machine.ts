@@ -33,9 +33,9 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
   readonly #requests: RemoteRequests;
   readonly #listeners = new Set<(event: HostedEvent) => void>();
   /** Resolves when the first snapshot has arrived. */
-  readonly #whenHere: Promise<void>;
-  #isHere: () => void = () => {};
-  #isRefused: (error: Error) => void = () => {};
+  readonly #whenLoaded: Promise<void>;
+  #resolveLoaded: () => void = () => {};
+  #rejectLoaded: (error: Error) => void = () => {};
   /** The number of opened() calls in progress. */
   #opening = 0;
   #machine: M | undefined;
@@ -53,11 +53,11 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
     this.identity = identity;
     this.#kind = kind;
     this.#requests = new RemoteRequests({ runtime, send, version: () => this.version });
-    this.#whenHere = new Promise((resolve, reject) => {
-      this.#isHere = resolve;
-      this.#isRefused = reject;
+    this.#whenLoaded = new Promise((resolve, reject) => {
+      this.#resolveLoaded = resolve;
+      this.#rejectLoaded = reject;
     });
-    this.#whenHere.catch(() => undefined);
+    this.#whenLoaded.catch(() => undefined);
   }
 
   // ---- Called by applications -------------------------------------------------------------------
@@ -68,7 +68,7 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
   async opened({ signal }: WaitOptions): Promise<this> {
     this.#opening++;
     try {
-      await unlessAborted(this.#whenHere, signal);
+      await unlessAborted(this.#whenLoaded, signal);
       return this;
     } finally {
       this.#opening--;
@@ -136,7 +136,7 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
       case "reached":
         this.#reach(message.at);
         this.#setOnline(message.isOnline);
-        this.#tell({ type: "applied" });
+        this.#emit({ type: "applied" });
         return;
       case "ended":
         this.close(new GroupError(message.code as GroupErrorCode, message.reason, message.outcome));
@@ -163,9 +163,9 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
   close(error: Error): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#isRefused(error);
+    this.#rejectLoaded(error);
     this.#requests.close();
-    this.#tell({ type: "closed" });
+    this.#emit({ type: "closed" });
   }
 
   #takeState(at: Position): void {
@@ -176,8 +176,8 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
       this.#machine = machine;
       this.#entry = undefined;
     });
-    this.#isHere();
-    this.#tell({ type: "replaced" });
+    this.#resolveLoaded();
+    this.#emit({ type: "replaced" });
   }
 
   #apply(at: Position, commands: readonly Uint8Array[]): void {
@@ -191,7 +191,7 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
       });
       this.#entry = { index: at.index, steps };
     });
-    this.#tell({ type: "applied" });
+    this.#emit({ type: "applied" });
   }
 
   /**
@@ -227,10 +227,10 @@ export class RemoteMachine<M extends Machine = Machine> implements Hosted<M> {
   #setOnline(isOnline: boolean): void {
     if (isOnline === this.#isOnline) return;
     this.#isOnline = isOnline;
-    this.#tell({ type: isOnline ? "online" : "offline" });
+    this.#emit({ type: isOnline ? "online" : "offline" });
   }
 
-  #tell(event: HostedEvent): void {
+  #emit(event: HostedEvent): void {
     callEach(this.#listeners, event);
   }
 }

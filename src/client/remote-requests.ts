@@ -29,7 +29,7 @@ export interface RemoteRequestsParts {
 }
 
 type Answered = Extract<FeedMessage, { readonly type: "answered" }>;
-type Told = Extract<FeedMessage, { readonly type: "forgotten" | "read" }>;
+type Update = Extract<FeedMessage, { readonly type: "forgotten" | "read" }>;
 
 /** The maximum size of the pending commands of one machine. */
 const MAX_WAITING_BYTES = 16 * 1024 * 1024;
@@ -105,12 +105,12 @@ export class RemoteRequests {
     this.#schedule();
   }
 
-  received(told: Told): void {
-    if (told.type === "forgotten") {
-      this.#proposals.forgotten(told.session);
+  received(update: Update): void {
+    if (update.type === "forgotten") {
+      this.#proposals.forgotten(update.session);
       this.#sentTo = undefined;
     } else {
-      this.#reads.answered([{ id: told.id, index: told.version }]);
+      this.#reads.answered([{ id: update.id, index: update.version }]);
       this.reached();
     }
     this.#schedule();

@@ -23,13 +23,13 @@ export const ANY_NODE: RequestLimits = {
 export const SURE_BYTES = 1024 * 1024;
 
 /**
- * Returns limits that track the node's current settings. `isBehind` is true if a Redis backend runs
- * the commands.
+ * Returns limits that track the node's current settings. `hasRedisBackend` is true if a Redis
+ * backend runs the commands.
  */
-export const limitsOf = (settings: Settings, isBehind: boolean): RequestLimits => ({
+export const limitsOf = (settings: Settings, hasRedisBackend: boolean): RequestLimits => ({
   maxArguments: MAX_ARGUMENTS,
   get maxArgumentBytes() {
-    return isBehind ? MAX_BULK_BYTES : settings.get("maxBulkBytes");
+    return hasRedisBackend ? MAX_BULK_BYTES : settings.get("maxBulkBytes");
   },
   get maxRequestBytes() {
     return settings.get("maxRequestBytes");
@@ -50,10 +50,10 @@ export const ASK_LIMITS: readonly string[] = ["CONFIG", "GET", ...Object.keys(PA
 
 /** Parses the reply to ASK_LIMITS. */
 export function readLimits(answer: RespValue): RequestLimits {
-  const told =
+  const received =
     answer.type === "map" ? (plainReply(answer) as ReadonlyMap<string, Reply>) : undefined;
   const bytes = (name: keyof typeof PARAMETERS): number => {
-    const value = told?.get(name);
+    const value = received?.get(name);
     const number = value instanceof Uint8Array ? Number(UTF8.decode(value)) : 0;
     return number > 0 ? number : PARAMETERS[name];
   };

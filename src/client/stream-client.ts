@@ -9,13 +9,13 @@ import { PipelinedClient, type Waiter } from "./pipelined-client.ts";
 import { ANY_NODE, ASK_LIMITS, readLimits, SURE_BYTES } from "./request-limits.ts";
 
 /** Error codes of connection failures that a reconnect may fix. */
-const PASSING: ReadonlySet<string> = new Set(["CLOSED", "DIAL_FAILED", "DIAL_TIMEOUT"]);
+const TRANSIENT_CODES: ReadonlySet<string> = new Set(["CLOSED", "DIAL_FAILED", "DIAL_TIMEOUT"]);
 
 /**
  * Returns true if the connection failed for a reason that also affects the next connection, such as
  * a wrong password.
  */
-export const isRefusal = ({ code }: RingletError): boolean => !PASSING.has(code);
+export const isRefusal = ({ code }: RingletError): boolean => !TRANSIENT_CODES.has(code);
 
 /** Errors of a node that is starting, stopping, full, busy or without a quorum. */
 const TEMPORARY_CODE = /^(?:LOADING|TRYAGAIN|BUSY|OOM|NO_QUORUM)$/;

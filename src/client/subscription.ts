@@ -144,15 +144,15 @@ export class Subscription implements AsyncIterableIterator<Message> {
     this.#settle = undefined;
   }
 
-  #take(told: {
+  #take(received: {
     readonly channel: RespValue;
     readonly text: RespValue;
     readonly pattern?: RespValue;
   }): void {
-    const { pattern } = told;
+    const { pattern } = received;
     const message = {
-      channel: UTF8.decode(bytesOf(told.channel)),
-      message: bytesOf(told.text).slice(),
+      channel: UTF8.decode(bytesOf(received.channel)),
+      message: bytesOf(received.text).slice(),
       ...(pattern === undefined ? {} : { pattern: UTF8.decode(bytesOf(pattern)) }),
     };
     if (this.#listeners.size !== 0) {

@@ -30,11 +30,11 @@ export interface EdgeOptions {
  * options, or BAD_URL.
  */
 export function readEdgeOptions(options: unknown, others: OptionTable): EdgeOptions {
-  const foreign = Object.keys(options ?? {}).find((name) => OF_MEMBERS.test(name));
+  const foreign = Object.keys(options ?? {}).find((name) => MEMBER_OPTIONS.test(name));
   if (foreign !== undefined) {
     throw new RingletError(
       "EDGE_CANNOT",
-      `an edge node does not support "${foreign}": it connects to a member, which stores the data. ${WHO_CAN}`,
+      `an edge node does not support "${foreign}": it connects to a member, which stores the data. ${MEMBER_HINT}`,
     );
   }
   const read = readOptions({ ...READERS, ...others }, options ?? {}, NAMING);
@@ -42,7 +42,7 @@ export function readEdgeOptions(options: unknown, others: OptionTable): EdgeOpti
   if (role === undefined || connect === undefined) {
     throw new RingletError(
       "EDGE_CANNOT",
-      `only an edge node can be created here: { role: "edge", connect: "wss://…" }. ${WHO_CAN}`,
+      `only an edge node can be created here: { role: "edge", connect: "wss://…" }. ${MEMBER_HINT}`,
     );
   }
   if (connect.length === 0) throw badUrl("[]");
@@ -61,10 +61,10 @@ const READERS = { role: choice(["edge"]), connect: urls, password: passwordOf } 
 const NAMING = { alsoCalled: { requirepass: "password", url: "connect" } } as const;
 
 /** Matches options that members support and edge nodes do not. */
-const OF_MEMBERS =
+const MEMBER_OPTIONS =
   /^(listen|\w+Listen|cluster|tokens|backend|data|dataFolder|log|logLevel|shutdown)$/;
 
-const WHO_CAN =
+const MEMBER_HINT =
   "To create a member, which listens, owns tokens, votes and stores data, use createNode() from ringlet/node, ringlet/deno or ringlet/bun, or memberObject() from ringlet/workers";
 
 const badUrl = (address: string): RingletError =>

@@ -152,7 +152,7 @@ export class FollowedKeys implements Disposable {
     for await (const change of this.#changes) {
       if (change.kind === "resync" || change.kind === "flushed") {
         this.#isWhole = false;
-        const held = await this.#patiently(() => this.#readAll());
+        const held = await this.#withRetries(() => this.#readAll());
         for (const key of [...this.#values.keys()]) if (!held.has(key)) this.#put(key, undefined);
         for (const [key, value] of held) this.#put(key, value);
         this.#isWhole = true;
@@ -202,7 +202,7 @@ export class FollowedKeys implements Disposable {
 
   /** Reads a key whose change event did not include the value. */
   async #readOne(key: string): Promise<Uint8Array | undefined> {
-    const [value] = (await this.#patiently(() => this.#execute("MGET", key))) as readonly Reply[];
+    const [value] = (await this.#withRetries(() => this.#execute("MGET", key))) as readonly Reply[];
     return value instanceof Uint8Array ? value : undefined;
   }
 
@@ -212,13 +212,13 @@ export class FollowedKeys implements Disposable {
   }
 
   /** Retries a read until it succeeds or fails with a permanent error. */
-  async #patiently<T>(read: () => Promise<T>): Promise<T> {
+  async #withRetries<T>(read: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
         return await read();
       } catch (error) {
-        const isLasting = !(error instanceof RingletError) || isPermanent(error);
-        if (isLasting || this.#signal.aborted) throw error;
+        const isFatal = !(error instanceof RingletError) || isPermanent(error);
+        if (isFatal || this.#signal.aborted) throw error;
         await new Promise<void>((resolve) => this.#parts.runtime.after(RETRY_MS, resolve));
       }
     }

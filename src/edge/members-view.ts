@@ -55,7 +55,7 @@ export class MembersView {
     if (kind?.type !== "bulk" || member === undefined) return;
     const view = readMember(member);
     this.#members = new Map(this.#members).set(view.member.index, view);
-    this.#tell(UTF8.decode(kind.bytes) as MemberEvent["kind"], view);
+    this.#emit(UTF8.decode(kind.bytes) as MemberEvent["kind"], view);
   }
 
   /** Replaces the member list, and emits events for changes that happened while disconnected. */
@@ -65,25 +65,25 @@ export class MembersView {
     for (const view of views) {
       const known = before.get(view.member.index);
       if (known === undefined) continue;
-      if (known.state !== view.state) this.#tell(view.state, view);
+      if (known.state !== view.state) this.#emit(view.state, view);
       const health = view.finding?.health;
-      if (health !== undefined && known.finding?.health !== health) this.#tell(health, view);
+      if (health !== undefined && known.finding?.health !== health) this.#emit(health, view);
     }
   }
 
-  #tell(kind: MemberEvent["kind"], { member }: EdgeMemberView): void {
+  #emit(kind: MemberEvent["kind"], { member }: EdgeMemberView): void {
     callEach(this.#listeners, { kind, member });
   }
 }
 
 /** Parses the output of writeMember() in doors/resp/members-news.ts. */
 function readMember(value: RespValue): EdgeMemberView {
-  const facts = plainReply(value) as ReadonlyMap<string, Reply>;
+  const fields = plainReply(value) as ReadonlyMap<string, Reply>;
   const text = (name: string): string | undefined => {
-    const held = facts.get(name);
+    const held = fields.get(name);
     return held instanceof Uint8Array ? UTF8.decode(held) : undefined;
   };
-  const number = (name: string): number => Number(facts.get(name) ?? 0);
+  const number = (name: string): number => Number(fields.get(name) ?? 0);
   const health = text("health");
   return {
     member: {

@@ -7,7 +7,7 @@ import { counterNames } from "../store/counter-keys.ts";
 /** Throws SettingError if the `counters` setting is malformed or would have no effect. */
 export function requireUseOfCounters(
   settings: Settings,
-  node: { readonly isMember: boolean; readonly isBehind: boolean },
+  node: { readonly isMember: boolean; readonly hasBackend: boolean },
 ): void {
   const names = settings.get("counters");
   if (names === "") return;
@@ -18,7 +18,7 @@ export function requireUseOfCounters(
       "a standalone node never loses increments, so this setting has no effect: remove it, or set --tokens to run a ring member",
     );
   }
-  if (node.isBehind) {
+  if (node.hasBackend) {
     throw new SettingError(
       "counters",
       "counters are not supported in proxy mode: remove this setting, or set data_store: embedded",

@@ -48,7 +48,7 @@ export class NodeMap {
    * without TCP.
    */
   constructor({ settings, topology, links, peers }: NodeMapParts) {
-    const place = topology === undefined ? ALONE : nameOf(topology.self);
+    const place = topology === undefined ? STANDALONE : nameOf(topology.self);
     this.#map = new ClusterMap({
       self: givenName(settings) ?? place,
       maxEntries: () => settings.get("mapMaxEntries"),
@@ -205,7 +205,7 @@ function givenName(settings: Settings): string | undefined {
 }
 
 /** The default writer name of a standalone node. */
-const ALONE = "alone";
+const STANDALONE = "alone";
 
 /** Returns the default writer name of a member: its position in the ring, which is unique. */
 function nameOf(member: Member): string {

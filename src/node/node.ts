@@ -127,7 +127,7 @@ export class RingletNode {
     this.share = parts.share;
     requireUseOfCounters(settings, {
       isMember: parts.cluster !== undefined,
-      isBehind: parts.backend !== undefined,
+      hasBackend: parts.backend !== undefined,
     });
     const traps = new TrapGuard(log);
     this.traps = traps;
@@ -184,7 +184,7 @@ export class RingletNode {
       links: ring && ((map) => member!.mapLinks(ring, map)),
       peers: parts.gossip?.({ runtime, log, settings }),
     });
-    this.agreeing = ring === undefined ? ALONE : member!.groupLinks(ring);
+    this.agreeing = ring === undefined ? STANDALONE : member!.groupLinks(ring);
     this.groups = parts.groups?.({ runtime, log, settings, persistence, ...this.agreeing });
     if (this.groups !== undefined) ring?.keeper.followers.add(this.groups);
     if (ring !== undefined) this.behind?.join(ring);
@@ -270,8 +270,8 @@ interface Agreeing {
   readonly places: () => GroupPlaces;
 }
 
-const ALONE_PLACES: GroupPlaces = { self: NO_LINKS.self, order: [NO_LINKS.self] };
-const ALONE: Agreeing = { links: NO_LINKS, places: () => ALONE_PLACES };
+const STANDALONE_PLACES: GroupPlaces = { self: NO_LINKS.self, order: [NO_LINKS.self] };
+const STANDALONE: Agreeing = { links: NO_LINKS, places: () => STANDALONE_PLACES };
 
 /** The interval between steps that free flushed data, in ms. Each step takes about 1 ms. */
 const FREE_MS = 10;

@@ -116,13 +116,13 @@ function memoryIn(
   { epoch, since }: MemberFacts,
   ranges: string | undefined,
 ): RingMemory {
-  let told = `${epoch} ${since}`;
+  let lastSaved = `${epoch} ${since}`;
   return {
     state: epoch === undefined || since === undefined ? undefined : { epoch, since: BigInt(since) },
     remember(state) {
       const text = `${state?.epoch} ${state?.since}`;
-      if (text === told) return;
-      told = text;
+      if (text === lastSaved) return;
+      lastSaved = text;
       table.note(
         state === undefined ? NOTHING : { epoch: state.epoch, since: String(state.since), ranges },
       );

@@ -9,7 +9,7 @@ export const MIB = 1024 * KIB;
 /** The largest safe integer, used as the maximum of unbounded settings. */
 export const MOST = Number.MAX_SAFE_INTEGER;
 
-interface SettingFacts {
+interface SettingMetadata {
   /** The description in the help text and the documentation. */
   readonly description: string;
   /**
@@ -32,7 +32,7 @@ interface SettingFacts {
  * A size in bytes. The string form may have a unit: k, m, g (powers of 1000) or kb, mb, gb (powers
  * of 1024).
  */
-export interface BytesSetting extends SettingFacts {
+export interface BytesSetting extends SettingMetadata {
   readonly type: "bytes";
   readonly default: number;
   readonly min: number;
@@ -40,7 +40,7 @@ export interface BytesSetting extends SettingFacts {
 }
 
 /** An integer, measured in `unit`. */
-export interface IntegerSetting extends SettingFacts {
+export interface IntegerSetting extends SettingMetadata {
   readonly type: "integer";
   readonly unit: "ms" | "s" | "";
   readonly default: number;
@@ -48,7 +48,7 @@ export interface IntegerSetting extends SettingFacts {
   readonly max: number;
 }
 
-export interface TextSetting extends SettingFacts {
+export interface TextSetting extends SettingMetadata {
   readonly type: "text";
   readonly default: string;
   /** True if the value must never be logged. */
@@ -56,12 +56,12 @@ export interface TextSetting extends SettingFacts {
 }
 
 /** A boolean, written as "yes" or "no". */
-export interface BooleanSetting extends SettingFacts {
+export interface BooleanSetting extends SettingMetadata {
   readonly type: "boolean";
   readonly default: boolean;
 }
 
-export interface ChoiceSetting extends SettingFacts {
+export interface ChoiceSetting extends SettingMetadata {
   readonly type: "choice";
   readonly default: string;
   readonly choices: readonly string[];

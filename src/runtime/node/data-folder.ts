@@ -59,7 +59,7 @@ export interface DataFolderOptions {
 /** Matches the files that a node creates. */
 const OURS = /^(table-|changes-|strict-|manifest|reserve$|owner\.sock$|ringlet\.mdb)/;
 /** Matches entries that an otherwise empty directory may contain. */
-const ANYBODYS = /^(\.|lost\+found$)/;
+const IGNORED_ENTRIES = /^(\.|lost\+found$)/;
 
 /**
  * Opens `folder`, and creates it if necessary. Throws DataDamage, or RingletError DATA_IN_USE,
@@ -76,7 +76,7 @@ export async function openDataFolder(
   } catch (cause) {
     throw unusable(folder, cause);
   }
-  const foreign = names.find((name) => !ANYBODYS.test(name) && !OURS.test(name));
+  const foreign = names.find((name) => !IGNORED_ENTRIES.test(name) && !OURS.test(name));
   if (foreign !== undefined && !names.some((name) => OURS.test(name))) {
     throw new RingletError(
       "DATA_FOREIGN",
@@ -146,9 +146,9 @@ async function openLocked(
   const wasMarked = await persistence.get(MARK.key);
   // Without a manifest, only the marker record shows that table files are missing.
   if (!isFirst && found.state === "none" && persistedFiles(disk.names()).length === 0) {
-    const mayGoOn = wasMarked === undefined || hasOthers || acceptsLoss;
-    if (!mayGoOn) await persistence.close();
-    tellOfMissingTable(folder, log, mayGoOn);
+    const mayContinue = wasMarked === undefined || hasOthers || acceptsLoss;
+    if (!mayContinue) await persistence.close();
+    reportMissingTable(folder, log, mayContinue);
   }
   return {
     disk,
@@ -199,11 +199,11 @@ const OTHER_USERS = 0o077;
 const STICKY = 0o1000;
 
 /**
- * Reports that the table files of a previously used directory are missing. Throws unless `mayGoOn`
- * is true.
+ * Reports that the table files of a previously used directory are missing. Throws unless
+ * `mayContinue` is true.
  */
-function tellOfMissingTable(folder: string, log: Logger, mayGoOn: boolean): void {
-  if (!mayGoOn) {
+function reportMissingTable(folder: string, log: Logger, mayContinue: boolean): void {
+  if (!mayContinue) {
     throw new DataDamage(
       "DATA_CORRUPT",
       `the data files with the node's keys are missing from ${folder}`,

@@ -74,10 +74,10 @@ export class DiskFolder implements Disk {
     trying(path, () => renameSync(path, join(this.place, to)));
   }
 
-  remove(name: string, isRoomNeeded = false): void {
+  remove(name: string, isSpaceNeeded = false): void {
     const path = join(this.place, name);
     // On Windows, an open file keeps its name until it is closed.
-    if (isRoomNeeded || process.platform === "win32") {
+    if (isSpaceNeeded || process.platform === "win32") {
       trying(path, () => rmSync(path));
       return;
     }

@@ -69,7 +69,7 @@ export async function listenHttp(
   answerFaults(server, refuse, MAX_HEAD_BYTES);
   server.maxConnections = maxConnections;
   keepConnectionsAlive(server, options.keepAlive);
-  makeRoom(server, maxConnections * FULL_SHARE);
+  closeIdleWhenFull(server, maxConnections * FULL_SHARE);
   const { sockets } = options;
   if (sockets !== undefined) {
     const { takeWebSockets } = await import("./web-sockets.ts");
@@ -120,7 +120,7 @@ function makeServer({ tls, maxBodyBytes = 0, nextRequestMs }: HttpOptions) {
 }
 
 /** Closes idle keep-alive connections whenever a new connection brings the total above `most`. */
-function makeRoom(server: Server, most: number): void {
+function closeIdleWhenFull(server: Server, most: number): void {
   let open = 0;
   server.on("connection", (socket: Socket) => {
     open++;
@@ -186,8 +186,11 @@ async function send(
     return;
   }
   const content = new Uint8Array(await response.arrayBuffer());
-  const facts = { ...Object.fromEntries(response.headers), "content-length": content.length };
-  outgoing.writeHead(response.status, facts);
+  const responseHeaders = {
+    ...Object.fromEntries(response.headers),
+    "content-length": content.length,
+  };
+  outgoing.writeHead(response.status, responseHeaders);
   outgoing.end(method === "HEAD" ? undefined : content);
 }
 
@@ -196,10 +199,10 @@ async function sendStream(response: Response, outgoing: ServerResponse): Promise
   outgoing.writeHead(response.status, Object.fromEntries(response.headers));
   outgoing.flushHeaders();
   const reader = response.body!.getReader();
-  let goOn = () => {};
-  outgoing.on("drain", () => goOn());
+  let resume = () => {};
+  outgoing.on("drain", () => resume());
   outgoing.once("close", () => {
-    goOn();
+    resume();
     void reader.cancel().catch(() => {});
   });
   // The client was cut off for not reading, so a graceful end might never complete.
@@ -209,7 +212,7 @@ async function sendStream(response: Response, outgoing: ServerResponse): Promise
     if (done || value === undefined) break;
     if (outgoing.write(value)) continue;
     await new Promise<void>((resolve) => {
-      goOn = resolve;
+      resume = resolve;
     });
   }
   outgoing.end();

@@ -43,7 +43,7 @@ export function exchangeVerdicts(
     return Promise.resolve({ kind: "refusing", reason: distrust });
   }
   return new Promise((resolve) => {
-    let kept: Buffer = Buffer.alloc(0);
+    let buffered: Buffer = Buffer.alloc(0);
     const end = (verdict: Verdict) => {
       clearTimeout(timer);
       socket.off("data", read).off("end", ended).off("close", ended);
@@ -52,11 +52,11 @@ export function exchangeVerdicts(
       resolve(verdict);
     };
     const read = (bytes: Buffer) => {
-      kept = Buffer.concat([kept, bytes]);
-      const at = kept.indexOf(LF);
-      if (at < 0 && kept.length < MAX_LINE_BYTES) return;
-      const rest = kept.subarray(at + 1);
-      end(verdictOf(kept.subarray(0, Math.max(at, 0)).toString("utf8")));
+      buffered = Buffer.concat([buffered, bytes]);
+      const at = buffered.indexOf(LF);
+      if (at < 0 && buffered.length < MAX_LINE_BYTES) return;
+      const rest = buffered.subarray(at + 1);
+      end(verdictOf(buffered.subarray(0, Math.max(at, 0)).toString("utf8")));
       if (rest.length > 0 && !socket.destroyed) socket.unshift(rest);
     };
     const ended = () => end(broken("it closed the connection"));

@@ -104,11 +104,11 @@ function streamOf(
   closed: SocketAdmission["closed"] = () => {},
 ): WebSocketStream {
   const remoteAddress = hostPort(socket.remoteAddress, socket.remotePort);
-  const said = (code: number) => closed(remoteAddress, code);
+  const reportClose = (code: number) => closed(remoteAddress, code);
   /** The value of `bytesRead` at the end of the last complete message. */
   let wholeBytes = socket.bytesRead ?? 0;
   const held = () => (socket.bytesRead ?? 0) - wholeBytes;
-  const stream = new WebSocketStream(messageSocket(webSocket, said, held), {
+  const stream = new WebSocketStream(messageSocket(webSocket, reportClose, held), {
     remoteAddress,
     localAddress: hostPort(socket.localAddress, socket.localPort),
     isEncrypted: "encrypted" in socket,
@@ -126,7 +126,7 @@ function streamOf(
   webSocket.on("error", (error: NodeJS.ErrnoException) => {
     failure = error;
     const why = faultOf(error);
-    if (why !== undefined) said(CLOSINGS[why].code);
+    if (why !== undefined) reportClose(CLOSINGS[why].code);
   });
   webSocket.on("close", () => {
     clearInterval(pings);
@@ -147,7 +147,7 @@ function faultOf({ code = "" }: NodeJS.ErrnoException): ClosingReason | undefine
  */
 function messageSocket(
   webSocket: WebSocket,
-  said: (code: number) => void,
+  reportClose: (code: number) => void,
   held: () => number,
 ): MessageSocket {
   return {
@@ -161,7 +161,7 @@ function messageSocket(
     pause: () => webSocket.pause(),
     resume: () => webSocket.resume(),
     close: (code, reason, graceMs = CLOSE_GRACE_MS) => {
-      if (webSocket.readyState === WebSocket.OPEN) said(code);
+      if (webSocket.readyState === WebSocket.OPEN) reportClose(code);
       webSocket.close(code, reason);
       setTimeout(() => webSocket.terminate(), graceMs).unref();
     },

@@ -87,10 +87,10 @@ export function noWebSocket(): RingletError {
 /** Wraps a standard WebSocket in a stream. */
 export function streamOver(
   socket: WebSocketLike,
-  facts: { readonly remoteAddress: string; readonly isEncrypted: boolean },
+  peer: { readonly remoteAddress: string; readonly isEncrypted: boolean },
 ): ByteStream {
   socket.binaryType = "arraybuffer";
-  const stream = new WebSocketStream(messageSocket(socket), { ...facts, localAddress: "" });
+  const stream = new WebSocketStream(messageSocket(socket), { ...peer, localAddress: "" });
   socket.addEventListener("message", ({ data }) =>
     stream.received(data instanceof ArrayBuffer ? new Uint8Array(data) : undefined),
   );
@@ -98,7 +98,7 @@ export function streamOver(
   socket.addEventListener("error", () => {});
   socket.addEventListener("close", (event) =>
     stream.closed(
-      event.wasClean && ENDS.has(event.code) ? undefined : closeError(facts.remoteAddress, event),
+      event.wasClean && ENDS.has(event.code) ? undefined : closeError(peer.remoteAddress, event),
     ),
   );
   return stream;
