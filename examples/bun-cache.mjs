@@ -1,5 +1,5 @@
-// A web server on Bun that keeps what it has computed in a node of its own, which any Redis client can look into.
-// bun bun-cache.mjs [port for visitors] [port for Redis clients]
+// A web server on Bun that caches pages in an embedded node. Any Redis client can read the cache.
+// Usage: bun bun-cache.mjs [HTTP port] [Redis port]
 import { createNode } from "ringlet/bun";
 
 const hostname = "127.0.0.1";
@@ -8,7 +8,7 @@ const [, , port = "3000", redisPort = "8102"] = process.argv;
 const cache = await createNode({
   listen: { host: hostname, port: Number(redisPort) },
   maxMemoryBytes: 64 * 1024 * 1024,
-  maxMemoryPolicy: "allkeys-lru", // what was not asked for lately makes room
+  maxMemoryPolicy: "allkeys-lru", // evict the least recently used keys
 });
 
 const server = Bun.serve({
@@ -16,16 +16,16 @@ const server = Bun.serve({
   port: Number(port),
   async fetch({ url }) {
     const { pathname } = new URL(url);
-    const kept = await cache.get(pathname);
-    if (kept !== undefined) return new Response(kept, { headers: { "x-cache": "hit" } });
+    const cached = await cache.get(pathname);
+    if (cached !== undefined) return new Response(cached, { headers: { "x-cache": "hit" } });
     const page = await render(pathname);
     await cache.set(pathname, page, { expiresInMs: 60_000 });
     return new Response(page, { headers: { "x-cache": "miss" } });
   },
 });
-console.log(`pages on ${server.url}, the cache on ${hostname}:${cache.address.port}`);
+console.log(`serving pages on ${server.url}, cache on ${hostname}:${cache.address.port}`);
 
-/** What takes long. */
+/** Simulates an expensive page render. */
 async function render(pathname) {
   await Bun.sleep(100);
   return `This is ${pathname}, as it was at ${new Date().toISOString()}.\n`;

@@ -1,4 +1,4 @@
-// Three nodes of one ring in this process; other members would be on other machines.
+// Runs a three-member ring in one process. In production, each member has its own machine.
 import { createNode } from "ringlet/node";
 
 const host = "127.0.0.1";
@@ -12,7 +12,7 @@ try {
   for (const [i, rack] of racks.entries()) {
     nodes.push(
       await createNode({
-        listen: { host, port: 0 }, // for Redis clients: node.address says which port it is
+        listen: { host, port: 0 }, // for Redis clients; node.address has the chosen port
         cluster: { rack, tokens: "0", listen: { host, port: port + i }, seeds },
         readConsistency: "dc_quorum",
         writeConsistency: "dc_quorum",
@@ -21,7 +21,7 @@ try {
   }
   await Promise.all(nodes.map((node) => node.ready({ signal: AbortSignal.timeout(10_000) })));
 
-  // Each answers as soon as it has a quorum; here all shall know each other before one goes.
+  // ready() needs only a quorum. Wait until all members see each other before stopping one.
   const areUp = (node) => node.members().every(({ state }) => state === "up");
   while (!nodes.every(areUp)) await new Promise((resolve) => setTimeout(resolve, 10));
 
@@ -33,11 +33,11 @@ try {
   console.log(await three.execute(["INCRBY", "visits", 2], { consistency: "DC_SAFE_QUORUM" }));
 
   await three.close();
-  await one.set("greeting", "still here"); // two of three hold it: a quorum
+  await one.set("greeting", "still here"); // two of three replicas are still a quorum
   console.log(text(await two.get("greeting")));
 
   await two.close();
-  await one.set("greeting", "alone").catch(({ code, message }) => console.log(code, message));
+  await one.set("greeting", "no quorum").catch(({ code, message }) => console.log(code, message));
 } finally {
   await Promise.all(nodes.map((node) => node.close()));
 }

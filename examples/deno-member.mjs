@@ -1,12 +1,13 @@
-// A member of a ring on Deno, which also counts visits over HTTP: all members together have one count.
-// deno run --allow-net --allow-read --allow-env --allow-sys deno-member.mjs <port for members> <rack> <seeds> <port for visitors>
+// A ring member on Deno that serves a visit counter shared by all members.
+// Usage: deno run --allow-net --allow-read --allow-env --allow-sys deno-member.mjs \
+//   <peer port> <rack> <seeds> <HTTP port>
 import { createNode } from "ringlet/deno";
 
 const host = "127.0.0.1";
 const [port, rack, seeds, visitors] = Deno.args;
 
 const node = await createNode({
-  listen: { host, port: 0 }, // for Redis clients: node.address says which port it is
+  listen: { host, port: 0 }, // for Redis clients; node.address has the chosen port
   cluster: { rack, tokens: "0", listen: { host, port: Number(port) }, seeds: seeds.split(",") },
   readConsistency: "dc_quorum",
   writeConsistency: "dc_quorum",

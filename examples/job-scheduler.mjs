@@ -1,16 +1,16 @@
-// Jobs that run on the nodes of a cluster, given out by a leader that the nodes elect among themselves. Three nodes in this
-// process, of which the leader is stopped half-way: another one takes over, no job is lost, and each has one result.
+// A job scheduler with leader election, on three nodes in one process. The leader assigns the jobs
+// and is stopped partway through. Another node takes over, and every job gets exactly one result.
 import { setTimeout as sleep } from "node:timers/promises";
 import { ClosedError, defineCell, defineMap } from "ringlet/collections";
 import { createNode } from "ringlet/node";
 
-/** Who gives out jobs, and how often that one has said so: { name, beats }. */
+/** The current leader and its heartbeat count: { name, beats }. */
 const leadership = defineCell({ name: "scheduler/leader", type: "leader@1" });
-/** By id: { state: "new" | "given" | "done", to, result }. */
+/** Jobs by ID: { state: "new" | "assigned" | "done", to, result }. */
 const jobs = defineMap({ name: "scheduler/jobs", type: "job@1" });
 
 const BEAT_MS = 100;
-/** A leader that is silent for so long has lost its place. */
+/** Another node takes over if the leader sends no heartbeat for this long. */
 const SILENCE_MS = 1000;
 
 class Scheduler {
@@ -23,11 +23,14 @@ class Scheduler {
   async start() {
     this.leader = await leadership.writer(this.node);
     this.jobs = await jobs.writer(this.node);
-    // Both go on until the node is closed.
+    // Both loops run until the node is closed.
     this.ended = Promise.all([this.lead(), this.work()].map((part) => part.catch(ignoreClosed)));
   }
 
-  /** Every node tries to lead; compareAndSet lets one of them through, and tells a leader that it is none any more. */
+  /**
+   * Campaigns for leadership, and sends heartbeats while this node leads. compareAndSet() lets only
+   * one candidate win, and fails for a leader that has been replaced.
+   */
   async lead() {
     let seen;
     let seenAt = performance.now();
@@ -41,30 +44,33 @@ class Scheduler {
         const { swapped } = await this.leader.compareAndSet(current, next);
         if (swapped && !isMine) console.log(`${this.name} leads`);
         // stop() may have been called while compareAndSet was waiting.
-        if (swapped && !this.isStopped) await this.giveOut();
+        if (swapped && !this.isStopped) await this.assignJobs();
       }
       await sleep(BEAT_MS);
     }
   }
 
-  /** New jobs, and those of nodes that are gone, go to the nodes that are up, in turn. */
-  async giveOut() {
+  /** Assigns new jobs, and the jobs of failed nodes, round-robin to the nodes that are up. */
+  async assignJobs() {
     const up = this.node.members().filter(({ state }) => state === "up");
     const names = up.map(({ member }) => member.rack);
     let turn = 0;
     for (const [id, job] of this.jobs) {
-      const isLost = job.state === "given" && !names.includes(job.to);
+      const isLost = job.state === "assigned" && !names.includes(job.to);
       if (job.state !== "new" && !isLost) continue;
-      await this.jobs.compareAndSet(id, job, { state: "given", to: names[turn++ % names.length] });
+      await this.jobs.compareAndSet(id, job, {
+        state: "assigned",
+        to: names[turn++ % names.length],
+      });
     }
   }
 
-  /** Does what it is given. A result counts only while the job is still this node's. */
+  /** Runs this node's jobs. A result is stored only if the job has not been reassigned. */
   async work() {
     for await (const { type, key, value } of this.jobs.changes({ from: 0 })) {
-      const given = type === "reset" ? [...this.jobs] : [[key, value]];
-      for (const [id, job] of given) {
-        if (job?.state !== "given" || job.to !== this.name) continue;
+      const changed = type === "reset" ? [...this.jobs] : [[key, value]];
+      for (const [id, job] of changed) {
+        if (job?.state !== "assigned" || job.to !== this.name) continue;
         await sleep(20);
         await this.jobs.compareAndSet(id, job, { ...job, state: "done", result: id.length });
       }

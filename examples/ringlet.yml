@@ -1,71 +1,73 @@
-# The configuration of a node, with every key. Keys in comments show their default, or an example if there is none.
-# docs/settings.md explains the keys that are flags, too: they are written with _ for -.
+# An example configuration file that lists every key. A commented-out key shows its default value,
+# or an example if it has no default.
+# Most keys are also flags, with - instead of _. docs/settings.md describes them.
 #
 #   npx ringlet serve --conf-file examples/ringlet.yml --test-conf    checks the file
 #   npx ringlet serve --conf-file examples/ringlet.yml                starts a node
-#   kill -HUP <process id>                                            makes the node read the file again
+#   kill -HUP <process id>                                            reloads the file
 #
-# Flags and RINGLET_ variables win over the file. Keys marked (D) are those of Dynomite, whose files work unchanged; for these keys,
-# 0 means the default. Times are in milliseconds unless the comment says otherwise. Bytes may have a unit: kb, mb, gb.
+# Flags and RINGLET_ environment variables override this file. Keys marked (D) come from Dynomite,
+# whose files work unchanged. For these keys, 0 selects the default.
+# Times are in milliseconds unless stated otherwise. Sizes can have a unit: kb, mb or gb.
 
-ringlet: # the name of the pool, any word
-  # --- The node and its clients -------------------------------------------------------------------------------------------
+ringlet: # the pool name, which can be any word
+  # --- The node and its clients -------------------------------------------------------------------
 
   listen: 127.0.0.1:8102 # (D) address for Redis clients; with data_store: 1, for memcached clients; required
-  # advertise: "" # where clients reach this node, as host:port or host, if that is not where it listens
+  # advertise: "" # the host or host:port that clients use, if it differs from listen
   # cluster_enabled: no # yes: answer as a Redis Cluster node, for clients that add up the replies of all masters
   # memcached_listen: 127.0.0.1:11211 # address for memcached clients, or off (the default)
   # gossip_json_listen: 127.0.0.1:8103 # address for gossip JSON, or off (the default)
   # web_listen: 127.0.0.1:8104 # address for HTTP and WebSockets, or off (the default)
-  stats_listen: 127.0.0.1:22222 # (D) HTTP pages for operators, or off; 0.0.0.0:22222 if the key is missing
+  stats_listen: 127.0.0.1:22222 # (D) address of the HTTP endpoints for monitoring and administration, or off; 0.0.0.0:22222 if the key is missing
   # entropy_listen: 127.0.0.1:8105 # address for snapshots, or off (the default)
-  # log_level: info # debug, info, warn, error, silent; changes on SIGHUP
+  # log_level: info # debug, info, warn, error, silent; reloaded on SIGHUP
 
-  # Where the data is: 0 or redis, 1 or memcache, 2 or embedded (in this node). (D), with 0 as the default.
+  # Where the data is stored: 0 or redis (the default), 1 or memcache, 2 or embedded (in this node). (D)
   data_store: embedded
 
-  # The server that keeps the data, unless the store is embedded: one host:port:weight or /path:weight. A name may follow after a
-  # space. The weight has no meaning. (D)
+  # The backend in proxy mode, as a single host:port:weight or /path:weight, optionally followed by a
+  # space and a name. The weight is ignored. (D)
   # servers:
   #   - 127.0.0.1:22122:1
   # datastore_connections: 1 # (D) 1 to 255
-  # redis_requirepass: secret # password of that server
-  # server_retry_timeout: 10000 # (D) longest wait before the node dials a lost server again
-  # server_failure_limit: 3 # (D) failures in a row after which the server is reported as down
-  # preconnect: true # (D) false counts as not set
-  # auto_eject_hosts: true # (D) false counts as not set
+  # redis_requirepass: secret # the backend's password
+  # server_retry_timeout: 10000 # (D) maximum delay before reconnecting to the backend
+  # server_failure_limit: 3 # (D) consecutive failures before the backend is reported as down
+  # preconnect: true # (D) false is treated as not set
+  # auto_eject_hosts: true # (D) false is treated as not set
 
-  # requirepass: secret # password of this node's clients
-  # ticket_keys: "" # a path: the keys of tickets
+  # requirepass: secret # the password that clients must send
+  # ticket_keys: "" # path of the keys that verify tickets
   # protected_mode: yes
-  # tls_cert_file: "" # a path: with it, clients must use TLS
+  # tls_cert_file: "" # a path; if set, clients must use TLS
   # tls_key_file: ""
   # tls_ca_cert_file: ""
-  # tls_auth_clients: yes # whether they must show a certificate: yes, no, optional
-  # stats_tls: no # HTTPS at stats_listen
+  # tls_auth_clients: yes # whether clients must present a certificate: yes, no, optional
+  # stats_tls: no # serve stats_listen over HTTPS
   # maxclients: 10000
   # maxclients_per_address: 0
   # client_commands_per_second: 0
   # client_bytes_per_second: 0
   # client_burst_ms: 5000
-  # data: "" # a path: the directory for the data, which is in memory only without it
+  # data: "" # the data directory; without it, data is kept only in memory
   # fsync: everysec # always, everysec, no
   # changes_buffer: 8mb
   # rewrite_min: 64mb
   # disk_reserve: 16mb
-  # strict: "" # databases whose commands a majority of the members agrees on: all, or numbers as 0,1
-  # accept_data_loss: no # yes, for one start: go on without what is damaged or missing in data
+  # strict: "" # the databases to replicate with Raft: all, or a list such as 0,1
+  # accept_data_loss: no # set to yes for one start to skip damaged or missing data
   # maxmemory: 0
   # maxmemory_policy: noeviction
   # memory_ceiling: 4095mb
-  # idle_timeout: 0 # seconds after which a silent client is closed; the flag is --timeout
+  # idle_timeout: 0 # seconds before an idle client is disconnected; the flag is --timeout
   # tcp_keepalive: 300 # seconds
   # http_keep_alive_seconds: 75
   # proto_max_bulk_len: 64mb
   # client_query_buffer_limit: 512mb
   # output_limit: 256mb
-  # subscriber_limit: 32mb # what may wait for a subscriber that reads slowly
-  # notify_keyspace_events: "" # which events of keys are told in channels: KEA for most, Ex for keys that expire
+  # subscriber_limit: 32mb # maximum size of the messages queued for one subscriber
+  # notify_keyspace_events: "" # keyspace notifications: KEA for most events, Ex for expired keys
   # busy_reply_threshold: 5000 # in ms
   # script_memory: 256mb
   # in_flight_budget: 256mb
@@ -82,54 +84,55 @@ ringlet: # the name of the pool, any word
   # zset_max_listpack_entries: 128
   # zset_max_listpack_value: 64
   # stats_token: secret
-  # web_origins: "" # pages that may use web_listen, as https://example.org,https://example.com, or *
+  # web_origins: "" # origins allowed to use web_listen, such as https://example.org,https://example.com, or *
   # web_message_bytes: 1mb
 
-  # --- Its place in the cluster. With tokens, the node is a member; without, it is alone ---------------------------------------------
+  # --- Cluster placement. A node without tokens is standalone -------------------------------------
 
   tokens: "0" # (D) one, or several separated by commas
   rack: rack1 # (D) localrack
   datacenter: dc1 # (D) localdc
   # cluster_name: ringlet
-  # hash: murmur # (D) the same on all members
+  # hash: murmur # (D) must be the same on all members
   # hash_tag: '{}' # (D) two characters, in quotes
   # distribution: vnode # or random_slicing
   # slices:
   #   - rack1:dc1:0=18446744073709551615
   # cache: no
-  # counters: "" # keys that count without loss, as visits:*,total; the same on all members
+  # counters: "" # declared counters, such as visits:*,total; must be the same on all members
 
-  # --- The other members ------------------------------------------------------------------------------------------------------
+  # --- The other members --------------------------------------------------------------------------
 
   dyn_listen: 127.0.0.1:8101 # (D)
-  # dyn_advertise: 10.0.0.1:8101 # where others reach this node, if at another address; EC2_PUBLIC_HOSTNAME and PUBLIC_HOSTNAME win
-  # env: aws # (D) begins with aws: EC2_PUBLIC_HOSTNAME, EC2_PUBLIC_IPV4, EC2_LOCAL_IPV4 count, before those without EC2_
+  # dyn_advertise: 10.0.0.1:8101 # the address that other members use; EC2_PUBLIC_HOSTNAME and PUBLIC_HOSTNAME override it
+  # env: aws # (D) if it starts with aws, EC2_PUBLIC_HOSTNAME, EC2_PUBLIC_IPV4 and EC2_LOCAL_IPV4 override the variables without EC2_
 
-  # host:port:rack:datacenter:tokens of each. A name may follow after a space. This node may be among them. (D)
+  # Each seed is host:port:rack:datacenter:tokens, optionally followed by a space and a name. The list
+  # can include this node. (D)
   # dyn_seeds:
   #   - 10.0.0.2:8101:rack2:dc1:0
   #   - 10.0.0.3:8101:rack3:dc1:0
 
-  # Where the node asks for more members when it starts: simple_provider (nowhere), florida_provider (HTTP; variables
+  # How the node discovers more members at startup: simple_provider (no discovery), florida_provider (HTTP; variables
   # DYNOMITE_FLORIDA_IP, _PORT, _REQUEST), dns_provider (TXT records of DYNOMITE_DNS_NAME). (D)
   # dyn_seed_provider: simple_provider
   # dns_server: 127.0.0.1:53
 
-  # read_consistency: dc_one # (D) dc_quorum, dc_safe_quorum, dc_each_safe_quorum; changes on SIGHUP for new connections
+  # read_consistency: dc_one # (D) dc_quorum, dc_safe_quorum, dc_each_safe_quorum; reloaded on SIGHUP for new connections
   # write_consistency: dc_one # (D)
-  # timeout: 5000 # (D) how long a command may wait for other members; request_timeout_ms is the same; changes on SIGHUP
+  # timeout: 5000 # (D) how long a command may wait for other members; an alias of request_timeout_ms; reloaded on SIGHUP
   # request_timeout_ms: 5000
-  # speculative_retry_ms: 0 # how long a read waits for one replica; 0: a sixteenth of request_timeout_ms
+  # speculative_retry_ms: 0 # how long a read waits for one replica; 0 means 1/16 of request_timeout_ms
 
   # cluster_secret_file: /etc/ringlet/secret # encrypts the links between members
   # secure_server_option: none # (D) rack, datacenter, all
   # pem_key_file: conf/dynomite.pem # (D)
   # enable_gossip: false # (D)
   # gos_interval: 30000 # (D)
-  # mbuf_size: 16384 # (D) the buffers of Dynomite nodes: 512 to 512000, a multiple of 16
-  # conn_msg_rate: 50000 # (D) requests a second to a Dynomite node in another datacenter
-  # local_peer_connections: 1 # (D) 1 to 255; no effect: one connection keeps the order of writes
-  # remote_peer_connections: 1 # (D) the same
+  # mbuf_size: 16384 # (D) buffer size of the Dynomite nodes: 512 to 512000, a multiple of 16
+  # conn_msg_rate: 50000 # (D) requests per second to a Dynomite node in another datacenter
+  # local_peer_connections: 1 # (D) 1 to 255; ignored, because a single connection preserves the order of writes
+  # remote_peer_connections: 1 # (D) also ignored
   # read_repairs_enabled: false # (D)
 
   # blocked_retry_ms: 100
@@ -137,8 +140,8 @@ ringlet: # the name of the pool, any word
   # max_stamp_ahead_ms: 10000
   # max_pending_requests: 1048576
   # max_link_pending_requests: 1048576
-  # peer_transport: tcp # websocket: for networks that let only HTTP through
-  # link_framing: 2 # 1: use the protocol of Dynomite with all members
+  # peer_transport: tcp # use websocket on networks that allow only HTTP
+  # link_framing: 2 # 1 selects Dynomite's protocol for all members
   # max_version_1_connections: 1024
   # max_link_queue: 64mb
   # max_frame: 72mb
@@ -149,52 +152,52 @@ ringlet: # the name of the pool, any word
   # reconnect_min_ms: 100
   # reconnect_max_ms: 5000
   # require_encryption: false
-  # peer_tls_cert_file: "" # a path: with it, members use TLS
+  # peer_tls_cert_file: "" # a path; if set, members use TLS
   # peer_tls_key_file: ""
   # peer_tls_ca_cert_file: ""
   # peer_tls_auth_clients: yes
   # copy_page: 256kb
   # copy_parallel: 1
-  # hint_window_ms: 10800000 # how long writes are kept for a member that is away
+  # hint_window_ms: 10800000 # how long hints are stored for an unreachable member
   # hint_bytes: 256mb
   # hint_bytes_per_member: 64mb
   # hint_bytes_per_second: 64mb
   # repair_interval_ms: 10000 # how often replicas compare their data
   # repair_bytes_per_second: 32mb
   # repair_parallel: 2
-  # repair_settle_ms: 60000 # how long tombstones stay, at least
+  # repair_settle_ms: 60000 # minimum lifetime of a tombstone
 
-  # member_gossip_ms: 200 # how often members compare what they know of the others
+  # member_gossip_ms: 200 # interval of the membership gossip
   # member_fanout: sqrt # bounded, sqrt, unbounded
   # member_fanout_bound: 3
   # member_probe_ms: 1000 # how often each member is pinged
 
-  # move_bytes_per_second: 256mb # what a member copies when it takes over keys of others; half of it while clients wait
-  # leave_on_stop: false # hand the data over and leave the cluster on SIGTERM; not for restarts
-  # leave_timeout_ms: 600000 # how long that may take
+  # move_bytes_per_second: 256mb # copy rate during a membership change; halved while clients are waiting
+  # leave_on_stop: false # hand off the data and leave the cluster on SIGTERM; do not use for restarts
+  # leave_timeout_ms: 600000 # timeout for leaving the cluster
 
-  # group_voters: 3 # members that vote in a new group
+  # group_voters: 3 # number of voters in a new Raft group
   # group_readers: "" # members that never vote or lead: dc2,dc1/rack3
-  # group_ticket: "" # a path: the ticket that this node shows to groups with tickets
-  # group_ticket_keys: "" # a path: the keys of such tickets
-  # group_heartbeat: 50 # ms, as the next two
+  # group_ticket: "" # path of the ticket that this node presents to groups that require one
+  # group_ticket_keys: "" # path of the keys that verify those tickets
+  # group_heartbeat: 50
   # group_election: 300
   # group_timeout: 5000
   # group_max_command: 1mb
   # group_max_waiting: 64mb
   # group_max_collections: 10000
   # group_snapshot_entries: 20000
-  # group_sync_batch: 1mb # how members get the state of a group that lack it
-  # group_sync_retry: 1000 # ms, as the next two
+  # group_sync_batch: 1mb # batch size when a lagging member downloads the state of a group
+  # group_sync_retry: 1000
   # group_sync_timeout: 15000
   # group_sync_keep: 30000
 
-  # map_max_entries: 65536 # keys of the cluster-wide map, deleted ones included
+  # map_max_entries: 65536 # maximum keys in the cluster-wide map, including deleted keys
   # map_max_version_ahead: 4294967296
-  # map_name: "" # name of this node in the map, another one on every node; its place by default
-  # gossip_json_peers: "" # programs that are told the map: 10.0.0.5:7000,10.0.0.6:7000
+  # map_name: "" # this node's unique name in the map; defaults to a name such as dc1/rack1/0
+  # gossip_json_peers: "" # applications that receive the map: 10.0.0.5:7000,10.0.0.6:7000
   # gossip_json_interval: 200 # ms
-  # gossip_json_fanout: auto # how many of them at a time: auto, bounded, sqrt or unbounded
+  # gossip_json_fanout: auto # peers contacted at a time: auto, bounded, sqrt or unbounded
   # gossip_json_fanout_bound: 3
   # gossip_json_max_message: 64kb
   # gossip_json_max_connections: 256
@@ -204,8 +207,8 @@ ringlet: # the name of the pool, any word
   # recon_iv_file: "" # (D) a path: its first 16 bytes are the iv
   # entropy_allow_plain: no # also accept streams that are not encrypted
   # entropy_peers: "" # host:port, separated by commas
-  # entropy_format: records # or commands, for receivers of other engines
-  # entropy_send_address: "" # an IP address of this machine to send from
+  # entropy_format: records # or commands, if the receiver is not Ringlet
+  # entropy_send_address: "" # the local IP address to send from
   # entropy_interval_ms: 300000
   # entropy_timeout_ms: 30000
   # entropy_stream: 64mb
@@ -213,10 +216,10 @@ ringlet: # the name of the pool, any word
   # entropy_header_bytes: 1024
   # entropy_max_stream: 4294967294
   # entropy_max_staged: 8gb
-  # entropy_folder: "" # where long streams wait until they are complete
+  # entropy_folder: "" # directory that holds large streams until they are complete
   # entropy_max_connections: 16
 
-  # --- Keys of Dynomite that have no effect here; each gives a warning ------------------------------------------
+  # --- Dynomite keys that Ringlet ignores, with a warning -----------------------------------------
 
   # backlog: 512
   # client_connections: 0

@@ -1,8 +1,9 @@
-// Sends data of a program over the entropy channel, and takes it in: node examples/snapshots.mjs
+// Sends and receives application data over the entropy channel.
+// Usage: node examples/snapshots.mjs
 import { receiveSnapshots, sendSnapshot } from "ringlet/node";
 
 const randomBytes = () => crypto.getRandomValues(new Uint8Array(16));
-const secret = { key: randomBytes(), iv: randomBytes() }; // the same on both machines
+const secret = { key: randomBytes(), iv: randomBytes() }; // the sender and receiver share these
 
 let prices = new Map([["tea", 3]]);
 const sink = {

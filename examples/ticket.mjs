@@ -1,4 +1,5 @@
-// Makes a ticket that lasts an hour: node examples/ticket.mjs <file with the secret>
+// Signs a ticket (JWT) that is valid for one hour.
+// Usage: node examples/ticket.mjs <secret file>
 import { readFileSync } from "node:fs";
 import { SignJWT } from "jose";
 

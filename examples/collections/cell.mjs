@@ -1,4 +1,4 @@
-// One value that all nodes share. Here there is one node; with others in a cluster nothing changes.
+// A Cell holds one value that all nodes share. The same code works in a cluster.
 import { defineCell } from "ringlet/collections";
 import { createNode } from "ringlet/node";
 
@@ -8,13 +8,13 @@ const node = await createNode({ listen: { host: "127.0.0.1", port: 0 } });
 try {
   const cell = await config.writer(node);
   const { version } = await cell.set({ retries: 3 });
-  console.log(cell.value, "is there since version", version);
+  console.log(cell.value, "was set at version", version);
 
-  // Only if nobody else was faster; who loses is told what there is.
+  // The first call succeeds. The second fails, and returns the actual value.
   console.log(await cell.compareAndSet({ retries: 3 }, { retries: 4 }));
   console.log(await cell.compareAndSet({ retries: 3 }, { retries: 9 }));
 
-  // The same, again until it succeeds.
+  // update() retries the compare-and-set until it succeeds.
   await cell.update((current) => ({ ...current, timeoutMs: 500 }));
 
   const reader = await config.reader(node);

@@ -1,4 +1,4 @@
-// Two collections that agree in a group of their own, beside all others.
+// Places two collections in their own Raft group.
 import { defineCell, defineMap } from "ringlet/collections";
 import { createNode } from "ringlet/node";
 
@@ -11,7 +11,7 @@ try {
   const [map, cell] = await Promise.all([prices.writer(node), shop.writer(node)]);
   await Promise.all([map.set("tea", 350), cell.set({ isOpen: true })]);
   console.log(map.get("tea"), cell.value);
-  console.log("one group:", map.groupId === cell.groupId, map.groupId);
+  console.log("same group:", map.groupId === cell.groupId, map.groupId);
 } finally {
   await node.close();
 }

@@ -1,4 +1,4 @@
-// Values one after the other: here, a line of people of whom several counters call the next.
+// A List holds ordered values. Here it is a waiting line that several desks serve.
 import { defineList } from "ringlet/collections";
 import { createNode } from "ringlet/node";
 
@@ -10,11 +10,11 @@ try {
   await list.pushAll(["ada", "grace", "edsger"]);
   await list.insert(1, "alan");
 
-  // Whoever asks first gets the first; nobody is called twice.
+  // Concurrent calls to shift() never return the same item.
   const called = await Promise.all([list.shift(), list.shift()]);
   console.log(called.map(({ value }) => value));
 
-  // The place may be somebody else's by now: what was meant is said, too.
+  // Remove the first item only if it is still the expected one.
   console.log(await list.remove(0, { expect: "edsger" }));
   console.log([...list]);
 } finally {

@@ -1,4 +1,4 @@
-// Values by key, in the order of the keys.
+// A Map holds values by key, and iterates in key order.
 import { defineMap } from "ringlet/collections";
 import { createNode } from "ringlet/node";
 
@@ -14,7 +14,7 @@ try {
     ["fruit/pear", 5],
     ["tool/saw", 1],
   ]);
-  // Five buyers at once: each gets another one.
+  // Five concurrent updates of the same key. None of them is lost.
   const sold = Array.from({ length: 5 }, () => map.update("fruit/pear", (left) => left - 1));
   console.log((await Promise.all(sold)).map(({ value }) => value));
   console.log([...map]);

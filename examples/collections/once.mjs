@@ -1,4 +1,4 @@
-// A value that the first one decides: here, who may migrate a database.
+// A Once can be set only once. Here it decides who runs a database migration.
 import { defineOnce } from "ringlet/collections";
 import { createNode } from "ringlet/node";
 
@@ -10,10 +10,10 @@ try {
   const waiting = once.value({ signal: AbortSignal.timeout(5000) });
   const results = await Promise.all(["ada", "grace"].map((name) => once.set(name)));
   console.log(
-    "who has won:",
+    "won:",
     results.map(({ won }) => won),
   );
-  console.log("all are told:", await waiting);
+  console.log("decided value:", await waiting);
 } finally {
   await node.close();
 }

@@ -1,4 +1,4 @@
-// Values of which each is there once.
+// A Set holds distinct values.
 import { defineSet } from "ringlet/collections";
 import { createNode } from "ringlet/node";
 

@@ -1,4 +1,5 @@
-// A program that goes on when the member that it is connected to dies: node ioredis.mjs 127.0.0.1:8102 127.0.0.1:8103 127.0.0.1:8104
+// Switches to another member when the connected member fails.
+// Usage: node ioredis.mjs 127.0.0.1:8102 127.0.0.1:8103 127.0.0.1:8104
 import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
 
@@ -11,20 +12,24 @@ let next = 1;
 const redis = new Redis({
   ...addresses[0],
   connectTimeout: 2000,
-  commandTimeout: 10_000, // longer than the member's own --request-timeout-ms
-  // A command that has lost its connection may have run. ioredis would send it again; let retry() decide.
+  commandTimeout: 10_000, // longer than the member's --request-timeout-ms
+  // A command may have run even if its connection was lost. Do not let ioredis resend it, so that
+  // only retry() does.
   maxRetriesPerRequest: 0,
   retryStrategy(attempts) {
     Object.assign(redis.options, addresses[next++ % addresses.length]);
     return Math.min(50 * attempts, 1000);
   },
-  // A member that is still starting answers LOADING: go to the next one.
+  // A member that is still starting replies with LOADING. Try the next member.
   reconnectOnError: (error) => error.message.startsWith("LOADING"),
 });
 redis.on("error", (error) => console.error(`connection: ${error.code ?? error.message}`));
 redis.on("reconnecting", () => console.error("connection: lost, trying the next member"));
 
-/** Runs a command until a member answers it. Only for commands that may run twice: GET, SET, DEL, HSET, EXPIRE … */
+/**
+ * Retries a command until a member replies. Use this only for idempotent commands, such as GET,
+ * SET, DEL, HSET and EXPIRE.
+ */
 async function retry(run, attempts = 20) {
   for (let attempt = 1; ; attempt++) {
     try {

@@ -1,24 +1,28 @@
-// A program that goes on when the member that it is connected to dies: node node-redis.mjs 127.0.0.1:8102 127.0.0.1:8103 127.0.0.1:8104
+// Switches to another member when the connected member fails.
+// Usage: node node-redis.mjs 127.0.0.1:8102 127.0.0.1:8103 127.0.0.1:8104
 import { setTimeout as sleep } from "node:timers/promises";
 import { createClient } from "redis";
 
 const addresses = process.argv.slice(2);
 let next = 0;
-/** A promise of the client that is connected. */
+/** A promise for the connected client. */
 let current;
 
 /** Connects to the next member. */
 async function connect() {
   const client = createClient({
     url: `redis://${addresses[next++ % addresses.length]}`,
-    commandOptions: { timeout: 10_000 }, // longer than the member's own --request-timeout-ms
+    commandOptions: { timeout: 10_000 }, // longer than the member's --request-timeout-ms
     socket: { connectTimeout: 2000, reconnectStrategy: false },
   });
   client.on("error", (error) => console.error(`connection: ${error.code ?? error.message}`));
   return client.connect();
 }
 
-/** Runs a command until a member answers it. Only for commands that may run twice: GET, SET, DEL, HSET, EXPIRE … */
+/**
+ * Retries a command until a member replies. Use this only for idempotent commands, such as GET,
+ * SET, DEL, HSET and EXPIRE.
+ */
 async function retry(run, attempts = 20) {
   for (let attempt = 1; ; attempt++) {
     current ??= connect();
@@ -28,7 +32,7 @@ async function retry(run, attempts = 20) {
     } catch (error) {
       const isFinal = /^(WRONGTYPE|NOAUTH|NOPERM|OOM|ERR (?!Dynomite:|Peer:))/.test(error.message);
       if (isFinal || attempt === attempts) throw error;
-      // Others may have moved on to the next member already.
+      // A concurrent call may already have switched to the next member.
       if (current === connection) current = undefined;
       connection.then((client) => client.isOpen && client.destroy()).catch(() => {});
       await sleep(Math.min(50 * attempt, 1000));

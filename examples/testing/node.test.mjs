@@ -1,4 +1,4 @@
-// Tests with the runner of Node.js: node --test
+// A test for the Node.js test runner. Run it with: node --test
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test } from "node:test";
 import { createClient } from "redis";
@@ -8,7 +8,7 @@ let node;
 let client;
 
 before(async () => {
-  node = await createNode({ listen: "127.0.0.1:0" }); // 0: any free port
+  node = await createNode({ listen: "127.0.0.1:0" }); // port 0 picks a free port
   client = await createClient({ url: node.url }).connect();
 });
 beforeEach(() => client.flushAll());

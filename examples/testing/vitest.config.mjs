@@ -1,2 +1,2 @@
-// Tests with Vitest are those that import it.
+// Restricts Vitest to its own example, because this directory also has tests for other runners.
 export default { test: { include: ["vitest.test.mjs"] } };

@@ -1,4 +1,4 @@
-// Tests with Vitest: npx vitest run
+// A test for Vitest. Run it with: npx vitest run
 import { createClient } from "redis";
 import { createNode } from "ringlet/node";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";

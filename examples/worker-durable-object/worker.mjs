@@ -1,11 +1,12 @@
-// A member of a ring in a Durable Object. The Worker answers visitors, Redis commands over HTTP and WebSockets, and the other members.
+// A ring member in a Durable Object. The Worker serves a visit counter, Redis commands over HTTP
+// and WebSockets, and connections from other members.
 import { memberObject } from "ringlet/workers";
 
 export const Member = memberObject((env) => ({
   cluster: {
     rack: "rack3",
     tokens: "0",
-    advertise: { host: env.HOST, port: Number(env.PORT) }, // where the other members reach this Worker
+    advertise: { host: env.HOST, port: Number(env.PORT) }, // this Worker's public address
     seeds: env.SEEDS.split(","),
     secret: env.CLUSTER_SECRET,
   },

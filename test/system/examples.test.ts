@@ -48,7 +48,7 @@ it("examples/changes.mjs is told what others do to the keys that it follows", as
 it("examples/gossip-json.mjs shares the map of a node with two programs", async () => {
   expect(await runExample("gossip-json")).toEqual([
     "the node has 4711n",
-    "the program has { build: 4711, tested: 4711 }",
+    "the peer has { build: 4711, tested: 4711 }",
   ]);
 });
 
@@ -61,7 +61,7 @@ it("examples/snapshots.mjs keeps what it has when it cannot read a snapshot", as
 
 it.each([
   ["cell", "now { retries: 4, timeoutMs: 500 }", "now undefined"],
-  ["once", "who has won: [ true, false ]", "all are told: ada"],
+  ["once", "won: [ true, false ]", "decided value: ada"],
   ["map", "[ 4, 3, 2, 1, 0 ]", "set fruit/pear 0", "delete fruit/apple undefined"],
   ["set", "now [ 'export', 'search' ]", "false", "now [ 'search' ]", "true true"],
   ["list", "[ 'ada', 'alan' ]", "[ 'grace', 'edsger' ]"],

@@ -1,2 +1,2 @@
-// Closes the node when all test files are done.
+// Closes the node after all test files have run.
 export default () => globalThis.node.close();

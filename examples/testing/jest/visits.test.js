@@ -1,4 +1,4 @@
-// A test file, with a database of its own for each worker of Jest.
+// A Jest test file. Each Jest worker uses its own database.
 const { createClient } = require("redis");
 
 const client = createClient({
