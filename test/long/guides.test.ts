@@ -1,0 +1,96 @@
+// Runs the code blocks of the guides for BullMQ, sessions and bundlers against the real packages.
+import { readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it, type TestContext } from "vitest";
+import { blocksOf, PageShell } from "../system/page-shell.ts";
+import { requirePackages, requireProgram } from "../system/programs.ts";
+import { until } from "../system/until.ts";
+
+/** Returns a shell in an empty project that has Ringlet and the packages of tools/<name>. */
+function projectWith(context: TestContext, name: string): PageShell {
+  const packages = join(requirePackages(context, name), "node_modules");
+  const shell = new PageShell(requireProgram(context, "redis-cli"));
+  const installed = join(shell.folder, "node_modules");
+  const present = readdirSync(installed);
+  for (const entry of readdirSync(packages).filter((entry) => !present.includes(entry))) {
+    symlinkSync(join(packages, entry), join(installed, entry));
+  }
+  return shell;
+}
+
+/** Runs an example, and checks that it prints exactly what the comments after console.log() say. */
+async function expectDocumentedOutput(shell: PageShell, example: string): Promise<void> {
+  const lines = [...example.matchAll(/^console\.log.*; \/\/ (.*)$/gm)].map(([, line]) => line);
+  expect(lines).not.toEqual([]);
+  expect((await shell.program(example)).trimEnd().split("\n")).toEqual(lines);
+}
+
+it("docs/bullmq.md: a worker completes a job on an embedded node", async (context) => {
+  const [example] = blocksOf("docs/bullmq.md", "A queue on an embedded node");
+  await expectDocumentedOutput(projectWith(context, "packages"), example!.text);
+});
+
+it("docs/bullmq.md: BullMQ finds the leader through Sentinel, with a password", async (context) => {
+  const shell = projectWith(context, "packages");
+  const [start, example] = blocksOf("docs/bullmq.md", "A queue with automatic failover");
+  shell.set("RINGLET_REQUIREPASS", "secret");
+  shell.set("REDIS_PASSWORD", "secret");
+  // A busy machine must not cause an election, because BullMQ would print the reconnection.
+  shell.set("RINGLET_GROUP_ELECTION", "2000");
+  const output = await shell.start(`${start!.text.trim()} --port ${await shell.port(8102)}`);
+  await until(() => output().includes("Connect:"), output);
+  expect(await shell.run("redis-cli -p 8102 GET key")).toContain("NOAUTH");
+  for (const port of [8102, 8103, 8104]) {
+    const write = `REDISCLI_AUTH=secret redis-cli -p ${port} SET key value`;
+    await until(async () => (await shell.run(write)) === "OK\n");
+  }
+  await expectDocumentedOutput(shell, example!.text);
+});
+
+it("docs/sessions.md: sessions and rate limits are stored in the node", async (context) => {
+  const shell = projectWith(context, "packages");
+  const block = (heading: string) => blocksOf("docs/sessions.md", heading)[0]!.text;
+  const output = await shell.start(block("Sessions and rate limits"));
+  await until(() => output().includes("ready on"), output);
+
+  shell.set("SESSION_SECRET", "a secret for this test");
+  shell.set("PORT", "0");
+  const visit = `
+    await new Promise((resolve) => server.once("listening", resolve));
+    const url = "http://127.0.0.1:" + server.address().port;
+    const first = await fetch(url);
+    process.stdout.write(await first.text());
+    const cookie = first.headers.get("set-cookie").split(";")[0];
+    process.stdout.write(await (await fetch(url, { headers: { cookie } })).text());
+    process.stdout.write(await (await fetch(url)).text());
+    console.log((await client.keys("sess:*")).length, "sessions");
+    server.close();
+    server.closeAllConnections();
+    await client.close();`;
+  expect(await shell.program(block("Sessions with express-session"), "", visit)).toBe(
+    "Visit 1\nVisit 2\nVisit 1\n2 sessions\n",
+  );
+
+  await expectDocumentedOutput(shell, block("Rate limits with rate-limiter-flexible"));
+  await expectDocumentedOutput(shell, block("Rate limits over HTTP with @upstash/ratelimit"));
+});
+
+it("docs/bundlers.md: esbuild bundles an application with an embedded node", async (context) => {
+  const shell = projectWith(context, "bundlers");
+  const [application, session] = blocksOf("docs/bundlers.md", "Bundling for Node.js");
+  writeFileSync(join(shell.folder, "server.mjs"), application!.text);
+  shell.set("PATH", `${join(shell.folder, "node_modules/.bin")}:${process.env.PATH}`);
+  expect(await shell.session(session!.text)).toBe(session!.text);
+});
+
+it("docs/bundlers.md: a reloaded module reuses its node", async (context) => {
+  const shell = new PageShell(requireProgram(context, "redis-cli"));
+  const [module] = blocksOf("docs/bundlers.md", "One node per process");
+  writeFileSync(join(shell.folder, "node.mjs"), module!.text);
+  const reload = `
+    const first = await (await import("./node.mjs?first")).getNode();
+    const second = await (await import("./node.mjs?second")).getNode();
+    console.log(first === second); // true
+    await first.close();`;
+  await expectDocumentedOutput(shell, reload.replace(/^ +/gm, ""));
+});
