@@ -98,7 +98,7 @@ it("docs/web.md: commands go over HTTP and WebSockets, and from an edge node", a
 
   const [client] = blocksOf("docs/web.md", "WebSockets");
   expect(await shell.program(client!.text, "", "await client.close();")).toBe("2\n");
-  const [edge] = blocksOf("docs/web.md", "Nodes at the edge");
+  const [edge] = blocksOf("docs/web.md", "Edge nodes");
   const printed = await shell.program(edge!.text, "", "await greetings.ready; await node.close();");
   expect(printed).toContain("online");
 });

@@ -1,4 +1,4 @@
-// The tables of the commands that Redis clients can send, one for each group.
+// Generates the command reference tables in docs/, one for each command group.
 import { sessionCommands } from "../../src/server/session-commands.ts";
 import type { CommandFacts } from "../../src/store/commands/command.ts";
 import { commands } from "../../src/store/commands/commands.ts";
@@ -11,7 +11,7 @@ const ALL: readonly Listed[] = [...commands, ...sessionCommands].sort((a, b) =>
   a.name < b.name ? -1 : 1,
 );
 
-/** All that can be called, each by its whole name: a subcommand stands for the command that it is of. */
+/** Every callable command by its full name. Subcommands are listed instead of their parent. */
 export const allCommands: readonly (readonly [name: string, facts: CommandFacts])[] = ALL.flatMap(
   (row) => [
     ...(row.subcommands === undefined ? [[row.name, row] as const] : []),
@@ -19,31 +19,31 @@ export const allCommands: readonly (readonly [name: string, facts: CommandFacts]
   ],
 );
 
-/** The groups of which there are commands. */
+/** The names of all command groups. */
 export const commandGroups: readonly string[] = [...new Set(ALL.map(({ group }) => group))];
 
-/** The subcommands of a command. Throws for one that has none. */
+/** Returns the table of a command's subcommands. Throws if the command has none. */
 export function subcommandsTable(command: string): string {
   const subcommands = ALL.find(({ name }) => name === command)?.subcommands;
   if (subcommands === undefined) throw new Error(`${command} has no subcommands`);
   const rows = subcommands.map((row) => [calledAs(row, command), row.summary]);
-  return markdownTable(["command", "what it does"], rows);
+  return markdownTable(["command", "description"], rows);
 }
 
-/** The commands of a group. Throws for a group without any. */
+/** Returns the table of the commands in a group. Throws if the group is empty. */
 export function commandsTable(group: string): string {
   const listed = ALL.filter((command) => command.group === group);
   if (listed.length === 0) throw new Error(`no command is in the group ${group}`);
   const rows = listed.map((row) => {
     const { summary, subcommands = [] } = row;
     const names = subcommands.map((sub) => sub.name.toUpperCase()).sort();
-    const behind = names.length === 0 ? "" : ` Subcommands: ${names.join(", ")}.`;
-    return [calledAs(row), `${summary}${behind}`];
+    const suffix = names.length === 0 ? "" : ` Subcommands: ${names.join(", ")}.`;
+    return [calledAs(row), `${summary}${suffix}`];
   });
-  return markdownTable(["command", "what it does"], rows);
+  return markdownTable(["command", "description"], rows);
 }
 
-/** The name and the arguments. */
+/** Formats the name and arguments of a command as inline code. */
 function calledAs({ name, syntax = "" }: CommandFacts, parent = ""): string {
   const whole = `${parent} ${name}`.trimStart().toUpperCase();
   return `\`${`${whole} ${shownSyntax(syntax)}`.trimEnd()}\``;
