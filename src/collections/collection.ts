@@ -105,14 +105,14 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
   readonly #unwatch: () => void;
   #isClosed = false;
   /** The machine's `changedAt` at the time of the last `change` event. */
-  #told: LogIndex;
+  #notifiedAt: LogIndex;
 
   constructor(opened: Opened<M>) {
     super();
     this.name = opened.name;
     this.groupId = opened.groupId;
     this.#opened = opened;
-    this.#told = this.machine.changedAt;
+    this.#notifiedAt = this.machine.changedAt;
     this.when = new When(this.#waits, this, () => this.watched());
     this.#unwatch = opened.hosted.watch((event) => this.#onEvent(event));
   }
@@ -186,9 +186,9 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
     const { canWrite, hosted, maxEntryBytes } = this.#opened;
     optionsOf(WAIT, options);
     if (!canWrite) throw new ReadOnlyError({ value: given });
-    this.#assertGoesOn(given, options);
+    this.#assertUsable(given, options);
     return this.#order.run(prepare(), async (bytes) => {
-      this.#assertGoesOn(given, options);
+      this.#assertUsable(given, options);
       if (bytes.length > maxEntryBytes) {
         const size = { bytes: bytes.length, maxBytes: maxEntryBytes };
         throw new TooLargeError("collection", size, { value: given });
@@ -197,7 +197,7 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
     });
   }
 
-  #assertGoesOn(given: unknown, { signal }: WaitOptions): void {
+  #assertUsable(given: unknown, { signal }: WaitOptions): void {
     if (this.#isClosed) throw new ClosedError("none", { value: given });
     if (signal?.aborted) throw new AbortError("none", { value: given, cause: signal.reason });
   }
@@ -282,8 +282,8 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
       this.#close();
     } else if (type === "online" || type === "offline") {
       this.dispatchEvent(new Event(type));
-    } else if (this.#told !== this.machine.changedAt) {
-      this.#told = this.machine.changedAt;
+    } else if (this.#notifiedAt !== this.machine.changedAt) {
+      this.#notifiedAt = this.machine.changedAt;
       this.dispatchEvent(new Event("change"));
     }
   }

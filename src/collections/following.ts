@@ -4,7 +4,7 @@
  * that was lost, the consumer receives the whole state instead.
  */
 import type { WaitOptions } from "../group/hosted.ts";
-import { type Commit, changesBehind, type Version } from "../group/version.ts";
+import { type Commit, changesAfter, type Version } from "../group/version.ts";
 import type { LogIndex } from "../raft/position.ts";
 import { BadVersionError, BusyError, ClosedError, OfflineError } from "./collection-error.ts";
 
@@ -36,8 +36,8 @@ export interface Followed<C, S> {
  */
 export function versionFrom(from: unknown): Version {
   const isText = typeof from === "string" && from.trim() !== "";
-  const isKept = isText || from === null || ["number", "bigint"].includes(typeof from);
-  const place = isKept ? Number(from) : Number.NaN;
+  const isStored = isText || from === null || ["number", "bigint"].includes(typeof from);
+  const place = isStored ? Number(from) : Number.NaN;
   if (place >= 0 && place < Number.POSITIVE_INFINITY) return place;
   throw new BadVersionError(from);
 }
@@ -53,7 +53,7 @@ export async function* follow<C, S>(
    * The index of the last entry whose changes were yielded. An older state must come from a
    * different log.
    */
-  let toldIndex = 0;
+  let yieldedIndex = 0;
   let isKnown = from <= followed.version;
   if (!isKnown) {
     const reached = await reaches(followed, from, options);
@@ -61,21 +61,21 @@ export async function* follow<C, S>(
     isKnown = reached === "reached";
   }
   for (;;) {
-    const isOfThisLog = isKnown && followed.changedAt >= toldIndex;
+    const isOfThisLog = isKnown && followed.changedAt >= yieldedIndex;
     const commits = isOfThisLog ? followed.changesSince(seen) : undefined;
     if (commits === undefined) {
       isKnown = true;
-      toldIndex = followed.changedAt;
-      seen = toldIndex;
+      yieldedIndex = followed.changedAt;
+      seen = yieldedIndex;
       yield { version: seen, change: undefined, state: followed.freeze() };
       continue;
     }
-    yield* changesBehind(seen, commits, followed.isWanted);
+    yield* changesAfter(seen, commits, followed.isWanted);
     // Advance by whole entries. Their remaining changes were filtered out.
-    toldIndex = commits.at(-1)?.version ?? toldIndex;
-    seen = Math.max(seen, toldIndex);
-    const hasNews = () => followed.changedAt > seen || followed.changedAt < toldIndex;
-    if ((await followed.until(hasNews, options)) === "closed") return;
+    yieldedIndex = commits.at(-1)?.version ?? yieldedIndex;
+    seen = Math.max(seen, yieldedIndex);
+    const hasChanges = () => followed.changedAt > seen || followed.changedAt < yieldedIndex;
+    if ((await followed.until(hasChanges, options)) === "closed") return;
   }
 }
 

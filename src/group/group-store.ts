@@ -94,8 +94,8 @@ export class GroupStore {
     try {
       const { last, ...persisted } = await this.#loadLog(identity);
       const state = await this.#get(KEY.state);
-      const wasKept = persisted.entries.length > 0 || isSealed(identity);
-      if (state === undefined && wasKept) throw this.#damage("its vote");
+      const wasPersisted = persisted.entries.length > 0 || isSealed(identity);
+      if (state === undefined && wasPersisted) throw this.#damage("its vote");
       const { noted = last, ...hardState } = readState(state);
       if (noted !== last) throw this.#damage(`entry ${last + 1} of its log`);
       this.#last = last;
@@ -133,12 +133,12 @@ export class GroupStore {
     }
   }
 
-  /** If `takesPart` is true, a damaged entry ends the log instead of causing an error. */
-  async #loadLog(identity: Uint8Array, takesPart = false) {
+  /** If `allowsTruncation` is true, a damaged entry ends the log instead of causing an error. */
+  async #loadLog(identity: Uint8Array, allowsTruncation = false) {
     const reader = new FieldReader(identity);
     const who = { id: reader.text(), founders: readConfiguration(reader) };
     const persisted = await this.#loadSnapshot(await this.#get(KEY.snapshot), who.founders);
-    const entries = await this.#loadEntries(persisted.snapshot.at.index, takesPart);
+    const entries = await this.#loadEntries(persisted.snapshot.at.index, allowsTruncation);
     const last = entries.at(-1)?.index ?? persisted.snapshot.at.index;
     return { ...who, ...persisted, entries, last };
   }
@@ -241,7 +241,7 @@ export class GroupStore {
     return { snapshot, parts };
   }
 
-  async #loadEntries(after: LogIndex, takesPart: boolean): Promise<readonly Entry[]> {
+  async #loadEntries(after: LogIndex, allowsTruncation: boolean): Promise<readonly Entry[]> {
     const entries: Entry[] = [];
     for (let from = after + 1; ; from = entries.at(-1)!.index + 1) {
       const page = await this.#persistence.scan(
@@ -254,7 +254,7 @@ export class GroupStore {
         const next = (entries.at(-1)?.index ?? after) + 1;
         const entry = isSound(key, value) ? readEntry(new FieldReader(value)) : undefined;
         if (entry?.index !== next) {
-          if (takesPart) return entries;
+          if (allowsTruncation) return entries;
           throw this.#damage(`entry ${next} of its log`);
         }
         entries.push(entry);

@@ -306,7 +306,7 @@ export class Group {
         answerReads: (reads) => this.#requests.answerReads(reads, this.version),
         flush: () => links.flush(),
         failed: (error) => this.fail(error),
-        begin: () => this.#tellMember(raft),
+        begin: () => this.#sendRequests(raft),
       },
       settings.get("groupSnapshotEntries"),
     );
@@ -333,7 +333,7 @@ export class Group {
   }
 
   /** Sends the accumulated proposals and reads to the leader. Runs at the end of a turn. */
-  #tellMember(raft: Raft): void {
+  #sendRequests(raft: Raft): void {
     const { leader } = raft;
     if (this.#news.isNewLeader(leader)) {
       // Proposals that were sent to the previous leader may not be in any log.
@@ -361,7 +361,7 @@ export class Group {
       const applied = this.#applied.apply(entry);
       if (applied === undefined) continue;
       this.#requests.applied(applied, this.state, entry, this.#now);
-      this.#news.tellBatch(applied, entry);
+      this.#news.emitBatch(applied, entry);
     }
     this.#requests.appliedAll(this.version);
     this.#news.tell({ type: "applied" });

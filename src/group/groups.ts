@@ -56,14 +56,14 @@ export class Groups {
   readonly #begun = new Map<string, Begun>();
   readonly #all = new Map<string, Group>();
   readonly #observers = new Map<string, Observers>();
-  readonly #said: RepeatedLog;
+  readonly #repeatedLog: RepeatedLog;
   #isClosed = false;
 
   /** Throws GROUP_NO_VOTERS if all members are read-only. */
   constructor(parts: GroupsParts) {
     const { links, log, places, settings } = parts;
     this.#parts = parts;
-    this.#said = new RepeatedLog(log);
+    this.#repeatedLog = new RepeatedLog(log);
     const common = new GroupDefinition();
     requireVoters(common, whoIsIn(common, places(), settings), places());
     links.onUnknown((fullName) => this.#heardOf(fullName));
@@ -189,7 +189,7 @@ export class Groups {
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;
       const message = `This node cannot join a group that other nodes use: ${error.message}`;
-      this.#said.say(fullName, error.code, `${message}.`);
+      this.#repeatedLog.say(fullName, error.code, `${message}.`);
     }
   }
 

@@ -49,9 +49,9 @@ export function objectionTo(
   const others = present.filter(stays);
   const next = [...staying];
   while (next.length < voters.length) {
-    const [heir] = nextVoters(next, others, who);
-    if (heir === undefined) break;
-    next.push(heir);
+    const [successor] = nextVoters(next, others, who);
+    if (successor === undefined) break;
+    next.push(successor);
   }
   if (next.length === 0 && !comes.some((place) => who.mayVote(place))) {
     return `no other member can vote in the group ${name}, and its collections would be lost. To accept the loss, add --lose-group ${commandNameOf(name)}`;

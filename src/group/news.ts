@@ -35,7 +35,7 @@ export class GroupNews {
     for (const listener of [...this.#listeners]) listener(event);
   }
 
-  tellBatch(applied: Applied, at: Position): void {
+  emitBatch(applied: Applied, at: Position): void {
     for (const listener of this.#batchListeners) listener(applied, at);
   }
 

@@ -69,7 +69,7 @@ export class Operator {
   async manage(request: OperatorRequest, timeoutMs: number): Promise<void> {
     const { runtime, send, touch } = this.#parts;
     const deadline = runtime.monotonic() + timeoutMs;
-    const patient = runtime.monotonic() + Math.min(TIMEOUT_MS, timeoutMs);
+    const graceEndsAt = runtime.monotonic() + Math.min(TIMEOUT_MS, timeoutMs);
     if (request.action !== "remove" && this.#parts.who().readers.includes(request.node)) {
       throw new GroupError(
         "GROUP_READER",
@@ -82,9 +82,9 @@ export class Operator {
         const message = "the group has not started, as far as this node knows; nothing was changed";
         throw new GroupError("GROUP_OFFLINE", message);
       }
-      if (isSo(raft, request)) return;
+      if (isComplete(raft, request)) return;
       const change = this.#changeFor(raft, request);
-      if (typeof change === "string" && runtime.monotonic() > patient) {
+      if (typeof change === "string" && runtime.monotonic() > graceEndsAt) {
         throw new GroupError("GROUP_STANDSTILL", `${change}; nothing was changed`);
       }
       if (runtime.monotonic() > deadline) {
@@ -115,8 +115,10 @@ export class Operator {
     else if (action === "remove" && id === raft.id) {
       // Transfer leadership first and let the successor remove this node, so that the group always
       // has a leader.
-      const heir = configuration.voters.find((other) => other !== id && present.includes(other));
-      if (heir !== undefined) raft.transfer(heir);
+      const successor = configuration.voters.find(
+        (other) => other !== id && present.includes(other),
+      );
+      if (successor !== undefined) raft.transfer(successor);
     } else {
       const change = this.#changeFor(raft, request, present);
       if (typeof change === "object") raft.change(change);
@@ -176,7 +178,7 @@ function withVoter(
   if (haveMajority(next, present)) {
     return { voters: next, learners: learners.filter((one) => one !== id) };
   }
-  return `${nodeOf(id)} cannot vote yet: ${standstillOf(next, present)}. Start it first`;
+  return `${nodeOf(id)} cannot vote yet: ${describeLostQuorum(next, present)}. Start it first`;
 }
 
 function withoutVoter(
@@ -193,25 +195,28 @@ function withoutVoter(
   // If the group manages its voters automatically, it would restore the vote unless there is a
   // replacement.
   if (who.followsMembers && others.length < who.founders.length) {
-    const [heir] = nextVoters(others, there, who);
-    if (heir === undefined) return `no other member can replace ${node} as a voter`;
-    next = [...others, heir];
+    const [successor] = nextVoters(others, there, who);
+    if (successor === undefined) return `no other member can replace ${node} as a voter`;
+    next = [...others, successor];
     if (racksOf(next) < racksOf(voters)) return `no other member can vote in the rack of ${node}`;
   }
   if (!haveMajority(next, there)) {
-    return `${node} must remain a voter: ${standstillOf(next, there)}. Start the other voters first or, if they are permanently lost, use ringlet group recover`;
+    return `${node} must remain a voter: ${describeLostQuorum(next, there)}. Start the other voters first or, if they are permanently lost, use ringlet group recover`;
   }
   const rest = learners.filter((one) => one !== id && !next.includes(one));
   return { voters: next, learners: present.includes(id) ? [...rest, id] : rest };
 }
 
 /** Explains that `voters` would not have a quorum. */
-function standstillOf(voters: readonly NodeId[], present: readonly NodeId[]): string {
+function describeLostQuorum(voters: readonly NodeId[], present: readonly NodeId[]): string {
   const there = voters.filter((id) => present.includes(id)).length;
   return `the group would lose its quorum, because ${there} of ${voters.length} voters would be connected, and ${majority(voters.length)} are needed`;
 }
 
-function isSo({ configuration, leader, log }: Raft, { action, node }: OperatorRequest): boolean {
+function isComplete(
+  { configuration, leader, log }: Raft,
+  { action, node }: OperatorRequest,
+): boolean {
   if (action === "lead") return leader !== undefined && nodeOf(leader) === node;
   if (isJoint(configuration) || log.configurationIndex > log.committed) return false;
   return configuration.voters.some((id) => nodeOf(id) === node) === (action === "add");

@@ -100,7 +100,7 @@ export interface MemberOwner {
 }
 
 /** The maximum size of the cache of node names. */
-const MOST_NODES = 256;
+const MAX_CACHED_NAMES = 256;
 
 export class OwnMember {
   readonly #parts: OwnMemberParts;
@@ -304,7 +304,7 @@ export class OwnMember {
   sendTo(id: NodeId, packet: Packet): void {
     let node = this.#nodes.get(id);
     if (node === undefined) {
-      if (this.#nodes.size === MOST_NODES) this.#nodes.clear();
+      if (this.#nodes.size === MAX_CACHED_NAMES) this.#nodes.clear();
       node = nodeOf(id);
       this.#nodes.set(id, node);
     }
@@ -367,7 +367,7 @@ export class OwnMember {
 
   #tick(): void {
     this.#owner.ticks();
-    const anew = this.#standstill.tick();
+    const newLog = this.#standstill.tick();
     const raft = this.#raft;
     if (raft === undefined) {
       // Try again, because the wait for non-voting members may have timed out.
@@ -375,23 +375,23 @@ export class OwnMember {
       return;
     }
     raft.tick();
-    if (anew !== undefined) {
-      this.#owner.beginEmpty(anew.after);
-      raft.beginAnew(anew);
+    if (newLog !== undefined) {
+      this.#owner.beginEmpty(newLog.after);
+      raft.beginAnew(newLog);
     }
-    this.#keepMembers(raft);
+    this.#manageMembers(raft);
     this.#owner.ticked(raft);
     this.#owner.touch();
   }
 
-  #keepMembers(raft: Raft): void {
+  #manageMembers(raft: Raft): void {
     if (raft.role !== "leader" || raft.isHandingOver) return;
     const present = this.present.map((id): Present => ({ id, matches: raft.matchOf(id) }));
     const { committed } = raft.log;
     const who = this.#parts.who();
-    const heir = heirOf(raft.configuration, present, committed, who);
+    const successor = heirOf(raft.configuration, present, committed, who);
     const membership = membershipFor(raft.configuration, present, committed, who);
-    if (heir !== undefined) raft.transfer(heir);
+    if (successor !== undefined) raft.transfer(successor);
     else if (membership !== undefined) raft.change(membership);
   }
 }

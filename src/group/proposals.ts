@@ -131,7 +131,7 @@ export class Proposals {
     version: LogIndex,
   ): boolean {
     if (batch.session !== this.#session) return false;
-    if (isForgotten) this.#beginAnew();
+    if (isForgotten) this.#startNewSession();
     const places = versionsOfLast(version, batch.commands.length, steps);
     for (const [at, place] of places.entries()) {
       const number = batch.first + at;
@@ -168,7 +168,7 @@ export class Proposals {
 
   /** Handles the eviction of a session by the group. */
   forgotten(session: bigint): void {
-    if (session === this.#session) this.#beginAnew();
+    if (session === this.#session) this.#startNewSession();
   }
 
   /** Rejects the commands of a batch that was refused. */
@@ -220,7 +220,7 @@ export class Proposals {
    * Starts a new session after the group has evicted the current one. Commands that were already
    * sent are rejected, because their outcome is unknown.
    */
-  #beginAnew(): void {
+  #startNewSession(): void {
     const rest: Waiting[] = [];
     for (const number of [...this.#waiting.keys()]) {
       const waiting = this.#take(number)!;

@@ -27,9 +27,9 @@ export interface StandstillParts extends LostLogParts {
  * The time without a leader after which members report the end of their logs, in ms. It is longer
  * than a normal election.
  */
-const SHOW_AFTER_MS = 2000;
+const REPORT_AFTER_MS = 2000;
 /** The time without a leader after which the reason is logged, in ms. */
-const SAY_AFTER_MS = 3000;
+const LOG_AFTER_MS = 3000;
 
 export class Standstill {
   readonly #parts: StandstillParts;
@@ -37,7 +37,7 @@ export class Standstill {
   readonly #holders: LogHolders;
   /** The monotonic time since which there has been no leader, in ms. */
   #since: number | undefined;
-  #said: string | undefined;
+  #loggedReason: string | undefined;
   #hasRaft = false;
   /** The reason why this node has left the group. Undefined if it has not. */
   #failure: string | undefined;
@@ -98,8 +98,8 @@ export class Standstill {
       this.#lostLog.isFound();
       this.#holders.clear();
       this.#since = undefined;
-      if (this.#said !== undefined) log.info(`The group ${name} has a leader.`);
-      this.#said = undefined;
+      if (this.#loggedReason !== undefined) log.info(`The group ${name} has a leader.`);
+      this.#loggedReason = undefined;
       return undefined;
     }
     const now = monotonic();
@@ -108,20 +108,20 @@ export class Standstill {
     this.#hasRaft = raft !== undefined;
     this.#since ??= now;
     const lasts = now - this.#since;
-    if (lasts >= SAY_AFTER_MS) this.#say();
+    if (lasts >= LOG_AFTER_MS) this.#logReason();
     if (raft === undefined) return undefined;
     const { present } = founding;
-    if (lasts >= SHOW_AFTER_MS) this.#holders.tick(raft, present, now);
+    if (lasts >= REPORT_AFTER_MS) this.#holders.tick(raft, present, now);
     if (!raft.holdsLog) return this.#lostLog.consider(present);
     this.#lostLog.isFound();
     return undefined;
   }
 
   /** Logs the reason for the outage, unless it is the same as last time. */
-  #say(): void {
+  #logReason(): void {
     const { unavailableReason } = this;
-    if (unavailableReason === this.#said || unavailableReason === undefined) return;
-    this.#said = unavailableReason;
+    if (unavailableReason === this.#loggedReason || unavailableReason === undefined) return;
+    this.#loggedReason = unavailableReason;
     this.#parts.log.warn(`${capitalised(unavailableReason)}.`);
   }
 }

@@ -59,7 +59,7 @@ interface Visitor {
 
 export class TicketedLinks implements GroupLinks {
   readonly #parts: TicketedLinksParts;
-  readonly #said: RepeatedLog;
+  readonly #repeatedLog: RepeatedLog;
   readonly #visitors = new Map<string, Visitor>();
   readonly #timer: Timer;
   #onPacket: (from: string, packet: Uint8Array) => void = () => undefined;
@@ -78,7 +78,7 @@ export class TicketedLinks implements GroupLinks {
   constructor(parts: TicketedLinksParts) {
     const { links, runtime, log, group } = parts;
     this.#parts = parts;
-    this.#said = new RepeatedLog(log);
+    this.#repeatedLog = new RepeatedLog(log);
     links.onPacket(group, (from, packet) => this.#received(from, packet));
     links.onLink((name, isUp) => {
       if (isUp) this.#show(name, true);
@@ -165,7 +165,7 @@ export class TicketedLinks implements GroupLinks {
       const reason = TEXT.decode(packet.subarray(2, 2 + MAX_TEXT_BYTES));
       this.#refusals.set(from, reason);
       this.#hosts.delete(from);
-      this.#tell(from);
+      this.#updateLinkState(from);
       this.#say(
         `by ${from}`,
         `${from} does not let this node into the group ${this.#parts.group}: ${reason}`,
@@ -193,8 +193,8 @@ export class TicketedLinks implements GroupLinks {
       if (asks) this.#show(from, false);
       // A member replies with its own ticket only after it has admitted this node.
       else this.#refusals.delete(from);
-      this.#said.forget(from);
-      this.#tell(from);
+      this.#repeatedLog.forget(from);
+      this.#updateLinkState(from);
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;
       if (this.#visitors.get(from) !== visitor) return;
@@ -211,11 +211,11 @@ export class TicketedLinks implements GroupLinks {
     this.#visitors.delete(name);
     this.#refusals.delete(name);
     this.#hosts.delete(name);
-    this.#tell(name);
+    this.#updateLinkState(name);
   }
 
   /** Notifies the group if a member's connection state has changed. */
-  #tell(name: string): void {
+  #updateLinkState(name: string): void {
     const isUp = this.#isIn(name) && !this.#refusals.has(name);
     if (isUp === this.#up.has(name)) return;
     if (isUp) this.#up.add(name);
@@ -239,7 +239,7 @@ export class TicketedLinks implements GroupLinks {
   }
 
   #say(topic: string, message: string): void {
-    this.#said.say(topic, message, `${message}.`);
+    this.#repeatedLog.say(topic, message, `${message}.`);
   }
 }
 

@@ -55,7 +55,7 @@ export function unavailableReasonOf(view: GroupView): string | undefined {
     returned.length === 0
       ? ""
       : `${listOf(returned)} restarted without the log, and so without ${returned.length === 1 ? "its vote" : "their votes"}. `;
-  return `${votes}. ${lost}${wayOut(view)}`;
+  return `${votes}. ${lost}${recoveryAdvice(view)}`;
 }
 
 function waitsForLeader({ name, absent }: GroupView): string {
@@ -63,7 +63,7 @@ function waitsForLeader({ name, absent }: GroupView): string {
   return absent.length === 0 ? waits : `${waits}, and is not connected to ${listOf(absent)}`;
 }
 
-function wayOut({ name, holders: [newest], absent, followsMembers }: GroupView): string {
+function recoveryAdvice({ name, holders: [newest], absent, followsMembers }: GroupView): string {
   const recover = `\`ringlet group recover${name === DEFAULT_GROUP ? "" : ` --group ${commandNameOf(name)}`}\``;
   if (newest === undefined) {
     return absent.length === 0

@@ -38,7 +38,7 @@ export interface PlacedChange<C> {
  * wanted change gets the version of the end of that command, so a consumer that waits for the
  * version returned by a write finds it.
  */
-export function* changesBehind<C>(
+export function* changesAfter<C>(
   from: Version,
   commits: readonly Commit<C>[],
   isWanted: (change: C) => boolean,

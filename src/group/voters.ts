@@ -39,14 +39,16 @@ export function nextVoters(
   const free = present.filter(
     (id) => candidates.includes(nodeOf(id)) && !names.includes(nodeOf(id)),
   );
-  const crowdAt = (id: NodeId): number => {
+  const densityAt = (id: NodeId): number => {
     const [datacenter, rack] = [datacenterOf(nodeOf(id)), rackOf(nodeOf(id))];
     const inRack = names.filter((name) => rackOf(name) === rack).length;
     const inDatacenter = names.filter((name) => datacenterOf(name) === datacenter).length;
     return inRack * (names.length + 1) + inDatacenter;
   };
   const turnOf = (id: NodeId): number => candidates.indexOf(nodeOf(id));
-  return free.sort((one, other) => crowdAt(one) - crowdAt(other) || turnOf(one) - turnOf(other));
+  return free.sort(
+    (one, other) => densityAt(one) - densityAt(other) || turnOf(one) - turnOf(other),
+  );
 }
 
 /** Returns the number of distinct racks among the voters. */
@@ -87,17 +89,18 @@ export function withVotersThatStay(
     const out = leaving.find((id) => !there.includes(id)) ?? leaving[0];
     if (out !== undefined) {
       const others = voters.filter((id) => id !== out);
-      const [heir] = nextVoters(others, there, who);
-      if (heir === undefined) return others.length === 0 ? undefined : others;
-      return isCaughtUp(heir) ? [...others, heir] : undefined;
+      const [successor] = nextVoters(others, there, who);
+      if (successor === undefined) return others.length === 0 ? undefined : others;
+      return isCaughtUp(successor) ? [...others, successor] : undefined;
     }
     // A departing leader must transfer leadership first, so there must be a voter that stays.
-    const lacks = going.length > 0 && voters.length === 1 ? 1 : who.founders.length - voters.length;
+    const missing =
+      going.length > 0 && voters.length === 1 ? 1 : who.founders.length - voters.length;
     let more = voters;
-    for (let i = 0; i < lacks; i++) {
-      const [heir] = nextVoters(more, there, who);
-      if (heir === undefined || !isCaughtUp(heir)) break;
-      more = [...more, heir];
+    for (let i = 0; i < missing; i++) {
+      const [successor] = nextVoters(more, there, who);
+      if (successor === undefined || !isCaughtUp(successor)) break;
+      more = [...more, successor];
     }
     // An even number of voters needs as large a quorum as the next odd number.
     if (going.length === 0 && more.length % 2 === 0) more = more.slice(0, -1);
@@ -108,9 +111,9 @@ export function withVotersThatStay(
   function spreadOut(): readonly NodeId[] | undefined {
     for (const out of voters) {
       const others = voters.filter((id) => id !== out);
-      const [heir] = out === leader ? [] : nextVoters(others, there, who);
-      if (heir === undefined || !isCaughtUp(heir)) continue;
-      if (racksOf([...others, heir]) > racksOf(voters)) return [...others, heir];
+      const [successor] = out === leader ? [] : nextVoters(others, there, who);
+      if (successor === undefined || !isCaughtUp(successor)) continue;
+      if (racksOf([...others, successor]) > racksOf(voters)) return [...others, successor];
     }
     return undefined;
   }

@@ -69,13 +69,13 @@ const DEAD_AFTER = 2.25;
 const DEAD_AFTER_FOR_ONE = 4.4;
 const ACCUSERS = 2;
 /** The sequence number of an unsolicited ACK. Pings never use it. */
-const I_LIVE = 0;
+const UNSOLICITED_ACK = 0;
 const MAX_NUMBER = 0xffff_ffff;
 /**
  * A gap of this many ms between calls means that this process was paused and could not receive
  * replies.
  */
-const STOOD_STILL_MS = 500;
+const PAUSE_MS = 500;
 
 interface Watched {
   readonly id: string;
@@ -121,7 +121,7 @@ export class FailureDetector {
   readonly #suspects = new Set<Watched>();
   /** The cached order. Undefined if it must be rebuilt. */
   #order: Order | undefined;
-  #number = I_LIVE;
+  #number = UNSOLICITED_ACK;
   #turn = 0;
   #probeAt: number;
   #calledAt: number;
@@ -187,7 +187,7 @@ export class FailureDetector {
       this.#become(watched, "alive", "it is reachable again", now);
       // Make the member refute the accusation, so that nodes without a link to it learn that it is
       // alive.
-      this.#tellAccused(watched, 0);
+      this.#notifyAccused(watched, 0);
     }
   }
 
@@ -210,15 +210,15 @@ export class FailureDetector {
    * members are not blamed for the pause.
    */
   wake(now: number): void {
-    const stoodMs = now - this.#calledAt;
+    const pausedMs = now - this.#calledAt;
     this.#calledAt = now;
-    if (stoodMs < STOOD_STILL_MS) return;
+    if (pausedMs < PAUSE_MS) return;
     this.health.worse();
-    for (const probe of this.#probes.values()) probe.sentAt += stoodMs;
+    for (const probe of this.#probes.values()) probe.sentAt += pausedMs;
     for (const watched of this.#watched.values()) {
-      watched.phi.pass(stoodMs);
-      watched.accusedSince += stoodMs;
-      if (watched.silentSince !== undefined) watched.silentSince += stoodMs;
+      watched.phi.pass(pausedMs);
+      watched.accusedSince += pausedMs;
+      if (watched.silentSince !== undefined) watched.silentSince += pausedMs;
     }
   }
 
@@ -267,7 +267,7 @@ export class FailureDetector {
     if (accused === this.#options.self) {
       // Reply directly, because the sender may declare this node dead before the new record reaches
       // it.
-      this.#options.send(from, { kind: "ack", number: I_LIVE });
+      this.#options.send(from, { kind: "ack", number: UNSOLICITED_ACK });
       if (this.#options.accused(incarnation)) this.health.worse();
       return;
     }
@@ -403,7 +403,7 @@ export class FailureDetector {
     this.#judge(watched, now);
   }
 
-  #tellAccused(watched: Watched, silentMs: number): void {
+  #notifyAccused(watched: Watched, silentMs: number): void {
     const accusation = this.#accusationOf(watched, this.#options.self, silentMs);
     this.#options.send(watched.id, accusation);
   }

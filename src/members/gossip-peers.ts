@@ -81,7 +81,7 @@ const RETRY_MS = { reconnectMinMs: 200, reconnectMaxMs: 5000 } as const;
 export class GossipPeers {
   readonly #parts: GossipPeersParts;
   readonly #limits: GossipJsonLimits;
-  readonly #said: RepeatedLog;
+  readonly #repeatedLog: RepeatedLog;
   readonly #draw: Draw;
   readonly #targets = new Map<string, Target>();
   /** The peers from the setting `gossipJsonPeers`. */
@@ -95,7 +95,7 @@ export class GossipPeers {
     const { settings, log, runtime } = parts;
     this.#parts = parts;
     this.#limits = gossipJsonLimits(settings);
-    this.#said = new RepeatedLog(log);
+    this.#repeatedLog = new RepeatedLog(log);
     const seed = runtime.randomBytes(4);
     this.#draw = new Draw(new DataView(seed.buffer, seed.byteOffset).getUint32(0));
     this.#configure(settings.get("gossipJsonPeers"));
@@ -255,8 +255,8 @@ export class GossipPeers {
     if (error === undefined) {
       target.backoff.reset();
       target.view = { name, state: name === undefined ? "silent" : "up", error: undefined };
-      if (name === map.self) this.#sayNameIsTaken(target, topic);
-      else this.#said.forget(topic);
+      if (name === map.self) this.#logNameConflict(target, topic);
+      else this.#repeatedLog.forget(topic);
       return;
     }
     // The peer may come back without its data, so resend everything.
@@ -264,16 +264,16 @@ export class GossipPeers {
     target.retryAt = now + target.backoff.next(runtime);
     target.view = { name: target.view.name, state: "down", error: error.message };
     const reason = error.message;
-    this.#said.say(
+    this.#repeatedLog.say(
       topic,
       reason,
       `The map cannot be sent to the gossip JSON peer ${target.name}: ${reason}.`,
     );
   }
 
-  #sayNameIsTaken({ name }: Target, topic: string): void {
+  #logNameConflict({ name }: Target, topic: string): void {
     const { self } = this.#parts.map;
-    this.#said.say(
+    this.#repeatedLog.say(
       topic,
       "name",
       `The gossip JSON peer ${name} has the same name as this node, ${self}. Give each its own name (--map-name), or remove the peer if it is this node.`,

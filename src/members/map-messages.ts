@@ -15,7 +15,7 @@ import { MAX_MAP_KEY_BYTES, type MapEntry } from "./map-entry.ts";
  * A member's reply for one entry: it is the latest there, the member has a newer entry, or the
  * member's map is full.
  */
-export const HELD = { yes: 0, newer: 1, noRoom: 2 } as const;
+export const HELD = { yes: 0, newer: 1, full: 2 } as const;
 
 export type MapMessage =
   | { readonly kind: "digest"; readonly digest: bigint }

@@ -22,7 +22,7 @@ import {
 /** The maximum size of the entries in one request, in bytes. */
 const PAGE_BYTES = 64 * 1024;
 /** The number of ticks before entries are resent to a member whose map was full. */
-const NO_ROOM_TICKS = 60;
+const FULL_RETRY_TICKS = 60;
 
 /** The request that is in flight to a member: entries or a digest. */
 type Flight = { readonly entries: readonly MapEntry[] } | { readonly digest: bigint };
@@ -55,7 +55,7 @@ interface Peer {
   /** True if the last request failed. Nothing is sent until the next tick. */
   waits: boolean;
   /** The number of ticks until the keys in `lacking` are resent. */
-  untilRoom: number;
+  ticksUntilRetry: number;
 }
 
 export class MapReplication {
@@ -85,7 +85,7 @@ export class MapReplication {
       differed: undefined,
       sentAllFor: undefined,
       waits: false,
-      untilRoom: 0,
+      ticksUntilRetry: 0,
     });
   }
 
@@ -169,7 +169,8 @@ export class MapReplication {
     else this.#noteHeld(peer, flight.entries, body);
     peer.flight = undefined;
     if (peer.pending.size === 0 && !peer.asks) peer.isCompared = true;
-    if (peer.lacking.size > 0 && peer.untilRoom === 0) peer.untilRoom = NO_ROOM_TICKS;
+    if (peer.lacking.size > 0 && peer.ticksUntilRetry === 0)
+      peer.ticksUntilRetry = FULL_RETRY_TICKS;
   }
 
   /** Handles a failed request. Its contents are resent after the next tick. */
@@ -201,7 +202,7 @@ export class MapReplication {
           peer?.pending.add(entry.key);
           return HELD.newer;
         case "full":
-          return HELD.noRoom;
+          return HELD.full;
       }
     });
   }
@@ -212,7 +213,7 @@ export class MapReplication {
     for (const peer of peers) {
       peer.waits = false;
       if (peer.differed !== undefined) peer.asks = true;
-      if (peer.untilRoom === 0 || --peer.untilRoom > 0) continue;
+      if (peer.ticksUntilRetry === 0 || --peer.ticksUntilRetry > 0) continue;
       for (const key of peer.lacking) peer.pending.add(key);
       peer.lacking.clear();
     }
@@ -242,7 +243,7 @@ export class MapReplication {
       );
     }
     entries.forEach(({ key }, i) => {
-      if (held[i] === HELD.noRoom) peer.lacking.add(key);
+      if (held[i] === HELD.full) peer.lacking.add(key);
       else peer.lacking.delete(key);
     });
   }

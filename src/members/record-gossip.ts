@@ -72,7 +72,7 @@ export class RecordGossip {
     for (const to of draw.some(peers, fanoutOf(fanout(), peers.length))) {
       // The record's owner and its sender already have it.
       const news = fresh.filter(([id, from]) => id !== to && from !== to);
-      this.#tell(
+      this.#sendRecords(
         to,
         news.flatMap(([id]) => table.held(id) ?? []),
       );
@@ -135,19 +135,19 @@ export class RecordGossip {
       }
     }
     for (const id of there.keys()) if (!table.hasForgotten(id)) ids.push(id);
-    this.#tell(from, news);
+    this.#sendRecords(from, news);
     if (ids.length > 0) send(from, { kind: "wanted", ids });
   }
 
   wanted(from: string, ids: readonly string[]): void {
-    this.#tell(
+    this.#sendRecords(
       from,
       ids.flatMap((id) => this.#options.table.held(id) ?? []),
     );
   }
 
   /** Sends records, split into as many messages as necessary. */
-  #tell(to: string, news: readonly HeldRecord[]): void {
+  #sendRecords(to: string, news: readonly HeldRecord[]): void {
     let records: Uint8Array[] = [];
     let length = 0;
     for (const { bytes } of news) {

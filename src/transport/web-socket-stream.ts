@@ -53,12 +53,14 @@ export class WebSocketStream implements ByteStream {
 
   constructor(
     socket: MessageSocket,
-    facts: Pick<ByteStream, "remoteAddress" | "localAddress"> & { readonly isEncrypted: boolean },
+    metadata: Pick<ByteStream, "remoteAddress" | "localAddress"> & {
+      readonly isEncrypted: boolean;
+    },
   ) {
     this.#socket = socket;
-    this.remoteAddress = facts.remoteAddress;
-    this.localAddress = facts.localAddress;
-    this.isEncrypted = facts.isEncrypted;
+    this.remoteAddress = metadata.remoteAddress;
+    this.localAddress = metadata.localAddress;
+    this.isEncrypted = metadata.isEncrypted;
   }
 
   get bufferedBytes(): number {

@@ -37,7 +37,7 @@ export class MachineFeed {
   #state: { readonly parts: Iterator<Uint8Array>; readonly at: Position } | undefined;
   #owed: readonly Owed[] = [];
   #wasOnline = false;
-  #tellsProgress = false;
+  #reportsProgress = false;
 
   /** `from` is the observer's current position, or START if it has no state. */
   constructor(group: Group, recent: RecentCommands, from: Position, sink: FeedSink) {
@@ -66,7 +66,7 @@ export class MachineFeed {
    * machine.
    */
   tick(): void {
-    this.#tellsProgress = this.#at.index < this.#group.version;
+    this.#reportsProgress = this.#at.index < this.#group.version;
     this.goOn();
   }
 
@@ -137,10 +137,10 @@ export class MachineFeed {
     const { position, isOnline } = this.#group;
     const ahead = position.index - this.#at.index;
     const isNewest = isOnline && ahead >= 0;
-    const isWanted = ahead > 0 && (this.#tellsProgress || this.#owed.length > 0);
+    const isWanted = ahead > 0 && (this.#reportsProgress || this.#owed.length > 0);
     if (isNewest === this.#wasOnline && !isWanted) return undefined;
     this.#wasOnline = isNewest;
-    this.#tellsProgress = false;
+    this.#reportsProgress = false;
     if (ahead > 0) this.#at = position;
     return { type: "reached", at: this.#at, isOnline: isNewest };
   }

@@ -69,10 +69,10 @@ export class Observer {
     const { group, settings, wanted, mayMake, from, sink } = this.#parts;
     try {
       const { signal } = this.#left;
-      if (!mayMake) await this.#isThere();
+      if (!mayMake) await this.#waitForMachine();
       const machine = await new GroupMachines(group).numberOf(wanted, { signal });
       const origin = group.origin!;
-      if (from !== undefined && from.origin !== origin) throw begunAnew();
+      if (from !== undefined && from.origin !== origin) throw groupLost();
       if (signal.aborted) return;
       this.#recent = this.#parts.visit(machine);
       this.#feed = new MachineFeed(group, this.#recent, from?.at ?? START, sink);
@@ -186,7 +186,7 @@ export class Observer {
     if (batch !== undefined) waiting.set(batch.session, this);
   }
 
-  async #isThere(): Promise<void> {
+  async #waitForMachine(): Promise<void> {
     await new Promise<void>((resolve) => {
       this.#found = resolve;
       this.tick();
@@ -200,7 +200,7 @@ export class Observer {
   }
 }
 
-const begunAnew = (): GroupError =>
+const groupLost = (): GroupError =>
   new GroupError(
     "GROUP_LOST",
     "the group has lost its data and started again, so earlier versions are no longer valid: open the collection again",

@@ -43,7 +43,7 @@ export class Observers {
   /** The observed machines, by machine number. */
   readonly #visited = new Map<number, Visited>();
   /** The machines with commands that their observers have not been sent yet. */
-  readonly #behind = new Set<Visited>();
+  readonly #unsent = new Set<Visited>();
   /** The observers with a pending batch, by session. */
   readonly #waiting = new Map<bigint, Observer>();
   #endWatch: (() => void) | undefined;
@@ -115,14 +115,14 @@ export class Observers {
     for (const [machine, { observers, leftAt }] of this.#visited) {
       if (observers.size === 0 && leftAt < before) this.#visited.delete(machine);
     }
-    this.#forgetMost();
+    this.#enforceMemoryLimit();
     if (this.#all.size > 0 || this.#visited.size > 0) return;
     this.#endWatch?.();
     this.#endWatch = undefined;
   }
 
   /** Enforces MAX_RECENT_BYTES. Lagging observers of a dropped history receive a snapshot. */
-  #forgetMost(): void {
+  #enforceMemoryLimit(): void {
     const all = [...this.#visited.values()].map(({ recent }) => recent);
     let bytes = all.reduce((sum, recent) => sum + recent.bytes, 0);
     if (bytes <= MAX_RECENT_BYTES) return;
@@ -145,7 +145,7 @@ export class Observers {
     for (const [machine, commands] of byMachine) {
       const visited = this.#visited.get(machine)!;
       visited.recent.add(at, commands);
-      this.#behind.add(visited);
+      this.#unsent.add(visited);
     }
     this.#waiting.get(applied.batch.session)?.done(applied, at.index);
   }
@@ -153,8 +153,8 @@ export class Observers {
   #onEvent({ type }: GroupEvent): void {
     switch (type) {
       case "applied":
-        for (const { observers } of this.#behind) for (const observer of observers) observer.goOn();
-        this.#behind.clear();
+        for (const { observers } of this.#unsent) for (const observer of observers) observer.goOn();
+        this.#unsent.clear();
         return;
       case "replaced":
         for (const { recent } of this.#visited.values()) {
