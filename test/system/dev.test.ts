@@ -281,17 +281,17 @@ describe("ringlet serve with flags of a cluster", () => {
     [["--tokens", "1", "--dyn-seeds", "nowhere"], '"nowhere" names no member: write host:port:'],
     [
       ["--tokens", "1", "--cluster-secret-file", "/nowhere"],
-      "the secret of the cluster cannot be read: ENOENT",
+      "the cluster secret cannot be read: ENOENT",
     ],
     [
       ["--tokens", "1", "--maxmemory-policy", "allkeys-lru"],
-      "maxMemoryPolicy: allkeys-lru makes the replicas of a ring differ: start all members with --cache yes",
+      "maxMemoryPolicy: allkeys-lru makes the replicas of a ring diverge: start all members with --cache yes",
     ],
     [
       ["--tokens", "1", "--counters", "a*b"],
       'counters: "a*b" does not name keys: give names separated',
     ],
-    [["--counters", "visits:*"], "counters: a node that is alone loses no increment of any key"],
+    [["--counters", "visits:*"], "counters: a standalone node never loses increments"],
     [["--tokens", "1", "--hash", "sha1"], 'there is no hash function "sha1": use one of'],
   ])("ends with 2 and one line for %j", async (flags, said) => {
     const { code, stdout, stderr } = await runRinglet([
@@ -311,7 +311,7 @@ describe("ringlet serve with flags of a cluster", () => {
     const get = ["CONFIG", "GET", "maxmemory-policy"];
     const strict = await startNode({ flags });
     const [refusal, policy] = await ask(strict.port, set, get);
-    expect(refusal).toMatch(/^-ERR CONFIG SET failed .*makes the replicas of a ring differ/);
+    expect(refusal).toMatch(/^-ERR CONFIG SET failed .*makes the replicas of a ring diverge/);
     expect(policy).toContain("noeviction");
     const cache = await startNode({ flags: [...flags, "--cache", "yes"] });
     expect((await ask(cache.port, set, get)).join("")).toMatch(/^\+OK\r\n.*allkeys-lru/s);

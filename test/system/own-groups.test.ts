@@ -103,7 +103,7 @@ it("members that only read get everything, and never vote or lead", async () => 
   const asked = await runRinglet([...lead, "--node", `${host}:${nodes[1]!.address.port}`]);
   expect([asked.code, asked.stderr]).toEqual([
     1,
-    expect.stringMatching(/^\s*ringlet: GROUP_READER dc\/rack0\/0 only reads/),
+    expect.stringMatching(/^\s*ringlet: GROUP_READER dc\/rack0\/0 is a read-only member/),
   ]);
 
   const leader = () => statusOf(nodes[0]!, "jobs")!.leader;
@@ -143,11 +143,9 @@ it("are refused where they are not what is there, or the node is not in them", a
   expect(() => cellIn({ name: "x", voters: 9 })).toThrow(bad);
   expect(() => cellIn({ name: "x", voter: 3 } as never)).toThrow(/use voters/);
   expect(() => cellIn("x".repeat(65))).toThrow(expect.objectContaining({ code: "GROUP_BAD_NAME" }));
-  expect(() => cellIn({ name: "x", members: Array(40).fill("dc/rack0") })).toThrow(/255 at most/);
+  expect(() => cellIn({ name: "x", members: Array(40).fill("dc/rack0") })).toThrow(/limit is 255/);
   const nobody = { name: "nobody", readers: "dc" };
-  await expect(cellIn(nobody).writer(nodes[0]!)).rejects.toThrow(
-    /nobody votes in the group nobody/,
-  );
+  await expect(cellIn(nobody).writer(nodes[0]!)).rejects.toThrow(/the group nobody has no voters/);
 }, 60_000);
 
 it("let in only members whose tickets hold", async () => {
@@ -249,11 +247,11 @@ it("a change that is too long names the limit that it meets", async () => {
       message: expect.stringMatching(message),
     });
   await expect((await text().writer(nodes[0]!)).set(long)).rejects.toThrow(
-    tooLarge(/this collection takes 1048576; .* raise maxEntryBytes/),
+    tooLarge(/the collection's limit of 1048576 bytes; .* raise maxEntryBytes/),
   );
   const wide = 8 * 1024 ** 2;
   await expect((await text(wide).writer(nodes[0]!)).set(long)).rejects.toThrow(
-    tooLarge(/its group takes 1048576; .* raise --group-max-command/),
+    tooLarge(/the group's limit of 1048576 bytes; .* raise --group-max-command/),
   );
   const writer = await text(wide, { name: "long", maxCommandBytes: wide }).writer(nodes[0]!);
   await writer.set(long);

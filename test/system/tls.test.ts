@@ -73,7 +73,7 @@ it("--test-conf reads the files of certificates, as the start would", async () =
   };
   expect(await test(key)).toMatchObject({ code: 0 });
   const { code, stderr } = await test(authority.issue("other").key);
-  expect([code, stderr]).toEqual([2, expect.stringContaining("is not that of the certificate in")]);
+  expect([code, stderr]).toEqual([2, expect.stringContaining("does not match the certificate in")]);
 });
 
 describe("a door with TLS", () => {
@@ -86,8 +86,8 @@ describe("a door with TLS", () => {
     expect((await redisCli(node.port, authority, client, "GET", "k")).stdout).toBe("v\n");
 
     const options = { port: node.port, host: node.host, ca: readFileSync(authority.file) };
-    expect(await received(connectTls(options))).toBe("-ERR TLS: it has shown no certificate\r\n");
-    await logs(node, "Refused a client at 127.0.0.1: it has shown no certificate.");
+    expect(await received(connectTls(options))).toBe("-ERR TLS: it presented no certificate\r\n");
+    await logs(node, "Refused a client at 127.0.0.1: it presented no certificate.");
   });
 
   it("refuses certificates that have expired or are from another CA, with the reason", async () => {
@@ -165,7 +165,7 @@ describe("a door with TLS", () => {
       });
     expect(await page(trusted(authority.issue("client"), authority))).toBe("200 ready\n");
     expect(await page({ ca: readFileSync(authority.file) })).toBe(
-      "403 TLS: it has shown no certificate\n",
+      "403 TLS: it presented no certificate\n",
     );
   });
 
@@ -223,7 +223,7 @@ describe("a door with TLS", () => {
     const flags = ["--handshake-timeout-ms", "50", ...tlsFlags(authority.issue("n"), authority)];
     const node = await startNode({ flags });
     expect(await received(connect({ port: node.port, host: node.host }))).toBe("");
-    await logs(node, "it took too long to agree on TLS");
+    await logs(node, "the TLS handshake timed out");
   });
 
   it("reads its certificates again on SIGHUP, and keeps them while the new ones are wrong", async () => {
@@ -252,7 +252,7 @@ describe("a door with TLS", () => {
     writeFileSync(live.key, readFileSync(second.key));
     node.process.kill("SIGHUP");
     await logs(node, "The certificates cannot be used; the node keeps the previous ones.");
-    expect(node.stderr).toContain("is not that of the certificate in");
+    expect(node.stderr).toContain("does not match the certificate in");
     expect((await shown()).name).toBe("first");
 
     put(second);
@@ -272,19 +272,22 @@ describe("a door with TLS", () => {
     const empty = join(directory, "empty.pem");
     writeFileSync(empty, "nothing\n");
     const attempts: [string[], RegExp][] = [
-      [["--tls-cert-file", node.cert], /give --tls-key-file too/],
-      [["--tls-ca-cert-file", authority.file], /give --tls-cert-file too/],
+      [["--tls-cert-file", node.cert], /also set --tls-key-file/],
+      [["--tls-ca-cert-file", authority.file], /also set --tls-cert-file/],
       [tlsFlags({ ...node, cert: `${node.cert}.not` }, authority), /--tls-cert-file: .* ENOENT/],
-      [tlsFlags({ ...node, cert: empty }, authority), /--tls-cert-file: .* no certificate in it/],
+      [
+        tlsFlags({ ...node, cert: empty }, authority),
+        /--tls-cert-file: .* it contains no certificate/,
+      ],
       [tlsFlags({ ...node, key: empty }, authority), /--tls-key-file: .* cannot be used/],
       [
         tlsFlags({ ...node, key: authority.issue("other").key }, authority),
-        /is not that of the certificate in .*: give --tls-cert-file and --tls-key-file/,
+        /does not match the certificate in .*: set --tls-cert-file and --tls-key-file/,
       ],
-      [["--stats-tls", "yes", "--stats-listen", "127.0.0.1:0"], /give --tls-cert-file too/],
+      [["--stats-tls", "yes", "--stats-listen", "127.0.0.1:0"], /also set --tls-cert-file/],
       [
         ["--tls-cert-file", node.cert, "--tls-key-file", node.key],
-        /give --tls-ca-cert-file, or --tls-auth-clients no/,
+        /set --tls-ca-cert-file, or --tls-auth-clients no/,
       ],
     ];
     for (const [flags, message] of attempts) {

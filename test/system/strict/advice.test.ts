@@ -31,7 +31,7 @@ it("reports the lag of a member that has not answered the new leader as unknown"
   const leader = await leaderAmong(cluster.members.filter(({ runs }) => runs));
   await until(async () => (await leader.send(["SET", "key", 1]))[0] === "+OK\r\n");
   expect(await status(leader)).toMatch(new RegExp(`:${dead.peerPort} +follower +- `));
-  expect(await groupStatus(leader)).not.toMatch(/lacks \d{4}/);
+  expect(await groupStatus(leader)).not.toMatch(/lag \d{4}/);
   expect(await leader.page("/metrics")).not.toMatch(/member_lag_entries\S* \d{4}/);
 });
 

@@ -158,7 +158,7 @@ describe("/state", () => {
     for (const name of ["standby", "writes_only", "resuming"]) {
       expect(await ask(`/state/${name}`)).toBe("200 OK\r\n");
       expect(await ask("/state/get_state")).toBe(`200 State: ${name.toUpperCase()}\n`);
-      expect(await ask("/readyz")).toMatch(new RegExp(`^503 .*\\(${name}: an operator has set it`));
+      expect(await ask("/readyz")).toMatch(new RegExp(`^503 .*\\(${name}: set by an operator`));
     }
     await ask("/state/normal");
     expect(await ask("/readyz")).toBe("200 ready\n");

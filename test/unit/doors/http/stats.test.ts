@@ -264,9 +264,9 @@ describe("/metrics", () => {
 
 describe("a family", () => {
   it.each([
-    ["clients", "is not snake case behind ringlet_"],
-    ["ringlet_Clients", "is not snake case behind ringlet_"],
-    ["ringlet_clients_total", "ends as only a sample may"],
+    ["clients", "must be snake case with the prefix ringlet_"],
+    ["ringlet_Clients", "must be snake case with the prefix ringlet_"],
+    ["ringlet_clients_total", "ends with a suffix that is reserved for samples"],
   ])("named %s is refused", (name, reason) => {
     const metrics = new MetricRegistry();
     expect(() => metrics.add({ ...CLIENTS, name })).toThrow(`metric family ${name} ${reason}`);
@@ -274,9 +274,11 @@ describe("a family", () => {
 
   it("is refused without its unit, and a second time", () => {
     const metrics = new MetricRegistry();
-    expect(() => metrics.add({ ...CLIENTS, type: "gauge", unit: "bytes" })).toThrow("lacks _bytes");
+    expect(() => metrics.add({ ...CLIENTS, type: "gauge", unit: "bytes" })).toThrow(
+      "must end with _bytes",
+    );
     metrics.add(CLIENTS);
-    expect(() => metrics.add(CLIENTS)).toThrow("is there already");
+    expect(() => metrics.add(CLIENTS)).toThrow("is already registered");
   });
 });
 
