@@ -238,7 +238,7 @@ export class LuaInstance {
     lua.__wasm_call_ctors();
     lua.emscripten_stack_init();
     if (lua.emscripten_stack_get_end() > CONSTANTS_AT) {
-      throw new Error("this build of Lua has its memory in another order");
+      throw new Error("this build of Lua has an unexpected memory layout");
     }
     const kernel = options.kernel ?? NO_KERNEL;
     const imports = { env: { memory: lua.memory }, lua, host, kernel };

@@ -343,7 +343,7 @@ export class LuaRunner {
     if (error instanceof LuaEnded) return new CommandError(noMemory(maxBytes));
     if (isStackOverflow(error)) return new CommandError(TOO_DEEP);
     const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    log.error(`a script ended because of an internal error: ${detail}`);
+    log.error(`A script was aborted by an internal error: ${detail}`);
     return new CommandError(
       "ERR the script ended because of an internal error, which the log of the node tells; what it had written stays",
     );

@@ -68,7 +68,7 @@ local function load(read, name)
   return host.loadString(base.table.concat(parts), name or "=(load)")
 end
 
--- Where nothing comes back, the script was suspended: see assembly/scripts/threads.ts.
+-- A nil result means that the script was suspended: see assembly/scripts/threads.ts.
 local call, goOnCalling, errorText = host.protectedCall, host.goOnCalling, host.errorText
 
 local function called(isDone, ...)
@@ -107,7 +107,7 @@ function base.coroutine.wrap(body)
   return function(...) return wrapped(resumed(thread, resumeThread(thread, ...))) end
 end
 
--- A script that ends the collection of garbage would do so for all that come.
+-- A script may not stop the garbage collector, since that would affect all later scripts.
 local function collectgarbage(option, argument)
   if option == "count" or option == "step" or option == "collect" or option == nil then
     return base.collectgarbage(option, argument)

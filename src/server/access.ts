@@ -81,7 +81,9 @@ export class Access {
       return undefined;
     }
     if (inTransaction) {
-      throw new CommandError("ERR a ticket cannot be shown inside a transaction");
+      throw new CommandError(
+        "ERR authenticating with a ticket is not allowed inside a transaction",
+      );
     }
     return this.#loginWithTicket(session, this.#parts.tickets.read(text, this.#now), welcome);
   }

@@ -38,43 +38,51 @@ export function fixedParameter(name: string, value: string, why: string): Parame
   };
 }
 
-const DATA_FLAG = "what keeps the data is --data, when the node starts";
+const DATA_FLAG = "persistence is configured at startup with --data";
 
 /** Constant parameters: the Redis name, the value, and the reason why it cannot be changed. */
 const FIXED: readonly (readonly [name: string, value: string, why: string])[] = [
   ["save", "", DATA_FLAG],
   ["databases", "16", "can't set immutable config: there are always 16"],
-  ["daemonize", "no", "can't set immutable config: a node never goes to the background by itself"],
+  ["daemonize", "no", "can't set immutable config: a node always runs in the foreground"],
   ["hz", "10", "background work always runs 10 times a second"],
   ["maxmemory-samples", "10", "eviction always compares 10 keys"],
   ["maxmemory-clients", "0", "limit clients with client-output-buffer-limit instead"],
+  ["activedefrag", "no", "memory is always compacted during writes, so there is nothing to enable"],
   [
-    "activedefrag",
+    "lazyfree-lazy-eviction",
     "no",
-    "memory is always compacted as it is written; there is nothing to turn on",
+    "lazy freeing does not apply: this setting does not affect the cost of freeing memory",
   ],
-  ["lazyfree-lazy-eviction", "no", "memory is freed at once, at a cost that does not depend on it"],
-  ["lazyfree-lazy-expire", "no", "memory is freed at once, at a cost that does not depend on it"],
+  [
+    "lazyfree-lazy-expire",
+    "no",
+    "lazy freeing does not apply: this setting does not affect the cost of freeing memory",
+  ],
   [
     "lazyfree-lazy-server-del",
     "no",
-    "memory is freed at once, at a cost that does not depend on it",
+    "lazy freeing does not apply: this setting does not affect the cost of freeing memory",
   ],
-  ["lazyfree-lazy-user-del", "no", "memory is freed at once, at a cost that does not depend on it"],
+  [
+    "lazyfree-lazy-user-del",
+    "no",
+    "lazy freeing does not apply: this setting does not affect the cost of freeing memory",
+  ],
   [
     "lazyfree-lazy-user-flush",
     "no",
-    "memory is freed at once, at a cost that does not depend on it",
+    "lazy freeing does not apply: this setting does not affect the cost of freeing memory",
   ],
   ["slowlog-log-slower-than", "-1", "slow commands are not logged"],
   ["slowlog-max-len", "0", "slow commands are not logged"],
   ["latency-monitor-threshold", "0", "latency events are not monitored"],
   ["latency-tracking", "no", "latencies per command are not tracked"],
-  ["min-replicas-to-write", "0", "there are no replicas of Redis's kind"],
-  ["replica-read-only", "yes", "there are no replicas of Redis's kind"],
-  ["replicaof", "", "there are no replicas of Redis's kind"],
-  ["slaveof", "", "there are no replicas of Redis's kind"],
-  ["io-threads", "1", "can't set immutable config: one thread answers all clients"],
+  ["min-replicas-to-write", "0", "Redis replication is not supported"],
+  ["replica-read-only", "yes", "Redis replication is not supported"],
+  ["replicaof", "", "Redis replication is not supported"],
+  ["slaveof", "", "Redis replication is not supported"],
+  ["io-threads", "1", "can't set immutable config: one thread serves all clients"],
 ];
 
 function parameters(): [string, Parameter][] {
@@ -122,7 +130,7 @@ const LIST_COMPRESSION: Parameter = {
   warning: (text) =>
     Number(text) === 0
       ? undefined
-      : "A client has set list-compress-depth. It stays 0: lists are not compressed, and may take more memory than in Redis.",
+      : "A client set list-compress-depth, which is ignored: lists are not compressed, and may use more memory than in Redis.",
 };
 
 /** The format is "<class> <hard> <soft> <seconds> …". Only hard limits are supported. */
@@ -154,9 +162,9 @@ function parseLimit([name, hardText, softText, secondsText]: string[]): Partial<
     throw limitError("Invalid client class specified in buffer limit configuration.");
   }
   if (setting === "none") {
-    throw limitError("ringlet has clients of the classes normal and pubsub only");
+    throw limitError("only the client classes normal and pubsub are supported");
   }
-  if (soft !== 0) throw limitError("ringlet has hard limits only: the soft one must be 0");
+  if (soft !== 0) throw limitError("only hard limits are supported: the soft limit must be 0");
   return { [setting]: hard };
 }
 

@@ -36,7 +36,7 @@ class LateCommands implements CommandsToCome {
       (error: unknown) => {
         this.#loadAll = undefined;
         table.refusal = notLoaded(error);
-        log.error(`Clients of this node can use few commands. ${table.refusal.message}`);
+        log.error(`Most commands are unavailable on this node. ${table.refusal.message}`);
       },
     );
     return this.#loading;
@@ -45,5 +45,5 @@ class LateCommands implements CommandsToCome {
 
 const notLoaded = (error: unknown): CommandError =>
   new CommandError(
-    `ERR the code of this command could not be loaded, and nothing was run: start the node again if its package has changed. ${String(error).replaceAll(/\s+/g, " ")}`,
+    `ERR the code of this command could not be loaded, and nothing was run: restart the node if its package has changed. ${String(error).replaceAll(/\s+/g, " ")}`,
   );

@@ -58,11 +58,11 @@ export function manageMembers(
 function statusOf({ document: { change }, underWay, decisions }: ManagedMembers): string {
   if (change === undefined) {
     return decisions.lacksVotes
-      ? "no change is under way. This node has started anew, and votes on the next one when it has heard from the others: start those that are down"
+      ? "no change is under way. This node has restarted, and cannot vote on a change until it has heard from the other members: start the members that are down"
       : "no change is under way";
   }
   const { waitsFor, leftMs } = underWay ?? {};
-  const left = leftMs && `members copy data for about ${Math.ceil(leftMs / 1000)} s more`;
+  const left = leftMs && `members are copying data, about ${Math.ceil(leftMs / 1000)} s remaining`;
   const more = waitsFor ?? left;
   return more ? `${changeText(change)}. ${capitalised(more)}` : changeText(change);
 }

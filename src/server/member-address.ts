@@ -14,7 +14,7 @@ export function readComer(text: string): JoinOptions {
   const address = host === undefined ? undefined : parseHostPort(`${host}:${port}`);
   if (address === undefined || address.port === 0) {
     throw new CommandError(
-      `ERR ${JSON.stringify(text)} is no address of a new member: give host:port, host:port:rack or host:port:rack:datacenter`,
+      `ERR ${JSON.stringify(text)} is not a valid member address: use host:port, host:port:rack or host:port:rack:datacenter`,
     );
   }
   return {

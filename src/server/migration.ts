@@ -129,7 +129,7 @@ async function moveKey(
     if (errorOf(outcome) !== undefined) return errorOf(outcome);
     if (outcome.type === "array") return undefined;
   }
-  return `${JSON.stringify(new TextDecoder().decode(key))} is changed all the time: it is there, and still here`;
+  return `${JSON.stringify(new TextDecoder().decode(key))} kept changing during the transfer: it now exists on both the target and this node`;
 }
 
 /** Sends commands over one connection, with a timeout. */

@@ -34,6 +34,6 @@ export class ServingState {
   refusal(writes: boolean): string | undefined {
     if (this.busyText !== undefined) return this.busyText;
     if (this.#name === "normal" || (writes && this.#name !== "standby")) return undefined;
-    return `Dynomite: Dynomite's current state does not allow this request (${this.#name}: an operator has set it, and /state/normal of the node's HTTP address ends it)`;
+    return `Dynomite: Dynomite's current state does not allow this request (${this.#name}: set by an operator; request /state/normal at the node's HTTP address to reset it)`;
   }
 }

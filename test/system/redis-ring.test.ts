@@ -76,7 +76,7 @@ it("refuses what it does not serve, and does nothing of it", async (context) => 
   );
   expect(replies[0]).toBe("+OK\r\n");
   expect(replies[1]).toBe("+OK\r\n");
-  expect(replies[2]).toMatch(/^-ERR 'dbsize' cannot be part of a transaction of a ring/);
+  expect(replies[2]).toMatch(/^-ERR 'dbsize' cannot be part of a transaction in a ring/);
   expect(replies[3]).toMatch(/^-EXECABORT/);
   expect(replies[4]).toMatch(/^-ERR 'waitaof' was not run, .* WAIT returns how many/);
   expect(replies[5]).toMatch(/^-ERR DB index is out of range/);
@@ -86,7 +86,7 @@ it("refuses what it does not serve, and does nothing of it", async (context) => 
   expect(replies[9]).toMatch(/^-ERR 'monitor' was not run, .* Send it to the servers/);
   expect(replies[10]).toMatch(/^-ERR 'SWAPDB' was not run, because a ring has only database 0/);
   expect(replies[11]).toMatch(/^-ERR wrong number of arguments for 'get'/);
-  expect(replies[12]).toMatch(/^-ERR the server behind this node holds the data/);
+  expect(replies[12]).toMatch(/^-ERR the backend stores the data in proxy mode/);
   expect(replies[13]).toBe("+PONG\r\n");
   expect(replies[14]).toBe("$1\r\n1\r\n");
   expect(replies[15]).toBe("+OK\r\n");

@@ -13,7 +13,7 @@ export const NAMED_COMMANDS: readonly (readonly [name: string, way: CommandWay])
 
 /** Returns the error for a command that is not forwarded. */
 export function refusalOf(name: string): string {
-  return `ERR ${name.toUpperCase()} is not passed on: it would take the server behind this node from its other clients. Send it to the server itself`;
+  return `ERR ${name.toUpperCase()} is not forwarded, because it could make the backend unavailable to other clients. Send it directly to the backend`;
 }
 
 /** Returns true if a subcommand applies to the client's dedicated backend connection. */

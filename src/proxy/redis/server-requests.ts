@@ -109,7 +109,7 @@ export class ServerRequests implements ReplySink {
    */
   #open(commands: number, own = false): BackendConnection | typeof FAILED | undefined {
     if (this.isTransactionRefused) {
-      const error = "ERR the transaction was refused: nothing is run up to EXEC or DISCARD";
+      const error = "ERR the transaction was refused: no command runs until EXEC or DISCARD";
       return this.answer(error, commands) ? FAILED : undefined;
     }
     const { pause, state } = this.#parts;

@@ -42,6 +42,6 @@ export class OwnState implements OwnConnection {
   }
 
   discard(): void {
-    this.connection.close(new BackendError("BACKEND_LOST", "its client is gone"));
+    this.connection.close(new BackendError("BACKEND_LOST", "the client disconnected"));
   }
 }

@@ -15,7 +15,7 @@ export const RING_NAMED_COMMANDS: readonly (readonly [name: string, way: Command
 const REASONS: ReadonlyMap<string, string> = new Map(NOT_IN_RING);
 
 const OTHERS =
-  "a ring with servers behind its nodes does not know it. Use only commands on keys, or let the nodes keep the data (data_store: embedded)";
+  "a ring in proxy mode does not support it. Use only commands on keys, or let the nodes store the data (data_store: embedded)";
 
 /** Returns true if the ring rejects this subcommand for a specific reason. */
 export const isRefusedInRing = (name: string, subcommand: string): boolean =>

@@ -351,14 +351,13 @@ export class RingRequests implements CommandRequests {
 
 const NOTHING = new Uint8Array(0);
 const NAME_KEYS =
-  "In a ring, a command runs where its keys are: give their number, and their names";
+  "In a ring, a command is routed by its keys: pass the number of keys and their names";
 /** The maximum bytes of an unknown command's name in an error message. */
 const SHOWN_BYTES = 64;
 const PONG = TEXT.encode("*2\r\n$4\r\npong\r\n");
 const LISTENS =
   "ERR the protocol cannot be changed while there are subscriptions: unsubscribe first";
-const ONE_DATABASE =
-  "ERR DB index is out of range: a ring whose nodes have servers behind them has only database 0";
+const ONE_DATABASE = "ERR DB index is out of range: a ring in proxy mode has only database 0";
 
 const namesNoKey = (name: string): string =>
   `ERR '${name}' names no key: nothing was done. ${NAME_KEYS}`;

@@ -83,7 +83,7 @@ export class RingSubscriptions implements ReplySink {
     this.#channels = 0;
     this.#shards = 0;
     this.#keep([], 0);
-    connection?.close(new BackendError("BACKEND_LOST", "its client listens no more"));
+    connection?.close(new BackendError("BACKEND_LOST", "the client has no subscriptions left"));
   }
 
   replies(bytes: Uint8Array): void {
@@ -133,7 +133,7 @@ export class RingSubscriptions implements ReplySink {
     this.#parts.backend.open(this.#parts.session.protocol, 0).then(
       ({ connection }) => {
         if (this.#client.isClosed) {
-          connection.close(new BackendError("BACKEND_LOST", "its client is gone"));
+          connection.close(new BackendError("BACKEND_LOST", "the client disconnected"));
           return;
         }
         this.#connection = connection;

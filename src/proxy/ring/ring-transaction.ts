@@ -198,4 +198,4 @@ export class RingTransaction {
 
 /** Returns the error for a command without keys inside a transaction. */
 export const notInTransaction = (name: string): string =>
-  `ERR '${name}' cannot be part of a transaction of a ring: use only commands on keys, or send it before MULTI`;
+  `ERR '${name}' cannot be part of a transaction in a ring: use only commands on keys, or send it before MULTI`;

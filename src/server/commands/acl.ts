@@ -13,7 +13,8 @@ export const acl: SessionCommand = container(
     redisServer: { isLocalInRing: true },
     group: "server",
     since: "6.0.0",
-    summary: "Users and their rights. There is one user, default, with all rights.",
+    summary:
+      "Shows users and command categories. The only user is default, which has all permissions.",
   },
   [
     subcommand(
@@ -23,7 +24,7 @@ export const acl: SessionCommand = container(
         isForAnyTicket: true,
         arity: 2,
         since: "6.0.0",
-        summary: "Returns the user: default.",
+        summary: "Returns the current user, which is always default.",
       },
       ({ reply }) => {
         reply.bulk(USER);
@@ -31,7 +32,12 @@ export const acl: SessionCommand = container(
     ),
     subcommand(
       { ...FAMILY, flags: ["admin", ...FAMILY.flags] },
-      { name: "users", arity: 2, since: "6.0.0", summary: "Returns all users: default." },
+      {
+        name: "users",
+        arity: 2,
+        since: "6.0.0",
+        summary: "Lists all users. The only user is default.",
+      },
       ({ reply }) => {
         reply.array(1);
         reply.bulk(USER);
@@ -45,7 +51,7 @@ export const acl: SessionCommand = container(
         arity: -2,
         syntax: "[categoryname]",
         since: "6.0.0",
-        summary: "Returns the categories of commands, or the commands of one.",
+        summary: "Lists the command categories, or the commands in one category.",
       },
       ({ host, args, reply }) => {
         const category = args.length > 2 ? args.word(2) : undefined;

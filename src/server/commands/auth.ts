@@ -13,7 +13,7 @@ export const auth: SessionCommand = {
   group: "connection",
   since: "1.0.0",
   complexity: "O(N) where N is the length of the password.",
-  summary: 'Shows the password or a ticket, and the user "default" where two arguments are given.',
+  summary: 'Authenticates with the password or a ticket. The optional username must be "default".',
   ofConnection: true,
   isForAnyTicket: true,
   redisServer: { way: "local" },

@@ -11,7 +11,7 @@ export const discard: SessionCommand = {
   group: "transactions",
   since: "2.0.0",
   complexity: "O(N) where N is the number of queued commands.",
-  summary: "Ends the transaction without running it.",
+  summary: "Aborts the transaction and drops its queued commands.",
   ofConnection: true,
   isForAnyTicket: true,
   isRunInMulti: true,

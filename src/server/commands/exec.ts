@@ -13,7 +13,7 @@ export const exec: SessionCommand = {
   group: "transactions",
   since: "1.2.0",
   complexity: "Depends on the commands in the transaction.",
-  summary: "Runs the commands of the transaction, unless a watched key has changed.",
+  summary: "Runs the queued commands atomically, unless a watched key has changed.",
   ofConnection: true,
   isForAnyTicket: true,
   isRunInMulti: true,

@@ -17,8 +17,7 @@ export const hello: SessionCommand = {
   group: "connection",
   since: "6.0.0",
   complexity: "O(1)",
-  summary:
-    "Chooses the protocol, 2 or 3; may show the password or a ticket and name the connection.",
+  summary: "Selects RESP2 or RESP3, and optionally authenticates and names the connection.",
   ofConnection: true,
   isForAnyTicket: true,
   redisServer: { way: "local" },

@@ -12,7 +12,7 @@ export const latency: SessionCommand = container(
     redisServer: { isLocalInRing: true },
     group: "server",
     since: "2.8.13",
-    summary: "The monitor of latency events, which is always empty.",
+    summary: "Returns empty results, because latency is not monitored.",
   },
   [
     subcommand(
@@ -42,7 +42,7 @@ export const latency: SessionCommand = container(
         arity: -2,
         syntax: "[event [event ...]]",
         since: "2.8.13",
-        summary: "Returns 0: there is nothing to reset.",
+        summary: "Returns 0, because no latency events are recorded.",
       },
       ({ reply }) => {
         reply.integer(0);
@@ -54,7 +54,7 @@ export const latency: SessionCommand = container(
         name: "doctor",
         arity: 2,
         since: "2.8.13",
-        summary: "Says that nothing is monitored, and what to look at instead.",
+        summary: "Explains that latency is not monitored, and names the alternatives.",
       },
       ({ reply }) => {
         reply.verbatim("txt", NOT_MONITORED);
@@ -67,7 +67,7 @@ export const latency: SessionCommand = container(
         arity: 3,
         syntax: "event",
         since: "2.8.13",
-        summary: "Refused: there are no samples of any event.",
+        summary: "Returns an error, because no latency samples are recorded.",
       },
       ({ args }) => {
         throw new CommandError(`ERR No samples available for event '${args.text(2)}'`);
@@ -80,7 +80,7 @@ export const latency: SessionCommand = container(
         arity: -2,
         syntax: "[command [command ...]]",
         since: "7.0.0",
-        summary: "Returns an empty map: latencies per command are not tracked.",
+        summary: "Returns an empty map, because per-command latencies are not tracked.",
       },
       ({ reply }) => {
         reply.map(0);
@@ -90,4 +90,4 @@ export const latency: SessionCommand = container(
 );
 
 const NOT_MONITORED =
-  "Latency events are not monitored here. INFO commandstats has the mean time of each command, and /metrics (--stats-listen) the distribution of all.\n";
+  "Latency events are not monitored here. See INFO commandstats for the mean time of each command, and /metrics (--stats-listen) for the overall distribution.\n";

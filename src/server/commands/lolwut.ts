@@ -14,7 +14,7 @@ export const lolwut: SessionCommand = {
   group: "server",
   since: "5.0.0",
   complexity: "O(1)",
-  summary: "Draws a ring, and says which version of Ringlet this is.",
+  summary: "Draws a ring and prints the Ringlet version.",
   run({ host, reply }) {
     const lines = Array.from({ length: HEIGHT }, (_, row) =>
       Array.from({ length: WIDTH }, (_, column) => {

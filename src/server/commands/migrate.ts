@@ -19,14 +19,14 @@ export const migrate: SessionCommand = {
   keys: { first: 3, last: 3, step: 1 },
   group: "generic",
   since: "2.6.0",
-  complexity: "O(N), N being the bytes of the values",
+  complexity: "O(N) where N is the total size of the values.",
   summary:
-    "Moves keys to another node or Redis server, which has them before they are removed here.",
+    "Moves keys to another node or Redis server. A key is deleted here only after the target has stored it.",
   dangerous: true,
   redisServer: {
     notInRing: {
       because:
-        "it would take keys from one server, and the others would bring them back. Read keys with DUMP, write them with RESTORE, and delete them with DEL",
+        "it would remove keys from one backend only, and the other replicas would restore them. Read keys with DUMP, write them with RESTORE, and delete them with DEL",
     },
   },
   // Requires an admin ticket, because the node would connect to any address that the client names.
@@ -38,7 +38,7 @@ export const migrate: SessionCommand = {
     }
     if (host.migrate === undefined) {
       throw new CommandError(
-        "ERR this node cannot connect to others by itself: the runtime that it is in does without; nothing was moved",
+        "ERR this node cannot connect to other servers in this runtime; nothing was moved",
       );
     }
     return answer(host.migrate(migration));

@@ -8,10 +8,10 @@ const FAMILY = { group: "server", flags: ["admin", "noscript"] } as const;
 export const module: SessionCommand = container(
   {
     name: "module",
-    redisServer: { notInRing: { because: `each server loads its own modules. ${OF_SERVERS}` } },
+    redisServer: { notInRing: { because: `each backend loads its own modules. ${OF_SERVERS}` } },
     group: "server",
     since: "4.0.0",
-    summary: "Modules of Redis, which this node does not load.",
+    summary: "Reports that no modules are loaded. Redis modules are not supported.",
   },
   [
     subcommand(

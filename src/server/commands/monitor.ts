@@ -13,11 +13,13 @@ export const monitor: SessionCommand = {
   group: "server",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Shows every command that comes to the node.",
+  summary: "Streams the commands that the node receives.",
   ofConnection: true,
   redisServer: {
     way: "stream",
-    notInRing: { because: `a server sees what the nodes make of commands. ${OF_SERVERS}` },
+    notInRing: {
+      because: `a backend sees only the commands as rewritten by the nodes. ${OF_SERVERS}`,
+    },
   },
   run({ host, session, reply }) {
     reply.ok();

@@ -12,7 +12,7 @@ export const multi: SessionCommand = {
   group: "transactions",
   since: "1.2.0",
   complexity: "O(1)",
-  summary: "Begins a transaction.",
+  summary: "Opens a transaction. Later commands are queued until EXEC.",
   ofConnection: true,
   isForAnyTicket: true,
   isRunInMulti: true,

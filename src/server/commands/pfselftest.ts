@@ -18,7 +18,7 @@ export const pfselftest: SessionCommand = {
   group: "hyperloglog",
   since: "2.8.9",
   complexity: "O(1)",
-  summary: "Tests how this node estimates with HyperLogLogs.",
+  summary: "Checks the accuracy of this node's HyperLogLog estimates.",
   run({ host, reply }) {
     const [sparse, dense] = [
       new Sketch(undefined, ALWAYS_SPARSE),
@@ -32,7 +32,9 @@ export const pfselftest: SessionCommand = {
       dense.add(element);
       if (i <= ELEMENTS / 10) sparse.add(element);
       if (i === ELEMENTS / 10 && countOf(sparse.registers()) !== countOf(dense.registers())) {
-        throw new CommandError("TESTFAILED a sparse and a dense one with the same elements differ");
+        throw new CommandError(
+          "TESTFAILED the sparse and dense encodings give different counts for the same elements",
+        );
       }
     }
     const count = countOf(dense.registers());

@@ -29,17 +29,17 @@ const ofConnection = (name: string, summary: string, reads?: ReadsFrom): Session
 
 export const readonly: SessionCommand = ofConnection(
   "readonly",
-  "Has strict databases answer reads of this connection from the state of this member, which may be older.",
+  "Lets this member answer the connection's reads on strict databases locally. The results may be stale.",
   "here",
 );
 
 export const readwrite: SessionCommand = ofConnection(
   "readwrite",
-  "Has reads of this connection return the newest value again.",
+  "Undoes READONLY, so that reads return the latest value again.",
   "newest",
 );
 
 export const asking: SessionCommand = ofConnection(
   "asking",
-  "Does nothing: no key is ever on its way to another member.",
+  "Has no effect, because Ringlet never sends ASK redirections.",
 );

@@ -13,7 +13,7 @@ export const role: SessionCommand = {
   since: "2.8.12",
   complexity: "O(1)",
   summary:
-    "Returns the role in Redis's replication: the leader of strict databases is a master, other members are its replicas. A node without strict databases is a master.",
+    "Returns the replication role. The Raft leader is the master and the other members are replicas. A node without strict databases is a master.",
   dangerous: true,
   redisServer: { isLocalInRing: true },
   run({ host, reply }) {

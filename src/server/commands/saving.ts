@@ -16,7 +16,7 @@ const FAMILY = {
 
 function requireDisk({ persisted }: CommandHost): PersistedTable {
   if (persisted !== undefined) return persisted;
-  throw new CommandError("ERR nothing can be saved: this node keeps no data on a disk (--data)");
+  throw new CommandError("ERR nothing can be saved: this node has no data directory (--data)");
 }
 
 export const save: SessionCommand = {
@@ -24,8 +24,8 @@ export const save: SessionCommand = {
   name: "save",
   arity: 1,
   flags: [...FAMILY.flags, "no_multi"],
-  complexity: "O(N), N being the bytes that were written since the last save",
-  summary: "Waits until all that was written is on the disk (--data).",
+  complexity: "O(N) where N is the number of bytes written since the last sync.",
+  summary: "Waits until all writes are synced to disk. Requires --data.",
   run: ({ host }) => {
     requireDisk(host);
     return whenSaved(host);
@@ -51,7 +51,7 @@ async function whenSaved(host: CommandHost): LaterReply {
     if (isSaved) reply.ok();
     else
       reply.error(
-        "ERR the disk takes no writes; what was not saved before may not outlive a loss of power",
+        "ERR writing to the disk failed; data that was not saved earlier may be lost in a power failure",
       );
   };
 }
@@ -62,7 +62,7 @@ export const bgsave: SessionCommand = {
   arity: -1,
   syntax: "[SCHEDULE]",
   complexity: "O(1)",
-  summary: "Has all that was written reach the disk (--data), and does not wait for it.",
+  summary: "Syncs all writes to disk in the background. Requires --data.",
   run({ host, args, reply }) {
     if (args.length > 2 || (args.length === 2 && args.word(1) !== "schedule")) throw syntaxError();
     requireDisk(host);
@@ -76,8 +76,7 @@ export const bgrewriteaof: SessionCommand = {
   name: "bgrewriteaof",
   arity: 1,
   complexity: "O(1)",
-  summary:
-    "Has the files in --data made anew, without what has changed since, and does not wait for it.",
+  summary: "Rewrites the data files in the background, dropping obsolete entries. Requires --data.",
   run({ host, reply }) {
     // A failure appears in the log and in INFO, and leaves the old files in place.
     requireDisk(host)
@@ -96,7 +95,7 @@ export const lastsave: SessionCommand = {
   since: "1.0.0",
   complexity: "O(1)",
   summary:
-    "Returns up to when all writes are on the disk (--data), in seconds since the Unix epoch; without --data, when the node began.",
+    "Returns the Unix time up to which all writes are on disk. Without --data, returns the node's start time.",
   run({ host, reply }) {
     const { persisted, runtime, startedAt } = host;
     const now = runtime.now();

@@ -13,7 +13,7 @@ export const shutdown: SessionCommand = {
   group: "server",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Stops the node after it has answered every client. Without --data, its data is gone.",
+  summary: "Stops the node after answering pending commands. Without --data, its data is lost.",
   redisServer: { way: "local" },
   run({ host, session, args }) {
     const options = new Set<string>();
@@ -27,7 +27,7 @@ export const shutdown: SessionCommand = {
       if (host.persisted === undefined) throw new CommandError(NOT_PERSISTED);
     }
     if (host.shutdown === undefined) {
-      throw new CommandError("ERR clients may not close this node");
+      throw new CommandError("ERR clients are not allowed to shut down this node");
     }
     session.closing = true;
     host.shutdown();
@@ -35,7 +35,7 @@ export const shutdown: SessionCommand = {
 };
 
 const NOT_PERSISTED =
-  "ERR nothing can be saved: this node keeps no data on a disk (--data); it goes on. SHUTDOWN NOSAVE closes it";
+  "ERR nothing can be saved: this node has no data directory (--data), and keeps running. Use SHUTDOWN NOSAVE to stop it";
 
 /**
  * NOW and FORCE have no effect, because there are no replicas to wait for and no save that could

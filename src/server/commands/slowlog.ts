@@ -13,7 +13,7 @@ export const slowlog: SessionCommand = container(
     redisServer: { isLocalInRing: true },
     group: "server",
     since: "2.2.12",
-    summary: "The log of slow commands, which is always empty.",
+    summary: "Returns empty results, because slow commands are not logged.",
   },
   [
     subcommand(
@@ -40,7 +40,12 @@ export const slowlog: SessionCommand = container(
     ),
     subcommand(
       FAMILY,
-      { name: "reset", arity: 2, since: "2.2.12", summary: "Leaves the log empty, as it is." },
+      {
+        name: "reset",
+        arity: 2,
+        since: "2.2.12",
+        summary: "Has no effect, because the slow log is always empty.",
+      },
       ({ reply }) => {
         reply.ok();
       },

@@ -13,7 +13,7 @@ const FAMILY = {
   redisServer: { way: "refused", isEndless: true, notInRing: EQUALS },
   run() {
     throw new CommandError(
-      "ERR a node has no replicas of Redis; an RDB file comes from: ringlet snapshot export dump.rdb --node host:port",
+      "ERR Redis replication is not supported; to create an RDB file, run: ringlet snapshot export dump.rdb --node host:port",
     );
   },
 } as const satisfies Partial<SessionCommand>;
@@ -23,7 +23,7 @@ export const sync: SessionCommand = {
   name: "sync",
   arity: 1,
   since: "1.0.0",
-  summary: "Refused: `ringlet snapshot export` makes RDB files.",
+  summary: "Returns an error. Use `ringlet snapshot export` to create an RDB file.",
 };
 
 export const psync: SessionCommand = {
@@ -32,5 +32,5 @@ export const psync: SessionCommand = {
   arity: -3,
   syntax: "replicationid offset",
   since: "2.8.0",
-  summary: "Refused: `ringlet snapshot export` makes RDB files.",
+  summary: "Returns an error. Use `ringlet snapshot export` to create an RDB file.",
 };

@@ -11,7 +11,7 @@ export const unwatch: SessionCommand = {
   group: "transactions",
   since: "2.2.0",
   complexity: "O(1)",
-  summary: "Ends the watch of all keys.",
+  summary: "Stops watching all keys.",
   ofConnection: true,
   isForAnyTicket: true,
   redisServer: { way: "unwatch" },

@@ -16,7 +16,8 @@ export const wait: SessionCommand = {
   group: "generic",
   since: "3.0.0",
   complexity: "O(1)",
-  summary: "Waits until a number of replicas have the client's writes, and returns how many do.",
+  summary:
+    "Waits until the given number of replicas have the client's writes, and returns how many have them.",
   isForAnyTicket: true,
   run(call) {
     const { host, session, args, reply } = call;

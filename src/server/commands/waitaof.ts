@@ -17,7 +17,7 @@ export const waitaof: SessionCommand = {
   since: "7.2.0",
   complexity: "O(1)",
   summary:
-    "Waits until the client's writes are synced to the disks of this node and of others, and returns on how many they are.",
+    "Waits until the client's writes are synced to disk on this node and on replicas, and returns both counts.",
   isForAnyTicket: true,
   run(call) {
     const { host, session, args, reply, inTransaction } = call;

@@ -12,7 +12,7 @@ export const watch: SessionCommand = {
   group: "transactions",
   since: "2.2.0",
   complexity: "O(1) for every key.",
-  summary: "Watches keys: if one of them changes before EXEC, EXEC runs nothing.",
+  summary: "Watches keys, so that EXEC runs nothing if one of them has changed.",
   ofConnection: true,
   isRunInMulti: true,
   keyFlags: [["RO"]],

@@ -56,7 +56,7 @@ export class ExpiryEvents {
     } catch (error) {
       if (!(error instanceof OutOfMemory)) throw error;
       log.warn(
-        "Clients get no events of expired or evicted keys, because there is too little memory. Free some, then turn notify-keyspace-events off and on again.",
+        "Keyspace notifications for expired and evicted keys are off, because there is not enough memory. Free some memory, then turn notify-keyspace-events off and on again.",
       );
     }
   }

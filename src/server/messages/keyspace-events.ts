@@ -36,7 +36,7 @@ const MAX_WORD_BYTES = 16;
 
 /** The error for event classes that a ring does not support. */
 export const RING_TELLS =
-  "a ring tells of expired keys only, with Kx, Ex or KEx, and with e of evicted ones; RINGLET CHANGES tells of all that changes, and strict databases have all events";
+  "a ring sends notifications only for expired keys (Kx, Ex or KEx) and evicted keys (e); use RINGLET CHANGES to follow all changes, or strict databases, which support all events";
 
 export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
   readonly #parts: KeyspaceEventsParts;

@@ -30,7 +30,7 @@ export class FollowedMachines {
   follow(key: string, number: number, join: (sink: FeedSink) => Observer): void {
     this.leave(key);
     if (this.#observers.size === MAX_MACHINES) {
-      throw new CommandError(`ERR a client follows ${MAX_MACHINES} collections at most`);
+      throw new CommandError(`ERR a client can follow at most ${MAX_MACHINES} collections`);
     }
     this.#release ??= this.#client.addPusher({
       drained: () => {
@@ -70,7 +70,9 @@ export class FollowedMachines {
   keepOnly(mayRead: (key: string) => boolean): void {
     for (const [key, observer] of this.#observers) {
       if (mayRead(key)) continue;
-      observer.end(new GroupError("GROUP_CLOSED", "the ticket does not allow to read it"));
+      observer.end(
+        new GroupError("GROUP_CLOSED", "the ticket does not allow reading the collection"),
+      );
       this.#observers.delete(key);
     }
   }

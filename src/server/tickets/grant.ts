@@ -27,14 +27,14 @@ export const MAX_NAMES = 256;
 
 /** Parses the claim. Returns a string with the reason if it is invalid. */
 export function readGrant(claim: unknown): Grant | string {
-  if (!isObject(claim)) return 'it has no claim "ringlet" that says what it allows';
+  if (!isObject(claim)) return 'it has no "ringlet" claim with its permissions';
   const unknown = Object.keys(claim).find((name) => !CLAIMS.has(name));
-  if (unknown !== undefined) return `its claim "ringlet" has an unknown member "${unknown}"`;
+  if (unknown !== undefined) return `its "ringlet" claim has an unknown field "${unknown}"`;
   const { read = [], write = [], groups = [], commands, admin = false } = claim;
   if (!isNames(read) || !isNames(write) || !isNames(groups) || !isNames(commands ?? [])) {
-    return `"read", "write", "groups" and "commands" of its claim "ringlet" must be lists of at most ${MAX_NAMES} texts`;
+    return `"read", "write", "groups" and "commands" in its "ringlet" claim must be lists of at most ${MAX_NAMES} strings`;
   }
-  if (typeof admin !== "boolean") return '"admin" of its claim "ringlet" must be true or false';
+  if (typeof admin !== "boolean") return '"admin" in its "ringlet" claim must be true or false';
   const names = commands as readonly string[] | undefined;
   return {
     read: admin ? ALL : new KeyNames(read),

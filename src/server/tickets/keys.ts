@@ -60,15 +60,16 @@ export async function readTicketKeys(text: string, subtle: SubtleCrypto): Promis
       passedOver.push(`${nameOf(one) ?? `number ${i + 1}`}: ${error.reason}`);
     }
   }
-  if (keys.length > MAX_KEYS) throw bad(`${keys.length} can be used, and at most ${MAX_KEYS} may`);
+  if (keys.length > MAX_KEYS)
+    throw bad(`the set has ${keys.length} usable keys, and the limit is ${MAX_KEYS}`);
   if (keys.length !== 0) return { keys, passedOver };
-  throw bad(`none of the set can be: ${passedOver.slice(0, SHOWN_FAULTS).join("; ")}`);
+  throw bad(`the set has no usable key: ${passedOver.slice(0, SHOWN_FAULTS).join("; ")}`);
 }
 
 /** Logs the keys that were skipped. */
 export function sayPassedOver(reasons: readonly string[], log: Logger): void {
   if (reasons.length === 0) return;
-  log.info("Some keys of the set cannot verify tickets here; the node ignores them.", {
+  log.info("Some keys in the key set cannot be used to verify tickets, and are ignored.", {
     keys: reasons.join("; "),
   });
 }
@@ -86,7 +87,7 @@ const PUBLIC_KEY =
  */
 function readSecret(text: string, subtle: SubtleCrypto): Promise<TicketKey> {
   if (/\s/.test(text)) {
-    throw bad("it is neither a JSON Web Key Set nor a secret, which is one word");
+    throw bad("it is neither a JSON Web Key Set nor a secret, which must be a single word");
   }
   if (PUBLIC_KEY.test(text)) {
     throw bad("it is a public key, not a secret: give it as a JSON Web Key");
@@ -110,7 +111,7 @@ async function importSecret(
 type Jwk = Readonly<Record<string, unknown>>;
 
 async function readKey(given: unknown, subtle: SubtleCrypto): Promise<TicketKey> {
-  if (typeof given !== "object" || given === null) throw bad("a key is a JSON object");
+  if (typeof given !== "object" || given === null) throw bad("a key must be a JSON object");
   const jwk = given as Jwk;
   const id = nameOf(jwk);
   const kind = `${jwk.kty ?? "unknown"} ${jwk.crv ?? ""}`.trim();
@@ -125,7 +126,7 @@ async function readKey(given: unknown, subtle: SubtleCrypto): Promise<TicketKey>
       requireAlgorithm(jwk, "EdDSA", "Ed25519");
       return importPublic(jwk, ["x"], { algorithm: "EdDSA", id, means: ED25519 }, subtle);
     default:
-      throw bad(`a key of the type ${kind} cannot be used: give oct, EC P-256 or OKP Ed25519`);
+      throw bad(`the key type ${kind} is not supported: use oct, EC P-256 or OKP Ed25519`);
   }
 }
 
@@ -155,7 +156,7 @@ async function importPublic(
 /** Throws if the key declares an "alg" that is not one of `names`. */
 function requireAlgorithm({ alg }: Jwk, ...names: readonly string[]): void {
   if (alg === undefined || alg === null || names.includes(alg as string)) return;
-  throw bad(`a key for ${names[0]} by its type says that it is for ${alg}`);
+  throw bad(`the key type requires ${names[0]}, but "alg" is ${alg}`);
 }
 
 function nameOf(jwk: unknown): string | undefined {
@@ -166,7 +167,7 @@ function nameOf(jwk: unknown): string | undefined {
 function decoded(jwk: Jwk, name: string): Uint8Array<ArrayBuffer> {
   const text = jwk[name];
   const bytes = typeof text === "string" ? decodeBase64Url(text) : undefined;
-  if (bytes === undefined) throw bad(`"${name}" of a key must be text in base64url`);
+  if (bytes === undefined) throw bad(`"${name}" of a key must be a base64url string`);
   return bytes;
 }
 
@@ -184,7 +185,7 @@ class KeyFault extends RingletError {
 
   constructor(reason: string, cause: unknown) {
     const options = cause === undefined ? undefined : { cause };
-    super("TICKET_KEYS_BAD", `the keys of tickets cannot be used: ${reason}`, options);
+    super("TICKET_KEYS_BAD", `the ticket keys cannot be used: ${reason}`, options);
     this.reason = reason;
   }
 }

@@ -87,7 +87,7 @@ export class Tickets {
     text: Uint8Array<ArrayBuffer>,
     signature: Uint8Array<ArrayBuffer>,
   ): Promise<TicketKey | undefined> {
-    if (crit !== undefined) throw bad("it needs extensions that are not known here");
+    if (crit !== undefined) throw bad("it requires unsupported extensions");
     // RFC 9864 names the algorithm after its curve, while RFC 8037 uses "EdDSA" for all curves.
     const algorithm = alg === "Ed25519" ? "EdDSA" : alg;
     for (const key of this.#keys) {
@@ -100,7 +100,8 @@ export class Tickets {
   }
 
   #check({ exp, nbf, aud, sub, ringlet }: Claims, { print }: TicketKey, now: number): Ticket {
-    if (typeof exp !== "number" || !Number.isFinite(exp)) throw bad('it has no end ("exp")');
+    if (typeof exp !== "number" || !Number.isFinite(exp))
+      throw bad('it has no expiration time ("exp")');
     const expiresAt = exp * 1000;
     if (now >= expiresAt) throw new RingletError("TICKET_EXPIRED", "the ticket has expired");
     if (nbf !== undefined && !(typeof nbf === "number" && nbf * 1000 <= now + CLOCK_LEAD_MS)) {
@@ -109,7 +110,7 @@ export class Tickets {
     const { audiences } = this.#parts;
     const wanted = Array.isArray(aud) ? aud : [aud];
     if (aud !== undefined && !wanted.some((name) => audiences.includes(name))) {
-      throw bad(`it is for others ("aud"), and this is ${audiences.join(" or ")}`);
+      throw bad(`its audience ("aud") does not include ${audiences.join(" or ")}`);
     }
     const grant = readGrant(ringlet);
     if (typeof grant === "string") throw bad(grant);

@@ -100,7 +100,9 @@ it("where only some databases are strict, scripts can be loaded in any", async (
   expect(await other!("EVALSHA", digest, "1", "n", "5")).toBe(":5");
   await one!("MULTI");
   await one!("SCRIPT", "LOAD", CODE);
-  expect(await one!("EXEC")).toMatch(/-ERR SCRIPT LOAD works in transactions of strict databases/);
+  expect(await one!("EXEC")).toMatch(
+    /-ERR SCRIPT LOAD is allowed in a transaction only if a strict database/,
+  );
   expect(await one!("PING")).toBe("+PONG");
 });
 

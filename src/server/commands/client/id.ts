@@ -10,7 +10,7 @@ export const clientId: SessionCommand = subcommand(
     isForAnyTicket: true,
     arity: 2,
     since: "5.0.0",
-    summary: "Returns the number of this connection.",
+    summary: "Returns the unique ID of this connection.",
   },
   ({ session, reply }) => {
     reply.integer(session.facts.id);

@@ -17,7 +17,7 @@ export const client: SessionCommand = container(
     redisServer: { way: "client" },
     group: "connection",
     since: "2.4.0",
-    summary: "Shows and changes client connections.",
+    summary: "Inspects and manages client connections.",
     ofConnection: true,
   },
   [

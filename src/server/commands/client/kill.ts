@@ -19,7 +19,7 @@ export const kill: SessionCommand = subcommand(
     since: "2.4.0",
     complexity: "O(N) where N is the number of clients.",
     summary:
-      "Closes the connection from an address, or those that match ID, ADDR, LADDR, TYPE, USER, SKIPME.",
+      "Closes the connection with the given address, or all connections that match the filters.",
     dangerous: true,
   },
   (call) => {

@@ -16,7 +16,7 @@ export const list: SessionCommand = subcommand(
     syntax: "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]]",
     since: "2.4.0",
     complexity: "O(N) where N is the number of clients.",
-    summary: "Returns a line for each client: all, those of a TYPE, or those with an ID.",
+    summary: "Lists connected clients, one per line, optionally filtered by TYPE or ID.",
     dangerous: true,
   },
   (call) => {
@@ -33,7 +33,7 @@ export const clientInfo: SessionCommand = subcommand(
     isForAnyTicket: true,
     arity: 2,
     since: "6.2.0",
-    summary: "Returns the line of this client.",
+    summary: "Describes this connection in the format of CLIENT LIST.",
   },
   (call) => {
     const handle = call.host.clients.get(call.session.facts.id);

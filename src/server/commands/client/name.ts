@@ -28,7 +28,7 @@ export const setname: SessionCommand = subcommand(
     arity: 3,
     syntax: "connection-name",
     since: "2.6.9",
-    summary: "Names this connection.",
+    summary: "Sets the name of this connection.",
   },
   ({ session, args, reply }) => {
     const name = args.text(2);
@@ -46,7 +46,7 @@ export const setinfo: SessionCommand = subcommand(
     arity: 4,
     syntax: "<LIB-NAME libname | LIB-VER libver>",
     since: "7.2.0",
-    summary: "Sets the name and version of the client's library: LIB-NAME, LIB-VER.",
+    summary: "Records the name or version of the client library.",
   },
   ({ session, args, reply }) => {
     const attribute = args.word(2);

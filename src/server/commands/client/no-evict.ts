@@ -12,8 +12,7 @@ export const noEvict: SessionCommand = subcommand(
     arity: 3,
     syntax: "<ON | OFF>",
     since: "7.0.0",
-    summary:
-      "ON: the node does not close this client when all clients together take too much memory.",
+    summary: "Exempts this connection from being closed when clients use too much memory in total.",
   },
   (call) => {
     call.session.noEvict = readOnOff(call);
@@ -29,7 +28,8 @@ export const noTouch: SessionCommand = subcommand(
     arity: 3,
     syntax: "<ON | OFF>",
     since: "7.2.0",
-    summary: "ON: commands of this client do not count as accesses to keys, except TOUCH.",
+    summary:
+      "Stops this connection's commands, other than TOUCH, from updating the access time of keys.",
   },
   (call) => {
     call.session.noTouch = readOnOff(call);

@@ -14,7 +14,7 @@ export const pause: SessionCommand = subcommand(
     syntax: "timeout:integer [WRITE | ALL]",
     since: "3.0.0",
     summary:
-      "Makes the commands of all clients wait for a number of milliseconds: ALL, or those that WRITE.",
+      "Delays all commands, or only writes, of all clients for the given number of milliseconds.",
   },
   (call) => {
     const { host, args, reply } = call;
@@ -32,7 +32,12 @@ export const pause: SessionCommand = subcommand(
 
 export const unpause: SessionCommand = subcommand(
   CLIENT_ADMIN,
-  { name: "unpause", arity: 2, since: "6.2.0", summary: "Ends the pause." },
+  {
+    name: "unpause",
+    arity: 2,
+    since: "6.2.0",
+    summary: "Resumes clients that CLIENT PAUSE suspended.",
+  },
   ({ host, reply }) => {
     host.pause.end();
     reply.ok();

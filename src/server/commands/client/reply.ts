@@ -14,7 +14,7 @@ export const reply: SessionCommand = subcommand(
     arity: 3,
     syntax: "<ON | OFF | SKIP>",
     since: "3.2.0",
-    summary: "Turns replies ON or OFF, or leaves out the next one (SKIP).",
+    summary: "Turns replies on or off for this connection, or skips the next reply.",
   },
   ({ session, args, reply: writer }) => {
     switch (args.word(2)) {

@@ -8,7 +8,7 @@ import { CLIENT } from "./family.ts";
 const SINCE = "6.0.0";
 const NOT_TRACKED = {
   because:
-    "reads go to the servers of many nodes, and no server knows what this connection has read. Let copies of values expire, or have writers PUBLISH what they change",
+    "reads go to many backends, and none of them knows what this connection has read. Let cached values expire, or have writers PUBLISH their changes",
 } as const;
 
 export const tracking: SessionCommand = subcommand(
@@ -21,7 +21,7 @@ export const tracking: SessionCommand = subcommand(
     syntax:
       "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
     since: SINCE,
-    summary: "OFF is the only mode; ON is refused.",
+    summary: "Accepts only OFF, because client-side caching is not supported.",
   },
   ({ args, reply }) => {
     const word = args.word(2);
@@ -44,7 +44,7 @@ export const caching: SessionCommand = subcommand(
     arity: 3,
     syntax: "<YES | NO>",
     since: SINCE,
-    summary: "Refused: there is no tracking.",
+    summary: "Returns an error, because client-side caching is not supported.",
   },
   () => {
     throw new CommandError("ERR CLIENT CACHING is not supported by ringlet");
@@ -58,7 +58,7 @@ export const getredir: SessionCommand = subcommand(
     isForAnyTicket: true,
     arity: 2,
     since: SINCE,
-    summary: "Returns -1: there is no tracking.",
+    summary: "Returns -1, because tracking is always off.",
   },
   ({ reply }) => {
     reply.integer(-1);
@@ -72,7 +72,7 @@ export const trackinginfo: SessionCommand = subcommand(
     isForAnyTicket: true,
     arity: 2,
     since: "6.2.0",
-    summary: "Returns that tracking is off.",
+    summary: "Reports that tracking is off.",
   },
   ({ reply }) => {
     reply.map(3);

@@ -12,7 +12,8 @@ export const unblock: SessionCommand = subcommand(
     arity: -3,
     syntax: "client-id [TIMEOUT | ERROR]",
     since: "5.0.0",
-    summary: "Ends the wait of a client in a command, as after a TIMEOUT, or with an ERROR.",
+    summary:
+      "Releases a client from a blocking command, either as if it had timed out or with an error.",
   },
   ({ host, args, reply }) => {
     const reason = args.length > 3 ? args.word(3) : "timeout";

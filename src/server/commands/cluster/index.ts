@@ -13,7 +13,7 @@ export const cluster: SessionCommand = container(
     group: "server",
     since: "3.0.0",
     summary:
-      "Tells clients of Redis Cluster which members there are. A node that is alone refuses it.",
+      "Describes the cluster to Redis Cluster clients. A standalone node returns an error unless it has --cluster-enabled.",
   },
   [
     countkeysinslot,

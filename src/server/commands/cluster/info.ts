@@ -8,7 +8,7 @@ export const info: SessionCommand = ofMembers(
     name: "info",
     arity: 2,
     since: "3.0.0",
-    summary: "Returns whether clients can use the cluster, and how many members there are.",
+    summary: "Returns the state of the cluster and its number of members.",
   },
   (reply, all, { host }) => {
     const { strict } = host;

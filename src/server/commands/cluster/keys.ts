@@ -19,7 +19,7 @@ export const keyslot: SessionCommand = ofCluster(
     syntax: "key:string",
     since: "3.0.0",
     complexity: "O(N) where N is the length of the key.",
-    summary: "Returns the slot of a key.",
+    summary: "Computes the hash slot of a key.",
     isForAnyTicket: true,
   },
   ({ args, reply }) => {
@@ -35,7 +35,7 @@ export const countkeysinslot: SessionCommand = ofCluster(
     syntax: "slot",
     since: "3.0.0",
     complexity: "O(N) where N is the number of keys.",
-    summary: "Returns how many keys are in a slot.",
+    summary: "Counts the keys in a hash slot by scanning the database.",
   },
   (call) =>
     findKeys(call, readSlot(call), Number.POSITIVE_INFINITY, (reply, keys) =>
@@ -50,7 +50,7 @@ export const getkeysinslot: SessionCommand = ofCluster(
     syntax: "slot count",
     since: "3.0.0",
     complexity: "O(N) where N is the number of keys.",
-    summary: "Returns at most so many keys of a slot.",
+    summary: "Returns up to the given number of keys in a hash slot, by scanning the database.",
   },
   (call) => {
     const most = readInteger(call.args, 3);
@@ -64,7 +64,7 @@ export const getkeysinslot: SessionCommand = ofCluster(
 
 function readSlot({ args, inTransaction }: SessionCall): number {
   if (inTransaction) {
-    throw new CommandError("ERR looking through all keys is not possible in a transaction");
+    throw new CommandError("ERR scanning all keys is not possible in a transaction");
   }
   const slot = readInteger(args, 2);
   if (slot < 0n || slot >= BigInt(SLOTS)) throw invalid();

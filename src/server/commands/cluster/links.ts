@@ -9,7 +9,7 @@ export const links: SessionCommand = ofMembers(
     arity: 2,
     since: "7.0.0",
     complexity: "O(N) where N is the number of members.",
-    summary: "Returns the links to other members.",
+    summary: "Lists this node's links to other members.",
   },
   (reply, all) => {
     const linked = all.filter(({ isSelf, isUp }) => !isSelf && isUp);

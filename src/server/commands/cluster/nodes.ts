@@ -10,7 +10,7 @@ export const nodes: SessionCommand = ofMembers(
     arity: 2,
     since: "3.0.0",
     complexity: "O(N) where N is the number of members.",
-    summary: "Returns all members in the form of Redis Cluster, one in each line.",
+    summary: "Lists all members in Redis Cluster format, one per line.",
   },
   (reply, all, call) => {
     // StackExchange.Redis sends this to every server, and uses only database 0 if it succeeds.
@@ -40,7 +40,7 @@ export const replicas: SessionCommand = ofReplicas({
   arity: 3,
   since: "5.0.0",
   complexity: "O(N) where N is the number of members.",
-  summary: "Returns the members that follow the leader with this ID.",
+  summary: "Lists the followers of the leader with the given ID.",
 });
 
 export const slaves: SessionCommand = ofReplicas({
@@ -48,7 +48,7 @@ export const slaves: SessionCommand = ofReplicas({
   arity: 3,
   since: "3.0.0",
   complexity: "O(N) where N is the number of members.",
-  summary: "The same as CLUSTER REPLICAS.",
+  summary: "An alias of CLUSTER REPLICAS.",
 });
 
 export const myid: SessionCommand = ofMembers(
@@ -61,7 +61,7 @@ export const myshardid: SessionCommand = ofMembers(
     name: "myshardid",
     arity: 2,
     since: "7.2.0",
-    summary: "Returns an ID that the members share that hold the same slots.",
+    summary: "Returns the ID shared by the members that serve the same slots as this node.",
   },
   (reply, all, { host }) =>
     reply.bulk(

@@ -12,7 +12,7 @@ export const slots: SessionCommand = ofMembers(
     since: "3.0.0",
     complexity: "O(N) where N is the number of members.",
     summary:
-      "Returns ranges of slots with the members that serve them: the first one takes writes. From then on, strict databases may answer this connection with MOVED.",
+      "Returns each slot range with its members, master first. Strict databases may then redirect this connection with MOVED.",
     ofConnection: true,
   },
   (reply, all, { host, session }) => {
@@ -43,7 +43,7 @@ export const shards: SessionCommand = ofMembers(
     arity: 2,
     since: "7.0.0",
     complexity: "O(N) where N is the number of members.",
-    summary: "The same as CLUSTER SLOTS, for newer clients.",
+    summary: "Returns the same information as CLUSTER SLOTS, in the format of Redis 7.",
     ofConnection: true,
   },
   (reply, all, { host, session }) => {

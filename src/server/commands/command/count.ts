@@ -10,7 +10,7 @@ export const count: SessionCommand = subcommand(
     isForAnyTicket: true,
     arity: 2,
     since: "2.8.13",
-    summary: "Returns how many commands there are.",
+    summary: "Returns the number of supported commands.",
   },
   ({ host, reply }) => {
     reply.integer(host.table.size);

@@ -16,7 +16,7 @@ export const docs: SessionCommand = subcommand(
     syntax: "[command-name [command-name ...]]",
     since: "7.0.0",
     complexity: "O(N) where N is the number of commands.",
-    summary: "Returns the documentation of commands: those named, or all.",
+    summary: "Returns the documentation of the given commands, or of all commands.",
   },
   ({ host, args, reply }) => {
     const rows: CommandRow[] = args.length === 2 ? [...host.table.rows()] : [];

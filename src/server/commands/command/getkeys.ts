@@ -15,7 +15,7 @@ export const getkeys: SessionCommand = subcommand(
     syntax: "command [arg [arg ...]]",
     since: "2.8.13",
     complexity: "O(N) where N is the number of arguments.",
-    summary: "Returns which arguments of a command are keys.",
+    summary: "Returns the keys in a command's arguments.",
   },
   (call) => {
     const { keys } = findKeys(call);
@@ -33,7 +33,7 @@ export const getkeysandflags: SessionCommand = subcommand(
     syntax: "command [arg [arg ...]]",
     since: "7.0.0",
     complexity: "O(N) where N is the number of arguments.",
-    summary: "Returns which arguments of a command are keys, and what the command does with them.",
+    summary: "Returns the keys in a command's arguments, and how the command accesses each.",
   },
   (call) => {
     const { args, reply } = call;

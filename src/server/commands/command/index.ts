@@ -18,7 +18,7 @@ export const command: SessionCommand = {
   group: "server",
   since: "2.8.13",
   complexity: "O(N) where N is the number of commands.",
-  summary: "Returns the facts of all commands.",
+  summary: "Returns the arity, flags and key positions of all commands.",
   isForAnyTicket: true,
   redisServer: { isLocalInRing: true },
   subcommands: [...SUBCOMMANDS, helpOf("command", "server", SUBCOMMANDS)],

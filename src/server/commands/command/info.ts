@@ -17,7 +17,8 @@ export const info: SessionCommand = subcommand(
     syntax: "[command-name [command-name ...]]",
     since: "2.8.13",
     complexity: "O(N) where N is the number of commands.",
-    summary: "Returns the facts of commands: those named, or all.",
+    summary:
+      "Returns the arity, flags and key positions of the given commands, or of all commands.",
   },
   ({ host, args, reply }) => {
     if (args.length === 2) {

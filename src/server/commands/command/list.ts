@@ -17,7 +17,7 @@ export const list: SessionCommand = subcommand(
     syntax: "[FILTERBY <MODULE module-name | ACLCAT category | PATTERN pattern>]",
     since: "7.0.0",
     complexity: "O(N) where N is the number of commands.",
-    summary: "Returns the names of commands: all, or FILTERBY MODULE, ACLCAT or PATTERN.",
+    summary: "Lists command names, optionally filtered by module, ACL category or pattern.",
   },
   (call) => {
     const fits = readFilter(call);

@@ -20,5 +20,5 @@ export function allParameters(host: CommandHost): [string, Parameter][] {
 
 function portOf(host: CommandHost): Parameter {
   const port = String(host.facts.port());
-  return fixedParameter("port", port, "a node listens where it was told when it was started");
+  return fixedParameter("port", port, "the port can only be set at startup");
 }

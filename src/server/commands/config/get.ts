@@ -14,7 +14,7 @@ export const get: SessionCommand = subcommand(
     syntax: "parameter [parameter ...]",
     since: "2.0.0",
     complexity: "O(N) where N is the number of patterns.",
-    summary: "Returns the parameters that match the patterns.",
+    summary: "Returns the configuration parameters whose names match the patterns.",
   },
   ({ host, args, reply }) => {
     const found = new Map<string, string>();

@@ -12,7 +12,7 @@ export const config: SessionCommand = container(
     redisServer: { isLocalInRing: true },
     group: "server",
     since: "2.0.0",
-    summary: "Reads and changes the settings of the node.",
+    summary: "Reads and changes the node's configuration.",
   },
   [get, resetstat, rewrite, set],
 );

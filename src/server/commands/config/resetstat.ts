@@ -9,7 +9,7 @@ export const resetstat: SessionCommand = subcommand(
     name: "resetstat",
     arity: 2,
     since: "2.0.0",
-    summary: "Sets the counters that INFO shows to zero; those of the metrics go on.",
+    summary: "Resets the counters that INFO reports. Metrics are not reset.",
   },
   ({ host, reply }) => {
     host.statistics.reset();

@@ -6,7 +6,12 @@ import { CONFIG } from "./family.ts";
 
 export const rewrite: SessionCommand = subcommand(
   CONFIG,
-  { name: "rewrite", arity: 2, since: "2.8.0", summary: "Refused: there is no file of settings." },
+  {
+    name: "rewrite",
+    arity: 2,
+    since: "2.8.0",
+    summary: "Returns an error, because there is no redis.conf to rewrite.",
+  },
   () => {
     throw new CommandError("ERR The server is running without a config file");
   },

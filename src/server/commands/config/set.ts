@@ -17,7 +17,7 @@ export const set: SessionCommand = subcommand(
     syntax: "parameter value [parameter value ...]",
     since: "2.0.0",
     complexity: "O(N) where N is the number of parameters.",
-    summary: "Changes parameters, all of them or none.",
+    summary: "Changes one or more configuration parameters atomically.",
   },
   (call) => {
     const { host, args, reply } = call;

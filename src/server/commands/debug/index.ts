@@ -24,10 +24,10 @@ export const debug: SessionCommand = {
   group: "server",
   since: "1.0.0",
   complexity: "Depends on subcommand.",
-  summary: "Commands for tests.",
+  summary: "Provides subcommands for testing clients and the node.",
   redisServer: {
     way: "refused",
-    notInRing: { because: `it would take a server from the ring. ${OF_SERVERS}` },
+    notInRing: { because: `it could make a backend unavailable to the ring. ${OF_SERVERS}` },
   },
   run(call) {
     const { args } = call;

@@ -11,8 +11,7 @@ export const object: SessionCommand = subcommand(
     name: "object",
     arity: 3,
     since: "1.0.0",
-    summary:
-      "Returns the address of a key's record in linear memory, and how its value is represented.",
+    summary: "Returns the memory address and the encoding of a key's record.",
   },
   ({ host, session, args, reply }) => {
     const database = host.store.databases[session.database]!;

@@ -17,7 +17,7 @@ export const populate: SessionCommand = subcommand(
     since: "1.0.0",
     complexity: "O(N) where N is the number of keys.",
     summary:
-      "Makes a number of strings, from key:0 on (or with another prefix), unless they exist. All have the size that is given.",
+      "Creates string keys key:0, key:1 and so on, with an optional prefix and value size. Existing keys are skipped.",
   },
   ({ host, session, args, reply }) => {
     const count = readInteger(args, 2);

@@ -12,7 +12,7 @@ export const protocol: SessionCommand = subcommand(
     arity: 3,
     since: "6.0.0",
     summary:
-      "Returns a value of a type: string, integer, double, bignum, null, array, set, map, verbatim, true, false.",
+      "Returns a sample reply of one type: string, integer, double, bignum, null, array, set, map, verbatim, true, false.",
   },
   ({ args, reply }) => {
     const write = REPLIES[args.word(2)];

@@ -10,8 +10,7 @@ export const setActiveExpire: SessionCommand = subcommand(
     name: "set-active-expire",
     arity: 3,
     since: "1.0.0",
-    summary:
-      "0: keys that have expired stay until a command looks for them. 1: they go by themselves.",
+    summary: "Turns the background deletion of expired keys off (0) or on (1).",
   },
   ({ host, args, reply }) => {
     const word = args.text(2);

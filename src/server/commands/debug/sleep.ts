@@ -12,7 +12,7 @@ export const sleep: SessionCommand = subcommand(
     name: "sleep",
     arity: 3,
     since: "1.0.0",
-    summary: "Makes this client wait for a number of seconds. Decimals are allowed.",
+    summary: "Blocks only this client for the given number of seconds, which may be fractional.",
   },
   (call) => {
     const seconds = Number.parseFloat(call.args.text(2));

@@ -25,7 +25,7 @@ const on =
     if (scriptLog !== undefined) {
       if (!inTransaction) return scriptLog.manage(session, args);
       throw new CommandError(
-        `ERR FUNCTION ${name.toUpperCase()} works in transactions of strict databases only; nothing was done`,
+        `ERR FUNCTION ${name.toUpperCase()} is allowed in a transaction only if a strict database is selected; nothing was done`,
       );
     }
     const scripts = scriptsOf(call);
@@ -51,7 +51,7 @@ async function whenKept(persisted: Promise<void>, answer: Uint8Array): LaterRepl
   } catch {
     return (reply) =>
       reply.error(
-        "ERR it was done, but the disk does not take it: after a restart, the functions are as they were before",
+        "ERR the change was applied, but could not be written to disk: it will be lost when the node restarts",
       );
   }
 }
@@ -76,7 +76,7 @@ const deleteLibrary = subcommand(
     arity: 3,
     syntax: "library-name",
     since: "7.0.0",
-    summary: "Removes a library with its functions.",
+    summary: "Removes a library and all of its functions.",
   },
   on("delete"),
 );
@@ -101,7 +101,7 @@ const dump = subcommand(
     arity: 2,
     since: "7.0.0",
     complexity: "O(N) where N is the number of functions.",
-    summary: "Returns all libraries in Redis's own format, for FUNCTION RESTORE.",
+    summary: "Serializes all libraries in Redis's format, for FUNCTION RESTORE.",
   },
   on("dump"),
 );
@@ -114,7 +114,7 @@ const restore = subcommand(
     syntax: "serialized-value [FLUSH | APPEND | REPLACE]",
     since: "7.0.0",
     complexity: "O(N) where N is the number of functions in the payload.",
-    summary: "Loads the libraries that FUNCTION DUMP has returned, here or on a Redis server.",
+    summary: "Loads libraries from a FUNCTION DUMP payload of Ringlet or Redis.",
   },
   on("restore"),
 );
@@ -127,7 +127,7 @@ const list = subcommand(
     syntax: "[LIBRARYNAME library-name-pattern] [WITHCODE]",
     since: "7.0.0",
     complexity: "O(N) where N is the number of functions.",
-    summary: "Returns the libraries with their functions.",
+    summary: "Lists the loaded libraries and their functions.",
   },
   on("list"),
 );
@@ -138,7 +138,7 @@ const stats = subcommand(
     name: "stats",
     arity: 2,
     since: "7.0.0",
-    summary: "Returns what takes long now, and how many libraries and functions there are.",
+    summary: "Reports the running function, if any, and the number of libraries and functions.",
   },
   on("stats"),
 );
@@ -149,7 +149,7 @@ const kill = subcommand(
     name: "kill",
     arity: 2,
     since: "7.0.0",
-    summary: "Ends the function that takes long, unless it has written.",
+    summary: "Aborts a long-running function, unless it has already written data.",
   },
   (call: SessionCall) => {
     const scriptLog = scriptLogToKill(call);
@@ -165,7 +165,7 @@ export const functionCommand: SessionCommand = container(
     name: "function",
     group: "scripting",
     since: "7.0.0",
-    summary: "Manages libraries of functions in Lua.",
+    summary: "Manages libraries of Lua functions.",
   },
   [deleteLibrary, dump, flush, kill, list, load, restore, stats],
 );

@@ -29,7 +29,7 @@ export const info: SessionCommand = {
   group: "server",
   since: "1.0.0",
   complexity: "O(N) where N is the number of clients and of commands.",
-  summary: "Returns facts and figures of the node: the sections that are named, or most of them.",
+  summary: "Reports the node's state and statistics, for the given sections or the default ones.",
   dangerous: true,
   redisServer: { way: "info" },
   dynomite: { isPassedOn: true },

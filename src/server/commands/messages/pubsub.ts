@@ -17,14 +17,13 @@ export const pubsub: SessionCommand = container(
     name: "pubsub",
     group: "pubsub",
     since: "2.8.0",
-    summary: "Tells what clients have subscribed to.",
+    summary: "Reports active channels and subscriber counts.",
   },
   [
     namesOf("channel", {
       name: "channels",
       since: "2.8.0",
-      summary:
-        "Returns the channels that somebody has subscribed to: all, or those that fit a pattern.",
+      summary: "Lists the channels that have subscribers, optionally filtered by a pattern.",
     }),
     subcommand(
       FAMILY,
@@ -32,7 +31,7 @@ export const pubsub: SessionCommand = container(
         name: "numpat",
         arity: 2,
         since: "2.8.0",
-        summary: "Returns how many patterns clients have subscribed to.",
+        summary: "Counts the distinct patterns that have subscribers.",
       },
       (call) => {
         call.reply.integer(countsFor(call, "pattern").size);
@@ -42,18 +41,18 @@ export const pubsub: SessionCommand = container(
       name: "numsub",
       syntax: "[channel [channel ...]]",
       since: "2.8.0",
-      summary: "Returns how many clients have subscribed to each of some channels.",
+      summary: "Counts the subscribers of each given channel.",
     }),
     namesOf("shard", {
       name: "shardchannels",
       since: "7.0.0",
-      summary: "The same as CHANNELS for channels of SSUBSCRIBE.",
+      summary: "Lists the shard channels that have subscribers, optionally filtered by a pattern.",
     }),
     countsOf("shard", {
       name: "shardnumsub",
       syntax: "[shardchannel [shardchannel ...]]",
       since: "7.0.0",
-      summary: "The same as NUMSUB for channels of SSUBSCRIBE.",
+      summary: "Counts the subscribers of each given shard channel.",
     }),
   ],
 );
@@ -64,7 +63,7 @@ const countsFor = ({ host, session }: SessionCall, kind: SubscriptionKind) =>
   host.channels.counts(kind, host.clustering.shares.scopeOf(session));
 
 function namesOf(kind: SubscriptionKind, facts: Omit<Facts, "syntax">): SessionCommand {
-  const complexity = "O(N), N being the number of channels";
+  const complexity = "O(N) where N is the number of channels.";
   return subcommand(FAMILY, { ...facts, arity: -2, syntax: "[pattern]", complexity }, (call) => {
     const { args, reply } = call;
     const names = [...countsFor(call, kind).keys()].map(fromLatin1);
@@ -76,7 +75,7 @@ function namesOf(kind: SubscriptionKind, facts: Omit<Facts, "syntax">): SessionC
 }
 
 function countsOf(kind: SubscriptionKind, facts: Facts): SessionCommand {
-  const complexity = "O(N), N being the number of channels that are asked about";
+  const complexity = "O(N) where N is the number of requested channels.";
   return subcommand(
     FAMILY,
     { ...facts, arity: -2, complexity },

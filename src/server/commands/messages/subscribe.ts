@@ -10,21 +10,21 @@ export const subscribe = subscribing("channel", {
   name: "subscribe",
   syntax: "channel [channel ...]",
   since: "2.0.0",
-  summary: "Sends this connection the messages of channels.",
+  summary: "Subscribes this connection to one or more channels.",
 });
 
 export const psubscribe = subscribing("pattern", {
   name: "psubscribe",
   syntax: "pattern [pattern ...]",
   since: "2.0.0",
-  summary: "Sends this connection the messages of all channels whose names fit a pattern.",
+  summary: "Subscribes this connection to all channels that match one or more patterns.",
 });
 
 export const ssubscribe = subscribing("shard", {
   name: "ssubscribe",
   syntax: "shardchannel [shardchannel ...]",
   since: "7.0.0",
-  summary: "The same as SUBSCRIBE for channels of their own, which SPUBLISH publishes to.",
+  summary: "Subscribes this connection to shard channels, which receive the messages of SPUBLISH.",
 });
 
 function subscribing(
@@ -37,7 +37,7 @@ function subscribing(
     flags: ["pubsub", "noscript", "loading", "stale"],
     keys: NO_KEYS,
     group: "pubsub",
-    complexity: "O(N), N being the number of channels",
+    complexity: "O(N) where N is the number of channels.",
     ofConnection: true,
     isAllowed({ read }, args) {
       const names = Array.from({ length: args.length - 1 }, (_, i) => args.text(i + 1));

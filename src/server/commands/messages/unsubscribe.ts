@@ -10,21 +10,21 @@ export const unsubscribe = unsubscribing("channel", {
   name: "unsubscribe",
   syntax: "[channel [channel ...]]",
   since: "2.0.0",
-  summary: "Ends SUBSCRIBE for some channels, or for all.",
+  summary: "Unsubscribes from the given channels, or from all channels.",
 });
 
 export const punsubscribe = unsubscribing("pattern", {
   name: "punsubscribe",
   syntax: "[pattern [pattern ...]]",
   since: "2.0.0",
-  summary: "Ends PSUBSCRIBE for some patterns, or for all.",
+  summary: "Unsubscribes from the given patterns, or from all patterns.",
 });
 
 export const sunsubscribe = unsubscribing("shard", {
   name: "sunsubscribe",
   syntax: "[shardchannel [shardchannel ...]]",
   since: "7.0.0",
-  summary: "Ends SSUBSCRIBE for some channels, or for all.",
+  summary: "Unsubscribes from the given shard channels, or from all shard channels.",
 });
 
 function unsubscribing(
@@ -38,7 +38,7 @@ function unsubscribing(
     flags: ["pubsub", "noscript", "loading", "stale"],
     keys: NO_KEYS,
     group: "pubsub",
-    complexity: "O(N), N being the number of channels",
+    complexity: "O(N) where N is the number of channels.",
     ofConnection: true,
     isForAnyTicket: true,
     run({ host, session, args, reply }) {

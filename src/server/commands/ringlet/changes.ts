@@ -31,7 +31,8 @@ export const changes: SessionCommand = subcommand(
       "<OFF | [FROM position] [VALUES] <PREFIX prefix | KEY key> [<PREFIX prefix | KEY key> ...]>",
     since: "1.0.0",
     flags: ["noscript", "loading", "stale"],
-    summary: "Tells this connection of changes of keys, and returns the position. OFF ends it.",
+    summary:
+      "Streams changes of keys to this connection, and returns the stream position. OFF stops the stream.",
   },
   (call) => {
     const { session, args, reply } = call;
@@ -75,7 +76,7 @@ async function beginWhenCovered(
     cover = await covered;
   } catch (error) {
     if (!(error instanceof RingletError)) throw error;
-    return (reply) => reply.error(`TRYAGAIN nothing is followed: ${error.message}`);
+    return (reply) => reply.error(`TRYAGAIN the change stream was not started: ${error.message}`);
   }
   if (host.clients.get(session.facts.id) === undefined) {
     cover.release();
@@ -91,12 +92,12 @@ function requireAbility({ host, session, inTransaction }: SessionCall): void {
   }
   if (host.backend !== undefined) {
     throw new CommandError(
-      "NOCHANGES the data is in the server behind this node, which does not tell the node what changes: nothing is followed",
+      "NOCHANGES changes cannot be streamed in proxy mode, because the backend does not report them to the node",
     );
   }
   if (session.protocol !== 3) {
     throw new CommandError(
-      "NOPROTO changes come as pushes of protocol 3: send HELLO 3 first; nothing is followed",
+      "NOPROTO changes are sent as RESP3 pushes: send HELLO 3 first; the change stream was not started",
     );
   }
 }

@@ -63,11 +63,11 @@ function follow({ host, session, args }: SessionCall, key: string): void {
   const length = hasGroup ? args.length - 2 : args.length;
   if (length !== 7 && length !== 10) throw syntaxError();
   if (session.protocol !== 3) {
-    throw new CommandError("ERR collections come as pushes, which need HELLO 3 first");
+    throw new CommandError("ERR collections are sent as RESP3 pushes: send HELLO 3 first");
   }
   const client = host.clients.get(session.facts.id);
   if (host.groups === undefined || host.backend !== undefined || client === undefined) {
-    throw new CommandError("ERR this node has no collections for clients");
+    throw new CommandError("ERR this node does not offer collections to clients");
   }
   const number = countAt(args, 4);
   const wanted = { name: textAt(args, 3), kind: textAt(args, 5), type: textAt(args, 6) };
@@ -76,7 +76,10 @@ function follow({ host, session, args }: SessionCall, key: string): void {
   const from = length === 7 ? undefined : followedAt(args, 7);
   const group = hasGroup ? groupAt(args, args.length - 1) : undefined;
   if (group !== undefined && !mayMake && host.groups.definitionOf(group.name) === undefined) {
-    throw new GroupError("GROUP_OFFLINE", "nobody who may write has opened the group yet");
+    throw new GroupError(
+      "GROUP_OFFLINE",
+      "no client with write permission has opened the group yet",
+    );
   }
   const observers = host.groups.observersOf(group);
   session.followed ??= new FollowedMachines(client);
@@ -109,7 +112,9 @@ const MAX_FIRST = 2 ** 52;
 
 const followedBy = ({ followed }: SessionCall["session"]): FollowedMachines => {
   if (followed !== undefined) return followed;
-  throw new CommandError("GROUP_CLOSED this client follows nothing; nothing was done");
+  throw new CommandError(
+    "GROUP_CLOSED this client does not follow any collection; nothing was done",
+  );
 };
 
 const followedAt = (args: Arguments, at: number): Followed => ({
@@ -121,7 +126,7 @@ const followedAt = (args: Arguments, at: number): Followed => ({
 function groupAt(args: Arguments, at: number): GroupDefinition {
   const group = GroupDefinition.of(textAt(args, at));
   if (group !== undefined) return group;
-  throw new CommandError("ERR this is no full name of a group; nothing was opened");
+  throw new CommandError("ERR the argument is not the full name of a group; nothing was opened");
 }
 
 /** Parses a non-negative safe integer. */
@@ -136,11 +141,11 @@ const MAX_TEXT_BYTES = 1024;
 
 function textAt(args: Arguments, at: number): string {
   if (args.size(at) > MAX_TEXT_BYTES) {
-    throw new CommandError(`ERR names and types have up to ${MAX_TEXT_BYTES} bytes`);
+    throw new CommandError(`ERR names and types are limited to ${MAX_TEXT_BYTES} bytes`);
   }
   try {
     return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(args.bytes(at));
   } catch {
-    throw new CommandError("ERR names and types are text in UTF-8");
+    throw new CommandError("ERR names and types must be valid UTF-8");
   }
 }

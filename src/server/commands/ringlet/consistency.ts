@@ -16,7 +16,7 @@ export const consistency: SessionCommand = subcommand(
     arity: -2,
     syntax: "[level [level] | READ level | WRITE level]",
     since: "1.0.0",
-    summary: "Sets the levels of this connection for reads and writes, or returns them.",
+    summary: "Gets or sets this connection's read and write consistency levels.",
     ofConnection: true,
   },
   (call) => {
@@ -73,6 +73,6 @@ export function readLevel({ args }: SessionCall, index: number): ConsistencyLeve
   const level = parseLevel(args.word(index));
   if (level !== undefined) return level;
   throw new CommandError(
-    `ERR no consistency level has that name: use one of ${LEVELS.join(", ")}; nothing was changed`,
+    `ERR unknown consistency level: use one of ${LEVELS.join(", ")}; nothing was changed`,
   );
 }

@@ -11,16 +11,16 @@ export const digest: SessionCommand = subcommand(
     name: "digest",
     arity: 2,
     since: "1.0.0",
-    complexity: "O(N) with N being the number of entries of the node.",
+    complexity: "O(N) where N is the number of entries on the node.",
     flags: ["admin", "noscript", "loading", "stale"],
     summary:
-      "Returns a digest of each database of this node that is not empty. Replicas with the same data have the same digest.",
+      "Returns a digest of each non-empty database on this node. Replicas with the same data have the same digest.",
   },
   ({ host, reply }) => {
     const { store, keyspaces, backend } = host;
     if (backend !== undefined) {
       throw new CommandError(
-        "ERR the server behind this node holds the data: ask that for a digest",
+        "ERR the backend stores the data in proxy mode: request a digest from the backend",
       );
     }
     const digests = store.databases

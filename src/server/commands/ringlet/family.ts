@@ -13,9 +13,7 @@ export const RINGLET = {
 /** Returns the node's ring. Throws CommandError on a standalone node. */
 export function ringOf({ host }: SessionCall): RingKeyspace {
   if (host.ring !== undefined) return host.ring;
-  throw new CommandError(
-    "ERR there is no ring: this node is alone, and every read and write is its own",
-  );
+  throw new CommandError("ERR there is no ring: this is a standalone node");
 }
 
 /**

@@ -24,7 +24,7 @@ export const group: SessionCommand = subcommand(
     since: "1.0.0",
     flags: ["admin", "noscript", "loading", "stale"],
     summary:
-      "STATUS shows the voters and the leader. ADD, REMOVE and LEAD change them. RECOVER lets this node decide alone.",
+      "Manages a Raft group. STATUS shows the voters and the leader. ADD, REMOVE and LEAD change them. RECOVER makes this node the only voter.",
   },
   (call) => {
     const { host, args, reply, inTransaction } = call;
@@ -44,7 +44,7 @@ export const group: SessionCommand = subcommand(
     const found = strict ?? host.groups?.all.get(name);
     if (found === undefined) {
       throw new CommandError(
-        `ERR there is no group ${name} on this node: it begins when a program first uses it`,
+        `ERR there is no group ${name} on this node: a group is created when an application first uses it`,
       );
     }
     if (isChange) return manage(found, action as Management, args.text(3));
@@ -69,9 +69,9 @@ function logLines(host: CommandHost): readonly string[] {
   const { logEntries, logBytes, staleMs, copiedStates, differences } = view;
   return [
     `log: ${logEntries} entries, ${logBytes} bytes`,
-    `copied states: ${copiedStates}`,
+    `snapshots installed: ${copiedStates}`,
     `differences found: ${differences}`,
-    `reads here: ${staleMs === null ? "nobody knows how old" : `up to ${Math.ceil(staleMs)} ms old`}`,
+    `local reads: ${staleMs === null ? "staleness unknown" : `up to ${Math.ceil(staleMs)} ms stale`}`,
   ];
 }
 
@@ -80,12 +80,12 @@ function linesOf({ status, unavailableReason }: Agreeing): readonly string[] {
   const { leader, term, committed, applied, members, votes, knowsVoters } = status;
   return [
     `leader: ${leader ?? "none"}`,
-    ...(unavailableReason === undefined ? [] : [`waits: ${unavailableReason}`]),
+    ...(unavailableReason === undefined ? [] : [`unavailable: ${unavailableReason}`]),
     `term: ${term}`,
     `committed: ${committed}`,
     `applied: ${applied}`,
     ...members.map(({ node, role, matches }) => {
-      const lag = matches === undefined ? "" : `, lacks ${Math.max(0, committed - matches)}`;
+      const lag = matches === undefined ? "" : `, lag ${Math.max(0, committed - matches)}`;
       return `${node}: ${ROLES[role]}${lag}`;
     }),
     `restart: ${knowsVoters ? restartOf(votes, members) : "ask another member: this one does not have the current log"}`,
@@ -95,18 +95,18 @@ function linesOf({ status, unavailableReason }: Agreeing): readonly string[] {
 const ROLES: Readonly<Record<GroupRole, string>> = {
   votes: "votes",
   learns: "learns",
-  returns: "has lost its log, votes again when it has caught up",
+  returns: "lost its log, votes again after catching up",
 };
 
 /** Returns advice on whether it is safe to restart a node now. */
 function restartOf({ all, present, needed }: Votes, members: readonly GroupMember[]): string {
-  if (present > needed) return "one node, then wait until this line says so again";
+  if (present > needed) return "one node at a time; check this line again before the next";
   const there = `${present} of ${all} voters are connected, ${needed} are needed`;
   if (present === needed) {
-    return `none now: ${there}; without --data, the next one would leave the group without a majority`;
+    return `none now: ${there}; without --data, another restart would leave the group without a majority`;
   }
   const returned = members.filter(({ role }) => role === "returns").length;
-  return present + returned < all ? `those that are down: ${there}` : `none: ${there}`;
+  return present + returned < all ? `the members that are down: ${there}` : `none: ${there}`;
 }
 
 async function manage(found: Agreeing, action: Management, member: string): LaterReply {

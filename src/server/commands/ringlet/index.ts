@@ -21,7 +21,7 @@ export const ringletCommand: SessionCommand = container(
     redisServer: { way: "local" },
     group: "server",
     since: "1.0.0",
-    summary: "Commands of this engine.",
+    summary: "Provides the commands that are specific to Ringlet.",
   },
   [
     changes,

@@ -16,7 +16,7 @@ export const member: SessionCommand = subcommand(
     since: "1.0.0",
     flags: ["admin", "noscript", "loading", "stale"],
     summary:
-      "LEAVE has a member hand over its data and its votes, and go. REMOVE takes out one that is down for good. REPLACE has a new one take over from either. PLAN says what several changes would move, and COMMIT begins them as one. CANCEL calls the present change off, and STATUS tells of it.",
+      "Changes cluster membership. LEAVE removes a running member after it has handed over its data and votes. REMOVE removes a member that is permanently down. REPLACE substitutes a new member for either. PLAN previews several changes, and COMMIT starts them together. CANCEL cancels the current change, and STATUS shows its progress.",
   },
   (call) => {
     if (call.inTransaction) {

@@ -12,16 +12,18 @@ export const members: SessionCommand = subcommand(
     arity: -2,
     syntax: "[FOLLOW]",
     since: "1.0.0",
-    complexity: "O(N) with N being the number of members.",
+    complexity: "O(N) where N is the number of members.",
     summary:
-      "Returns a map for each member of the cluster, or none if the node is alone. With FOLLOW, each change follows as a push of ringlet:members.",
+      "Returns a map for each cluster member, or an empty list on a standalone node. With FOLLOW, changes are sent as ringlet:members pushes.",
   },
   ({ host, session, args, reply }) => {
     if (args.length > 2) {
       if (args.length !== 3 || args.word(2) !== "follow") throw syntaxError();
       const client = host.clients.get(session.facts.id);
       if (session.protocol !== 3 || client === undefined) {
-        throw new CommandError("ERR changes come as pushes, which need HELLO 3 first");
+        throw new CommandError(
+          "ERR membership changes are sent as RESP3 pushes: send HELLO 3 first",
+        );
       }
       host.membersNews.follow(client);
     }

@@ -22,9 +22,9 @@ export const once: SessionCommand = subcommand(
     arity: -4,
     syntax: "number command [arg [arg ...]]",
     since: "1.0.0",
-    complexity: "That of the command.",
+    complexity: "Depends on the command.",
     summary:
-      "Runs a command under a number that grows within the series of RINGLET RESUME. If the node has already run the command with this number, it returns the former reply.",
+      "Runs a command at most once, under a number that increases within a RINGLET RESUME series. A repeated number returns the original reply.",
   },
   ({ host, session, args, inTransaction }) => {
     const { writeSeries: series, strictSeries } = session;
@@ -32,7 +32,9 @@ export const once: SessionCommand = subcommand(
       throw new CommandError("ERR nothing was run: begin a series with RINGLET RESUME");
     }
     if (inTransaction || args.word(3) === "ringlet") {
-      throw new CommandError("ERR nothing was run: only a command by itself can have a number");
+      throw new CommandError(
+        "ERR nothing was run: RINGLET ONCE cannot be used in a transaction or with a RINGLET command",
+      );
     }
     const number = readInteger(args, 2);
     const command = Array.from({ length: args.length - 3 }, (_, index) => args.bytes(index + 3));

@@ -15,16 +15,16 @@ export const repair: SessionCommand = subcommand(
     arity: 2,
     since: "1.0.0",
     complexity:
-      "O(1) where replicas are equal, else O(N) with N being the number of entries of the node.",
+      "O(1) if the replicas are in sync, otherwise O(N) where N is the number of entries on the node.",
     flags: ["admin", "noscript", "loading", "stale"],
     summary:
-      "Compares the data of this node with all other replicas, makes them equal, and returns what was done for each member.",
+      "Compares this node's data with all other replicas, repairs the differences, and returns the result for each member.",
   },
   (call) => {
     if (call.inTransaction) {
       throw new CommandError("ERR RINGLET REPAIR is not possible in a transaction");
     }
-    const { antiEntropy = "nothing here does" } = ringOf(call).ring;
+    const { antiEntropy = "anti-entropy is not available on this node" } = ringOf(call).ring;
     if (typeof antiEntropy === "string") {
       throw new CommandError(`ERR replicas are not compared: ${antiEntropy}`);
     }

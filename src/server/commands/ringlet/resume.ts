@@ -14,7 +14,7 @@ export const resume: SessionCommand = subcommand(
     syntax: "[name]",
     since: "1.0.0",
     summary:
-      "Begins a series of numbered writes (RINGLET ONCE) and returns its name, or continues a series by its name. If the node does not know this name, it returns that of a new series.",
+      "Starts or continues a series of numbered writes (RINGLET ONCE) and returns its name. An unknown name starts a new series.",
   },
   ({ host, session, args, reply, inTransaction }) => {
     if (inTransaction)
@@ -22,7 +22,7 @@ export const resume: SessionCommand = subcommand(
     if (args.length > 3) throw syntaxError();
     if (host.backend !== undefined) {
       throw new CommandError(
-        "ERR writes cannot be numbered here: the server behind this node runs them",
+        "ERR writes cannot be numbered in proxy mode, because the backend runs them",
       );
     }
     const wanted = args.length === 3 ? args.text(2) : "";

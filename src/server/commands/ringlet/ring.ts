@@ -12,7 +12,7 @@ export const ring: SessionCommand = subcommand(
     name: "ring",
     arity: 2,
     since: "1.0.0",
-    summary: "Returns a line for each member of the cluster: its place, tokens and state.",
+    summary: "Lists each cluster member with its location, tokens and state.",
   },
   (call) => {
     const { ring: driver } = ringOf(call);
@@ -38,6 +38,6 @@ export function stateOf(driver: RingPort, member: Member): string {
   if (driver.dnode(member) === "up") return "up, a Dynomite node: catch-up: off";
   if (!driver.isUp(member)) return "down";
   const says = driver.troubleOf?.(member);
-  if (says !== undefined) return `${self}up, its server refuses commands: ${says}`;
+  if (says !== undefined) return `${self}up, its backend refuses commands: ${says}`;
   return `${self}${driver.isReadable(member) ? "up" : "up, catching up"}`;
 }

@@ -15,7 +15,7 @@ export const snapshot: SessionCommand = subcommand(
     arity: 4,
     syntax: "SEND host:port",
     since: "1.0.0",
-    complexity: "O(N) with N being the number of entries of the node.",
+    complexity: "O(N) where N is the number of entries on the node.",
     flags: ["admin", "noscript", "loading", "stale"],
     summary: "Sends a snapshot of this node to an entropy channel, and returns the result.",
   },
@@ -27,12 +27,14 @@ export const snapshot: SessionCommand = subcommand(
     const { entropy } = host;
     if (entropy === undefined) {
       throw new CommandError(
-        "ERR this node has no entropy channel: start it with --entropy-listen, and the files of the key",
+        "ERR this node has no entropy channel: start it with --entropy-listen and the key files",
       );
     }
     const address = parseHostPort(args.text(3));
     if (address === undefined) {
-      throw new CommandError("ERR give host:port of the entropy channel that takes the snapshot");
+      throw new CommandError(
+        "ERR expected the host:port of the entropy channel that receives the snapshot",
+      );
     }
     return send(entropy, address);
   },

@@ -10,7 +10,7 @@ export const status: SessionCommand = subcommand(
     name: "status",
     arity: 2,
     since: "1.0.0",
-    summary: "Returns the state of this node in its cluster, in lines.",
+    summary: "Describes this node and its cluster in human-readable lines.",
   },
   (call) => {
     const lines = ringLines(ringOf(call).ring);

@@ -20,7 +20,7 @@ const on =
     }
     if (!inTransaction) return scriptLog.manage(session, args);
     throw new CommandError(
-      `ERR SCRIPT ${name.toUpperCase()} works in transactions of strict databases only; nothing was done`,
+      `ERR SCRIPT ${name.toUpperCase()} is allowed in a transaction only if a strict database is selected; nothing was done`,
     );
   };
 
@@ -32,7 +32,7 @@ const load = subcommand(
     syntax: "script",
     since: "2.6.0",
     complexity: "O(N) where N is the length of the script.",
-    summary: "Remembers a script without running it, and returns its SHA-1.",
+    summary: "Caches a script without running it, and returns its SHA-1 digest.",
   },
   on("load"),
 );
@@ -45,7 +45,7 @@ const exists = subcommand(
     syntax: "sha1 [sha1 ...]",
     since: "2.6.0",
     complexity: "O(N) where N is the number of scripts.",
-    summary: "Tells of each SHA-1 whether the node remembers the script.",
+    summary: "Reports for each SHA-1 digest whether the script is cached.",
   },
   on("exists"),
 );
@@ -58,7 +58,7 @@ const flush = subcommand(
     syntax: "[ASYNC | SYNC]",
     since: "2.6.0",
     complexity: "O(N) where N is the number of scripts.",
-    summary: "Forgets all scripts.",
+    summary: "Empties the script cache.",
   },
   withRingFlush(on("flush")),
 );
@@ -69,7 +69,7 @@ const kill = subcommand(
     name: "kill",
     arity: 2,
     since: "2.6.0",
-    summary: "Ends the script that takes long, unless it has written.",
+    summary: "Aborts a long-running script, unless it has already written data.",
   },
   (call) => {
     const scriptLog = scriptLogToKill(call);
@@ -87,7 +87,7 @@ const show = subcommand(
     arity: 3,
     syntax: "sha1",
     since: "7.0.0",
-    summary: "Returns a script that the node remembers.",
+    summary: "Returns the source code of a cached script.",
   },
   on("show"),
 );
@@ -99,7 +99,7 @@ const debug = subcommand(
     arity: 3,
     syntax: "<YES | SYNC | NO>",
     since: "3.2.0",
-    summary: "Refuses YES and SYNC: there is no debugger for scripts.",
+    summary: "Accepts only NO, because there is no script debugger.",
   },
   ({ args, reply }) => {
     const mode = args.word(2);
@@ -108,7 +108,7 @@ const debug = subcommand(
     }
     if (mode !== "no") {
       throw new CommandError(
-        "ERR a node has no debugger for scripts; use redis.log(), which writes to the log of the node",
+        "ERR script debugging is not supported; use redis.log() to write to the node's log",
       );
     }
     reply.ok();
@@ -120,7 +120,7 @@ export const script: SessionCommand = container(
     name: "script",
     group: "scripting",
     since: "2.6.0",
-    summary: "Manages the scripts that the node remembers.",
+    summary: "Manages the script cache.",
   },
   [debug, exists, flush, kill, load, show],
 );

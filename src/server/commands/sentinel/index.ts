@@ -12,7 +12,7 @@ export const sentinel: SessionCommand = container(
     redisServer: { isLocalInRing: true },
     group: "server",
     since: "2.8.4",
-    summary: "Tells clients of Redis Sentinel which member leads.",
+    summary: "Reports the leader to Redis Sentinel clients.",
   },
   [ckquorum, getMasterAddrByName, master, masters, myid, replicas, sentinels, slaves],
 );

@@ -12,7 +12,7 @@ export const getMasterAddrByName: SessionCommand = ofSentinel(
     arity: 3,
     syntax: "name:string",
     summary:
-      "Returns host and port of the leader of strict databases, or of this node if it has none. Any name means this cluster.",
+      "Returns the address of the Raft leader, or of this node if it has no strict databases. Every name refers to this cluster.",
   },
   (reply, { master: { address } }) => {
     reply.array(2);
@@ -26,7 +26,7 @@ export const master: SessionCommand = ofSentinel(
     name: "master",
     arity: 3,
     syntax: "name:string",
-    summary: "Returns what is known of the leader.",
+    summary: "Describes the master.",
   },
   (reply, watched, call) => writeFacts(reply, masterFacts(watched, call), true),
 );
@@ -36,7 +36,7 @@ export const masters: SessionCommand = ofSentinel(
     name: "masters",
     arity: 2,
     summary:
-      "Returns the same for each name that the cluster has: its own, mymaster, and those that clients have used.",
+      "Describes the master once per known name: the cluster name, mymaster, and any name that a client has used.",
   },
   (reply, watched, call) => {
     const { names } = call.host.clustering.news;
@@ -66,7 +66,7 @@ export const ckquorum: SessionCommand = ofSentinel(
     name: "ckquorum",
     arity: 3,
     syntax: "name:string",
-    summary: "Returns whether enough voters are connected to elect another leader.",
+    summary: "Checks whether enough voters are connected to elect a leader.",
   },
   (reply, { all }, { host }) => {
     const usable = all.filter(({ isUp }) => isUp).length;

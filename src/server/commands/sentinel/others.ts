@@ -33,11 +33,11 @@ const ofReplicas = (name: string, since: string, summary: string): SessionComman
   );
 
 export const replicas: SessionCommand = ofReplicas(
-  ...(["replicas", "5.0.0", "Returns the members that do not lead."] as const),
+  ...(["replicas", "5.0.0", "Lists all members other than the master."] as const),
 );
 
 export const slaves: SessionCommand = ofReplicas(
-  ...(["slaves", "2.8.0", "The same as SENTINEL REPLICAS."] as const),
+  ...(["slaves", "2.8.0", "An alias of SENTINEL REPLICAS."] as const),
 );
 
 export const sentinels: SessionCommand = ofSentinel(
@@ -45,7 +45,7 @@ export const sentinels: SessionCommand = ofSentinel(
     name: "sentinels",
     arity: 3,
     syntax: "name:string",
-    summary: "Returns the other members: each answers SENTINEL.",
+    summary: "Lists the other members, all of which act as Sentinels.",
   },
   (reply, { all }) => {
     const others = all.filter(({ isSelf }) => !isSelf);

@@ -242,7 +242,7 @@ describe("the node itself", () => {
       "PSYNC ? -1",
       "FAILOVER",
     ]) {
-      expect(await client.ask(command)).toMatch(/^-ERR [A-Z ]+ is not passed on: /);
+      expect(await client.ask(command)).toMatch(/^-ERR [A-Z ]+ is not forwarded, because /);
     }
     expect(node.server.commands).toEqual([]);
   });

@@ -171,7 +171,7 @@ describe("RINGLET CHANGES", () => {
     const { reader, writer } = following(["PREFIX", ""]);
     expect(writer.run("RINGLET", "CHANGES", "PREFIX", "")).toEqual(
       failed(
-        "NOPROTO changes come as pushes of protocol 3: send HELLO 3 first; nothing is followed",
+        "NOPROTO changes are sent as RESP3 pushes: send HELLO 3 first; the change stream was not started",
       ),
     );
     for (const words of [["VALUES"], ["KEY"], ["PREFIX", "a", "b", "c"]]) {

@@ -144,7 +144,11 @@ describe("RINGLET COLLECTION refuses", () => {
     ["half of a place", [...FOLLOW, "origin", 1], "ERR syntax error"],
     ["a place that is none", [...FOLLOW, "o", -1, 1], "ERR value is not an integer"],
     ["a number that is none", ["FOLLOW", "a", "x", KIND, ""], "ERR value is not an integer"],
-    ["a name that is no text", ["FOLLOW", "\xff", 1, KIND, ""], "ERR names and types are text"],
+    [
+      "a name that is no text",
+      ["FOLLOW", "\xff", 1, KIND, ""],
+      "ERR names and types must be valid UTF-8",
+    ],
     ["a name that is too long", ["FOLLOW", "x".repeat(1025), 1, KIND, ""], "ERR names and types"],
     ["to read what is not followed", ["READ", "b", 1], "GROUP_CLOSED"],
     ["to change what is not followed", ["PROPOSE", "b", 1, 1, 1, "x"], "GROUP_CLOSED"],

@@ -75,10 +75,10 @@ describe("CONFIG SET", () => {
     ["proto-max-bulk-len", 10, "argument must be between 1048576 and 536870912 inclusive"],
     ["protected-mode", "maybe", "argument must be 'yes' or 'no'"],
     ["memory-ceiling", "100mb", "it can only be set when the node starts"],
-    ["save", "900 1", "what keeps the data is --data, when the node starts"],
-    ["appendonly", "yes", "what keeps the data is --data, when the node starts"],
+    ["save", "900 1", "persistence is configured at startup with --data"],
+    ["appendonly", "yes", "persistence is configured at startup with --data"],
     ["databases", 20, "can't set immutable config: there are always 16"],
-    ["port", 1234, "a node listens where it was told when it was started"],
+    ["port", 1234, "the port can only be set at startup"],
     [
       "client-output-buffer-limit",
       "normal 1",
@@ -97,12 +97,12 @@ describe("CONFIG SET", () => {
     [
       "client-output-buffer-limit",
       "normal 2mb 1mb 10",
-      "ringlet has hard limits only: the soft one must be 0",
+      "only hard limits are supported: the soft limit must be 0",
     ],
     [
       "client-output-buffer-limit",
       "replica 2mb 0 0",
-      "ringlet has clients of the classes normal and pubsub only",
+      "only the client classes normal and pubsub are supported",
     ],
   ])("refuses %s %j and says why", (name, value, reason) => {
     const client = new TestNode().connect();

@@ -109,7 +109,7 @@ it("says why a command cannot be loaded, and goes on with those that are there",
   client.send(["SUNION", "none"], ["PING"]);
   await settle();
   const error = failed(
-    "ERR the code of this command could not be loaded, and nothing was run: start the node again if its package has changed. Error: Cannot find module 'x'",
+    "ERR the code of this command could not be loaded, and nothing was run: restart the node if its package has changed. Error: Cannot find module 'x'",
   );
   expect([client.read(), client.read()]).toEqual([error, "PONG"]);
   expect(client.run("SUNION", "none")).toEqual(error);

@@ -190,7 +190,7 @@ describe("the levels of a connection", () => {
   it("stay as they are where a name is none", async () => {
     const { client: one } = client();
     const unknown = failed(
-      "ERR no consistency level has that name: use one of DC_ONE, DC_QUORUM, DC_SAFE_QUORUM, DC_EACH_SAFE_QUORUM; nothing was changed",
+      "ERR unknown consistency level: use one of DC_ONE, DC_QUORUM, DC_SAFE_QUORUM, DC_EACH_SAFE_QUORUM; nothing was changed",
     );
     expect(await one.run("DYNO_CONFIG:CONN_CONSISTENCY", "ALL")).toEqual(unknown);
     expect(await one.run("RINGLET", "CONSISTENCY", "DC_ONE", "ALL")).toEqual(unknown);
@@ -227,7 +227,7 @@ describe("the levels of a connection", () => {
     expect([alone.run("SET", "k", "v"), alone.run("GET", "k")]).toEqual(["OK", "v"]);
     expect(alone.run("RINGLET", "CONSISTENCY", "ALL")).toEqual(
       failed(
-        "ERR no consistency level has that name: use one of DC_ONE, DC_QUORUM, DC_SAFE_QUORUM, DC_EACH_SAFE_QUORUM; nothing was changed",
+        "ERR unknown consistency level: use one of DC_ONE, DC_QUORUM, DC_SAFE_QUORUM, DC_EACH_SAFE_QUORUM; nothing was changed",
       ),
     );
   });
@@ -235,7 +235,7 @@ describe("the levels of a connection", () => {
   it("are all that such a node knows of rings", () => {
     const alone = new TestNode().connect();
     expect(alone.run("RINGLET", "RING")).toEqual(
-      failed("ERR there is no ring: this node is alone, and every read and write is its own"),
+      failed("ERR there is no ring: this is a standalone node"),
     );
     expect(alone.run("INFO", "ring")).toBe("# Ring\r\nring_enabled:0\r\n");
   });

@@ -7,7 +7,7 @@ it("says that nothing can be saved without --data", () => {
   const client = new TestNode().connect();
   for (const command of ["SAVE", "BGSAVE", "BGREWRITEAOF"]) {
     expect(client.run(command)).toEqual({
-      error: "ERR nothing can be saved: this node keeps no data on a disk (--data)",
+      error: "ERR nothing can be saved: this node has no data directory (--data)",
     });
   }
   expect(client.run("LASTSAVE")).toBeTypeOf("number");

@@ -211,7 +211,7 @@ describe("SHUTDOWN", () => {
     const client = node.connect();
     expect(client.run("SHUTDOWN", "SAVE")).toEqual(
       failed(
-        "ERR nothing can be saved: this node keeps no data on a disk (--data); it goes on. SHUTDOWN NOSAVE closes it",
+        "ERR nothing can be saved: this node has no data directory (--data), and keeps running. Use SHUTDOWN NOSAVE to stop it",
       ),
     );
     expect(client.run("SHUTDOWN", "NOSAVE", "SAVE")).toEqual(failed("ERR syntax error"));

@@ -82,7 +82,12 @@ describe("RINGLET ONCE", () => {
 
   it.each([
     ["without a series", false, ["1", "INCR", "n"], /begin a series/],
-    ["of another RINGLET command", true, ["1", "RINGLET", "ONCE", "2", "PING"], /by itself/],
+    [
+      "of another RINGLET command",
+      true,
+      ["1", "RINGLET", "ONCE", "2", "PING"],
+      /cannot be used in a transaction or with a RINGLET command/,
+    ],
     ["without a number", true, ["one", "INCR", "n"], /not an integer/],
   ])("%s is refused", async (_, isResumed, words, reason) => {
     const client = new TestNode().connect();

@@ -156,7 +156,7 @@ describe("a key set of an identity provider", () => {
   it("is refused with the reasons when none of it can be used", async () => {
     await expect(ticketsWith({ keys: others })).rejects.toMatchObject({
       code: "TICKET_KEYS_BAD",
-      message: expect.stringMatching(/none of the set .*rsa: .*RSA/),
+      message: expect.stringMatching(/no usable key: .*rsa: .*RSA/),
     });
   });
 
@@ -183,8 +183,8 @@ describe("keys are refused", () => {
       () => `MCowBQYDK2VwAyEA${Buffer.alloc(32, 7).toString("base64")}`,
       /public key/,
     ],
-    ["of a curve that is not known", () => issuer("ES384").jwk, /EC P-384 cannot be used/],
-    ["for RSA", () => ({ kty: "RSA", n: "AQAB", e: "AQAB" }), /RSA cannot be used/],
+    ["of a curve that is not known", () => issuer("ES384").jwk, /EC P-384 is not supported/],
+    ["for RSA", () => ({ kty: "RSA", n: "AQAB", e: "AQAB" }), /RSA is not supported/],
     [
       "for another algorithm than its type",
       () => ({ ...issuer("ES256").jwk, alg: "HS256" }),
