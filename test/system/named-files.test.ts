@@ -33,14 +33,20 @@ async function refused(args: readonly string[], said: RegExp, options = {}): Pro
 
 describe("one line and exit code 2 for", () => {
   it.each<[string[], RegExp]>([
-    [[...serve, "--data", "file"], /ENOTDIR: file is a file, not a directory; give --data/],
-    [[...serve, "--data", "file/in/it"], /ENOTDIR: file is a file, not a directory; give --data/],
+    [[...serve, "--data", "file"], /ENOTDIR: file is a file, not a directory; set --data/],
+    [[...serve, "--data", "file/in/it"], /ENOTDIR: file is a file, not a directory; set --data/],
     [[...serve, "--conf-file", "none"], /configuration file none .* none does not exist/],
     [[...serve, "--conf-file", "directory"], /directory is a directory, not a file/],
     [[...serve, "--ticket-keys", "directory"], /--ticket-keys: .* directory is a directory/],
     [[...serve, "--tls-cert-file", "none/a.pem"], /--tls-cert-file: .* none does not exist\n/],
-    [[...serve, "--tls-cert-file", "file", "--tls-key-file", "none"], /--tls-key-file: .* no none/],
-    [[...serve, ...peers, "--peer-tls-cert-file", "none"], /--peer-tls-cert-file: .* no none/],
+    [
+      [...serve, "--tls-cert-file", "file", "--tls-key-file", "none"],
+      /--tls-key-file: .* none does not exist/,
+    ],
+    [
+      [...serve, ...peers, "--peer-tls-cert-file", "none"],
+      /--peer-tls-cert-file: .* none does not exist/,
+    ],
     [
       [...serve, ...peers, "--cluster-secret-file", "directory"],
       /the cluster secret .* is a directory/,
@@ -65,7 +71,7 @@ describe("one line and exit code 2 for", () => {
         "--recon-iv-file",
         "none",
       ],
-      /no none/,
+      /none does not exist/,
     ],
   ])("%j", async (args, said) => {
     await refused(args, said);
