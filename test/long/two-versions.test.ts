@@ -61,10 +61,7 @@ it(
 
     const { host, port } = node.statsAddress!;
     const status = await runRinglet(["status", "--stats", `${host}:${port}`], { main });
-    expect([status.code, status.stdout]).toEqual([
-      0,
-      expect.stringContaining(": accepting requests"),
-    ]);
+    expect([status.code, status.stdout]).toEqual([0, expect.stringContaining("it takes requests")]);
   },
   BUILD_MS,
 );
