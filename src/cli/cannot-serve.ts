@@ -8,6 +8,7 @@ import { CannotServeError } from "./refusals.ts";
  * Returns any other error unchanged.
  */
 export function cannotServe(error: unknown): unknown {
-  const isTold = error instanceof RingletError || (error instanceof Error && "syscall" in error);
-  return isTold ? new CannotServeError(error.message, { cause: error }) : error;
+  const isExpected =
+    error instanceof RingletError || (error instanceof Error && "syscall" in error);
+  return isExpected ? new CannotServeError(error.message, { cause: error }) : error;
 }

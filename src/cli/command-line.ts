@@ -67,7 +67,7 @@ export function readCommandLine(args: readonly string[]): CommandLine {
     );
   }
   const command = commandOf(word);
-  const { actions = [], takes, runsAlone }: Command = COMMANDS[command];
+  const { actions = [], takes, runsWithoutAction }: Command = COMMANDS[command];
   // Check flags before positional arguments. Otherwise the value of an unknown flag would be
   // reported as an unexpected argument.
   const flags = new Map<string, string[]>();
@@ -78,12 +78,12 @@ export function readCommandLine(args: readonly string[]): CommandLine {
   const [action = "", value] = more;
   const isTaken = value !== undefined && takes !== undefined && !flags.has(takes);
   if (isTaken) flags.set(takes, [value]);
-  const tooMuch = more[(actions.length === 0 ? 0 : 1) + (isTaken ? 1 : 0)];
-  if (tooMuch !== undefined) {
-    throw new UsageError(`${tooMuch} is not expected here: values follow their flags`);
+  const unexpected = more[(actions.length === 0 ? 0 : 1) + (isTaken ? 1 : 0)];
+  if (unexpected !== undefined) {
+    throw new UsageError(`${unexpected} is not expected here: values follow their flags`);
   }
-  const isAlone = runsAlone === true && action === "";
-  if (actions.length > 0 && !actions.includes(action) && !isAlone) {
+  const hasNoAction = runsWithoutAction === true && action === "";
+  if (actions.length > 0 && !actions.includes(action) && !hasNoAction) {
     throw new UsageError(wrongAction(command, actions, action));
   }
   return { asks: "run", command, action, flags };

@@ -21,7 +21,7 @@ export interface Command {
   /** The subcommands. */
   readonly actions?: readonly string[];
   /** Whether the command also runs without a subcommand. */
-  readonly runsAlone?: boolean;
+  readonly runsWithoutAction?: boolean;
   /** Subcommands that also work as top-level commands, such as `ringlet leave`. */
   readonly shortcuts?: readonly string[];
   /** The flag whose value can also be given as a positional argument after the subcommand. */
@@ -65,7 +65,7 @@ export const COMMANDS = {
     summary: "Show token ownership, or plan a membership change.",
     flags: [...ASK_FLAGS, ...PLAN_FLAGS],
     actions: ["plan", "commit"],
-    runsAlone: true,
+    runsWithoutAction: true,
     alsoCalled: ["nodes", "members", "tokens"],
     examples: [
       "ringlet ring --stats 127.0.0.1:22222",

@@ -17,7 +17,7 @@ export const PASSWORD_VARIABLE = "RINGLET_PASSWORD";
  * with "ringlet". Kubernetes also sets `RINGLET_PORT` to a URL; any other value of it is a user's
  * mistake.
  */
-const OF_KUBERNETES = /_SERVICE_(HOST|PORT)(_\w+)?$|_PORT_\d+_(TCP|UDP|SCTP)(_\w+)?$/;
+const KUBERNETES_VARIABLE = /_SERVICE_(HOST|PORT)(_\w+)?$|_PORT_\d+_(TCP|UDP|SCTP)(_\w+)?$/;
 const SERVICE_URL = /^(tcp|udp|sctp):\/\//;
 
 /** Commands that run nodes. They set a password for clients and do not send one. */
@@ -48,7 +48,7 @@ export function unknownVariables(environment: Environment, command: CommandName)
   );
   return Object.entries(environment).flatMap(([name, value]) => {
     if (!name.startsWith(PREFIX) || known.has(name) || !value) return [];
-    if (OF_KUBERNETES.test(name) || SERVICE_URL.test(value)) return [];
+    if (KUBERNETES_VARIABLE.test(name) || SERVICE_URL.test(value)) return [];
     const near = alsoCalled.get(name) ?? nearestVariable(name, known);
     const meant = near !== undefined && passwords.includes(near) ? fitting : near;
     const remedy = meant === undefined ? "" : ` Did you mean ${meant}?`;

@@ -57,6 +57,6 @@ const INDENT = "      ";
 
 function flagText(flag: Flag): string {
   const variable = flag.flagOnly === true ? "" : ` Variable: ${variableOf(flag.name)}.`;
-  const facts = `${flag.description} Default: ${flag.default}.${variable}`;
-  return `  ${usageOf(flag)}\n${wrap(INDENT + facts, INDENT)}\n`;
+  const details = `${flag.description} Default: ${flag.default}.${variable}`;
+  return `  ${usageOf(flag)}\n${wrap(INDENT + details, INDENT)}\n`;
 }

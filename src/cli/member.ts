@@ -23,7 +23,7 @@ export interface MemberOptions {
 export function readMember(action: string, given: GivenFlags): MemberOptions {
   const [node, member, by] = MEMBER_FLAGS;
   const who = given.last(member)?.value;
-  const heir = given.last(by)?.value;
+  const replacement = given.last(by)?.value;
   const isOnMember = ["leave", "remove", "replace"].includes(action);
   if (isOnMember && who === undefined) {
     throw new UsageError(
@@ -33,14 +33,14 @@ export function readMember(action: string, given: GivenFlags): MemberOptions {
   if (!isOnMember && who !== undefined) {
     throw new UsageError(`ringlet member ${action} does not take a member: remove ${who}`);
   }
-  if ((action === "replace") !== (heir !== undefined)) {
+  if ((action === "replace") !== (replacement !== undefined)) {
     throw new UsageError(
-      heir === undefined
+      replacement === undefined
         ? "ringlet member replace: give --by host:port, the peer address of the new member (its --dyn-listen)"
         : `ringlet member ${action} does not take --by: it is only for replace`,
     );
   }
-  const names = [who, heir].flatMap((name) => name ?? []);
+  const names = [who, replacement].flatMap((name) => name ?? []);
   return asked(node, given, [action, ...names, ...lossesIn(given)]);
 }
 

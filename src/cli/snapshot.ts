@@ -33,7 +33,7 @@ import type { SnapshotOptions } from "./snapshot-options.ts";
  * CannotAskError, or UsageError if the file cannot be used.
  */
 export function snapshot(options: SnapshotOptions): Promise<string> {
-  return told(options, () =>
+  return withCliErrors(options, () =>
     options.action === "export" ? runExport(options) : runImport(options),
   );
 }
@@ -85,7 +85,7 @@ async function runImport(options: SnapshotOptions): Promise<string> {
 
 function cipherOf({ settings }: SnapshotOptions): EntropyCipher | undefined {
   const { reconKeyFile = "", reconIvFile = "" } = settings;
-  return named(() => loadEntropyCipher(reconKeyFile, reconIvFile));
+  return withUsageErrors(() => loadEntropyCipher(reconKeyFile, reconIvFile));
 }
 
 /** Returns what the entropy channel needs. `context` starts the message if there is no key. */
@@ -102,7 +102,7 @@ function channelOf(options: SnapshotOptions, context = ""): Parts {
 }
 
 /** Runs `work`, and converts its errors into CLI errors. */
-async function told<T>({ file }: SnapshotOptions, work: () => Promise<T>): Promise<T> {
+async function withCliErrors<T>({ file }: SnapshotOptions, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
@@ -115,7 +115,7 @@ async function told<T>({ file }: SnapshotOptions, work: () => Promise<T>): Promi
 }
 
 /** Runs `read`, and reports a problem with the key files as a UsageError. */
-function named<T>(read: () => T): T {
+function withUsageErrors<T>(read: () => T): T {
   try {
     return read();
   } catch (error) {

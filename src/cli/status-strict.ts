@@ -23,7 +23,7 @@ export function strictText(
     paint,
     paintCell: (head, cell) => (head === "ROLE" && cell === "leader" ? paint("green", cell) : cell),
   });
-  return `\n${table}${trouble(group, paint)}\n${wrap(factsOf(group, now))}\n`;
+  return `\n${table}${problemsText(group, paint)}\n${wrap(summaryOf(group, now))}\n`;
 }
 
 const ROLES: Readonly<Record<DescribedGroupMember["role"], string>> = {
@@ -32,7 +32,7 @@ const ROLES: Readonly<Record<DescribedGroupMember["role"], string>> = {
   returns: "catching up",
 };
 
-function trouble(group: DescribedGroup, paint: Paint): string {
+function problemsText(group: DescribedGroup, paint: Paint): string {
   const { leader, voters, votersPresent, votersNeeded, waits } = group;
   if (leader !== null && votersPresent > votersNeeded) return "";
   const there = `${votersPresent} of ${voters} voters are connected, and ${votersNeeded} are needed.`;
@@ -48,7 +48,7 @@ function trouble(group: DescribedGroup, paint: Paint): string {
     : `\n${wrap(`${there} If one more voter fails, strict databases become unavailable.`)}\n`;
 }
 
-function factsOf(group: DescribedGroup, now: number): string {
+function summaryOf(group: DescribedGroup, now: number): string {
   const { databases, logEntries, logBytes, snapshotAt, staleMs } = group;
   const which =
     databases === "all" ? "All databases are strict" : `Databases ${databases} are strict`;

@@ -26,7 +26,7 @@ export function statusText(ring: RingDescription, now: number, paint: Paint = PL
   const texts = [
     wrap(head),
     changeOf(ring, now),
-    trouble(ring, paint),
+    problemsText(ring, paint),
     `\n${table}`,
     notes && `\n${notes}`,
   ];
@@ -86,7 +86,7 @@ function linksText({ members, self }: RingDescription, paint: Paint): string {
     .map((member) => [
       member.address,
       member.health ?? "-",
-      surprise(member.phi),
+      formatPhi(member.phi),
       millis(member.rttMs),
       offset(member.clockOffsetMs),
       plain(member.pendingRequests),
@@ -94,14 +94,14 @@ function linksText({ members, self }: RingDescription, paint: Paint): string {
     ]);
   if (rows.length === 0) return "";
   const columns = ["LINK TO", "HEALTH", "PHI", "RTT", "CLOCK", "PENDING", "QUEUED"];
-  return `\n${textTable(columns, rows, painted(paint))}${agreedText(members)}`;
+  return `\n${textTable(columns, rows, painted(paint))}${negotiatedText(members)}`;
 }
 
 /**
  * Lists the capabilities that the links negotiated. Members with the same capabilities share a
  * line.
  */
-function agreedText(members: readonly MemberDescription[]): string {
+function negotiatedText(members: readonly MemberDescription[]): string {
   const byWords = new Map<string, string[]>();
   for (const { capabilities, address } of members) {
     if (!capabilities) continue;
@@ -126,7 +126,7 @@ const MOST_SHOWN = 60;
  * Describes current problems, their effect on clients, and what to do. Returns "" if all members
  * are healthy.
  */
-function trouble(ring: RingDescription, paint: Paint): string {
+function problemsText(ring: RingDescription, paint: Paint): string {
   return `${downText(ring, paint)}${refusingText(ring, paint)}`;
 }
 
@@ -209,7 +209,7 @@ function plain(value: number | null): string {
 }
 
 /** Formats a phi value. Values above 99 carry no further information. */
-function surprise(phi: number | null): string {
+function formatPhi(phi: number | null): string {
   if (phi === null) return "-";
   return phi > 99 ? ">99" : phi.toFixed(1);
 }

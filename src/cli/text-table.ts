@@ -39,8 +39,8 @@ export function textTable(
 }
 
 function listOf(head: readonly string[], [first, ...others]: readonly string[]): string {
-  const facts = others.flatMap((cell, i) =>
+  const details = others.flatMap((cell, i) =>
     cell === "" ? [] : `${head[i + 1]!.toLowerCase()} ${cell}`.trim(),
   );
-  return `${first}\n${wrap(`  ${facts.join(", ")}`, "  ")}\n`;
+  return `${first}\n${wrap(`  ${details.join(", ")}`, "  ")}\n`;
 }

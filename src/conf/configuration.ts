@@ -102,11 +102,11 @@ export function readConfiguration(text: string, options: ReadOptions = {}): Read
   for (const entry of document.entries.values()) {
     const key = findKey(entry.key);
     if (key === undefined) {
-      sayUnknown(entry, findings);
+      reportUnknown(entry, findings);
       continue;
     }
     const value = key.read(entry.value, { key: entry.key, findings });
-    sayInVain(entry, key, findings);
+    warnIfIgnored(entry, key, findings);
     const setting = settingOf(entry.key);
     if (setting === undefined) {
       values[entry.key] = value;
@@ -123,26 +123,26 @@ export function readConfiguration(text: string, options: ReadOptions = {}): Read
     setBy.set(setting, entry);
     if (value !== undefined) settings[setting] = value as SettingValues[SettingName];
   }
-  const whole = new Whole(document, values as KeyValues, given, findings);
-  const configuration = whole.build(settings as Partial<SettingValues>);
+  const builder = new ConfigurationBuilder(document, values as KeyValues, given, findings);
+  const configuration = builder.build(settings as Partial<SettingValues>);
   return {
     configuration: findings.hasErrors ? undefined : configuration,
     diagnostics: findings.all(),
   };
 }
 
-function sayUnknown({ key, at }: Entry, findings: Findings): void {
+function reportUnknown({ key, at }: Entry, findings: Findings): void {
   const near = nearestKey(key);
   const remedy = near === undefined ? "remove it" : `write ${near}, or remove it`;
   findings.error(at, key, `unknown key ${shownKey(key)}: ${remedy}`);
 }
 
-function sayInVain({ key, at }: Entry, { noEffect }: Key<unknown>, findings: Findings): void {
+function warnIfIgnored({ key, at }: Entry, { noEffect }: Key<unknown>, findings: Findings): void {
   if (noEffect !== undefined) findings.warn(at, key, `${key} has no effect: ${noEffect}`);
 }
 
 /** Validates the keys in combination, and builds the configuration. */
-class Whole {
+class ConfigurationBuilder {
   readonly #document: PoolDocument;
   readonly #values: KeyValues;
   readonly #given: ReadonlySet<string>;
@@ -163,7 +163,7 @@ class Whole {
   build(settings: Partial<SettingValues>): Configuration {
     const values = this.#values;
     if (!this.#has("listen"))
-      this.#lacks("listen", "where clients connect, as in listen: 127.0.0.1:8102");
+      this.#reportMissing("listen", "where clients connect, as in listen: 127.0.0.1:8102");
     this.#checkEntropy(settings);
     return {
       pool: this.#document.pool,
@@ -191,7 +191,10 @@ class Whole {
     if (listen !== "off" || entropyPeers !== "") return;
     if (this.#given.has("entropy_listen") || this.#given.has("entropy_peers")) return;
     for (const key of ["recon_key_file", "recon_iv_file"] as const) {
-      this.#vain(key, "there is no entropy channel without entropy_listen or entropy_peers");
+      this.#warnNoEffect(
+        key,
+        "there is no entropy channel without entropy_listen or entropy_peers",
+      );
     }
   }
 
@@ -218,10 +221,10 @@ class Whole {
   #peers(): PeerConfiguration {
     const values = this.#values;
     if (values.gos_interval !== undefined && values.enable_gossip !== true) {
-      this.#vain("gos_interval", "enable_gossip is false");
+      this.#warnNoEffect("gos_interval", "enable_gossip is false");
     }
     if (values.read_repairs_enabled === true) {
-      this.#vain(
+      this.#warnNoEffect(
         "read_repairs_enabled",
         "reads at a quorum always repair replicas that differ. Leave it off on Dynomite nodes of the same ring, whose repairs would replace newer values of this node by older ones",
       );
@@ -246,19 +249,19 @@ class Whole {
     const kind = values.data_store ?? "redis";
     if (kind === "embedded") {
       for (const key of BACKEND_KEYS) {
-        this.#vain(key, "the node keeps the data itself (data_store: embedded)");
+        this.#warnNoEffect(key, "the node keeps the data itself (data_store: embedded)");
       }
       return undefined;
     }
     for (const key of ["preconnect", "auto_eject_hosts"] as const) {
       if (values[key] !== false) continue;
-      this.#vain(key, "false counts as not set, as in Dynomite, and the default is true");
+      this.#warnNoEffect(key, "false counts as not set, as in Dynomite, and the default is true");
     }
     if (kind === "memcached") this.#checkMemcached();
     const { servers } = values;
     if (servers === undefined) {
       const remedy = `the ${kind} server that keeps the data, as in servers: and - 127.0.0.1:22122:1 below it; or write data_store: embedded, and this node keeps it`;
-      if (!this.#document.entries.has("servers")) this.#lacks("servers", remedy);
+      if (!this.#document.entries.has("servers")) this.#reportMissing("servers", remedy);
       return undefined;
     }
     return completeBackend({
@@ -273,7 +276,7 @@ class Whole {
   }
 
   #checkMemcached(): void {
-    this.#vain("redis_requirepass", "memcached asks for no password");
+    this.#warnNoEffect("redis_requirepass", "memcached asks for no password");
     const entry = this.#document.entries.get("memcached_listen");
     if (entry === undefined || this.#values.memcached_listen === "off") return;
     this.#findings.error(
@@ -300,12 +303,12 @@ class Whole {
     return this.#document.entries.has(key) || this.#given.has(key);
   }
 
-  #lacks(key: KeyName, what: string): void {
+  #reportMissing(key: KeyName, what: string): void {
     const { at, pool } = this.#document;
     this.#findings.error(at, key, `the pool ${shownKey(pool)} has no ${key}: specify ${what}`);
   }
 
-  #vain(key: KeyName | "recon_key_file" | "recon_iv_file", why: string): void {
+  #warnNoEffect(key: KeyName | "recon_key_file" | "recon_iv_file", why: string): void {
     const entry = this.#document.entries.get(key);
     if (entry !== undefined) this.#findings.warn(entry.at, key, `${key} has no effect: ${why}`);
   }

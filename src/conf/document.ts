@@ -146,7 +146,7 @@ class DocumentReader {
       this.#findings.error(BEGINNING, undefined, `the file is empty: ${POOL_FORM}`);
       return undefined;
     }
-    this.#sayNoYaml(document.errors);
+    this.#reportSyntaxErrors(document.errors);
     if (second !== undefined) {
       this.#findings.error(
         this.#at(second.range[0]),
@@ -161,9 +161,9 @@ class DocumentReader {
    * Reports syntax errors. Prefers the line that is the likely cause, and otherwise reports the
    * parser's first error at each position, up to MAX_YAML_ERRORS.
    */
-  #sayNoYaml(errors: readonly YAMLParseError[]): void {
+  #reportSyntaxErrors(errors: readonly YAMLParseError[]): void {
     const isTooDeep = errors.some(({ code }) => code === "RESOURCE_EXHAUSTION");
-    if (errors.length > 0 && !isTooDeep && this.#sayFault()) return;
+    if (errors.length > 0 && !isTooDeep && this.#reportFault()) return;
     const places = new Map<number, YAMLParseError>();
     for (const error of errors) {
       if (!places.has(error.pos[0])) places.set(error.pos[0], error);
@@ -179,7 +179,7 @@ class DocumentReader {
   }
 
   /** Reports the first line that is invalid by itself. Returns true if there is one. */
-  #sayFault(): boolean {
+  #reportFault(): boolean {
     const { mended } = this.#parsed;
     const fault = mended && findFault(mended.text);
     if (fault === undefined) return false;
@@ -222,7 +222,7 @@ class DocumentReader {
       return undefined;
     }
     if (!isMap(pair.value)) {
-      if (this.#sayFault()) return undefined;
+      if (this.#reportFault()) return undefined;
       this.#findings.error(
         this.#placeOf(pair.value, at),
         undefined,

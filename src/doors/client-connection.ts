@@ -39,7 +39,7 @@ const MANY_REPLY_BYTES = 64 * 1024;
  * Maximum input to buffer after a command that is waiting. Beyond it, reading pauses until the
  * command has its reply.
  */
-const MAX_BEHIND_WAIT_BYTES = 64 * 1024;
+const MAX_INPUT_WHILE_WAITING_BYTES = 64 * 1024;
 
 export abstract class ClientConnection<ClientState extends OpenConnection["session"]>
   implements StreamHandler, OpenConnection
@@ -83,7 +83,7 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
   /** True while commands are waiting to be passed to the backend. */
   waitsInFront = false;
   /** Bytes of the commands that are waiting to be passed to the backend. */
-  protected heldInFrontBytes = 0;
+  protected backendInputBytes = 0;
 
   /** `kind` is the name for this door's clients in log messages. */
   protected constructor(
@@ -196,7 +196,7 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
 
   /** Counts input that is waiting for the backend. A negative value releases it. */
   holdInput(bytes: number): void {
-    this.heldInFrontBytes += bytes;
+    this.backendInputBytes += bytes;
     this.#door.addPending(bytes);
   }
 
@@ -206,7 +206,7 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
   protected hold(pendingBytes: number): void {
     this.#isHeld = true;
     this.#door.hold(this);
-    this.pauseBehindWait(pendingBytes);
+    this.pauseWhileWaiting(pendingBytes);
   }
 
   goOn(): void {
@@ -226,24 +226,24 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
   }
 
   /** Pauses reading from a waiting client once enough of its input is buffered. */
-  protected pauseBehindWait(pendingBytes: number): void {
-    this.#pausedByWait = pendingBytes > MAX_BEHIND_WAIT_BYTES;
+  protected pauseWhileWaiting(pendingBytes: number): void {
+    this.#pausedByWait = pendingBytes > MAX_INPUT_WHILE_WAITING_BYTES;
     this.#updateReading();
   }
 
   /** Resumes reading after the client has stopped waiting. */
-  protected readOn(): void {
+  protected resumeReading(): void {
     this.#pausedByWait = false;
     this.#updateReading();
   }
 
   /** True if reading is paused because the client exceeded its rate limit. */
-  get isSlowed(): boolean {
+  get isThrottled(): boolean {
     return this.#pausedByPace;
   }
 
-  protected setSlowed(isSlowed: boolean): void {
-    this.#pausedByPace = isSlowed;
+  protected setThrottled(isThrottled: boolean): void {
+    this.#pausedByPace = isThrottled;
     this.#updateReading();
   }
 

@@ -182,7 +182,7 @@ export interface Refusal {
 
 /** Sends `text` to a refused client and closes the connection. */
 export function refuseClient(stream: ByteStream, { text, why }: Refusal): void {
-  stream.start(DEAF);
+  stream.start(IGNORE_EVENTS);
   stream.write(TEXT.encode(text));
   stream.explain?.(why);
   stream.end();
@@ -200,6 +200,6 @@ export function isLoopback(address: string): boolean {
 }
 
 /** A handler that ignores all events, for refused streams. */
-const DEAF = { received() {}, ended() {}, drained() {}, closed() {} };
+const IGNORE_EVENTS = { received() {}, ended() {}, drained() {}, closed() {} };
 
 const TEXT = new TextEncoder();

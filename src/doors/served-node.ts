@@ -200,13 +200,16 @@ export class ServedNode {
    */
   async listen(listen: Listen): Promise<Listener> {
     this.requireRedis();
-    const told = readAdvertised(this.node.settings.get("clientAddress"));
+    const advertised = readAdvertised(this.node.settings.get("clientAddress"));
     const listener = await listen(
       (stream) => this.accept(stream),
       (connection) => this.refused(connection, this.#door),
     );
     this.clientPort = listener.port;
-    this.#clientAddress = { host: told?.host ?? listener.host, port: told?.port || listener.port };
+    this.#clientAddress = {
+      host: advertised?.host ?? listener.host,
+      port: advertised?.port || listener.port,
+    };
     this.node.ring?.members.serveClients(this.#clientAddress);
     this.addListener(listener);
     return listener;
@@ -260,13 +263,13 @@ export class ServedNode {
   }
 
   /** True if the data is stored in a memcached backend. */
-  get keepsInMemcached(): boolean {
+  get hasMemcachedBackend(): boolean {
     return this.node.backend?.options.kind === "memcached";
   }
 
   /** Throws RingletError MEMCACHED_BEHIND if the node has a memcached backend. */
   requireRedis(): void {
-    if (this.keepsInMemcached) throw new RingletError("MEMCACHED_BEHIND", MEMCACHED_BEHIND);
+    if (this.hasMemcachedBackend) throw new RingletError("MEMCACHED_BEHIND", MEMCACHED_BEHIND);
   }
 
   /** The size limits for the application's commands. */
@@ -282,7 +285,7 @@ export class ServedNode {
   clientParts(codec: ClientCodec): NodeClientParts {
     const { runtime, settings, traps } = this.node;
     const limits = this.requestLimits;
-    const refusal = this.keepsInMemcached
+    const refusal = this.hasMemcachedBackend
       ? { code: "MEMCACHED_BEHIND", message: `${MEMCACHED_BEHIND}; nothing was sent` }
       : undefined;
     return {

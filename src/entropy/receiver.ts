@@ -93,7 +93,7 @@ export class EntropyReceiver {
  */
 const QUIET_MS = 200;
 /** The keep-alive byte that may precede a verdict. */
-const SIGN = new TextEncoder().encode(" ");
+const KEEP_ALIVE = new TextEncoder().encode(" ");
 
 /** Wraps an unexpected error from a sink, so that it cannot crash the node. */
 function asFailure(error: unknown): RingletError {
@@ -198,11 +198,13 @@ class Receiving implements StreamHandler {
     const { runtime, limits, sink, taken } = this.#parts;
     const { remoteAddress } = this.#stream;
     // Send keep-alives, so that the sender keeps waiting for the verdict.
-    const signs = runtime.every(Math.ceil(limits.timeoutMs / 2), () => this.#stream.write(SIGN));
+    const keepAlives = runtime.every(Math.ceil(limits.timeoutMs / 2), () =>
+      this.#stream.write(KEEP_ALIVE),
+    );
     this.#staged
       .settled()
       .then(() => sink.take(this.#staged, remoteAddress))
-      .finally(() => signs.cancel())
+      .finally(() => keepAlives.cancel())
       .then(
         (outcome) => {
           taken(remoteAddress, outcome);

@@ -13,14 +13,14 @@ const END_TIMEOUT_MS = 12_000;
 
 export class DevNode {
   readonly plan: PlannedNode;
-  readonly #say: (line: string) => void;
+  readonly #print: (line: string) => void;
   #process: ChildProcess | undefined;
-  #lastWords = "";
+  #lastLogLine = "";
 
-  /** `say` receives each log line of the node, and a line when the node exits. */
-  constructor(plan: PlannedNode, say: (line: string) => void) {
+  /** `print` receives each log line of the node, and a line when the node exits. */
+  constructor(plan: PlannedNode, print: (line: string) => void) {
     this.plan = plan;
-    this.#say = say;
+    this.#print = print;
   }
 
   /** The process ID, or undefined if the node is not running. */
@@ -30,7 +30,7 @@ export class DevNode {
 
   /**
    * Starts the node. Resolves to true when it is ready, or to false if it exits first, in which
-   * case `lastWords` has the reason.
+   * case `lastLogLine` has the reason.
    */
   start(): Promise<boolean> {
     // The child's output is read here. The IPC channel lets the child notice when this process
@@ -41,25 +41,25 @@ export class DevNode {
     this.#process = child;
     const errors = createInterface({ input: child.stderr! });
     errors.on("line", (line) => {
-      this.#lastWords = line.replace(/^ringlet: /, "");
-      this.#say(readableLog(line));
+      this.#lastLogLine = line.replace(/^ringlet: /, "");
+      this.#print(readableLog(line));
     });
     return new Promise((resolve) => {
       createInterface({ input: child.stdout! }).on("line", () => resolve(true));
       child.once("error", (error) => {
-        this.#lastWords = error.message;
+        this.#lastLogLine = error.message;
       });
       child.once("close", (code, signal) => {
         this.#process = undefined;
         resolve(false);
-        this.#say(`exited (${signal ?? `exit code ${code}`})`);
+        this.#print(`exited (${signal ?? `exit code ${code}`})`);
       });
     });
   }
 
   /** The last line of the node's log. */
-  get lastWords(): string {
-    return this.#lastWords;
+  get lastLogLine(): string {
+    return this.#lastLogLine;
   }
 
   /** Kills the node immediately, like a power failure. */

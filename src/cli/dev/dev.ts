@@ -17,7 +17,7 @@ import { StopRequest } from "../stop-request.ts";
 import { textTable } from "../text-table.ts";
 import { WIDTH, wrap } from "../wrap.ts";
 import { DevNode } from "./dev-node.ts";
-import { ORDERS_TEXT, readOrder } from "./orders.ts";
+import { COMMANDS_TEXT, readOrder } from "./orders.ts";
 import { DEV_HOST, planNodes, wantedPorts } from "./plan.ts";
 import { findFreePorts } from "./ports.ts";
 import { repairDemo } from "./repair-demo.ts";
@@ -35,7 +35,7 @@ export async function dev(options: DevOptions): Promise<number> {
   // Ignore SIGHUP. It makes a node reload its files, and each node handles that itself.
   process.on("SIGHUP", () => {});
   const { ports, messages } = await findFreePorts(wantedPorts(options.nodes, options.port));
-  for (const message of messages) say(message);
+  for (const message of messages) print(message);
   // Hide the logs during startup, when the nodes report that they cannot reach each other.
   let isQuiet = true;
   // The repair demonstration restarts a node from its disk, so it needs a data directory.
@@ -44,7 +44,7 @@ export async function dev(options: DevOptions): Promise<number> {
   const nodes = planNodes(ports, options.logLevel, { folder, isStrict: options.isStrict }).map(
     (plan) =>
       new DevNode(plan, (line) => {
-        if (!isQuiet) say(fitted(`[${plan.number}] ${line}`));
+        if (!isQuiet) print(wrapForTerminal(`[${plan.number}] ${line}`));
       }),
   );
   // Kill the nodes however this process exits.
@@ -55,14 +55,14 @@ export async function dev(options: DevOptions): Promise<number> {
   await startAll(nodes, stop);
   await Promise.race([waitForRing(nodes), stop.requested]);
   if (folder !== undefined && !stop.isRequested) {
-    const isShown = await Promise.race([repairDemo({ nodes, folder, say }), stop.requested]);
+    const isShown = await Promise.race([repairDemo({ nodes, folder, print }), stop.requested]);
     await Promise.all(nodes.map((node) => node.stop()));
     return isShown === false ? 1 : 0;
   }
   if (!stop.isRequested) {
     isQuiet = false;
-    say(introduction(nodes));
-    takeOrders(nodes, stop);
+    print(introduction(nodes));
+    readCommands(nodes, stop);
   }
   await stop.requested;
   await Promise.all(nodes.map((node) => node.stop()));
@@ -74,7 +74,7 @@ async function startAll(nodes: readonly DevNode[], stop: StopRequest): Promise<v
   const failed = nodes[ready.indexOf(false)];
   if (failed === undefined || stop.isRequested) return;
   await Promise.all(nodes.map((node) => node.stop()));
-  throw new CannotStartError(`node ${failed.plan.number} did not start: ${failed.lastWords}`);
+  throw new CannotStartError(`node ${failed.plan.number} did not start: ${failed.lastLogLine}`);
 }
 
 /** Resolves when every node is ready, or after RING_TIMEOUT_MS. */
@@ -119,7 +119,7 @@ function introduction(nodes: readonly DevNode[]): string {
     `Restart it:      type start ${number} here, or run in another terminal:`,
     command(last.plan.args),
     `                 It reuses port ${ports.clients}. Status shows up once it has caught up.`,
-    `\nType ${ORDERS_TEXT}. Ctrl-C stops all nodes.`,
+    `\nType ${COMMANDS_TEXT}. Ctrl-C stops all nodes.`,
   ].join("\n");
 }
 
@@ -150,49 +150,49 @@ function quoted(word: string): string {
  * Executes commands from standard input. End of input (Ctrl-D) stops all nodes, but only if the
  * input is a terminal.
  */
-function takeOrders(nodes: readonly DevNode[], stop: StopRequest): void {
+function readCommands(nodes: readonly DevNode[], stop: StopRequest): void {
   const lines = createInterface({ input: process.stdin, terminal: false });
   lines.on("line", (line) => {
-    obey(line, nodes, stop).catch((error: unknown) => say(String(error)));
+    execute(line, nodes, stop).catch((error: unknown) => print(String(error)));
   });
   lines.on("close", () => {
     if (process.stdin.isTTY) stop.request("the end of the input");
   });
 }
 
-async function obey(line: string, nodes: readonly DevNode[], stop: StopRequest): Promise<void> {
+async function execute(line: string, nodes: readonly DevNode[], stop: StopRequest): Promise<void> {
   const order = readOrder(line, nodes.length);
   switch (order.kind) {
     case "nothing":
       return;
     case "wrong":
-      say(order.message);
+      print(order.message);
       return;
     case "quit":
       stop.request("quit");
       return;
     case "kill": {
       const node = nodes[order.node - 1]!;
-      if (node.pid === undefined) say(`node ${order.node} is not running in this terminal`);
+      if (node.pid === undefined) print(`node ${order.node} is not running in this terminal`);
       else node.kill();
       return;
     }
     case "start": {
       const node = nodes[order.node - 1]!;
       if (node.pid !== undefined)
-        say(`node ${order.node} is already running as process ${node.pid}`);
-      else if (await node.start()) say(`[${order.node}] restarted as process ${node.pid}`);
+        print(`node ${order.node} is already running as process ${node.pid}`);
+      else if (await node.start()) print(`[${order.node}] restarted as process ${node.pid}`);
       return;
     }
     case "ring":
     case "status":
-      say(await tell(order.kind, nodes));
+      print(await report(order.kind, nodes));
       return;
   }
 }
 
 /** Returns the ring or status report from the first node that responds. */
-async function tell(what: "ring" | "status", nodes: readonly DevNode[]): Promise<string> {
+async function report(what: "ring" | "status", nodes: readonly DevNode[]): Promise<string> {
   for (const { plan } of nodes) {
     try {
       const ring = await askRing({ stats: { host: DEV_HOST, port: plan.ports.stats } });
@@ -207,8 +207,9 @@ async function tell(what: "ring" | "status", nodes: readonly DevNode[]): Promise
 }
 
 /** Wraps a log line on a terminal, and leaves it unchanged for other programs. */
-const fitted = (line: string): string => (process.stdout.isTTY ? wrap(line, "    ") : line);
+const wrapForTerminal = (line: string): string =>
+  process.stdout.isTTY ? wrap(line, "    ") : line;
 
-function say(text: string): void {
+function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }

@@ -13,8 +13,8 @@ export function readableLog(line: string): string {
   }
   if (typeof fields !== "object" || fields === null || !("msg" in fields)) return line;
   const { level, time: _, msg, ...rest } = fields as Record<string, unknown>;
-  const facts = Object.entries(rest).map(([name, value]) => `${name} ${plain(value)}`);
-  return `${level}: ${msg}${facts.length === 0 ? "" : ` (${facts.join(", ")})`}`;
+  const details = Object.entries(rest).map(([name, value]) => `${name} ${plain(value)}`);
+  return `${level}: ${msg}${details.length === 0 ? "" : ` (${details.join(", ")})`}`;
 }
 
 function plain(value: unknown): string {

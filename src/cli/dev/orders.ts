@@ -5,7 +5,7 @@ export type Order =
   | { readonly kind: "status" | "ring" | "quit" | "nothing" }
   | { readonly kind: "wrong"; readonly message: string };
 
-export const ORDERS_TEXT = "status, ring, kill <node>, start <node> or quit";
+export const COMMANDS_TEXT = "status, ring, kill <node>, start <node> or quit";
 
 /** Parses one line. `nodes` is the number of nodes. */
 export function readOrder(line: string, nodes: number): Order {
@@ -25,5 +25,5 @@ export function readOrder(line: string, nodes: number): Order {
       if (word === "status" || word === "ring" || word === "quit") return { kind: word };
     }
   }
-  return { kind: "wrong", message: `Unknown command. Type ${ORDERS_TEXT}.` };
+  return { kind: "wrong", message: `Unknown command. Type ${COMMANDS_TEXT}.` };
 }

@@ -28,7 +28,7 @@ export interface DemoParts {
   readonly nodes: readonly DevNode[];
   /** The data directory of the last node. */
   readonly folder: string;
-  readonly say: (line: string) => void;
+  readonly print: (line: string) => void;
 }
 
 /** Runs the demonstration. Resolves to true if all nodes converged in both rounds. */
@@ -40,61 +40,63 @@ export async function repairDemo(parts: DemoParts): Promise<boolean> {
 class RepairDemo {
   readonly #nodes: readonly DevNode[];
   readonly #folder: string;
-  readonly #say: (line: string) => void;
+  readonly #print: (line: string) => void;
   readonly #first: DevNode;
   readonly #last: DevNode;
   readonly #codec = loadCodec();
   /** When the node was killed, from performance.now(). */
   #killedAt = 0;
   /** Number of missing keys in the last progress line. */
-  #lacking = 0;
+  #missing = 0;
 
-  constructor({ nodes, folder, say }: DemoParts) {
+  constructor({ nodes, folder, print }: DemoParts) {
     this.#nodes = nodes;
     this.#folder = folder;
-    this.#say = say;
+    this.#print = print;
     this.#first = nodes[0]!;
     this.#last = nodes.at(-1)!;
   }
 
   /** Runs one round. With `isEmptied`, the node's data directory is deleted before the restart. */
   async show({ isEmptied }: { readonly isEmptied: boolean }): Promise<boolean> {
-    const say = this.#say;
+    const print = this.#print;
     const [first, last] = [this.#first, this.#last];
     const name = `Node ${last.plan.number}`;
     const prefix = isEmptied ? "empty" : "disk";
     const load = new DemoLoad(prefix, KEYS_PER_SECOND, (command) => this.#ask(first, command));
-    say(`\nNode ${first.plan.number} receives ${KEYS_PER_SECOND} new keys per second.`);
+    print(`\nNode ${first.plan.number} receives ${KEYS_PER_SECOND} new keys per second.`);
     await wait(BEFORE_MS);
     const kept = await keysOf(last);
     last.kill();
     this.#killedAt = performance.now();
-    say(`${name} is killed; writes continue.\n`);
+    print(`${name} is killed; writes continue.\n`);
     while (performance.now() - this.#killedAt < AWAY_MS) {
       await wait(DRAW_AWAY_MS);
       this.#draw(await keysOf(first), kept);
     }
     if (isEmptied) await rm(this.#folder, { recursive: true, force: true });
-    say(`\n${name} is restarted ${isEmptied ? "with an empty disk" : "with its data on disk"}.\n`);
+    print(
+      `\n${name} is restarted ${isEmptied ? "with an empty disk" : "with its data on disk"}.\n`,
+    );
     const startedAt = performance.now();
     const hasStarted = await last.start();
-    if (hasStarted) await this.#drawUntilWhole(startedAt);
+    if (hasStarted) await this.#drawUntilCaughtUp(startedAt);
     const { written, refused } = await load.end();
     if (!hasStarted) {
-      say(`${name} did not start: ${last.lastWords}`);
+      print(`${name} did not start: ${last.lastLogLine}`);
       return false;
     }
     const isEqual = await this.#becomeEqual(startedAt);
-    if (this.#lacking > 0) this.#draw(await keysOf(first), await keysOf(last));
+    if (this.#missing > 0) this.#draw(await keysOf(first), await keysOf(last));
     const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
     const result = isEqual
       ? `All ${this.#nodes.length} nodes are in sync ${seconds} s after the restart`
       : `The nodes are still not in sync ${seconds} s after the restart`;
-    say(wrap(`\n${result}: ${written} keys were written, and ${refused} failed.`));
+    print(wrap(`\n${result}: ${written} keys were written, and ${refused} failed.`));
     return isEqual;
   }
 
-  async #drawUntilWhole(startedAt: number): Promise<void> {
+  async #drawUntilCaughtUp(startedAt: number): Promise<void> {
     let isWhole = false;
     while (!isWhole && performance.now() - startedAt < TIMEOUT_MS) {
       const [there, here] = await Promise.all([keysOf(this.#first), keysOf(this.#last)]);
@@ -119,11 +121,11 @@ class RepairDemo {
 
   /** Prints a progress line with the number of keys that the killed node is missing. */
   #draw(there: number, here: number): void {
-    const lacking = Math.max(0, there - here);
-    this.#lacking = lacking;
+    const missing = Math.max(0, there - here);
+    this.#missing = missing;
     const seconds = ((performance.now() - this.#killedAt) / 1000).toFixed(1);
-    const bar = "█".repeat(Math.ceil((lacking / there) * BAR_WIDTH)).padEnd(BAR_WIDTH, "·");
-    this.#say(`${seconds.padStart(5)} s  ${bar}  ${lacking} of ${there} keys missing`);
+    const bar = "█".repeat(Math.ceil((missing / there) * BAR_WIDTH)).padEnd(BAR_WIDTH, "·");
+    this.#print(`${seconds.padStart(5)} s  ${bar}  ${missing} of ${there} keys missing`);
   }
 
   /** Sends a command to a node over a client connection. */

@@ -6,7 +6,7 @@ import { sameBytes } from "../../base/same-bytes.ts";
 const TEXT = new TextEncoder();
 
 /** Headers that browsers add to requests made by a web page, which could be from any site. */
-const OF_A_BROWSER = ["origin", "referer", "sec-fetch-site"];
+const BROWSER_HEADERS = ["origin", "referer", "sec-fetch-site"];
 
 /**
  * Returns the reason why a request may not change the node, or undefined if it may.
@@ -29,8 +29,8 @@ export function refuseChange(
       ? "Nothing was changed: this node has no token; set --stats-token, or send the request without a token from the node's own machine."
       : "Nothing was changed: this is not the token of --stats-token.";
   }
-  const isOfBrowser = OF_A_BROWSER.some((name) => request.headers.has(name));
-  if (client.isLocal && !isOfBrowser && isAddress(request.headers.get("host"))) return undefined;
+  const isFromBrowser = BROWSER_HEADERS.some((name) => request.headers.has(name));
+  if (client.isLocal && !isFromBrowser && isAddress(request.headers.get("host"))) return undefined;
   return "Nothing was changed: only programs on the node's own machine may change it without the token of --stats-token (Authorization: Bearer …).";
 }
 

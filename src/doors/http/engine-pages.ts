@@ -7,93 +7,93 @@ import { LEVELS, parseLevel } from "../../ring/quorum/levels.ts";
 import { describeCluster, type RingView } from "../../ring/report/view.ts";
 import { SERVING_STATES } from "../../server/serving-state.ts";
 import { neighbourOf, parseLogLevel } from "./log-levels.ts";
-import { CHANGE, ofRing, type Page, type StatsSource, TELL } from "./page.ts";
+import { CHANGE_METHODS, type Page, READ_METHODS, type StatsSource, withRing } from "./page.ts";
 import { json, text } from "./responses.ts";
 import { MAX_TIMEOUT_FACTOR } from "./timeout-factor.ts";
 
 export const ENGINE_PAGES: readonly Page[] = [
-  { path: "/ping", about: "Returns OK", methods: TELL, answer: done },
+  { path: "/ping", about: "Returns OK", methods: READ_METHODS, answer: done },
   {
     path: "/cluster_describe",
     about: "Datacenters, racks and nodes, in Dynomite's format",
-    methods: TELL,
-    isOfRing: true,
-    answer: ofRing((ring) => json(describeCluster(ring))),
+    methods: READ_METHODS,
+    needsRing: true,
+    answer: withRing((ring) => json(describeCluster(ring))),
   },
   {
     path: "/get_consistency",
     about: "Default consistency levels of new connections",
-    methods: TELL,
-    isOfRing: true,
-    answer: ofRing((_, { settings }) => text(200, consistencyText(settings))),
+    methods: READ_METHODS,
+    needsRing: true,
+    answer: withRing((_, { settings }) => text(200, consistencyText(settings))),
   },
   {
     path: "/set_consistency/{read|write}/{level}",
     about: "Sets the consistency level of new connections",
-    methods: CHANGE,
-    isOfRing: true,
-    answer: ofRing(setConsistency),
+    methods: CHANGE_METHODS,
+    needsRing: true,
+    answer: withRing(setConsistency),
   },
   {
     path: "/state/get_state",
     about: "The serving state: normal, standby, or writes only",
-    methods: TELL,
-    answer: tellState,
+    methods: READ_METHODS,
+    answer: reportState,
   },
   {
     path: `/state/{${SERVING_STATES.join("|")}}`,
     about: "Sets the serving state, for example to refuse commands during maintenance",
-    methods: CHANGE,
+    methods: CHANGE_METHODS,
     answer: setState,
   },
   {
     path: "/peer/{up|down|reset}/{address|all}",
     about: "Disables, enables or reconnects the links to other members",
-    methods: CHANGE,
-    isOfRing: true,
-    answer: ofRing(changePeer),
+    methods: CHANGE_METHODS,
+    needsRing: true,
+    answer: withRing(changePeer),
   },
   {
     path: "/get_timeout_factor",
     about: "The current multiplier of the request timeout",
-    methods: TELL,
+    methods: READ_METHODS,
     answer: ({ timeoutFactor }) => text(200, `Timeout factor: ${timeoutFactor.value}\n`),
   },
   {
     path: "/set_timeout_factor/{1-10}",
     about: "Multiplies the timeout for requests to other members",
-    methods: CHANGE,
+    methods: CHANGE_METHODS,
     answer: setTimeoutFactor,
   },
   {
     path: "/loglevelup",
     about: "Makes the log more verbose",
-    methods: CHANGE,
+    methods: CHANGE_METHODS,
     answer: (source) => moveLogLevel(source, 1),
   },
   {
     path: "/logleveldown",
     about: "Makes the log less verbose",
-    methods: CHANGE,
+    methods: CHANGE_METHODS,
     answer: (source) => moveLogLevel(source, -1),
   },
   {
     path: "/setloglevel/{0-11}",
     about: "Sets the log level: 0 is silent, 5 is the default, 11 logs everything",
-    methods: CHANGE,
+    methods: CHANGE_METHODS,
     answer: setLogLevel,
   },
   {
     path: "/read_repairs/{enable|disable}",
     about: "For compatibility with Dynomite tools. Read repair is always enabled",
-    methods: CHANGE,
-    isOfRing: true,
-    answer: ofRing(setReadRepairs),
+    methods: CHANGE_METHODS,
+    needsRing: true,
+    answer: withRing(setReadRepairs),
   },
   {
     path: "/historeset",
     about: "For compatibility with Dynomite tools. Histograms are never reset",
-    methods: CHANGE,
+    methods: CHANGE_METHODS,
     answer: () => unchanged("the histograms of this node only grow; take differences of /metrics"),
   },
 ];
@@ -133,9 +133,9 @@ function setConsistency(
  * Reports the serving state. A node is JOINING if it does not accept requests yet, or if it uses
  * gossip and has not heard from any peer.
  */
-function tellState({ state, ring }: StatsSource): Response {
-  const isAlone = ring?.refusal !== undefined || ring?.isJoining === true;
-  const isJoining = state.name === "normal" && isAlone;
+function reportState({ state, ring }: StatsSource): Response {
+  const isIsolated = ring?.refusal !== undefined || ring?.isJoining === true;
+  const isJoining = state.name === "normal" && isIsolated;
   return text(200, `State: ${(isJoining ? "joining" : state.name).toUpperCase()}\n`);
 }
 

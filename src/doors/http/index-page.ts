@@ -5,9 +5,9 @@ import { respond } from "./responses.ts";
 
 export async function indexPage(pages: readonly Page[], source: StatsSource): Promise<Response> {
   const reason = await whyNotReady(source);
-  const there = pages.filter(({ isOfRing }) => isOfRing !== true || source.ring !== undefined);
+  const there = pages.filter(({ needsRing }) => needsRing !== true || source.ring !== undefined);
   const canChange = (page: Page) => page.methods.some((method) => isChange(page, method));
-  const told = there.filter((page) => !canChange(page) && page.path !== "/");
+  const monitoring = there.filter((page) => !canChange(page) && page.path !== "/");
   const changing = there.filter(canChange);
   const answer = respond(
     200,
@@ -23,7 +23,7 @@ export async function indexPage(pages: readonly Page[], source: StatsSource): Pr
 <p class="${reason === undefined ? "ready" : "waits"}">${reason === undefined ? "The node is ready." : `The node is not ready. ${escapeHtml(reason)}`}</p>
 <h2>Monitoring</h2>
 <dl>
-${told.map(linkTo).join("\n")}
+${monitoring.map(linkTo).join("\n")}
 </dl>
 <h2>Administration</h2>
 <p>Call these endpoints with curl on the node's own machine, or from anywhere with the token set by <code>--stats-token</code>.</p>

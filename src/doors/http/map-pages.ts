@@ -2,19 +2,19 @@
 
 import { RingletError } from "../../base/errors.ts";
 import type { MapEntry } from "../../members/map-entry.ts";
-import { DELETE, type Page, type StatsSource, TELL } from "./page.ts";
+import { DELETE, type Page, READ_METHODS, type StatsSource } from "./page.ts";
 import { json, text } from "./responses.ts";
 
 export const MAP_PAGES: readonly Page[] = [
   {
     path: "/map",
-    methods: TELL,
+    methods: READ_METHODS,
     about: "The cluster-wide map as JSON",
     answer: (source) => json(describeMap(source)),
   },
   {
     path: "/map/{key}",
-    methods: [...TELL, DELETE],
+    methods: [...READ_METHODS, DELETE],
     about: "One key of the map; DELETE deletes it on all members",
     takesRest: true,
     answer: answerKey,

@@ -54,8 +54,8 @@ export interface Page {
   readonly methods: readonly string[];
   /** The description on the index page, without a final period. */
   readonly about: string;
-  /** Set if only ring members have the endpoint. Its handler must be wrapped in ofRing(). */
-  readonly isOfRing?: true;
+  /** Set if only ring members have the endpoint. Its handler must be wrapped in withRing(). */
+  readonly needsRing?: true;
   /** Set if the last segment in braces matches the rest of the path, exactly as it was sent. */
   readonly takesRest?: true;
   /** The handler. `words` holds the path segments after the first. */
@@ -70,18 +70,18 @@ export interface Page {
  * The methods of read-only endpoints, and of administrative ones. Dynomite's tools make changes
  * with GET.
  */
-export const TELL: readonly string[] = ["GET", "HEAD"];
-export const CHANGE: readonly string[] = ["GET", "POST"];
+export const READ_METHODS: readonly string[] = ["GET", "HEAD"];
+export const CHANGE_METHODS: readonly string[] = ["GET", "POST"];
 /** A DELETE request counts as a change on every endpoint that accepts it. */
 export const DELETE = "DELETE";
 
 /** Returns true if a request with this method changes the node. */
 export function isChange({ methods }: Page, method: string): boolean {
-  return methods === CHANGE || method === DELETE;
+  return methods === CHANGE_METHODS || method === DELETE;
 }
 
 /** Wraps a handler that needs a ring, so that a standalone node responds with 404. */
-export function ofRing(
+export function withRing(
   answer: (ring: RingView, source: StatsSource, words: readonly string[]) => Response,
 ): Page["answer"] {
   return (source, words) =>

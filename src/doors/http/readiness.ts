@@ -4,7 +4,7 @@ import type { StatsSource } from "./page.ts";
 import { text } from "./responses.ts";
 
 /** Responds with 200, or with 503 and the reason. */
-export async function tellReadiness(source: StatsSource): Promise<Response> {
+export async function reportReadiness(source: StatsSource): Promise<Response> {
   const reason = await whyNotReady(source);
   if (reason !== undefined) return text(503, `${reason}\n`);
   const trouble = source.ring?.trouble;
@@ -15,8 +15,8 @@ export async function tellReadiness(source: StatsSource): Promise<Response> {
  * Readiness for members that are started in order, each after the previous one is ready. It does
  * not wait for members that start later, because they would then never be started.
  */
-export async function tellOrderedReadiness(source: StatsSource): Promise<Response> {
-  if (source.ring?.awaitsLater !== true) return tellReadiness(source);
+export async function reportOrderedReadiness(source: StatsSource): Promise<Response> {
+  if (source.ring?.awaitsLater !== true) return reportReadiness(source);
   const reason = await whyNotReady(source, true);
   return reason === undefined
     ? text(200, `ready for the next member: until it is there, ${await whyNotReady(source)}\n`)
@@ -24,17 +24,20 @@ export async function tellOrderedReadiness(source: StatsSource): Promise<Respons
 }
 
 /**
- * Returns the reason why the node is not ready, or undefined if it is ready. With `alone`, reasons
+ * Returns the reason why the node is not ready, or undefined if it is ready. With `ignoresMembers`, reasons
  * that depend on other members are ignored.
  */
-export async function whyNotReady(source: StatsSource, alone = false): Promise<string | undefined> {
+export async function whyNotReady(
+  source: StatsSource,
+  ignoresMembers = false,
+): Promise<string | undefined> {
   const says = await source.askServer?.();
   if (says !== undefined) return `refusing: the backend refuses commands: ${says}`;
-  return whyNotAlone(source) ?? (alone ? undefined : whyNotWithOthers(source));
+  return whyNotReadyLocally(source) ?? (ignoresMembers ? undefined : whyNotReadyInCluster(source));
 }
 
 /** Checks the conditions that do not depend on other members. */
-function whyNotAlone({ isDraining, ring, backend, state }: StatsSource): string | undefined {
+function whyNotReadyLocally({ isDraining, ring, backend, state }: StatsSource): string | undefined {
   if (isDraining()) return "draining";
   if (backend?.isUp === false) {
     return `no backend: the server at ${backend.address} does not answer (${backend.error.message})`;
@@ -46,7 +49,7 @@ function whyNotAlone({ isDraining, ring, backend, state }: StatsSource): string 
 /** Prefix of the refusal of a node that has not yet reached a majority of its datacenter. */
 const STARTS = "LOADING ";
 
-function whyNotWithOthers(source: StatsSource): string | undefined {
+function whyNotReadyInCluster(source: StatsSource): string | undefined {
   const { ring, settings } = source;
   if (ring?.refusal !== undefined) return ring.refusal;
   // If no backend accepts writes, stay ready: no other member is better, and clients can still read

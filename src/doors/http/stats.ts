@@ -7,8 +7,8 @@ import { ENGINE_PAGES } from "./engine-pages.ts";
 import { indexPage } from "./index-page.ts";
 import { MAP_PAGES } from "./map-pages.ts";
 import { OPEN_METRICS_TYPE, openMetrics } from "./open-metrics.ts";
-import { isChange, ofRing, type Page, type StatsSource, TELL } from "./page.ts";
-import { tellOrderedReadiness, tellReadiness } from "./readiness.ts";
+import { isChange, type Page, READ_METHODS, type StatsSource, withRing } from "./page.ts";
+import { reportOrderedReadiness, reportReadiness } from "./readiness.ts";
 import { json, respond, text } from "./responses.ts";
 
 /** The runtime's information about the sender of a request. */
@@ -77,40 +77,40 @@ export function statsHandler(source: StatsSource): HttpHandler {
 const PAGES: readonly Page[] = [
   {
     path: "/healthz",
-    methods: TELL,
+    methods: READ_METHODS,
     about: "Liveness probe: 200, or 503 while the node shuts down",
     answer: ({ isDraining }) => (isDraining() ? text(503, "draining\n") : text(200, "ok\n")),
   },
   {
     path: "/readyz",
-    methods: TELL,
+    methods: READ_METHODS,
     about: "Readiness probe: 200, or 503 with the reason",
-    answer: tellReadiness,
+    answer: reportReadiness,
   },
   {
     path: "/readyz/ordered",
-    methods: TELL,
+    methods: READ_METHODS,
     about: "Readiness probe for members that start in order, as in a Kubernetes StatefulSet",
-    answer: tellOrderedReadiness,
+    answer: reportOrderedReadiness,
   },
   {
     path: "/metrics",
-    methods: TELL,
+    methods: READ_METHODS,
     about: "Metrics for Prometheus, in OpenMetrics format",
     answer: ({ metrics }) => respond(200, OPEN_METRICS_TYPE, openMetrics(metrics)),
   },
   {
     path: "/info",
-    methods: TELL,
+    methods: READ_METHODS,
     about: "Node information as JSON: version, memory, clients, commands",
     answer: ({ info }) => json(info()),
   },
   {
     path: "/ring",
-    methods: TELL,
+    methods: READ_METHODS,
     about: "The members of the ring as JSON, with their state and key ownership",
-    isOfRing: true,
-    answer: ofRing((ring, { strictView }) =>
+    needsRing: true,
+    answer: withRing((ring, { strictView }) =>
       json({ ...describeRing(ring), strict: strictView?.() }),
     ),
   },
@@ -118,13 +118,13 @@ const PAGES: readonly Page[] = [
   ...ENGINE_PAGES,
   {
     path: "/help",
-    methods: TELL,
+    methods: READ_METHODS,
     about: "The paths of all endpoints, as plain text",
     answer: () => text(200, `${PATHS.join("\n")}\n`),
   },
   {
     path: "/",
-    methods: TELL,
+    methods: READ_METHODS,
     about: "This page",
     answer: (source) => indexPage(PAGES, source),
   },

@@ -52,8 +52,8 @@ export class MemcachedCommands {
     const { does } = factsOf(request);
     const isHeld = mode !== undefined && does !== "nothing" && (mode === "all" || does !== "read");
     if (isHeld) {
-      const kept = copyOfRequest(request);
-      return over!.then(() => this.#answer(kept, client));
+      const copy = copyOfRequest(request);
+      return over!.then(() => this.#answer(copy, client));
     }
     return this.#answer(request, client);
   }
@@ -71,8 +71,8 @@ export class MemcachedCommands {
       const ran = this.#dispatch(request, client);
       if (!(ran instanceof Promise)) return ran;
       // Copy the key, because the request's bytes are no longer valid when the promise settles.
-      const kept = { ...request, ...("key" in request ? { key: request.key.slice() } : {}) };
-      return ran.catch((error: unknown) => this.#failStore(error, kept, client, replies.length));
+      const copy = { ...request, ...("key" in request ? { key: request.key.slice() } : {}) };
+      return ran.catch((error: unknown) => this.#failStore(error, copy, client, replies.length));
     } catch (error) {
       // Keep the values that a get has already written, because some of them may have been sent.
       const isGet = "keys" in request;

@@ -49,7 +49,7 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
   }
 
   get pendingInputBytes(): number {
-    return this.#pendingBytes + this.#queuedBytes + this.heldInFrontBytes;
+    return this.#pendingBytes + this.#queuedBytes + this.backendInputBytes;
   }
 
   /** True if the connection will close once the received requests are answered. */
@@ -98,7 +98,7 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
     if (this.waiting || this.#pendingBytes !== 0) {
       this.#pending.push(rest.slice());
       this.#setPending(this.#pending, this.#pendingBytes + rest.length);
-      if (this.waiting) this.pauseBehindWait(this.#pendingBytes);
+      if (this.waiting) this.pauseWhileWaiting(this.#pendingBytes);
       else if (this.#pendingBytes >= this.#neededBytes) this.#advance();
       return;
     }
@@ -190,7 +190,7 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
 
   #waitFor(ran: Promise<Ran>): void {
     this.isWaiting = true;
-    this.pauseBehindWait(this.#pendingBytes);
+    this.pauseWhileWaiting(this.#pendingBytes);
     ran
       .then((outcome) => {
         this.isWaiting = false;
@@ -204,7 +204,7 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
   protected resume(): void {
     this.#advance();
     if (this.waiting || this.isClosed) return;
-    this.readOn();
+    this.resumeReading();
     if (this.#ended && !this.#ending) this.#end();
   }
 

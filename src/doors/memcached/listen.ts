@@ -5,7 +5,7 @@ import type { Listener } from "../../transport/stream.ts";
 import type { Listen, ServedNode } from "../served-node.ts";
 import { MemcachedDoor, type MemcachedDoorParts } from "./door.ts";
 import { addMemcachedMetrics } from "./metrics.ts";
-import { holdPasswordRule } from "./password-rule.ts";
+import { enforcePasswordRule } from "./password-rule.ts";
 
 /**
  * Starts listening and resolves to the listener. Call it at most once per node.
@@ -19,14 +19,14 @@ export async function listenMemcached(
   listen: Listen,
   codec: MemcachedDoorParts["codec"],
 ): Promise<Listener> {
-  const { node, dispatcher, limits, metrics, keepsInMemcached: isRelayed } = served;
+  const { node, dispatcher, limits, metrics, hasMemcachedBackend: isRelayed } = served;
   if (node.backend?.options.kind === "redis") {
     throw new RingletError(
       "MEMCACHED_NEEDS_EMBEDDED_STORE",
       "a node with a Redis backend cannot serve memcached clients: leave out --memcached-listen, or set data_store: embedded",
     );
   }
-  holdPasswordRule(node.settings, isRelayed ? "data_store: 1" : "--memcached-listen");
+  enforcePasswordRule(node.settings, isRelayed ? "data_store: 1" : "--memcached-listen");
   let port = 0;
   const door = new MemcachedDoor({ node, dispatcher, codec, limits, port: () => port });
   served.addDoor(door);

@@ -240,13 +240,13 @@ function ofItem({ command }: MetaCommand, letter: string, item: Item, now: numbe
     case "s":
       return command === "mg" ? ` s${item.value.length}` : "";
     case "t":
-      return mayTellTime(command) ? ` t${secondsLeft(item, now)}` : "";
+      return returnsTtl(command) ? ` t${secondsLeft(item, now)}` : "";
     default:
       return "";
   }
 }
 
-const mayTellTime = (command: string) => command === "mg" || command === "ma";
+const returnsTtl = (command: string) => command === "mg" || command === "ma";
 
 /** Returns the seconds until an item expires, or -1 if it never does. */
 function secondsLeft({ expiry }: Item, now: number): number {

@@ -7,7 +7,7 @@ import { SettingError, type Settings } from "../../base/settings/settings.ts";
  * Throws SettingError if a password or ticket keys are set, and rejects any later attempt to set a
  * password. `servedBy` names the option that enabled memcached, for the message.
  */
-export function holdPasswordRule(settings: Settings, servedBy: string): void {
+export function enforcePasswordRule(settings: Settings, servedBy: string): void {
   const check = (password: string): void => {
     if (password === "") return;
     throw new SettingError(

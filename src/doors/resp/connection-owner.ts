@@ -26,7 +26,7 @@ export interface ConnectionOwner<Connection> extends ConnectionDoor<Connection>,
   /** Total number of commands that have been run or refused, across all clients. */
   readonly commandCount: number;
   /** Registers a throttled client. The door calls its keepPace() until reading resumes. */
-  noteSlowed(connection: Connection): void;
+  noteThrottled(connection: Connection): void;
   /**
    * Returns how many bytes of a long, incomplete command the kernel has read, or 0 if there is no
    * such command.

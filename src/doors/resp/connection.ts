@@ -69,7 +69,7 @@ export class RespConnection
   }
 
   get pendingInputBytes(): number {
-    return this.#pending.bytes + this.heldInFrontBytes + (this.stream.heldBytes ?? 0);
+    return this.#pending.bytes + this.backendInputBytes + (this.stream.heldBytes ?? 0);
   }
 
   /** Returns true if replies are waiting for other nodes. */
@@ -125,7 +125,7 @@ export class RespConnection
     }
     pending.push(bytes);
     if (this.waiting) {
-      this.pauseBehindWait(pending.bytes);
+      this.pauseWhileWaiting(pending.bytes);
       return;
     }
     if (pending.bytes >= pending.neededBytes && this.#scanIsWhole()) this.#runPending();
@@ -260,7 +260,7 @@ export class RespConnection
 
   #spend(sent: Sent): void {
     this.#door.pace.spend(this.#clientName, sent);
-    if (!this.isSlowed) this.keepPace();
+    if (!this.isThrottled) this.keepPace();
   }
 
   /** Pauses reading while the client is over its rate limit, counting all of its connections. */
@@ -268,11 +268,11 @@ export class RespConnection
     if (!this.#hasPace || this.isClosed) return;
     const { pace } = this.#door;
     const mustWait = pace.mustWait(this.#clientName);
-    if (mustWait && !this.isSlowed) {
+    if (mustWait && !this.isThrottled) {
       pace.note(this.#clientName);
-      this.#door.noteSlowed(this);
+      this.#door.noteThrottled(this);
     }
-    this.setSlowed(mustWait);
+    this.setThrottled(mustWait);
   }
 
   /** The client's identity for rate limiting: the subject of its ticket, or else its host. */
@@ -356,7 +356,7 @@ export class RespConnection
     }
     this.#runPending();
     if (this.waiting) return;
-    this.readOn();
+    this.resumeReading();
     if (this.#ended) this.#endAfterReplies();
   }
 

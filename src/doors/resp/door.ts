@@ -218,7 +218,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     return this.dispatcher.statistics.kernelCommands + this.driver.hostCommands;
   }
 
-  noteSlowed(connection: RespConnection): void {
+  noteThrottled(connection: RespConnection): void {
     this.#slowed.add(connection);
   }
 
@@ -227,7 +227,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     this.pace.tick();
     for (const connection of this.#slowed) {
       connection.keepPace();
-      if (!connection.isSlowed) this.#slowed.delete(connection);
+      if (!connection.isThrottled) this.#slowed.delete(connection);
     }
   }
 
@@ -284,10 +284,10 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     this.#open.remove(connection);
   }
 
-  #mayIdle({ waiting, isSlowed, isListener, isPushedTo, session }: RespConnection): boolean {
+  #mayIdle({ waiting, isThrottled, isListener, isPushedTo, session }: RespConnection): boolean {
     return (
       waiting ||
-      isSlowed ||
+      isThrottled ||
       isListener ||
       isPushedTo ||
       this.dispatcher.clients.isWaiting(session.facts.id)

@@ -59,10 +59,10 @@ export class PendingInput {
     return true;
   }
 
-  /** Prepends `bytes`, or replaces the whole buffer with them if `alone` is set. */
-  begin(bytes: Uint8Array, alone = false): void {
-    const parts = alone ? [] : this.#parts;
-    this.#set([bytes, ...parts], bytes.length + (alone ? 0 : this.#bytes));
+  /** Prepends `bytes`, or replaces the whole buffer with them if `replaces` is set. */
+  begin(bytes: Uint8Array, replaces = false): void {
+    const parts = replaces ? [] : this.#parts;
+    this.#set([bytes, ...parts], bytes.length + (replaces ? 0 : this.#bytes));
   }
 
   /** Empties the buffer and passes its contents to `use`. They are valid only during that call. */

@@ -10,7 +10,7 @@ import { EVENT_STREAM_TYPE, EventStream, isSubscription } from "./event-stream.t
 import { errorJson, JSON_TYPE, type ReplyFormat, type WebBody } from "./formats.ts";
 import { type JsonCommand, readCommand, readCommands } from "./json-command.ts";
 import { pathCommand, type Target } from "./path-command.ts";
-import { type Company, whyUnanswerable } from "./unanswerable.ts";
+import { type BatchKind, whyUnanswerable } from "./unanswerable.ts";
 import type { WrittenReply } from "./written-reply.ts";
 
 /** The response to a request. */
@@ -82,9 +82,9 @@ async function runForever(
     method === "POST" ? singleLineEvent : standardEvent,
   );
   const [name, ...channels] = command!.map((word) => wordOf(word));
-  const told = await reply(client, [name!, ...command!.slice(1)]);
-  if (told.type === "error") return answer(told, format);
-  for (const [i, channel] of channels.entries()) stream.tell([name!, channel, String(i + 1)]);
+  const subscribed = await reply(client, [name!, ...command!.slice(1)]);
+  if (subscribed.type === "error") return answer(subscribed, format);
+  for (const [i, channel] of channels.entries()) stream.sendEvent([name!, channel, String(i + 1)]);
   return { status: 200, type: EVENT_STREAM_TYPE, body: stream.body };
 }
 
@@ -129,10 +129,10 @@ async function runTransaction(
 function answerable(
   client: PipelinedClient,
   command: JsonCommand,
-  company: Company,
+  batchKind: BatchKind,
   { maker }: ReplyFormat,
 ): Promise<RespValue | WrittenReply> {
-  const reason = whyUnanswerable(command, company);
+  const reason = whyUnanswerable(command, batchKind);
   if (reason !== undefined) return Promise.resolve({ type: "error", text: reason });
   return new Promise((resolve, reject) => {
     const made = (written: WrittenReply) => resolve(written);

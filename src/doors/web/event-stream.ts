@@ -49,7 +49,7 @@ export class EventStream {
     );
     for (const kind of ["message", "pmessage"]) {
       client.listen(kind, {
-        pushed: (items) => this.tell([kind, ...items.map(textOf)]),
+        pushed: (items) => this.sendEvent([kind, ...items.map(textOf)]),
         ended: () => this.#end(),
       });
     }
@@ -57,7 +57,7 @@ export class EventStream {
   }
 
   /** Sends an event. */
-  tell(words: readonly string[]): void {
+  sendEvent(words: readonly string[]): void {
     this.#send(this.#format(words));
   }
 

@@ -58,7 +58,7 @@ export function formatOf(
       count(written.length);
       return ['{"result":', written, "}"];
     };
-    const behind = (pieces: Piece[], i: number) => (i === 0 ? pieces : [",", ...pieces]);
+    const withComma = (pieces: Piece[], i: number) => (i === 0 ? pieces : [",", ...pieces]);
     return {
       type: JSON_TYPE,
       padding: " ",
@@ -68,7 +68,7 @@ export function formatOf(
       },
       one: (value) => joinPieces(item(value)),
       all: (values) =>
-        joinPieces(["[", ...values.flatMap((value, i) => behind(item(value), i)), "]"]),
+        joinPieces(["[", ...values.flatMap((value, i) => withComma(item(value), i)), "]"]),
     };
   }
   if (format !== "resp2" || isBase64) {

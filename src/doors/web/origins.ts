@@ -48,21 +48,22 @@ export function refusePage(
   }
   // Over HTTPS, the browser checks the host name against the certificate.
   const host = url.startsWith("https:") ? "" : (headers.get("host") ?? "");
-  if (!isOpen || !isAnybodys(host) || isAllowedOrigin(`http://${host}`, allowed)) return undefined;
+  if (!isOpen || !isPublicName(host) || isAllowedOrigin(`http://${host}`, allowed))
+    return undefined;
   return `a node without a password accepts commands in a path only if the request names it by an address or a local name, and not as ${host}: set --requirepass, or use POST`;
 }
 
 /** Domains that only the local network can assign (RFC 6761, RFC 8375 and Kubernetes). */
-const OWN_NAMES = /(?:^|\.)(?:localhost|local|internal|lan|home\.arpa|test|svc)$/i;
+const LOCAL_DOMAINS = /(?:^|\.)(?:localhost|local|internal|lan|home\.arpa|test|svc)$/i;
 
 /**
  * Returns true if "host:port" has a public domain name, which a third party could point at this
  * machine.
  */
-function isAnybodys(host: string): boolean {
+function isPublicName(host: string): boolean {
   const name = host.replace(/:\d+$/, "");
   const isAddress = name.startsWith("[") || /^[\d.]+$/.test(name);
-  return !isAddress && name.includes(".") && !OWN_NAMES.test(name);
+  return !isAddress && name.includes(".") && !LOCAL_DOMAINS.test(name);
 }
 
 export function foreignOrigin(origin: string): string {

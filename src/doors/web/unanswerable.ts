@@ -12,10 +12,10 @@ import { whyTooLong } from "./long-wait.ts";
 /**
  * How a command was sent: as the only command of its request, in a pipeline, or in a transaction.
  */
-export type Company = "alone" | "pipeline" | "transaction";
+export type BatchKind = "alone" | "pipeline" | "transaction";
 
 /** Returns an error reply if a command cannot run over HTTP, and undefined otherwise. */
-export function whyUnanswerable(command: JsonCommand, company: Company): string | undefined {
+export function whyUnanswerable(command: JsonCommand, batchKind: BatchKind): string | undefined {
   const name = wordOf(command[0]);
   const shown = name.toUpperCase();
   if (isSubscription([name])) {
@@ -27,16 +27,16 @@ export function whyUnanswerable(command: JsonCommand, company: Company): string 
   if (name === "client" && wordOf(command[1]) === "reply") {
     return "ERR CLIENT REPLY was not run: an HTTP request always gets a response";
   }
-  if (company === "transaction" && TRANSACTION_COMMANDS.includes(name)) {
+  if (batchKind === "transaction" && TRANSACTION_COMMANDS.includes(name)) {
     return `ERR nothing was run: /multi-exec begins and ends the transaction by itself; leave ${shown} out`;
   }
-  if (company === "alone" && (name === "multi" || name === "watch")) {
+  if (batchKind === "alone" && (name === "multi" || name === "watch")) {
     return `ERR ${shown} was not run: it would end with this request; send the whole transaction to /multi-exec`;
   }
-  if (company === "alone" && name === "select" && Number(wordOf(command[1])) !== 0) {
+  if (batchKind === "alone" && name === "select" && Number(wordOf(command[1])) !== 0) {
     return "ERR SELECT was not run: it would end with this request; send it to /pipeline, before the commands that it applies to";
   }
-  return company === "transaction" ? undefined : whyTooLong(command.map(wordOf));
+  return batchKind === "transaction" ? undefined : whyTooLong(command.map(wordOf));
 }
 
 function wordOf(argument: CommandArgument = ""): string {

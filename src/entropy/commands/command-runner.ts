@@ -79,7 +79,7 @@ export class CommandRunner {
   }
 
   #failed(failure: CommandFailure): void {
-    if (!OF_MISSING_KEYS.test(failure.reason)) {
+    if (!MISSING_KEY_ERROR.test(failure.reason)) {
       this.failure ??= failure;
       return;
     }
@@ -92,7 +92,7 @@ export class CommandRunner {
  * Errors caused by a key that has expired since the command was logged. They are not fatal, just as
  * when a server loads its own file.
  */
-const OF_MISSING_KEYS = /^(ERR no such key|NOGROUP|ERR The XGROUP subcommand requires the key)/;
+const MISSING_KEY_ERROR = /^(ERR no such key|NOGROUP|ERR The XGROUP subcommand requires the key)/;
 
 const wordOf = (argument: RequestArgument): string =>
   argument instanceof Uint8Array ? new TextDecoder().decode(argument) : String(argument);

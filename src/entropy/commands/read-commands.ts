@@ -35,8 +35,8 @@ export async function* readCommands(
     parts = rest.length === 0 ? [] : [rest];
     partBytes = rest.length;
     neededBytes = Math.max(rest.length + wanted, TURN_BYTES);
-    const told = commands.filter(([name]) => name![0] !== REMARK);
-    if (told.length > 0) yield told;
+    const withoutAnnotations = commands.filter(([name]) => name![0] !== REMARK);
+    if (withoutAnnotations.length > 0) yield withoutAnnotations;
     if (error !== null) throw badRecord(error.message, error);
   }
   if (partBytes > 0) throw badRecord("the last command is cut off");

@@ -6,15 +6,15 @@ import type { Command } from "./read-commands.ts";
 import { bytesOf, itemsOf, numberOf, textOf } from "./reply-values.ts";
 
 /** A stream, with IDs in their text form. */
-export interface ToldStream {
+export interface StreamData {
   readonly entries: readonly { readonly id: string; readonly items: readonly Uint8Array[] }[];
   readonly lastId: string;
   /** The number of entries ever added, and the highest deleted ID. Undefined if unknown. */
   readonly past: { readonly added: number; readonly maxDeletedId: string } | undefined;
-  readonly groups: readonly ToldGroup[];
+  readonly groups: readonly GroupData[];
 }
 
-export interface ToldGroup {
+export interface GroupData {
   readonly name: Uint8Array;
   readonly lastId: string;
   /** Undefined if unknown. */
@@ -32,7 +32,7 @@ export interface PendingOfGroup {
 }
 
 /** Returns the commands that create a stream at a key that does not exist. */
-export function commandsOfStream(key: Uint8Array, stream: ToldStream): Command[] {
+export function commandsOfStream(key: Uint8Array, stream: StreamData): Command[] {
   const { entries, lastId, past, groups } = stream;
   const commands = entries.map(({ id, items }) => words(["XADD", key, id, ...items]));
   // Create an empty stream by adding an entry and trimming it, so that it can keep its last ID.
@@ -49,7 +49,7 @@ export function commandsOfStream(key: Uint8Array, stream: ToldStream): Command[]
   return commands;
 }
 
-function commandsOfGroup(key: Uint8Array, group: ToldGroup): Command[] {
+function commandsOfGroup(key: Uint8Array, group: GroupData): Command[] {
   const { name, lastId, entriesRead, consumers, pending } = group;
   const read = entriesRead === undefined ? [] : ["ENTRIESREAD", String(entriesRead)];
   return [
@@ -75,7 +75,7 @@ function commandsOfGroup(key: Uint8Array, group: ToldGroup): Command[] {
 }
 
 /** Parses the reply to XINFO STREAM key FULL COUNT 0. */
-export function streamOfInfo(info: RespValue): ToldStream {
+export function streamOfInfo(info: RespValue): StreamData {
   const facts = factsOf(info);
   const added = facts.get("entries-added");
   return {
@@ -92,7 +92,7 @@ export function streamOfInfo(info: RespValue): ToldStream {
   };
 }
 
-function groupOfInfo(value: RespValue): ToldGroup {
+function groupOfInfo(value: RespValue): GroupData {
   const group = factsOf(value);
   const read = group.get("entries-read");
   return {

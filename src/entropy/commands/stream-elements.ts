@@ -4,7 +4,7 @@
 import { latin1 } from "../../base/latin1.ts";
 import { formatId, ZERO_ID } from "../../store/commands/stream/ids.ts";
 import { readItems } from "../../store/rdb/stream-items.ts";
-import type { PendingOfGroup, ToldStream } from "./stream-commands.ts";
+import type { PendingOfGroup, StreamData } from "./stream-commands.ts";
 
 const ID_BYTES = 16;
 /** The tag after the ID 0-0 in the element names of groups, consumers and pending entries. */
@@ -28,7 +28,7 @@ const idIn = (facts: DataView, at: number): string =>
   `${facts.getBigUint64(at, true)}-${facts.getBigUint64(at + 8, true)}`;
 
 /** Decodes a stream. `items` holds alternating names and values, in stored order. */
-export function streamOfElements(items: readonly Uint8Array[]): ToldStream {
+export function streamOfElements(items: readonly Uint8Array[]): StreamData {
   const facts = viewOf(items[1]!);
   const entries: { id: string; items: readonly Uint8Array[] }[] = [];
   const groups = new Map<number, GroupElements>();
