@@ -75,5 +75,5 @@ function scoreText(score: number): Uint8Array {
 
 function check(condition: boolean): asserts condition {
   if (condition) return;
-  throw new RingletError("BAD_FRAME", "the elements of a collection are none");
+  throw new RingletError("BAD_FRAME", "the elements of a collection are invalid");
 }

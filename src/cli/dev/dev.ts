@@ -118,7 +118,7 @@ function introduction(nodes: readonly DevNode[]): string {
     `Kill node ${number}:     type kill ${number} here, or run in another terminal: kill -9 ${last.pid}`,
     `Restart it:      type start ${number} here, or run in another terminal:`,
     command(last.plan.args),
-    `                 It reuses port ${ports.clients}. Status shows up once it has caught up.`,
+    `                 It reuses port ${ports.clients}. Status says "up" once it has caught up.`,
     `\nType ${COMMANDS_TEXT}. Ctrl-C stops all nodes.`,
   ].join("\n");
 }
