@@ -81,7 +81,8 @@ export class FitCheck implements StreamSink {
     for await (const entries of readCommands(codec, stream)) {
       for (const entry of entries) {
         if (entry.length === 1) continue;
-        if (entry.length !== 4) throw badRecord("an entry of the size list does not have four items");
+        if (entry.length !== 4)
+          throw badRecord("an entry of the size list does not have four items");
         const key = entry[1]!;
         const [index, bytes, ringBytes] = [0, 2, 3].map((at) => Number(latin1(entry[at]!)));
         const store = storeOf(index!);

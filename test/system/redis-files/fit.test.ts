@@ -51,7 +51,7 @@ it("a ring refuses what it does not have, and takes a file in which that is gone
     ...["RPUSH list a", "LPOP list", "HSET h a 1", "HSETEX h PXAT 1000000000000 FIELDS 1 b 2"],
   );
   const line = await importInto(ring, fileOf(history + FUNCTION), "--skip-functions");
-  expect(line).toContain("skipped 1 library");
+  expect(line).toContain("skipped 1 function library");
   expect(await contentsOf(ring)).toEqual({
     "0 h": { type: "hash", expiry: "-1", value: ["a 1 -1"] },
   });
