@@ -43,7 +43,7 @@ function help(
     group,
     since,
     complexity: "O(1)",
-    summary: "Explains the subcommands.",
+    summary: "Lists the subcommands and their arguments.",
     help: ["Prints this help."],
     run({ reply }) {
       const lines = [

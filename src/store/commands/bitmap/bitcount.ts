@@ -18,7 +18,7 @@ export const bitcount: Command = {
   group: "bitmap",
   since: "2.6.0",
   complexity: "O(N), N being the bytes looked at",
-  summary: "Counts the bits that are 1 in the string at a key, or in a part of it.",
+  summary: "Counts the set bits in a string, or in a range of it.",
   run(call) {
     const { database, reply } = call;
     const entry = findString(call, 1);

@@ -11,7 +11,7 @@ export const bitfieldRo: Command = {
   flags: ["readonly", "fast"],
   keyFlags: [["RO", "access"]],
   since: "6.0.0",
-  summary: "Reads integers of any width at any bit of the string at a key.",
+  summary: "Reads integers of a given width at bit offsets in a string.",
   run(call) {
     const operations = readOperations(call);
     if (operations.some(({ kind }) => kind !== "get")) {

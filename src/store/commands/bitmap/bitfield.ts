@@ -16,7 +16,7 @@ export const bitfield: Command = {
   group: "bitmap",
   since: "3.2.0",
   complexity: "O(1) for each operation",
-  summary: "Reads, sets and increases integers of any width at any bit of the string at a key.",
+  summary: "Reads, sets and increments integers of a given width at bit offsets in a string.",
   run(call) {
     runOperations(call, readOperations(call));
   },

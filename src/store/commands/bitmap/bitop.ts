@@ -19,7 +19,7 @@ export const bitop: Command = {
   group: "bitmap",
   since: "2.6.0",
   complexity: "O(N), N being the bytes of all the strings",
-  summary: "Combines the strings at several keys bit by bit, and sets the result at another key.",
+  summary: "Applies a bitwise operation to strings and stores the result in a destination key.",
   run(call) {
     const { args, database, reply, store } = call;
     const operation = readOperation(call);

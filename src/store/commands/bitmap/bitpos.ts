@@ -17,7 +17,7 @@ export const bitpos: Command = {
   group: "bitmap",
   since: "2.8.7",
   complexity: "O(N), N being the bytes looked at",
-  summary: "Finds the first bit that is 0, or 1, in the string at a key or in a part of it.",
+  summary: "Returns the position of the first 0 or 1 bit in a string, or in a range of it.",
   run(call) {
     const { args, database, reply } = call;
     const wanted = readInteger(args, 2);

@@ -15,7 +15,7 @@ export const getbit: Command = {
   group: "bitmap",
   since: "2.2.0",
   complexity: "O(1)",
-  summary: "Returns one bit of the string at a key, 0 behind its end.",
+  summary: "Returns the bit at an offset in a string, or 0 if the offset is past the end.",
   kernel: { file: "parts", alone: true },
   run(call) {
     const offset = readBitOffset(call, 2);

@@ -17,7 +17,7 @@ export const setbit: Command = {
   group: "bitmap",
   since: "2.2.0",
   complexity: "O(1)",
-  summary: "Sets one bit of the string at a key and returns the bit before it; zeros fill a gap.",
+  summary: "Sets the bit at an offset and returns its old value. Pads the string with zeros.",
   kernel: { file: "parts", alone: true },
   run(call) {
     const { database } = call;

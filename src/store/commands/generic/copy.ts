@@ -24,7 +24,7 @@ export const copy: Command = {
   group: "generic",
   since: "6.2.0",
   complexity: "O(N), N being the length of a string or the number of elements",
-  summary: "Copies a value to another key, also in another database.",
+  summary: "Copies a value to another key, optionally in another database.",
   run(call) {
     const { database, reply, store } = call;
     const { target, replace } = readOptions(call);

@@ -10,8 +10,7 @@ export const dbsize: Command = {
   group: "server",
   since: "1.0.0",
   complexity: "O(1)",
-  summary:
-    "Returns how many keys the database has. Expired keys count until the node removes them.",
+  summary: "Counts the keys in the database, including expired keys that are not yet deleted.",
   ring: { overAll: true },
   run({ database, reply }) {
     reply.integer(database.size);

@@ -13,7 +13,7 @@ export const del: Command = {
   group: "generic",
   since: "1.0.0",
   complexity: "O(N), N being the number of keys",
-  summary: "Removes keys, and returns how many of them existed.",
+  summary: "Deletes keys and returns the number deleted.",
   kernel: { file: "key" },
   ring: { leaves: "removed", merge: "sum" },
   run: removeAll,

@@ -13,7 +13,7 @@ export const dump: Command = {
   group: "generic",
   since: "2.6.0",
   complexity: "O(N), N being the length of a string or the number of elements",
-  summary: "Returns the value of a key in Redis's own format, for RESTORE.",
+  summary: "Serializes the value of a key in the Redis format that RESTORE accepts.",
   run(call) {
     formatOf(call).dump(call);
   },

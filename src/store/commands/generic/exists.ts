@@ -13,7 +13,7 @@ export const exists: Command = {
   group: "generic",
   since: "1.0.0",
   complexity: "O(N), N being the number of keys",
-  summary: "Returns how many of the keys exist. A key that is named twice counts twice.",
+  summary: "Counts the given keys that exist. A key that is given twice is counted twice.",
   kernel: { file: "get" },
   ring: { merge: "sum" },
   run(call) {

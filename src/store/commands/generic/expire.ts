@@ -13,7 +13,7 @@ export const expire: Command = {
   group: "generic",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Sets after how many seconds a key expires.",
+  summary: "Sets a key's time to live in seconds.",
   kernel: { file: "key", most: 3 },
   run(call) {
     setExpiry(call, { unitMs: 1000, absolute: false });

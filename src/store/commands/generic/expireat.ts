@@ -13,7 +13,7 @@ export const expireat: Command = {
   group: "generic",
   since: "1.2.0",
   complexity: "O(1)",
-  summary: "Sets when a key expires, in seconds since the Unix epoch.",
+  summary: "Sets a key to expire at a Unix time in seconds.",
   kernel: { file: "key", most: 3 },
   run(call) {
     setExpiry(call, { unitMs: 1000, absolute: true });

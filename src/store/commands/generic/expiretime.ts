@@ -12,7 +12,7 @@ export const expiretime: Command = {
   group: "generic",
   since: "7.0.0",
   complexity: "O(1)",
-  summary: "Returns when a key expires, in seconds since the Unix epoch.",
+  summary: "Returns the Unix time, in seconds, at which a key expires.",
   run(call) {
     replyExpiry(call, { unitMs: 1000, absolute: true });
   },

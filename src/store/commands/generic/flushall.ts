@@ -12,7 +12,7 @@ export const flushall: Command = {
   group: "server",
   since: "1.0.0",
   complexity: "O(N), N being the number of keys in all databases",
-  summary: "Removes every key of every database.",
+  summary: "Deletes every key in every database.",
   ring: { overAll: true },
   dangerous: true,
   run({ args, reply, store }) {

@@ -12,7 +12,7 @@ export const flushdb: Command = {
   group: "server",
   since: "1.0.0",
   complexity: "O(N), N being the number of keys in the database",
-  summary: "Removes every key of the database.",
+  summary: "Deletes every key in the selected database.",
   ring: { overAll: true },
   dangerous: true,
   run({ args, database, reply }) {

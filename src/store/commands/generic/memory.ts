@@ -18,10 +18,10 @@ const usage: Subcommand = {
   group: "server",
   since: "4.0.0",
   complexity: "O(1)",
-  summary: "Estimates how many bytes a key and its value take.",
+  summary: "Estimates the memory used by a key and its value, in bytes.",
   help: [
-    "Answers about how many bytes <key> and its value take. Nothing needs to be",
-    "sampled for that: <count> is read and changes nothing.",
+    "Estimates the memory used by <key> and its value, in bytes. No sampling is",
+    "needed, so <count> is accepted and has no effect.",
   ],
   run(call) {
     const { args, database, reply } = call;
@@ -53,8 +53,8 @@ const stats: Subcommand = {
   group: "server",
   since: "4.0.0",
   complexity: "O(1)",
-  summary: "Shows how many bytes the data takes.",
-  help: ["Shows how many bytes the data takes."],
+  summary: "Reports the memory used by the data, in bytes.",
+  help: ["Reports the memory used by the data, in bytes."],
   run({ reply, store }) {
     const used = store.counter("usedBytes");
     const index = store.counter("indexBytes");
@@ -92,8 +92,8 @@ const FREED_PARTS = 100;
 const purge: Subcommand = {
   ...PLAIN,
   name: "purge",
-  summary: "Frees what was removed, as the node does in the background anyway.",
-  help: ["Frees what was removed, as the node does in the background anyway."],
+  summary: "Frees the memory of deleted keys now instead of in the background.",
+  help: ["Frees the memory of deleted keys now instead of in the background."],
   run({ reply, store }) {
     for (let part = 0; part < FREED_PARTS && store.free(); part++);
     store.afterCommand();
@@ -104,8 +104,8 @@ const purge: Subcommand = {
 const doctor: Subcommand = {
   ...PLAIN,
   name: "doctor",
-  summary: "Says whether the memory for the data is nearly full.",
-  help: ["Says whether the memory for the data is nearly full."],
+  summary: "Reports whether memory usage is close to the limit.",
+  help: ["Reports whether memory usage is close to the limit."],
   run({ reply, store }) {
     const used = store.counter("usedBytes");
     const limit = store.maxMemoryBytes;
@@ -124,8 +124,8 @@ const NEARLY_FULL = 0.9;
 const mallocStats: Subcommand = {
   ...PLAIN,
   name: "malloc-stats",
-  summary: "Shows what the memory for the data consists of.",
-  help: ["Shows what the memory for the data consists of."],
+  summary: "Reports a breakdown of the memory allocated for the data.",
+  help: ["Reports a breakdown of the memory allocated for the data."],
   run({ reply, store }) {
     const lines = (["usedBytes", "liveBytes", "indexBytes", "segments", "tablePages"] as const).map(
       (name) => `${name}: ${store.counter(name)}`,
@@ -139,7 +139,7 @@ export const memory = container(
     name: "memory",
     since: "4.0.0",
     group: "server",
-    summary: "Shows what takes how much memory.",
+    summary: "Inspects memory usage.",
   },
   "4.0.0",
   [doctor, mallocStats, purge, stats, usage],

@@ -15,7 +15,7 @@ export const move: Command = {
   group: "generic",
   since: "1.0.0",
   complexity: "O(1); for a string O(N), N being its length",
-  summary: "Moves a key to another database, unless it exists there, and returns whether it did.",
+  summary: "Moves a key to another database, unless the key already exists there.",
   run(call) {
     const { database, reply, store } = call;
     const target = databaseAt(store.databases, call.args, 2);

@@ -7,16 +7,24 @@ import { shortText } from "../string-value.ts";
 import { container, type Subcommand } from "../subcommands.ts";
 
 const encoding: Subcommand = {
-  ...about("encoding", "2.2.3", "Answers how the value of a key is represented, by Redis's names."),
-  help: ["Answers how the value at <key> is represented."],
+  ...about(
+    "encoding",
+    "2.2.3",
+    "Returns the encoding of a key's value, using the Redis encoding names.",
+  ),
+  help: ["Returns the encoding of the value at <key>."],
   run: withEntry(({ database, reply }, entry) => {
     reply.latin1(encodingOf(database, entry));
   }),
 };
 
 const freq: Subcommand = {
-  ...about("freq", "4.0.0", "Answers how often a key is looked at; needs an LFU policy."),
-  help: ["Answers how often <key> is looked at. There is no LFU policy, so it is not known."],
+  ...about(
+    "freq",
+    "4.0.0",
+    "Returns the access frequency of a key. Requires an LFU eviction policy.",
+  ),
+  help: ["Returns the access frequency of <key>. Not tracked, because there is no LFU policy."],
   run: withEntry(() => {
     throw new CommandError(
       "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.",
@@ -25,8 +33,8 @@ const freq: Subcommand = {
 };
 
 const idletime: Subcommand = {
-  ...about("idletime", "2.2.3", "Answers how many seconds ago a key was last looked at."),
-  help: ["Answers how many seconds ago <key> was last looked at."],
+  ...about("idletime", "2.2.3", "Returns the number of seconds since a key was last accessed."),
+  help: ["Returns the number of seconds since <key> was last accessed."],
   readsClock: true,
   run: withEntry(({ database, reply }, entry) => {
     reply.integer(database.idleSeconds(entry));
@@ -34,8 +42,8 @@ const idletime: Subcommand = {
 };
 
 const refcount: Subcommand = {
-  ...about("refcount", "2.2.3", "Answers how many keys share a value: always 1."),
-  help: ["Answers how many keys share the value at <key>: 1, values are not shared."],
+  ...about("refcount", "2.2.3", "Returns the reference count of a key's value, which is always 1."),
+  help: ["Returns the reference count of the value at <key>: always 1, as values are not shared."],
   run: withEntry(({ reply }) => {
     reply.integer(1);
   }),
@@ -46,7 +54,7 @@ export const object = container(
     name: "object",
     since: "2.2.3",
     group: "generic",
-    summary: "Shows the internals of a key.",
+    summary: "Inspects the internal representation of a key.",
   },
   "6.2.0",
   [encoding, freq, idletime, refcount],

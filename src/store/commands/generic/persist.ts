@@ -12,7 +12,7 @@ export const persist: Command = {
   group: "generic",
   since: "2.2.0",
   complexity: "O(1)",
-  summary: "Removes the expiry of a key, and returns whether it had one.",
+  summary: "Removes a key's time to live, so that the key no longer expires.",
   kernel: { file: "key" },
   run(call) {
     const { database, reply } = call;

@@ -13,7 +13,7 @@ export const pexpire: Command = {
   group: "generic",
   since: "2.6.0",
   complexity: "O(1)",
-  summary: "Sets after how many milliseconds a key expires.",
+  summary: "Sets a key's time to live in milliseconds.",
   kernel: { file: "key", most: 3 },
   run(call) {
     setExpiry(call, { unitMs: 1, absolute: false });

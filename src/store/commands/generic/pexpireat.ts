@@ -13,7 +13,7 @@ export const pexpireat: Command = {
   group: "generic",
   since: "2.6.0",
   complexity: "O(1)",
-  summary: "Sets when a key expires, in milliseconds since the Unix epoch.",
+  summary: "Sets a key to expire at a Unix time in milliseconds.",
   run(call) {
     setExpiry(call, { unitMs: 1, absolute: true });
   },

@@ -12,7 +12,7 @@ export const pexpiretime: Command = {
   group: "generic",
   since: "7.0.0",
   complexity: "O(1)",
-  summary: "Returns when a key expires, in milliseconds since the Unix epoch.",
+  summary: "Returns the Unix time, in milliseconds, at which a key expires.",
   run(call) {
     replyExpiry(call, { unitMs: 1, absolute: true });
   },

@@ -13,7 +13,7 @@ export const pttl: Command = {
   group: "generic",
   since: "2.6.0",
   complexity: "O(1)",
-  summary: "Returns how many milliseconds are left until a key expires.",
+  summary: "Returns a key's remaining time to live in milliseconds.",
   kernel: { file: "key" },
   run(call) {
     replyExpiry(call, { unitMs: 1, absolute: false });

@@ -10,7 +10,7 @@ export const randomkey: Command = {
   group: "generic",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Returns a random key of the database.",
+  summary: "Returns a random key from the selected database.",
   ring: { overAll: true },
   run({ database, reply }) {
     const entry = database.random();

@@ -15,7 +15,7 @@ export const rename: Command = {
   group: "generic",
   since: "1.0.0",
   complexity: "O(1); for a string O(N), N being its length",
-  summary: "Renames a key, and replaces the value of the new key.",
+  summary: "Renames a key, overwriting the destination key if it exists.",
   run(call) {
     requireSource(call);
     if (!isSameKey(call)) call.database.rename(call.key(1), call.key(2));

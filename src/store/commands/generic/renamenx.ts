@@ -16,7 +16,7 @@ export const renamenx: Command = {
   group: "generic",
   since: "1.0.0",
   complexity: "O(1); for a string O(N), N being its length",
-  summary: "Renames a key unless the new key exists, and returns whether it did.",
+  summary: "Renames a key, unless the destination key already exists.",
   run(call) {
     const { database, reply } = call;
     requireSource(call);

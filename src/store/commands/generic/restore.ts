@@ -14,7 +14,7 @@ export const restore: Command = {
   group: "generic",
   since: "2.6.0",
   complexity: "O(N), N being the length of a string or the number of elements",
-  summary: "Makes a key of what DUMP has returned, here or on a Redis server.",
+  summary: "Creates a key from a value that DUMP serialized, on Ringlet or on Redis.",
   ring: { leaves: "replaced", looks: true },
   dangerous: true,
   run(call) {

@@ -19,7 +19,7 @@ export const scan: Command = {
   since: "2.8.0",
   complexity: "O(1) for each call, O(N) for all calls of a walk through N keys",
   summary:
-    "Returns the keys of the database in steps. Keys that exist throughout are all returned.",
+    "Iterates over the keys with a cursor. Returns every key that exists for the whole iteration.",
   ring: { overAll: true },
   pattern(args) {
     const glob = readScanOptions(args, 2, "type").pattern;

@@ -15,7 +15,7 @@ export const sortRo: Command = {
   group: "generic",
   since: "7.0.0",
   complexity: "O(N+M*log(M)), N being the number of elements and M of those that are returned",
-  summary: "Returns the elements of a list, a set or a sorted set in an order.",
+  summary: "Returns the elements of a list, set or sorted set in sorted order.",
   dangerous: true,
   ring: { lacks: true },
   patterns: patternsOf,

@@ -23,7 +23,7 @@ export const sort: Command = {
   group: "generic",
   since: "1.0.0",
   complexity: "O(N+M*log(M)), N being the number of elements and M of those that are returned",
-  summary: "Returns or stores the elements of a list, a set or a sorted set in an order.",
+  summary: "Sorts the elements of a list, set or sorted set, and returns or stores the result.",
   dangerous: true,
   ring: { lacks: true },
   patterns: patternsOf,

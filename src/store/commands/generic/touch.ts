@@ -12,7 +12,7 @@ export const touch: Command = {
   group: "generic",
   since: "3.2.1",
   complexity: "O(N), N being the number of keys",
-  summary: "Counts as an access to keys, and returns how many of them exist.",
+  summary: "Updates the last access time of keys and returns the number that exist.",
   kernel: { file: "get" },
   ring: { merge: "sum" },
   run(call) {

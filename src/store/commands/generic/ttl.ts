@@ -13,7 +13,7 @@ export const ttl: Command = {
   group: "generic",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Returns how many seconds are left until a key expires.",
+  summary: "Returns a key's remaining time to live in seconds.",
   kernel: { file: "key" },
   run(call) {
     replyExpiry(call, { unitMs: 1000, absolute: false });

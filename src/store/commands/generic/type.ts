@@ -13,7 +13,7 @@ export const type: Command = {
   group: "generic",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Returns the type of the value at a key, or none.",
+  summary: "Returns the type of a key's value, or none if the key does not exist.",
   kernel: { file: "parts", alone: true },
   run(call) {
     const { database, reply } = call;

@@ -13,7 +13,7 @@ export const unlink: Command = {
   group: "generic",
   since: "4.0.0",
   complexity: "O(N), N being the number of keys",
-  summary: "Removes keys as DEL does. Both free the memory in the background.",
+  summary: "Deletes keys, like DEL. Both commands free the memory in the background.",
   kernel: { file: "key" },
   ring: { leaves: "removed", merge: "sum" },
   run: removeAll,

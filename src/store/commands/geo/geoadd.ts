@@ -16,8 +16,7 @@ export const geoadd: Command = {
   group: "geo",
   since: "3.2.0",
   complexity: "O(log(N)) for each member, N being the number of members",
-  summary:
-    "Adds members with places to a geo index, which is a sorted set, or changes their places.",
+  summary: "Adds members to a geospatial index (a sorted set), or updates their coordinates.",
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", addPlaces),
 };

@@ -17,7 +17,7 @@ export const geodist: Command = {
   group: "geo",
   since: "3.2.0",
   complexity: "O(log(N)), N being the number of members",
-  summary: "Returns the distance between two members of a geo index.",
+  summary: "Calculates the distance between two members of a geospatial index.",
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", (call) => {
     const { args, reply } = call;

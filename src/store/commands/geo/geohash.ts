@@ -15,7 +15,7 @@ export const geohash: Command = {
   group: "geo",
   since: "3.2.0",
   complexity: "O(log(N)) for each member, N being the number of members",
-  summary: "Returns the places of members of a geo index as geohashes.",
+  summary: "Returns the positions of members of a geospatial index as geohash strings.",
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", (call) => {
     const { reply } = call;

@@ -16,7 +16,7 @@ export const geopos: Command = {
   group: "geo",
   since: "3.2.0",
   complexity: "O(N), N being the number of members asked for",
-  summary: "Returns longitude and latitude of members of a geo index.",
+  summary: "Returns the coordinates (longitude, latitude) of members of a geospatial index.",
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", (call) => {
     const { reply } = call;

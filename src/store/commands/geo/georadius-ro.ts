@@ -15,7 +15,7 @@ export const georadiusRo: Command = {
   since: "3.2.10",
   complexity:
     "O(N+log(M)), N being the members in the cells of the grid around the area and M those of the sorted set",
-  summary: "Returns the members of a geo index within a distance of a place.",
+  summary: "Returns the members of a geospatial index within a radius of a point.",
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", (call) => searchPlaces(call, { source: 1, begins: "place" })),
 };

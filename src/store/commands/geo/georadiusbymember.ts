@@ -27,7 +27,7 @@ export const georadiusbymember: Command = {
   since: "3.2.0",
   complexity:
     "O(N+log(M)), N being the members in the cells of the grid around the area and M those of the sorted set",
-  summary: "Returns or stores the members of a geo index within a distance of a member.",
+  summary: "Returns or stores the members of a geospatial index within a radius of a member.",
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", (call) =>
     searchPlaces(call, { source: 1, begins: "member", stores: "option" }),

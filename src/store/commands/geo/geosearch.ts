@@ -15,7 +15,7 @@ export const geosearch: Command = {
   since: "6.2.0",
   complexity:
     "O(N+log(M)), N being the members in the cells of the grid around the area and M those of the sorted set",
-  summary: "Returns the members of a geo index in a circle or a box.",
+  summary: "Returns the members of a geospatial index that are inside a circle or a box.",
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", (call) =>
     searchPlaces(call, { source: 1, begins: "options" }),

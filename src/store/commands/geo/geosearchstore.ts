@@ -19,7 +19,7 @@ export const geosearchstore: Command = {
   since: "6.2.0",
   complexity:
     "O(N+log(M)), N being the members in the cells of the grid around the area and M those of the sorted set",
-  summary: "Stores the members of a geo index in a circle or a box, and returns how many they are.",
+  summary: "Stores the members of a geospatial index that are inside a circle or a box.",
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", (call) =>
     searchPlaces(call, { source: 2, begins: "options", stores: "always" }),

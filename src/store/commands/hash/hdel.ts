@@ -16,7 +16,7 @@ export const hdel: Command = {
   group: "hash",
   since: "2.0.0",
   complexity: "O(N), N being the number of fields that are removed",
-  summary: "Removes fields of a hash, and returns how many of them existed.",
+  summary: "Deletes fields from a hash and returns the number deleted.",
   kernel: { file: "hashes", alone: true },
   run: kernelOr((call) => {
     const { args, reply } = call;

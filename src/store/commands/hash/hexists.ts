@@ -16,7 +16,7 @@ export const hexists: Command = {
   group: "hash",
   since: "2.0.0",
   complexity: "O(1)",
-  summary: "Returns whether a hash has a field.",
+  summary: "Checks whether a hash contains a field.",
   kernel: { file: "hashes", alone: true },
   run: kernelOr((call) => {
     call.reply.integer(findHash(call)?.has(call.args.text(2)) ? 1 : 0);

@@ -12,7 +12,7 @@ export const hexpire: Command = {
   group: "hash",
   since: "7.4.0",
   complexity: "O(N), N being the number of fields that are named",
-  summary: "Has fields of a hash expire after so many seconds.",
+  summary: "Sets the time to live of hash fields in seconds.",
   ring: { lacks: true },
   run: expiringAt({ unitMs: 1000, absolute: false }),
 };

@@ -12,7 +12,7 @@ export const hexpireat: Command = {
   group: "hash",
   since: "7.4.0",
   complexity: "O(N), N being the number of fields that are named",
-  summary: "Has fields of a hash expire at a time, in seconds since the epoch.",
+  summary: "Sets hash fields to expire at a Unix time in seconds.",
   ring: { lacks: true },
   run: expiringAt({ unitMs: 1000, absolute: true }),
 };

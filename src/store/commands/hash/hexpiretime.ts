@@ -12,7 +12,7 @@ export const hexpiretime: Command = {
   group: "hash",
   since: "7.4.0",
   complexity: "O(N), N being the number of fields that are named",
-  summary: "Returns when fields of a hash expire, in seconds since the epoch.",
+  summary: "Returns the Unix time, in seconds, at which hash fields expire.",
   ring: { lacks: true },
   run: tellingExpiry({ unitMs: 1000, absolute: true }),
 };

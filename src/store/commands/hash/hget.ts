@@ -15,7 +15,7 @@ export const hget: Command = {
   group: "hash",
   since: "2.0.0",
   complexity: "O(1)",
-  summary: "Returns the value of a field of a hash.",
+  summary: "Returns the value of a hash field.",
   kernel: { file: "hashes", alone: true },
   run: kernelOr((call) => {
     replyValue(call.reply, findHash(call)?.get(call.args.text(2)));

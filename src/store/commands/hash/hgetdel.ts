@@ -15,7 +15,7 @@ export const hgetdel: Command = {
   group: "hash",
   since: "8.0.0",
   complexity: "O(N), N being the number of fields that are named",
-  summary: "Returns the values of fields of a hash, and removes these fields.",
+  summary: "Deletes fields from a hash and returns their values.",
   ring: { lacks: true },
   run: onlyWithFields((call) => {
     const { args, database, reply, store } = call;

@@ -26,7 +26,7 @@ export const hgetex: Command = {
   group: "hash",
   since: "8.0.0",
   complexity: "O(N), N being the number of fields that are named",
-  summary: "Returns the values of fields of a hash, and sets or removes when these expire.",
+  summary: "Returns the values of hash fields and optionally sets or removes their expiry.",
   ring: { lacks: true },
   run: onlyWithFields((call) => {
     const { args, database, reply, store } = call;

@@ -17,7 +17,7 @@ export const hincrby: Command = {
   group: "hash",
   since: "2.0.0",
   complexity: "O(1)",
-  summary: "Adds a number to the integer in a field of a hash, which is 0 if the field is missing.",
+  summary: "Increments a hash field by an integer. A missing field starts at 0.",
   kernel: { file: "hashes", alone: true },
   run: kernelOr((call) => {
     const { args, reply, store } = call;

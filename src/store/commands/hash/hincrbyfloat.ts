@@ -27,8 +27,7 @@ export const hincrbyfloat: Command = {
   group: "hash",
   since: "2.6.0",
   complexity: "O(1)",
-  summary:
-    "Adds a decimal number to the number in a field of a hash, which is 0 if the field is missing.",
+  summary: "Increments a hash field by a floating-point number. A missing field starts at 0.",
   run(call) {
     const { args, reply, store } = call;
     const increment = readFloat(args, 3);

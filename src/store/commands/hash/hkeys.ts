@@ -13,7 +13,7 @@ export const hkeys: Command = {
   group: "hash",
   since: "2.0.0",
   complexity: "O(N), N being the number of fields of the hash",
-  summary: "Returns all fields of a hash.",
+  summary: "Returns the field names of a hash.",
   kernel: { file: "hashes", alone: true },
   run: (call) => replyAll(call, "fields"),
 };

@@ -15,7 +15,7 @@ export const hlen: Command = {
   group: "hash",
   since: "2.0.0",
   complexity: "O(1)",
-  summary: "Returns how many fields a hash has.",
+  summary: "Counts the fields in a hash.",
   kernel: { file: "hashes", alone: true },
   run: kernelOr((call) => {
     call.reply.integer(findHash(call)?.size ?? 0);

@@ -16,7 +16,7 @@ export const hmget: Command = {
   group: "hash",
   since: "2.0.0",
   complexity: "O(N), N being the number of fields asked for",
-  summary: "Returns the values of several fields of a hash.",
+  summary: "Returns the values of the given hash fields.",
   kernel: { file: "hashes", alone: true },
   run(call) {
     const { args, database, reply, store } = call;

@@ -15,7 +15,7 @@ export const hmset: Command = {
   group: "hash",
   since: "2.0.0",
   complexity: "O(N), N being the number of fields that are set",
-  summary: "Sets fields of a hash.",
+  summary: "Sets one or more hash fields.",
   kernel: { file: "hashes", alone: true },
   run: kernelOr((call) => {
     setFields(call, "hmset");

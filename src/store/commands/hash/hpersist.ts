@@ -12,7 +12,7 @@ export const hpersist: Command = {
   group: "hash",
   since: "7.4.0",
   complexity: "O(N), N being the number of fields that are named",
-  summary: "Has fields of a hash expire no more.",
+  summary: "Removes the time to live of hash fields, so that they no longer expire.",
   ring: { lacks: true },
   run: keepFields,
 };

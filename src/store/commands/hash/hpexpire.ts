@@ -12,7 +12,7 @@ export const hpexpire: Command = {
   group: "hash",
   since: "7.4.0",
   complexity: "O(N), N being the number of fields that are named",
-  summary: "Has fields of a hash expire after so many milliseconds.",
+  summary: "Sets the time to live of hash fields in milliseconds.",
   ring: { lacks: true },
   run: expiringAt({ unitMs: 1, absolute: false }),
 };

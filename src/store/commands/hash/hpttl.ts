@@ -12,7 +12,7 @@ export const hpttl: Command = {
   group: "hash",
   since: "7.4.0",
   complexity: "O(N), N being the number of fields that are named",
-  summary: "Returns in how many milliseconds fields of a hash expire.",
+  summary: "Returns the remaining time to live of hash fields in milliseconds.",
   ring: { lacks: true },
   run: tellingExpiry({ unitMs: 1, absolute: false }),
 };

@@ -23,7 +23,8 @@ export const hscan: Command = {
   group: "hash",
   since: "2.8.0",
   complexity: "O(1) for each call, O(N) for all calls of a walk through N fields",
-  summary: "Returns the fields of a hash in steps. Fields that exist throughout are all returned.",
+  summary:
+    "Iterates over a hash with a cursor. Returns every field that exists for the whole iteration.",
   run(call) {
     if (call.store.types !== undefined) {
       scanElements(call, KIND.hash);

@@ -15,7 +15,7 @@ export const hset: Command = {
   group: "hash",
   since: "2.0.0",
   complexity: "O(N), N being the number of fields that are set",
-  summary: "Sets fields of a hash, and returns how many of them are new.",
+  summary: "Sets hash fields and returns the number of fields added.",
   kernel: { file: "hashes", alone: true },
   run: kernelOr((call) => {
     call.reply.integer(setFields(call, "hset"));

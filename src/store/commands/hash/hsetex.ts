@@ -25,7 +25,7 @@ export const hsetex: Command = {
   group: "hash",
   since: "8.0.0",
   complexity: "O(N), N being the number of fields that are set",
-  summary: "Sets fields of a hash, and when these expire.",
+  summary: "Sets hash fields and, optionally, their expiry.",
   ring: { lacks: true },
   run: onlyWithFields((call) => {
     const { args, database, reply, store } = call;

@@ -16,7 +16,7 @@ export const hsetnx: Command = {
   group: "hash",
   since: "2.0.0",
   complexity: "O(1)",
-  summary: "Sets a field of a hash unless it exists, and returns whether it did.",
+  summary: "Sets a hash field, unless the field already exists.",
   kernel: { file: "hashes", alone: true },
   run: kernelOr((call) => {
     const { args, reply, store } = call;

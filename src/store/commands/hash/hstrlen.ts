@@ -15,7 +15,7 @@ export const hstrlen: Command = {
   group: "hash",
   since: "3.2.0",
   complexity: "O(1)",
-  summary: "Returns the length in bytes of the value in a field of a hash.",
+  summary: "Returns the length of a hash field's value in bytes.",
   kernel: { file: "hashes", alone: true },
   run: kernelOr((call) => {
     call.reply.integer(findHash(call)?.get(call.args.text(2))?.length ?? 0);

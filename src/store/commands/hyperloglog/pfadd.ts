@@ -15,7 +15,7 @@ export const pfadd: Command = {
   since: "2.8.9",
   complexity: "O(1) for each element",
   summary:
-    "Adds elements to a HyperLogLog, and returns whether its estimate of different ones may have changed.",
+    "Adds elements to a HyperLogLog. Returns 1 if the estimated cardinality may have changed.",
   run(call) {
     const { args, reply } = call;
     const { sketch, isThere } = readSketch(call, 1);

@@ -18,7 +18,7 @@ export const pfcount: Command = {
   group: "hyperloglog",
   since: "2.8.9",
   complexity: "O(N), N being the number of keys; O(1) for a single one whose estimate is known",
-  summary: "Estimates how many different elements HyperLogLogs have seen together.",
+  summary: "Estimates the number of distinct elements in the union of HyperLogLogs.",
   run(call) {
     const { length } = call.args;
     if (length === 2) {

@@ -22,7 +22,7 @@ export const pfdebug: Command = {
   group: "hyperloglog",
   since: "2.8.9",
   complexity: "O(1)",
-  summary: "Shows the inside of a HyperLogLog, for tests.",
+  summary: "Inspects the internal state of a HyperLogLog. Intended for tests.",
   run(call) {
     const what = call.args.word(1);
     const tell = TELLERS[what];

@@ -18,7 +18,7 @@ export const pfmerge: Command = {
   group: "hyperloglog",
   since: "2.8.9",
   complexity: "O(N), N being the number of keys",
-  summary: "Adds to a HyperLogLog what others have seen.",
+  summary: "Merges HyperLogLogs into a destination HyperLogLog.",
   run(call) {
     const keys = Array.from({ length: call.args.length - 1 }, (_, i) => i + 1);
     lookThrough(call, keys, keys.length > STEP_SKETCHES, {

@@ -20,7 +20,7 @@ export const blmove: Command = {
   since: "6.2.0",
   complexity: "O(1)",
   summary:
-    "Moves the first or last element of a list to an end of another one, or waits until there is one.",
+    "Moves the head or tail element of a list to another list. Blocks while the source is empty.",
   ring: { lacks: true },
   run: standaloneOnly("lists", (call) => {
     if (![3, 4].every((index) => /^(?:left|right)$/.test(call.args.word(index)))) {

@@ -18,7 +18,7 @@ export const blmpop: Command = {
   group: "list",
   since: "7.0.0",
   complexity: "O(N+M), N being the number of keys and M the number of elements that are returned",
-  summary: "Removes elements from an end of the first list that has some, or waits for one.",
+  summary: "Pops elements from the first non-empty list. Blocks while all the lists are empty.",
   ring: { lacks: true },
   run: standaloneOnly("lists", popSeveralOrWait("list", lmpop)),
 };

@@ -16,7 +16,7 @@ export const blpop: Command = {
   group: "list",
   since: "2.0.0",
   complexity: "O(N), N being the number of keys",
-  summary: "Removes the first element of the first list that has any, or waits for one.",
+  summary: "Pops the head of the first non-empty list. Blocks while all the lists are empty.",
   ring: { lacks: true },
   run: standaloneOnly("lists", popFirst("list", lpop, 1)),
 };

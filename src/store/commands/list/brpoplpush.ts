@@ -20,7 +20,7 @@ export const brpoplpush: Command = {
   since: "2.2.0",
   complexity: "O(1)",
   summary:
-    "Moves the last element of a list to the front of another one, or waits until there is one.",
+    "Moves the tail element of a list to the head of another list. Blocks while the source is empty.",
   ring: { lacks: true },
   run: standaloneOnly("lists", (call) => {
     const timeoutMs = readSeconds(call, 3);

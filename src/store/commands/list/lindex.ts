@@ -13,7 +13,7 @@ export const lindex: Command = {
   group: "list",
   since: "1.0.0",
   complexity: "O(log(N)), N being the length of the list",
-  summary: "Returns the element of a list at an index; negative ones count from its end.",
+  summary: "Returns the list element at an index. Negative indexes count from the tail.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("lists"),

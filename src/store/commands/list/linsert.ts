@@ -15,7 +15,7 @@ export const linsert: Command = {
   group: "list",
   since: "2.2.0",
   complexity: "O(N), N being the length of the list",
-  summary: "Puts an element in front of or behind another one of a list.",
+  summary: "Inserts an element into a list, before or after a pivot element.",
   kernel: { file: "list-search", alone: true },
   ring: { lacks: true },
   run: searching(({ args }) => {

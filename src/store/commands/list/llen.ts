@@ -14,7 +14,7 @@ export const llen: Command = {
   group: "list",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Returns how many elements a list has.",
+  summary: "Counts the elements in a list.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("lists"),

@@ -16,7 +16,7 @@ export const lmove: Command = {
   group: "list",
   since: "6.2.0",
   complexity: "O(1)",
-  summary: "Moves the first or last element of a list to an end of another one, and returns it.",
+  summary: "Moves the head or tail element of a list to another list and returns the element.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("lists"),

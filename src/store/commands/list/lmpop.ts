@@ -17,7 +17,7 @@ export const lmpop: Command = {
   group: "list",
   since: "7.0.0",
   complexity: "O(N+M), N being the number of keys and M the number of elements that are returned",
-  summary: "Removes elements from an end of the first list that has some, and returns them.",
+  summary: "Pops elements from the head or tail of the first non-empty list.",
   ring: { lacks: true },
   run: standaloneOnly("lists", (call) => popSeveral(call, LISTS)),
 };

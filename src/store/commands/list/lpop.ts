@@ -15,7 +15,7 @@ export const lpop: Command = {
   group: "list",
   since: "1.0.0",
   complexity: "O(1) for each element",
-  summary: "Removes the first elements of a list, and returns them.",
+  summary: "Removes and returns elements from the head of a list.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
   run: popping(KIND.list),

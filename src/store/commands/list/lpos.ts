@@ -13,7 +13,7 @@ export const lpos: Command = {
   group: "list",
   since: "6.0.6",
   complexity: "O(N), N being the length of the list",
-  summary: "Returns the index of an element in a list, or several.",
+  summary: "Searches a list for an element and returns the index of one or more matches.",
   kernel: { file: "list-search", alone: true },
   ring: { lacks: true },
   run: searching((call) => {

@@ -14,8 +14,7 @@ export const lpush: Command = {
   group: "list",
   since: "1.0.0",
   complexity: "O(1) for each element",
-  summary:
-    "Puts elements in front of a list, one after the other, and returns how many it has then.",
+  summary: "Prepends elements to a list, one at a time, and returns the new length.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("lists"),

@@ -14,7 +14,7 @@ export const lpushx: Command = {
   group: "list",
   since: "2.2.0",
   complexity: "O(1) for each element",
-  summary: "Puts elements in front of a list that exists.",
+  summary: "Prepends elements to a list, but only if the list already exists.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("lists"),

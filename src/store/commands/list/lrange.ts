@@ -15,7 +15,7 @@ export const lrange: Command = {
   since: "1.0.0",
   complexity:
     "O(log(N) + M), N being the length of the list, M the number of elements that are returned",
-  summary: "Returns a part of a list, both ends included; negative indexes count from its end.",
+  summary: "Returns an inclusive range of list elements. Negative indexes count from the tail.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("lists", tellElements),

@@ -17,7 +17,7 @@ export const lrem: Command = {
   group: "list",
   since: "1.0.0",
   complexity: "O(N), N being the length of the list",
-  summary: "Removes elements from a list that are equal to one, and returns how many.",
+  summary: "Removes occurrences of an element from a list and returns the number removed.",
   kernel: { file: "list-search", alone: true },
   ring: { lacks: true },
   run: searching(({ args }) => {

@@ -13,7 +13,7 @@ export const lset: Command = {
   group: "list",
   since: "1.0.0",
   complexity: "O(log(N)), N being the length of the list",
-  summary: "Sets the element of a list at an index.",
+  summary: "Replaces the list element at an index.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("lists"),

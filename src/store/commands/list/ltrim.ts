@@ -14,7 +14,7 @@ export const ltrim: Command = {
   group: "list",
   since: "1.0.0",
   complexity: "O(N), N being the number of elements that are removed",
-  summary: "Removes all elements of a list outside of a part of it.",
+  summary: "Trims a list to a range of indexes.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("lists"),

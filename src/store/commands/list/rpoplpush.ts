@@ -17,7 +17,7 @@ export const rpoplpush: Command = {
   group: "list",
   since: "1.2.0",
   complexity: "O(1)",
-  summary: "Moves the last element of a list to the front of another one, and returns it.",
+  summary: "Moves the tail element of a list to the head of another list and returns the element.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("lists"),

@@ -14,7 +14,7 @@ export const rpush: Command = {
   group: "list",
   since: "1.0.0",
   complexity: "O(1) for each element",
-  summary: "Puts elements behind a list, and returns how many it has then.",
+  summary: "Appends elements to a list and returns the new length.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("lists"),

@@ -14,7 +14,7 @@ export const rpushx: Command = {
   group: "list",
   since: "2.2.0",
   complexity: "O(1) for each element",
-  summary: "Puts elements behind a list that exists.",
+  summary: "Appends elements to a list, but only if the list already exists.",
   kernel: { file: "lists", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("lists"),

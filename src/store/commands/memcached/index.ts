@@ -6,11 +6,15 @@ import { decodeOperation, ITEM_COMMANDS, writeOutcome } from "./item-message.ts"
 
 export const memcachedCommands: readonly Command[] = [
   itemCommand(ITEM_COMMANDS.read, ["readonly"], "Reads an item."),
-  itemCommand(ITEM_COMMANDS.change, ["write"], "Removes an item, or changes when it expires."),
-  itemCommand(ITEM_COMMANDS.set, ["write", "denyoom"], "Writes an item, whatever is there.", {
+  itemCommand(ITEM_COMMANDS.change, ["write"], "Deletes a memcached item or changes its expiry."),
+  itemCommand(ITEM_COMMANDS.set, ["write", "denyoom"], "Stores a memcached item unconditionally.", {
     leaves: "replaced",
   }),
-  itemCommand(ITEM_COMMANDS.write, ["write", "denyoom"], "Writes an item as what is there says."),
+  itemCommand(
+    ITEM_COMMANDS.write,
+    ["write", "denyoom"],
+    "Stores a memcached item depending on the existing item.",
+  ),
 ];
 
 function itemCommand(

@@ -10,7 +10,7 @@ export const evalRo: Command = {
   redisServer: { withoutKeys: "eval_ro" },
   readsClock: true,
   since: "7.0.0",
-  summary: "Runs a script in Lua that may not write.",
+  summary: "Runs a read-only Lua script.",
   run(call) {
     runnerOf(call).evaluate(call, "text", true);
   },

@@ -10,7 +10,7 @@ export const evalCommand: Command = {
   redisServer: { withoutKeys: "eval_ro" },
   dynomite: { takes: [4, Number.POSITIVE_INFINITY], isPassedOn: true },
   since: "2.6.0",
-  summary: "Runs a script in Lua, with nothing of another client in between.",
+  summary: "Runs a Lua script atomically.",
   run(call) {
     runnerOf(call).evaluate(call, "text", false);
   },

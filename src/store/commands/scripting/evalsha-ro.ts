@@ -10,7 +10,7 @@ export const evalshaRo: Command = {
   redisServer: { withoutKeys: "evalsha_ro" },
   readsClock: true,
   since: "7.0.0",
-  summary: "Runs a script in Lua by its SHA-1; it may not write.",
+  summary: "Runs a cached read-only Lua script, identified by its SHA-1 digest.",
   run(call) {
     runnerOf(call).evaluate(call, "digest", true);
   },

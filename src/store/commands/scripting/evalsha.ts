@@ -10,7 +10,7 @@ export const evalsha: Command = {
   redisServer: { withoutKeys: "evalsha_ro" },
   dynomite: { takes: [4, Number.POSITIVE_INFINITY], isPassedOn: true },
   since: "2.6.0",
-  summary: "Runs a script in Lua that the node has seen before, by its SHA-1.",
+  summary: "Runs a cached Lua script, identified by its SHA-1 digest.",
   run(call) {
     runnerOf(call).evaluate(call, "digest", false);
   },

@@ -10,7 +10,7 @@ export const fcallRo: Command = {
   redisServer: { withoutKeys: "fcall_ro" },
   readsClock: true,
   since: "7.0.0",
-  summary: "Runs a function that has the flag no-writes.",
+  summary: "Calls a read-only function, which must have the no-writes flag.",
   run(call) {
     runnerOf(call).callFunction(call, true);
   },

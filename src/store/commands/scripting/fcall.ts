@@ -9,7 +9,7 @@ export const fcall: Command = {
   syntax: "function numkeys [key [key ...]] [arg [arg ...]]",
   redisServer: { withoutKeys: "fcall_ro" },
   since: "7.0.0",
-  summary: "Runs a function of a library that FUNCTION LOAD has loaded.",
+  summary: "Calls a function from a library that was loaded with FUNCTION LOAD.",
   run(call) {
     runnerOf(call).callFunction(call, false);
   },

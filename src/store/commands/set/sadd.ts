@@ -14,7 +14,7 @@ export const sadd: Command = {
   group: "set",
   since: "1.0.0",
   complexity: "O(N), N being the number of members that are added",
-  summary: "Adds members to a set, and returns how many are new.",
+  summary: "Adds members to a set and returns the number added.",
   kernel: { file: "sets", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sets"),

@@ -14,7 +14,7 @@ export const scard: Command = {
   group: "set",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Returns how many members a set has.",
+  summary: "Counts the members of a set.",
   kernel: { file: "sets", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sets"),

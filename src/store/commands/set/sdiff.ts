@@ -13,7 +13,7 @@ export const sdiff: Command = {
   group: "set",
   since: "1.0.0",
   complexity: "O(N), N being the members of all sets",
-  summary: "Returns the members of the first set that no other one has.",
+  summary: "Returns the difference between the first set and the other sets.",
   ring: { lacks: true },
   run: replyingOf(inIntsetOrder(difference)),
 };

@@ -17,8 +17,7 @@ export const sdiffstore: Command = {
   group: "set",
   since: "1.0.0",
   complexity: "O(N), N being the members of all sets",
-  summary:
-    "Stores the members of the first set that no other one has, and returns how many they are.",
+  summary: "Stores the difference between the first set and the other sets, and returns its size.",
   ring: { lacks: true },
   run: storingOf(difference),
 };

@@ -13,7 +13,7 @@ export const sinter: Command = {
   group: "set",
   since: "1.0.0",
   complexity: "O(N*M), N being the members of the smallest set and M the number of sets",
-  summary: "Returns the members that all of several sets have.",
+  summary: "Returns the intersection of the given sets.",
   ring: { lacks: true },
   run: replyingOf(intersection),
 };

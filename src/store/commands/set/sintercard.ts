@@ -17,7 +17,7 @@ export const sintercard: Command = {
   group: "set",
   since: "7.0.0",
   complexity: "O(N*M), N being the members of the smallest set and M the number of sets",
-  summary: "Counts the members that all of several sets have, up to a limit.",
+  summary: "Counts the members in the intersection of sets, up to an optional limit.",
   ring: { lacks: true },
   run: standaloneOnly("sets", (call) => {
     const keys = readKeys(call, tooMany);

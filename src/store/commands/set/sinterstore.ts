@@ -17,7 +17,7 @@ export const sinterstore: Command = {
   group: "set",
   since: "1.0.0",
   complexity: "O(N*M), N being the members of the smallest set and M the number of sets",
-  summary: "Stores the members that all of several sets have, and returns how many they are.",
+  summary: "Stores the intersection of sets and returns its size.",
   ring: { lacks: true },
   run: storingOf(intersection),
 };

@@ -14,7 +14,7 @@ export const sismember: Command = {
   group: "set",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Returns whether a set has a member.",
+  summary: "Checks whether a set contains a member.",
   kernel: { file: "sets", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sets"),

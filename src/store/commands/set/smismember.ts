@@ -12,7 +12,7 @@ export const smismember: Command = {
   group: "set",
   since: "6.2.0",
   complexity: "O(N), N being the number of members asked for",
-  summary: "Returns for each of several members whether a set has it.",
+  summary: "Checks whether a set contains each of the given members.",
   kernel: { file: "sets", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sets"),

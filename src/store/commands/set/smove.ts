@@ -21,7 +21,7 @@ export const smove: Command = {
   group: "set",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Moves a member from one set to another, and returns whether it was there.",
+  summary: "Moves a member between two sets. Returns 0 if the source does not contain the member.",
   ring: { lacks: true },
   run: standaloneOnly("sets", (call) => call.reply.integer(move(call) ? 1 : 0)),
 };

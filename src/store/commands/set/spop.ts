@@ -15,7 +15,7 @@ export const spop: Command = {
   group: "set",
   since: "1.0.0",
   complexity: "O(N), N being the number of members that are removed",
-  summary: "Removes random members of a set, and returns them.",
+  summary: "Removes and returns random members of a set.",
   kernel: { file: "sets", alone: true },
   ring: { lacks: true },
   run: popping(KIND.set),

@@ -14,7 +14,7 @@ export const srem: Command = {
   group: "set",
   since: "1.0.0",
   complexity: "O(N), N being the number of members that are removed",
-  summary: "Removes members of a set, and returns how many were there.",
+  summary: "Removes members from a set and returns the number removed.",
   kernel: { file: "sets", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sets"),

@@ -16,7 +16,8 @@ export const sscan: Command = {
   group: "set",
   since: "2.8.0",
   complexity: "O(1) for each call, O(N) for all calls of a walk through N members",
-  summary: "Returns the members of a set in steps. Members that exist throughout are all returned.",
+  summary:
+    "Iterates over a set with a cursor. Returns every member that exists for the whole iteration.",
   ring: { lacks: true },
   run: standaloneOnly("sets", (call) => scanElements(call, KIND.set)),
 };

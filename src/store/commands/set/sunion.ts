@@ -13,7 +13,7 @@ export const sunion: Command = {
   group: "set",
   since: "1.0.0",
   complexity: "O(N), N being the members of all sets",
-  summary: "Returns the members of several sets, each once.",
+  summary: "Returns the union of the given sets.",
   ring: { lacks: true },
   run: replyingOf(inIntsetOrder(union)),
 };

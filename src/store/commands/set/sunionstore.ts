@@ -17,7 +17,7 @@ export const sunionstore: Command = {
   group: "set",
   since: "1.0.0",
   complexity: "O(N), N being the members of all sets",
-  summary: "Stores the members of several sets as one set, and returns how many they are.",
+  summary: "Stores the union of sets and returns its size.",
   ring: { lacks: true },
   run: storingOf(storedUnion),
 };

@@ -20,7 +20,7 @@ export const bzmpop: Command = {
   complexity:
     "O(K) + O(M*log(N)), K being the number of keys, N the members of the sorted set and M those that are returned",
   summary:
-    "Removes the members with the lowest or highest scores of the first sorted set that has some, or waits for one.",
+    "Pops the lowest- or highest-scoring members of the first non-empty sorted set. Blocks while all are empty.",
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", popSeveralOrWait("zset", zmpop)),
 };

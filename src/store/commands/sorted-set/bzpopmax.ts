@@ -17,7 +17,7 @@ export const bzpopmax: Command = {
   since: "5.0.0",
   complexity: "O(log(N)), N being the number of members",
   summary:
-    "Removes the member with the highest score of the first sorted set that has any, or waits for one.",
+    "Pops the highest-scoring member of the first non-empty sorted set. Blocks while all are empty.",
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", popFirst("zset", zpopmax, 2)),
 };

@@ -17,7 +17,7 @@ export const bzpopmin: Command = {
   since: "5.0.0",
   complexity: "O(log(N)), N being the number of members",
   summary:
-    "Removes the member with the lowest score of the first sorted set that has any, or waits for one.",
+    "Pops the lowest-scoring member of the first non-empty sorted set. Blocks while all are empty.",
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", popFirst("zset", zpopmin, 2)),
 };

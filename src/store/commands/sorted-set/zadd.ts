@@ -13,7 +13,7 @@ export const zadd: Command = {
   group: "sorted-set",
   since: "1.2.0",
   complexity: "O(log(N)) for each member, N being the number of members",
-  summary: "Adds members with scores to a sorted set, or changes their scores.",
+  summary: "Adds members with scores to a sorted set, or updates the scores of existing members.",
   kernel: { file: "sorted-sets", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sorted sets"),

@@ -14,7 +14,7 @@ export const zcard: Command = {
   group: "sorted-set",
   since: "1.2.0",
   complexity: "O(1)",
-  summary: "Returns how many members a sorted set has.",
+  summary: "Counts the members of a sorted set.",
   kernel: { file: "sorted-sets", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sorted sets"),

@@ -13,7 +13,7 @@ export const zcount: Command = {
   group: "sorted-set",
   since: "2.0.0",
   complexity: "O(log(N)), N being the number of members",
-  summary: "Counts the members of a sorted set with scores in a range.",
+  summary: "Counts the members of a sorted set in a score range.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sorted sets"),

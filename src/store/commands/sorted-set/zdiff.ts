@@ -13,7 +13,7 @@ export const zdiff: Command = {
   group: "sorted-set",
   since: "6.2.0",
   complexity: "O(N) + O(M*log(M)), N being the members of all sources and M those of the result",
-  summary: "Returns the members of the first sorted set that no other one has.",
+  summary: "Returns the difference between the first sorted set and the other sorted sets.",
   ring: { lacks: true },
   run: replyingOf(difference, { isDifference: true }),
 };

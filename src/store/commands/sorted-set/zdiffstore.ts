@@ -19,7 +19,7 @@ export const zdiffstore: Command = {
   since: "6.2.0",
   complexity: "O(N) + O(M*log(M)), N being the members of all sources and M those of the result",
   summary:
-    "Stores the members of the first sorted set that no other one has, and returns how many they are.",
+    "Stores the difference between the first sorted set and the others, and returns its size.",
   ring: { lacks: true },
   run: storingOf(difference, { isDifference: true }),
 };

@@ -14,7 +14,7 @@ export const zincrby: Command = {
   group: "sorted-set",
   since: "1.2.0",
   complexity: "O(log(N)), N being the number of members",
-  summary: "Adds a number to the score of a member of a sorted set.",
+  summary: "Increments a sorted set member's score by a number.",
   kernel: { file: "sorted-sets", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sorted sets"),

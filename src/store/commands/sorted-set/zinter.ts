@@ -15,7 +15,7 @@ export const zinter: Command = {
   since: "6.2.0",
   complexity:
     "O(N*K) + O(M*log(M)), N being the members of the smallest of K sources and M those of the result",
-  summary: "Returns the members that all of several sorted sets have.",
+  summary: "Returns the intersection of the given sorted sets.",
   ring: { lacks: true },
   run: replyingOf(intersection),
 };

@@ -17,7 +17,7 @@ export const zintercard: Command = {
   group: "sorted-set",
   since: "7.0.0",
   complexity: "O(N*K), N being the members of the smallest of K sources",
-  summary: "Counts the members that all of several sorted sets have, up to a limit.",
+  summary: "Counts the members in the intersection of sorted sets, up to an optional limit.",
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", (call) => {
     const keys = readKeys(call, 1);

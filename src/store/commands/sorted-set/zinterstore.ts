@@ -21,8 +21,7 @@ export const zinterstore: Command = {
   since: "2.0.0",
   complexity:
     "O(N*K) + O(M*log(M)), N being the members of the smallest of K sources and M those of the result",
-  summary:
-    "Stores the members that all of several sorted sets have, and returns how many they are.",
+  summary: "Stores the intersection of sorted sets and returns its size.",
   ring: { lacks: true },
   run: storingOf(intersection),
 };

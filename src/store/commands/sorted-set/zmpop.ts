@@ -19,8 +19,7 @@ export const zmpop: Command = {
   since: "7.0.0",
   complexity:
     "O(K) + O(M*log(N)), K being the number of keys, N the members of the sorted set and M those that are returned",
-  summary:
-    "Removes the members with the lowest or highest scores of the first sorted set that has some, and returns them.",
+  summary: "Pops the lowest- or highest-scoring members of the first non-empty sorted set.",
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", (call) => popSeveral(call, SORTED_SETS)),
 };

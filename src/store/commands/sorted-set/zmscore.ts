@@ -12,7 +12,7 @@ export const zmscore: Command = {
   group: "sorted-set",
   since: "6.2.0",
   complexity: "O(log(N)) for each member, N being the number of members",
-  summary: "Returns the scores of several members of a sorted set.",
+  summary: "Returns the scores of the given members of a sorted set.",
   kernel: { file: "sorted-sets", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sorted sets"),

@@ -14,7 +14,7 @@ export const zpopmax: Command = {
   group: "sorted-set",
   since: "5.0.0",
   complexity: "O(log(N)) for each member that is removed, N being the number of members",
-  summary: "Removes the members of a sorted set with the highest scores, and returns them.",
+  summary: "Removes and returns the highest-scoring members of a sorted set.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
   run: popping(KIND.zset, true),

@@ -14,7 +14,7 @@ export const zrange: Command = {
   group: "sorted-set",
   since: "1.2.0",
   complexity: "O(log(N) + M), N being the number of members, M of those that are returned",
-  summary: "Returns members of a sorted set by rank, by score or by name.",
+  summary: "Returns a range of a sorted set by rank, by score or in lexicographical order.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", tellElements),

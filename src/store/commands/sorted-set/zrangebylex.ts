@@ -14,7 +14,8 @@ export const zrangebylex: Command = {
   group: "sorted-set",
   since: "2.8.9",
   complexity: "O(log(N) + M), N being the number of members, M of those that are returned",
-  summary: "Returns the members of a sorted set with names in a range, if all have the same score.",
+  summary:
+    "Returns the members of a sorted set in a lexicographical range. All scores must be equal.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", tellElements),

@@ -14,7 +14,7 @@ export const zrangebyscore: Command = {
   group: "sorted-set",
   since: "1.0.5",
   complexity: "O(log(N) + M), N being the number of members, M of those that are returned",
-  summary: "Returns the members of a sorted set with scores in a range.",
+  summary: "Returns the members of a sorted set in a score range.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", tellElements),

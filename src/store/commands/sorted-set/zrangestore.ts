@@ -25,7 +25,7 @@ export const zrangestore: Command = {
   group: "sorted-set",
   since: "6.2.0",
   complexity: "O(log(N) + M), N being the number of members, M of those that are stored",
-  summary: "Stores members of a sorted set by rank, by score or by name, and returns how many.",
+  summary: "Stores a rank, score or lexicographical range of a sorted set and returns its size.",
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", (call) => {
     const { database, store } = call;

@@ -14,7 +14,7 @@ export const zrem: Command = {
   group: "sorted-set",
   since: "1.2.0",
   complexity: "O(log(N)) for each member, N being the number of members",
-  summary: "Removes members of a sorted set, and returns how many were there.",
+  summary: "Removes members from a sorted set and returns the number removed.",
   kernel: { file: "sorted-sets", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sorted sets"),

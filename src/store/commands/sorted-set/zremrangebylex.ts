@@ -14,7 +14,8 @@ export const zremrangebylex: Command = {
   group: "sorted-set",
   since: "2.8.9",
   complexity: "O(log(N)) for each member that is removed, N being the number of members",
-  summary: "Removes the members of a sorted set with names in a range, if all have the same score.",
+  summary:
+    "Removes the members of a sorted set in a lexicographical range. All scores must be equal.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sorted sets"),

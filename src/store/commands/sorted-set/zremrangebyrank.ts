@@ -14,7 +14,7 @@ export const zremrangebyrank: Command = {
   group: "sorted-set",
   since: "2.0.0",
   complexity: "O(log(N)) for each member that is removed, N being the number of members",
-  summary: "Removes members of a sorted set by rank, and returns how many.",
+  summary: "Removes the members of a sorted set in a rank range and returns the number removed.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sorted sets"),

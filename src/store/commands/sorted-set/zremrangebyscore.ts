@@ -14,7 +14,7 @@ export const zremrangebyscore: Command = {
   group: "sorted-set",
   since: "1.2.0",
   complexity: "O(log(N)) for each member that is removed, N being the number of members",
-  summary: "Removes the members of a sorted set with scores in a range, and returns how many.",
+  summary: "Removes the members of a sorted set in a score range and returns the number removed.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sorted sets"),

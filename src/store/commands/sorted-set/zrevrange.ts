@@ -14,7 +14,7 @@ export const zrevrange: Command = {
   group: "sorted-set",
   since: "1.2.0",
   complexity: "O(log(N) + M), N being the number of members, M of those that are returned",
-  summary: "Returns members of a sorted set by rank, the highest score first.",
+  summary: "Returns the members of a sorted set in a rank range, highest score first.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", tellElements),

@@ -14,7 +14,7 @@ export const zrevrangebylex: Command = {
   group: "sorted-set",
   since: "2.8.9",
   complexity: "O(log(N) + M), N being the number of members, M of those that are returned",
-  summary: "Returns the members of a sorted set with names in a range, the last one first.",
+  summary: "Returns the members of a sorted set in a lexicographical range, in descending order.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", tellElements),

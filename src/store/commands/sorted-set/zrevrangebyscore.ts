@@ -14,7 +14,7 @@ export const zrevrangebyscore: Command = {
   group: "sorted-set",
   since: "2.2.0",
   complexity: "O(log(N) + M), N being the number of members, M of those that are returned",
-  summary: "Returns the members of a sorted set with scores in a range, the highest first.",
+  summary: "Returns the members of a sorted set in a score range, highest score first.",
   kernel: { file: "sorted-ranges", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", tellElements),

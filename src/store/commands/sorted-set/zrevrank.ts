@@ -13,7 +13,7 @@ export const zrevrank: Command = {
   group: "sorted-set",
   since: "2.0.0",
   complexity: "O(log(N)), N being the number of members",
-  summary: "Returns how many members of a sorted set have higher scores than a member.",
+  summary: "Returns a member's zero-based rank in a sorted set, counting from the highest score.",
   kernel: { file: "sorted-sets", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("sorted sets"),

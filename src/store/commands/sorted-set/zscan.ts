@@ -16,7 +16,7 @@ export const zscan: Command = {
   since: "2.8.0",
   complexity: "O(N) for each call, N being the number of members; a walk has 64 calls at most",
   summary:
-    "Returns the members of a sorted set with their scores in steps. Members that exist throughout are all returned.",
+    "Iterates over a sorted set with a cursor. Returns every member that exists for the whole iteration, with its score.",
   ring: { lacks: true },
   run: standaloneOnly("sorted sets", scanMembers),
 };

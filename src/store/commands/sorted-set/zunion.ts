@@ -14,7 +14,7 @@ export const zunion: Command = {
   group: "sorted-set",
   since: "6.2.0",
   complexity: "O(N) + O(M*log(M)), N being the members of all sources and M those of the result",
-  summary: "Returns the members of several sorted sets, with scores that are added up or compared.",
+  summary: "Returns the union of sorted sets, combining scores by sum, minimum or maximum.",
   ring: { lacks: true },
   run: replyingOf(union),
 };

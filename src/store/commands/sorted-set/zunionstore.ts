@@ -20,7 +20,7 @@ export const zunionstore: Command = {
   group: "sorted-set",
   since: "2.0.0",
   complexity: "O(N) + O(M*log(M)), N being the members of all sources and M those of the result",
-  summary: "Stores the members of several sorted sets as one, and returns how many they are.",
+  summary: "Stores the union of sorted sets and returns its size.",
   ring: { lacks: true },
   run: storingOf(union),
 };

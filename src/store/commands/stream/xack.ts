@@ -15,7 +15,7 @@ export const xack: Command = {
   group: "stream",
   since: "5.0.0",
   complexity: "O(log(N)) for each entry, N being those that are pending",
-  summary: "Has entries be pending no more, and returns how many were.",
+  summary: "Acknowledges pending entries of a consumer group and returns the number acknowledged.",
   ring: { lacks: true },
   run: standaloneOnly("streams", acknowledge),
 };

@@ -13,7 +13,7 @@ export const xadd: Command = {
   group: "stream",
   since: "5.0.0",
   complexity: "O(1), and O(N) to trim N entries",
-  summary: "Adds an entry to a stream, and returns its ID.",
+  summary: "Appends an entry to a stream and returns the entry's ID.",
   kernel: { file: "streams", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("streams"),

@@ -19,8 +19,7 @@ export const xautoclaim: Command = {
   group: "stream",
   since: "6.2.0",
   complexity: "O(1) if COUNT is small",
-  summary:
-    "Gives a consumer entries that have been pending for a while, and returns where the next call should start.",
+  summary: "Transfers idle pending entries to a consumer and returns a cursor for the next call.",
   ring: { lacks: true },
   run: standaloneOnly("streams", run),
 };

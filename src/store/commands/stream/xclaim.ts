@@ -20,8 +20,7 @@ export const xclaim: Command = {
   group: "stream",
   since: "5.0.0",
   complexity: "O(log(N)) for each entry, N being those that are pending",
-  summary:
-    "Gives a consumer entries that are pending for another one, as if they had been delivered to it.",
+  summary: "Transfers the given pending entries to another consumer in the group.",
   ring: { lacks: true },
   run: standaloneOnly("streams", run),
 };

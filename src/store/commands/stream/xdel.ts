@@ -12,7 +12,7 @@ export const xdel: Command = {
   group: "stream",
   since: "5.0.0",
   complexity: "O(log(N)) for each entry, N being the number of entries",
-  summary: "Removes entries of a stream, and returns how many were there.",
+  summary: "Deletes entries from a stream and returns the number deleted.",
   kernel: { file: "streams", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("streams"),

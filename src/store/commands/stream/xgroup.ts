@@ -10,10 +10,10 @@ import { noGroupOf } from "./no-group.ts";
 import { StreamValue } from "./stream-value.ts";
 
 const create: Subcommand = {
-  ...about("create", -5, "5.0.0", "Makes a group of consumers."),
+  ...about("create", -5, "5.0.0", "Creates a consumer group for a stream."),
   syntax: "key groupname <id | $> [MKSTREAM] [ENTRIESREAD entries_read:integer]",
   flags: ["write", "denyoom"],
-  help: ["Makes a group that begins behind an ID. MKSTREAM: makes the stream, too."],
+  help: ["Creates a group that starts after an ID. MKSTREAM also creates the stream."],
   run: standaloneOnly("streams", (call) => {
     const { args, reply } = call;
     const { makes, entriesRead } = readOptions(call, true);
@@ -35,9 +35,9 @@ const create: Subcommand = {
 };
 
 const setId: Subcommand = {
-  ...about("setid", -5, "5.0.0", "Sets the ID behind which a group goes on."),
+  ...about("setid", -5, "5.0.0", "Sets the ID after which a consumer group continues reading."),
   syntax: "key groupname <id | $> [ENTRIESREAD entries_read:integer]",
-  help: ["Has a group go on behind an ID."],
+  help: ["Sets the ID after which the group continues reading."],
   run: standaloneOnly("streams", (call) => {
     const { args, reply } = call;
     const { entriesRead } = readOptions(call, false);
@@ -52,9 +52,9 @@ const setId: Subcommand = {
 };
 
 const destroy: Subcommand = {
-  ...about("destroy", 4, "5.0.0", "Removes a group."),
+  ...about("destroy", 4, "5.0.0", "Deletes a consumer group."),
   syntax: "key groupname",
-  help: ["Removes a group with its consumers and what is pending."],
+  help: ["Deletes a consumer group with its consumers and pending entries."],
   run: standaloneOnly("streams", (call) => {
     const { args, reply } = call;
     const stream = StreamValue.at(call, 2);
@@ -69,10 +69,10 @@ const destroy: Subcommand = {
 };
 
 const createConsumer: Subcommand = {
-  ...about("createconsumer", 5, "6.2.0", "Makes a consumer in a group."),
+  ...about("createconsumer", 5, "6.2.0", "Adds a consumer to a consumer group."),
   syntax: "key groupname consumername",
   flags: ["write", "denyoom"],
-  help: ["Makes a consumer in a group."],
+  help: ["Adds a consumer to a consumer group."],
   run: standaloneOnly("streams", (call) => {
     const { args, reply, store } = call;
     groupAt(call);
@@ -90,7 +90,7 @@ const createConsumer: Subcommand = {
 const deleteConsumer: Subcommand = {
   ...about("delconsumer", 5, "5.0.0", "Removes a consumer from a group."),
   syntax: "key groupname consumername",
-  help: ["Removes a consumer with all that is pending for it, and answers how much that was."],
+  help: ["Deletes a consumer and its pending entries, and returns the number of those entries."],
   run: standaloneOnly("streams", (call) => {
     const { args, reply } = call;
     const { stream, group } = groupAt(call);
@@ -104,7 +104,7 @@ const deleteConsumer: Subcommand = {
 };
 
 export const xgroup = container(
-  { name: "xgroup", since: "5.0.0", group: "stream", summary: "Manages groups of consumers." },
+  { name: "xgroup", since: "5.0.0", group: "stream", summary: "Manages consumer groups." },
   "5.0.0",
   [create, createConsumer, deleteConsumer, destroy, setId],
 );

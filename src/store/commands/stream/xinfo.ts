@@ -11,9 +11,9 @@ import { entriesBehind, entryAt } from "./replies.ts";
 import { StreamValue } from "./stream-value.ts";
 
 const consumers: Subcommand = {
-  ...about("consumers", 4, "Tells the consumers of a group."),
+  ...about("consumers", 4, "Lists the consumers in a consumer group."),
   syntax: "key groupname",
-  help: ["Tells the consumers of a group."],
+  help: ["Lists the consumers in a consumer group."],
   readsClock: true,
   run: standaloneOnly("streams", (call) => {
     const { args, reply, store } = call;
@@ -33,9 +33,9 @@ const consumers: Subcommand = {
 };
 
 const groups: Subcommand = {
-  ...about("groups", 3, "Tells the groups of a stream."),
+  ...about("groups", 3, "Lists the consumer groups of a stream."),
   syntax: "key",
-  help: ["Tells the groups of a stream."],
+  help: ["Lists the consumer groups of a stream."],
   run: standaloneOnly("streams", (call) => {
     const { reply } = call;
     const stream = streamAt(call);
@@ -54,9 +54,9 @@ const groups: Subcommand = {
 };
 
 const stream: Subcommand = {
-  ...about("stream", -3, "Tells what a stream is like."),
+  ...about("stream", -3, "Returns the length and other metadata of a stream."),
   syntax: "key [FULL [COUNT count]]",
-  help: ["Tells what a stream is like; FULL: with entries, groups and what is pending."],
+  help: ["Returns stream metadata. FULL adds entries, groups and pending entries."],
   run: standaloneOnly("streams", (call) => {
     const { args } = call;
     streamAt(call);
@@ -83,7 +83,7 @@ export const xinfo = container(
     name: "xinfo",
     since: "5.0.0",
     group: "stream",
-    summary: "Tells about streams and their groups.",
+    summary: "Inspects streams and their consumer groups.",
   },
   "5.0.0",
   [consumers, groups, stream],

@@ -12,7 +12,7 @@ export const xlen: Command = {
   group: "stream",
   since: "5.0.0",
   complexity: "O(1)",
-  summary: "Returns how many entries a stream has.",
+  summary: "Counts the entries in a stream.",
   kernel: { file: "streams", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("streams"),

@@ -19,7 +19,7 @@ export const xpending: Command = {
   group: "stream",
   since: "5.0.0",
   complexity: "O(N), N being the entries or consumers that are returned",
-  summary: "Tells which entries a group was given and has not acknowledged.",
+  summary: "Lists the entries that were delivered to a consumer group but not acknowledged.",
   ring: { lacks: true },
   run: standaloneOnly("streams", pending),
 };

@@ -23,7 +23,7 @@ export const xread: Command = {
   group: "stream",
   since: "5.0.0",
   complexity: "O(log(N)+M) for each stream, N being its entries, and M those that are returned",
-  summary: "Returns the entries of streams behind an ID of each, or waits for some.",
+  summary: "Reads the entries after a given ID from each stream. Can block until entries arrive.",
   ring: { lacks: true },
   run: standaloneOnly("streams", (call) => read(call, true)),
 };

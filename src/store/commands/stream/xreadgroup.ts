@@ -32,7 +32,7 @@ export const xreadgroup: Command = {
   since: "5.0.0",
   complexity: "O(log(N)) for each entry that is returned, N being the entries of its stream",
   summary:
-    "Gives a consumer of a group entries of streams that nobody in the group had yet, or those that it has not acknowledged, or waits for some.",
+    "Reads new entries, or the consumer's pending entries, as a member of a consumer group. Can block until entries arrive.",
   ring: { lacks: true },
   run: standaloneOnly("streams", read),
 };

@@ -13,7 +13,7 @@ export const xrevrange: Command = {
   group: "stream",
   since: "5.0.0",
   complexity: "O(log(N)+M), N being the number of entries, and M of those that are returned",
-  summary: "Returns the entries of a stream between two IDs, the last first.",
+  summary: "Returns the stream entries in an ID range, newest first.",
   kernel: { file: "streams", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("streams", tellElements),

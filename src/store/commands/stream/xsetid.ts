@@ -15,7 +15,7 @@ export const xsetid: Command = {
   group: "stream",
   since: "5.0.0",
   complexity: "O(1)",
-  summary: "Sets the last ID of a stream, which new ones must be above.",
+  summary: "Sets the last ID of a stream. New entries must have a greater ID.",
   ring: { lacks: true },
   run: standaloneOnly("streams", setId),
 };

@@ -12,7 +12,7 @@ export const xtrim: Command = {
   group: "stream",
   since: "5.0.0",
   complexity: "O(N), N being the number of entries that are removed",
-  summary: "Removes the first entries of a stream.",
+  summary: "Trims a stream by deleting its oldest entries.",
   kernel: { file: "streams", alone: true },
   ring: { lacks: true },
   run: standaloneOnly("streams"),

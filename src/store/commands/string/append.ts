@@ -14,7 +14,7 @@ export const append: Command = {
   group: "string",
   since: "2.0.0",
   complexity: "O(1) per byte appended: a string that grows keeps bytes free behind its end",
-  summary: "Appends to the string at a key, or sets it if the key is missing.",
+  summary: "Appends a value to a string. A missing key starts as an empty string.",
   kernel: { file: "change" },
   run(call) {
     const { args, database, reply } = call;

@@ -14,7 +14,7 @@ export const decr: Command = {
   group: "string",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Subtracts one from the integer at a key, which is 0 if the key is missing.",
+  summary: "Decrements an integer by 1. A missing key starts at 0.",
   kernel: { file: "change" },
   run(call) {
     increaseBy(call, -1n);

@@ -15,7 +15,7 @@ export const decrby: Command = {
   group: "string",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Subtracts a number from the integer at a key, which is 0 if the key is missing.",
+  summary: "Decrements an integer by a given amount. A missing key starts at 0.",
   kernel: { file: "change" },
   run(call) {
     const by = readInteger(call.args, 2);

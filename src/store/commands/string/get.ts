@@ -18,7 +18,7 @@ export const get: Command = {
   group: "string",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Returns the string at a key.",
+  summary: "Returns the string stored at a key.",
   kernel: { file: "get" },
   run(call) {
     replyValue(call, 1);

@@ -13,7 +13,7 @@ export const getdel: Command = {
   group: "string",
   since: "6.2.0",
   complexity: "O(1)",
-  summary: "Returns the string at a key and removes the key.",
+  summary: "Deletes a key and returns its string value.",
   kernel: { file: "get" },
   run(call) {
     if (replyValue(call, 1)) call.database.remove(call.key(1));

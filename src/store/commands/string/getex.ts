@@ -16,7 +16,7 @@ export const getex: Command = {
   group: "string",
   since: "6.2.0",
   complexity: "O(1)",
-  summary: "Returns the string at a key, and sets or removes its expiry.",
+  summary: "Returns the string stored at a key and optionally sets or removes its expiry.",
   kernel: { file: "parts", alone: true },
   run(call) {
     const { database, reply } = call;

@@ -15,7 +15,7 @@ export const getrange: Command = {
   since: "2.4.0",
   complexity: "O(N), N being the length of what is returned",
   summary:
-    "Returns a part of the string at a key, both ends included; negative ones count from its end.",
+    "Returns the substring between two inclusive offsets. Negative offsets count from the end.",
   kernel: { file: "parts", alone: true },
   run(call) {
     const start = readInteger(call.args, 2);

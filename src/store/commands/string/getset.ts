@@ -15,7 +15,7 @@ export const getset: Command = {
   group: "string",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Sets the string at a key and returns the one before it.",
+  summary: "Sets a key to a string and returns the previous value.",
   kernel: { file: "set" },
   ring: { leaves: "replaced", looks: true },
   run(call) {

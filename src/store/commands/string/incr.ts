@@ -16,7 +16,7 @@ export const incr: Command = {
   group: "string",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Adds one to the integer at a key, which is 0 if the key is missing.",
+  summary: "Increments an integer by 1. A missing key starts at 0.",
   kernel: { file: "change" },
   run(call) {
     increaseBy(call, 1n);

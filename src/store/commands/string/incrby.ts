@@ -15,7 +15,7 @@ export const incrby: Command = {
   group: "string",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Adds a number to the integer at a key, which is 0 if the key is missing.",
+  summary: "Increments an integer by a given amount. A missing key starts at 0.",
   kernel: { file: "change" },
   run(call) {
     increaseBy(call, readInteger(call.args, 2));

@@ -16,7 +16,7 @@ export const incrbyfloat: Command = {
   group: "string",
   since: "2.6.0",
   complexity: "O(1)",
-  summary: "Adds a decimal number to the number at a key, which is 0 if the key is missing.",
+  summary: "Increments a number by a floating-point amount. A missing key starts at 0.",
   run(call) {
     const { database } = call;
     const entry = findString(call, 1);

@@ -13,7 +13,7 @@ export const mget: Command = {
   group: "string",
   since: "1.0.0",
   complexity: "O(N), N being the number of keys",
-  summary: "Returns the strings at several keys, null for each that is missing or of another type.",
+  summary: "Returns the values of keys, with null for each key that is missing or not a string.",
   kernel: { file: "get" },
   ring: { merge: "items" },
   run(call) {

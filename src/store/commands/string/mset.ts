@@ -17,7 +17,7 @@ export const mset: Command = {
   group: "string",
   since: "1.0.1",
   complexity: "O(N), N being the number of keys",
-  summary: "Sets the strings at several keys at once.",
+  summary: "Sets multiple keys to strings.",
   kernel: { file: "set" },
   ring: { leaves: "replaced", merge: "ok" },
   run(call) {

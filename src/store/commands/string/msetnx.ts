@@ -13,7 +13,7 @@ export const msetnx: Command = {
   group: "string",
   since: "1.0.1",
   complexity: "O(N), N being the number of keys",
-  summary: "Sets the strings at several keys at once, only if all of the keys are missing.",
+  summary: "Sets multiple keys to strings, but only if none of the keys exist.",
   run(call) {
     requirePairs(call);
     for (let i = 1; i < call.args.length; i += 2) {

@@ -15,7 +15,7 @@ export const psetex: Command = {
   group: "string",
   since: "2.6.0",
   complexity: "O(1)",
-  summary: "Sets the string at a key, and its expiry in milliseconds.",
+  summary: "Sets a key to a string with a time to live in milliseconds.",
   kernel: { file: "set" },
   ring: { leaves: "replaced" },
   run(call) {

@@ -17,7 +17,8 @@ export const set: Command = {
   group: "string",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Sets the string at a key, whatever type it had. Options set an expiry and conditions.",
+  summary:
+    "Sets a key to a string, replacing a value of any type. Options add an expiry or a condition.",
   kernel: { file: "set" },
   ring: { leaves: "replaced", looks: ["nx", "xx", "get", "keepttl"] },
   run(call) {

@@ -15,7 +15,7 @@ export const setex: Command = {
   group: "string",
   since: "2.0.0",
   complexity: "O(1)",
-  summary: "Sets the string at a key, and its expiry in seconds.",
+  summary: "Sets a key to a string with a time to live in seconds.",
   kernel: { file: "set" },
   ring: { leaves: "replaced" },
   run(call) {

@@ -14,7 +14,7 @@ export const setnx: Command = {
   group: "string",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Sets the string at a key only if the key is missing.",
+  summary: "Sets a key to a string, unless the key already exists.",
   kernel: { file: "set" },
   run(call) {
     const missing = call.database.find(call.key(1)) === 0;

@@ -14,8 +14,7 @@ export const setrange: Command = {
   group: "string",
   since: "2.2.0",
   complexity: "O(M), M being the length of the value",
-  summary:
-    "Overwrites a part of the string at a key from an offset on; zeros fill a gap before it.",
+  summary: "Overwrites part of a string, starting at an offset. Pads with zero bytes if needed.",
   kernel: { file: "parts", alone: true },
   run(call) {
     const { args, database, reply } = call;

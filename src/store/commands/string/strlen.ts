@@ -14,7 +14,7 @@ export const strlen: Command = {
   group: "string",
   since: "2.2.0",
   complexity: "O(1)",
-  summary: "Returns the length in bytes of the string at a key, 0 if the key is missing.",
+  summary: "Returns the length of a string in bytes, or 0 if the key does not exist.",
   kernel: { file: "get" },
   run(call) {
     const entry = findString(call, 1);
