@@ -30,6 +30,8 @@ const TURN_MS = 25;
 export class Decisions {
   readonly #parts: DecisionParts;
   readonly #voter: Voter;
+  /** The answers that recover() has received, by member index. */
+  readonly #heard = new Map<number, ToldVotes>();
   #round = 0;
   #isBusy = false;
 
@@ -104,8 +106,14 @@ export class Decisions {
     const others = document().members.filter(
       ({ tokens, index }) => tokens.length !== 0 && index !== ring.topology.self.index,
     );
-    const told = await Promise.all(others.map(({ index }) => ask(index, { type: "votes" })));
-    const answers = told.flatMap((one) => (one as TopologyAnswers["votes"] | undefined) ?? []);
+    // Any answer since this process started counts, so unstable links need not all work at once.
+    await Promise.all(
+      others.map(async ({ index }) => {
+        const told = (await ask(index, { type: "votes" })) as TopologyAnswers["votes"] | undefined;
+        if (told !== undefined) this.#heard.set(index, told);
+      }),
+    );
+    const answers = others.flatMap(({ index }) => this.#heard.get(index) ?? []);
     return this.#voter.recover(answers, others.length);
   }
 
