@@ -84,7 +84,7 @@ describe("COMMAND", () => {
       "select",
       [
         "summary",
-        "Selects one of the databases 0 to 15.",
+        "Selects a database (0 to 15) for the connection.",
         "since",
         "1.0.0",
         "group",
