@@ -59,7 +59,7 @@ export class BackendStream<Run extends RequestRun>
   /**
    * Set once reading has stopped. This text is sent after the last reply, and then the stream ends.
    */
-  #lastWords: string | undefined;
+  #closingText: string | undefined;
   #ended = false;
   isClosed = false;
   #pausedByDoor = false;
@@ -135,7 +135,7 @@ export class BackendStream<Run extends RequestRun>
   // ---- Input from the client ----
 
   received(bytes: Uint8Array): void {
-    if (this.isClosed || this.#lastWords !== undefined) return;
+    if (this.isClosed || this.#closingText !== undefined) return;
     this.#door.passedIn(bytes.length);
     const skipped = Math.min(this.#skipped, bytes.length);
     this.#skipped -= skipped;
@@ -201,7 +201,7 @@ export class BackendStream<Run extends RequestRun>
         this.#keep(bytes, at);
         return;
       }
-      if (this.isClosed || this.#lastWords !== undefined) return;
+      if (this.isClosed || this.#closingText !== undefined) return;
       const run = requests.read(bytes, at, limit);
       const { status, end, stopEnd, wanted, resumeAt, left } = run;
       if (end > at) {
@@ -291,7 +291,7 @@ export class BackendStream<Run extends RequestRun>
   }
 
   #updateReading(): void {
-    const isEnough = this.#wait !== undefined && this.#held.bytes > MAX_BEHIND_WAIT_BYTES;
+    const isEnough = this.#wait !== undefined && this.#held.bytes > MAX_BUFFERED_BYTES;
     const paused = this.#pausedByDoor || isEnough;
     if (paused === this.#paused || this.isClosed) return;
     this.#paused = paused;
@@ -304,17 +304,17 @@ export class BackendStream<Run extends RequestRun>
    * stream.
    */
   endWith(words: string): void {
-    this.#lastWords ??= words;
+    this.#closingText ??= words;
     this.endWhenDone();
   }
 
   endWhenDone(): void {
     if (this.isClosed) return;
     const isIdle = this.#requests.outstanding === 0 || this.#requests.isBlocking;
-    if (this.#lastWords !== undefined) {
+    if (this.#closingText !== undefined) {
       if (!isIdle) return;
-      if (this.#lastWords !== "") this.reply(TEXT.encode(this.#lastWords));
-      this.#lastWords = "";
+      if (this.#closingText !== "") this.reply(TEXT.encode(this.#closingText));
+      this.#closingText = "";
       this.#requests.drop();
       this.#stream.end();
     } else if ((this.#ended || this.#door.isFinishing) && isIdle && this.#wait === undefined) {
@@ -326,4 +326,4 @@ export class BackendStream<Run extends RequestRun>
 /** The number of bytes to parse first after a request that needed special handling. */
 const WINDOW_BYTES = 16 * 1024;
 /** The number of bytes to buffer after a waiting command before reading pauses. */
-const MAX_BEHIND_WAIT_BYTES = 64 * 1024;
+const MAX_BUFFERED_BYTES = 64 * 1024;

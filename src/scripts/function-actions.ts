@@ -10,7 +10,7 @@ import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { RdbError } from "../store/rdb/rdb-error.ts";
 import type { Reply } from "../store/reply.ts";
 import { readFlushMode } from "./flush-mode.ts";
-import { tellLibraries, tellStatistics } from "./function-replies.ts";
+import { writeLibraries, writeStatistics } from "./function-replies.ts";
 import type { Scripts } from "./scripts.ts";
 
 export interface FunctionCall {
@@ -62,10 +62,10 @@ export const FUNCTION_ACTIONS = {
     reply.ok();
   },
   list({ scripts, args, reply }) {
-    tellLibraries(scripts, args, reply);
+    writeLibraries(scripts, args, reply);
   },
   stats({ scripts, reply }) {
-    tellStatistics(scripts, reply);
+    writeStatistics(scripts, reply);
   },
 } satisfies Readonly<Record<string, FunctionAction>>;
 

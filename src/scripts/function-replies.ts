@@ -8,13 +8,13 @@ import type { Reply } from "../store/reply.ts";
 import type { Library, LibraryFunction } from "./libraries.ts";
 import type { Scripts } from "./scripts.ts";
 
-export function tellLibraries(scripts: Scripts, args: ArgumentReader, reply: Reply): void {
+export function writeLibraries(scripts: Scripts, args: ArgumentReader, reply: Reply): void {
   const { pattern, withCode } = readOptions(args);
   const glob = pattern && new Glob(pattern, true);
   const fits = ({ name }: Library) => glob === undefined || glob.matches(fromLatin1(name));
   const found = [...scripts.libraries].filter(fits);
   reply.array(found.length);
-  for (const library of found) tell(library, withCode, reply);
+  for (const library of found) writeLibrary(library, withCode, reply);
 }
 
 interface ListOptions {
@@ -38,7 +38,7 @@ function readOptions(args: ArgumentReader): ListOptions {
   return { pattern, withCode };
 }
 
-function tell({ name, code, functions }: Library, withCode: boolean, reply: Reply): void {
+function writeLibrary({ name, code, functions }: Library, withCode: boolean, reply: Reply): void {
   reply.map(withCode ? 4 : 3);
   reply.bulk("library_name");
   reply.bulk(name);
@@ -46,13 +46,13 @@ function tell({ name, code, functions }: Library, withCode: boolean, reply: Repl
   reply.bulk("LUA");
   reply.bulk("functions");
   reply.array(functions.size);
-  for (const each of functions.values()) tellFunction(each, reply);
+  for (const each of functions.values()) writeFunction(each, reply);
   if (!withCode) return;
   reply.bulk("library_code");
   reply.bulk(code);
 }
 
-function tellFunction({ name, description, flagNames }: LibraryFunction, reply: Reply): void {
+function writeFunction({ name, description, flagNames }: LibraryFunction, reply: Reply): void {
   reply.map(3);
   reply.bulk("name");
   reply.latin1(name);
@@ -64,7 +64,7 @@ function tellFunction({ name, description, flagNames }: LibraryFunction, reply: 
   for (const flag of flagNames) reply.simple(flag);
 }
 
-export function tellStatistics({ busyWith, libraries }: Scripts, reply: Reply): void {
+export function writeStatistics({ busyWith, libraries }: Scripts, reply: Reply): void {
   reply.map(2);
   reply.bulk("running_script");
   if (busyWith === undefined) reply.null();

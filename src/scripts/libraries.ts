@@ -137,7 +137,7 @@ export class Libraries {
       this.#lua.forget({ reference, instance: this.#lua.instance });
       return refused;
     }
-    const [flags = "", told = "-"] = facts.split("\0");
+    const [flags = "", described = "-"] = facts.split("\0");
     const flagNames = flags === "" ? [] : flags.split(",");
     loading.set(name.toLowerCase(), {
       name,
@@ -145,7 +145,7 @@ export class Libraries {
       instance: this.#lua.instance,
       flagNames,
       flags: scriptFlags(flagNames),
-      description: told.startsWith("+") ? told.slice(1) : undefined,
+      description: described.startsWith("+") ? described.slice(1) : undefined,
     });
     return 0;
   }

@@ -46,7 +46,7 @@ const NOTING = { off: 0, whole: 1, streamed: 2 } as const;
 /** Extra memory above the limit, for cleaning up after a script. */
 const RESERVE_BYTES = 1024 * 1024;
 /** An instance with more linear memory than this is discarded once it is idle. */
-const KEPT_LINEAR_BYTES = 64 * 1024 * 1024;
+const MAX_IDLE_LINEAR_BYTES = 64 * 1024 * 1024;
 const LOG_METHODS = ["debug", "debug", "info", "warn"] as const;
 
 export class LuaRunner {
@@ -269,7 +269,7 @@ export class LuaRunner {
     const lua = this.#lua;
     if (lua === undefined) return;
     lua.scripts.end();
-    if (mayForget && lua.linearBytes > KEPT_LINEAR_BYTES) this.close();
+    if (mayForget && lua.linearBytes > MAX_IDLE_LINEAR_BYTES) this.close();
   }
 
   /** Prepares the random seed, write recording and timer for a new script. */

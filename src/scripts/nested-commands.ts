@@ -103,7 +103,7 @@ export class NestedCommands {
   begin(): number {
     const store = this.#store;
     const { client, onlyReads, monitors } = this.rights;
-    const isObserved = store.watch !== undefined || monitors?.areThere === true;
+    const isObserved = store.watch !== undefined || monitors?.isActive === true;
     let may = 0;
     if (this.#types !== undefined && !isObserved && this.#host.isFree(client)) {
       may = FACTS.plain;
@@ -215,17 +215,18 @@ export class NestedCommands {
     if (command.write) {
       if (store.refusal !== undefined) return this.#refuse(store.refusal);
     }
-    if (command.denyOom && !this.#hasRoom()) return this.#refuse(OOM);
+    if (command.denyOom && !this.#mayGrow()) return this.#refuse(OOM);
     const refusal = this.#host.refusal(rights.client, command, args, rights.database);
     if (refusal !== undefined) return this.#refuse(refusal);
     if (command.write || command.facts.redisServer?.changesValue === true) {
       this.#lua.scripts.noteWrite(count, request);
     }
     if (command.write) rights.hasWritten = true;
-    if (rights.monitors?.areThere) rights.monitors.tellOfScript(rights.database, command, args);
+    if (rights.monitors?.isActive)
+      rights.monitors.reportScriptCommand(rights.database, command, args);
     const { fullName } = command;
     // These commands cannot be replayed from the recorded writes, which omit the database.
-    if (known.reachesOthers || DRAWING.has(fullName) || fullName === "select")
+    if (known.reachesOthers || RANDOM_READS.has(fullName) || fullName === "select")
       this.#lua.scripts.spoilWrites();
     command.counters.calls.total++;
     const { watch } = store;
@@ -329,7 +330,7 @@ export class NestedCommands {
    * Returns true if the script may add data. Once it has started writing it may exceed maxmemory,
    * but only by a bounded amount, so that a runaway script cannot take all memory.
    */
-  #hasRoom(): boolean {
+  #mayGrow(): boolean {
     const store = this.#store;
     const { isFull, allowsOom } = this.rights;
     if (this.#isOverLimit || (store.maxMemoryBytes === 0 && !isFull)) return true;
@@ -397,7 +398,7 @@ export class NestedCommands {
 }
 
 /** Read commands that consume random numbers, and so affect all later random numbers. */
-export const DRAWING: ReadonlySet<string> = new Set([
+export const RANDOM_READS: ReadonlySet<string> = new Set([
   "hrandfield",
   "randomkey",
   "srandmember",

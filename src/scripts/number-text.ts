@@ -9,9 +9,9 @@ export function shortestText(value: number): string {
   const count = digits.length;
   // The number of digits before the decimal point.
   const point = power + 1;
-  const behind = point - count;
-  if (behind >= 0 && power < count + 7) return sign + digits + "0".repeat(behind);
-  if (behind < 0 && (behind > -7 || Math.abs(power) < 4)) {
+  const zeros = point - count;
+  if (zeros >= 0 && power < count + 7) return sign + digits + "0".repeat(zeros);
+  if (zeros < 0 && (zeros > -7 || Math.abs(power) < 4)) {
     return point <= 0
       ? `${sign}0.${"0".repeat(-point)}${digits}`
       : `${sign}${digits.slice(0, point)}.${digits.slice(point)}`;

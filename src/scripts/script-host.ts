@@ -27,8 +27,8 @@ export interface ScriptConnection {
 
 /** Reports the commands of scripts to MONITOR clients. */
 export interface ScriptMonitors {
-  readonly areThere: boolean;
-  tellOfScript(database: number, command: ScriptCommand, args: Arguments): void;
+  readonly isActive: boolean;
+  reportScriptCommand(database: number, command: ScriptCommand, args: Arguments): void;
 }
 
 /** Provides the commands that scripts may call. */

@@ -207,7 +207,7 @@ export class Scripts implements ScriptRunner {
     const lua = this.lua;
     const { rights } = lua;
     if (job.flags.noCluster && store.replicated) throw new CommandError(NOT_IN_CLUSTER);
-    if (job.flags !== NO_FLAGS) this.#requireRoom(call, job);
+    if (job.flags !== NO_FLAGS) this.#requireFreeMemory(call, job);
     rights.client = call.client;
     rights.database = database.index;
     rights.protocol = 2;
@@ -232,7 +232,7 @@ export class Scripts implements ScriptRunner {
    * Rejects a script with declared flags if memory is full, unless it is read-only or has
    * allow-oom.
    */
-  #requireRoom({ store }: Call, { flags, onlyReads }: Job): void {
+  #requireFreeMemory({ store }: Call, { flags, onlyReads }: Job): void {
     if (flags.allowsOom || onlyReads) return;
     if (!this.lua.rights.isFull && (store.maxMemoryBytes === 0 || store.makeRoom(0))) return;
     throw new CommandError("OOM command not allowed when used memory > 'maxmemory'.");

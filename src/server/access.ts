@@ -45,7 +45,7 @@ interface LoginCall {
 
 export class Access {
   readonly #parts: AccessParts;
-  readonly #said: RepeatedLog;
+  readonly #refusalLog: RepeatedLog;
   /** Clients that authenticated with a ticket. */
   readonly #holders = new Set<ClientHandle>();
   readonly tickets: Record<(typeof TICKET_OUTCOMES)[number], number> = {
@@ -56,7 +56,7 @@ export class Access {
 
   constructor(parts: AccessParts) {
     this.#parts = parts;
-    this.#said = new RepeatedLog(parts.log);
+    this.#refusalLog = new RepeatedLog(parts.log);
   }
 
   /** True if clients do not need to authenticate. */
@@ -109,7 +109,7 @@ export class Access {
   #refuse(session: ClientState, { code, message }: RingletError): void {
     this.tickets.refused++;
     const host = hostOf(session.facts.remoteAddress);
-    this.#said.say(`host ${host}`, code, `Refused a client at ${host}: ${message}.`);
+    this.#refusalLog.say(`host ${host}`, code, `Refused a client at ${host}: ${message}.`);
     this.#parts.clients.get(session.facts.id)?.explain("ticket");
     session.closing = true;
   }

@@ -35,8 +35,8 @@ export function requireAdmission(
     throw new CommandError("NOAUTH Authentication required.");
   }
   if (session.ticket !== undefined) requirePermission(session.ticket.grant, row, args);
-  if (session.isListener && !node.isInTransaction && !OF_LISTENERS.has(row.fullName)) {
-    throw onlyListens(row.fullName);
+  if (session.isListener && !node.isInTransaction && !ALLOWED_WHILE_SUBSCRIBED.has(row.fullName)) {
+    throw notWhileSubscribed(row.fullName);
   }
   requireState(node, session, row);
   const { transaction } = session;
@@ -57,7 +57,7 @@ export function requireAdmission(
 }
 
 /** The commands that a RESP2 client may send while it is subscribed. */
-const OF_LISTENERS: ReadonlySet<string> = new Set([
+const ALLOWED_WHILE_SUBSCRIBED: ReadonlySet<string> = new Set([
   "subscribe",
   "psubscribe",
   "ssubscribe",
@@ -69,7 +69,7 @@ const OF_LISTENERS: ReadonlySet<string> = new Set([
   "reset",
 ]);
 
-const onlyListens = (name: string): CommandError =>
+const notWhileSubscribed = (name: string): CommandError =>
   new CommandError(
     `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`,
   );

@@ -14,13 +14,13 @@ export interface CommandSet {
   /**
    * Loads the remaining commands on demand (see lateCommands()). Undefined if the set is complete.
    */
-  readonly late?: ((dispatcher: DispatcherWithout) => CommandsToCome) | undefined;
+  readonly late?: ((dispatcher: PartialDispatcher) => LazyCommands) | undefined;
 }
 
 /** The view of the dispatcher that lazily loaded commands are added to. */
-export type DispatcherWithout = Parameters<MakeScripts>[0] & { scripts: Scripts | undefined };
+export type PartialDispatcher = Parameters<MakeScripts>[0] & { scripts: Scripts | undefined };
 
-export interface CommandsToCome {
+export interface LazyCommands {
   /**
    * Returns a promise if the command must be loaded before it can run. The promise never rejects.
    */

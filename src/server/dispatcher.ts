@@ -28,7 +28,7 @@ import { requireAdmission } from "./admission.ts";
 import type { ClientState } from "./client-state.ts";
 import { ClientRegistry } from "./clients.ts";
 import { Clustering } from "./clustering/clustering.ts";
-import type { CommandsToCome } from "./command-set.ts";
+import type { LazyCommands } from "./command-set.ts";
 import type { DispatcherParts } from "./dispatcher-parts.ts";
 import { followRefusals } from "./host-only.ts";
 import { LocalKeyspace } from "./local-keyspace.ts";
@@ -79,7 +79,7 @@ export class Dispatcher implements CommandHost {
   /** The scripting engine. Created when the scripting commands are loaded. */
   scripts: Scripts | undefined;
   readonly migrate: Migrate | undefined;
-  readonly #late: CommandsToCome | undefined;
+  readonly #late: LazyCommands | undefined;
   readonly #queued: QueuedCommands;
   #inTransaction = false;
 
@@ -260,7 +260,7 @@ export class Dispatcher implements CommandHost {
     }
     if (!this.#inTransaction && this.pause.holds(session, row, args, this))
       return this.#holdBack(session, args);
-    if (this.monitors.areThere && !this.#inTransaction) this.monitors.tell(session, row, args);
+    if (this.monitors.isActive && !this.#inTransaction) this.monitors.tell(session, row, args);
     if (session.transaction !== undefined && !row.facts.isRunInMulti) {
       session.transaction.add(row, args);
       reply.simple("QUEUED");

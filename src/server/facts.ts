@@ -2,7 +2,7 @@
 import type { RespWriter } from "../codec/resp-writer.ts";
 
 /** Writes `facts` as a map. With `areTexts`, numbers are written as strings, as Sentinel does. */
-export function writeFacts(
+export function writeFields(
   reply: RespWriter,
   facts: Readonly<Record<string, string | number>>,
   areTexts = false,

@@ -2,21 +2,21 @@
 
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/commands/command.ts";
-import type { CommandSet, CommandsToCome, DispatcherWithout } from "./command-set.ts";
+import type { CommandSet, LazyCommands, PartialDispatcher } from "./command-set.ts";
 
 /** Creates the `late` loader of a partial CommandSet. `loadAll` resolves to the complete set. */
 export const lateCommands =
   (loadAll: () => Promise<CommandSet>) =>
-  (dispatcher: DispatcherWithout): CommandsToCome =>
+  (dispatcher: PartialDispatcher): LazyCommands =>
     new LateCommands(dispatcher, loadAll);
 
-class LateCommands implements CommandsToCome {
-  readonly #dispatcher: DispatcherWithout;
+class LateCommands implements LazyCommands {
+  readonly #dispatcher: PartialDispatcher;
   /** Undefined once loading has succeeded or failed. */
   #loadAll: (() => Promise<CommandSet>) | undefined;
   #loading: Promise<void> | undefined;
 
-  constructor(dispatcher: DispatcherWithout, loadAll: () => Promise<CommandSet>) {
+  constructor(dispatcher: PartialDispatcher, loadAll: () => Promise<CommandSet>) {
     this.#dispatcher = dispatcher;
     this.#loadAll = loadAll;
   }
@@ -26,7 +26,7 @@ class LateCommands implements CommandsToCome {
     const dispatcher = this.#dispatcher;
     const { table, log } = dispatcher;
     const row = table.commandOf(args);
-    if (row !== undefined && row.session?.tellsOfAll?.(args) !== true) return undefined;
+    if (row !== undefined && row.session?.needsAllCommands?.(args) !== true) return undefined;
     this.#loading ??= this.#loadAll().then(
       (all) => {
         this.#loadAll = undefined;

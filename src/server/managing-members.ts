@@ -9,7 +9,7 @@ import type { TopologyKeeper } from "../ring/membership/keeper.ts";
 import type { AcceptedLosses } from "../ring/membership/messages.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError, syntaxError } from "../store/commands/command.ts";
-import { readComer } from "./member-address.ts";
+import { parseMemberAddress } from "./member-address.ts";
 
 /** The parts of the TopologyKeeper that the command uses. */
 export type ManagedMembers = Pick<
@@ -30,24 +30,28 @@ export function manageMembers(
     case "remove": {
       if (args.length < 4) throw syntaxError();
       const accepts = lossesIn(partsFrom(args, 4));
-      return told(() => memberRequests.part({ action, member: args.text(3), accepts }));
+      return replyWith(() => memberRequests.part({ action, member: args.text(3), accepts }));
     }
     case "replace": {
       if (args.length < 5) throw syntaxError();
-      const adds = [{ ...readComer(args.text(4)), instead: args.text(3) }];
+      const adds = [{ ...parseMemberAddress(args.text(4)), instead: args.text(3) }];
       const accepts = lossesIn(partsFrom(args, 5));
-      return told(() => memberRequests.change({ adds, removes: [], accepts }));
+      return replyWith(() => memberRequests.change({ adds, removes: [], accepts }));
     }
     case "plan": {
       const { add = [], remove = [], ...losses } = partsFrom(args, 3, ["add", "remove"]);
       if (add.length + remove.length === 0) throw syntaxError();
-      const change = { adds: add.map(readComer), removes: remove, accepts: lossesIn(losses) };
-      return told(async () => memberRequests.plan(change));
+      const change = {
+        adds: add.map(parseMemberAddress),
+        removes: remove,
+        accepts: lossesIn(losses),
+      };
+      return replyWith(async () => memberRequests.plan(change));
     }
     case "commit":
     case "cancel":
       if (args.length !== 3) throw syntaxError();
-      return told(() => memberRequests[action]());
+      return replyWith(() => memberRequests[action]());
     default:
       if (action !== "status" || args.length !== 3) throw syntaxError();
       reply.bulk(statusOf(keeper));
@@ -94,7 +98,7 @@ const lossesIn = (parts: { [word: string]: string[] }): AcceptedLosses => ({
   writes: parts["lose-writes"] ?? [],
 });
 
-async function told(work: () => Promise<string>): LaterReply {
+async function replyWith(work: () => Promise<string>): LaterReply {
   try {
     const text = await work();
     return (reply) => reply.bulk(text);

@@ -9,7 +9,7 @@ import { CommandError } from "../store/commands/command.ts";
 const FORM = /^(\[[^\]]+\]|[^:]+):(\d+)(?::([^:]+))?(?::([^:]+))?$/;
 
 /** Parses the address. Throws CommandError if it is malformed. */
-export function readComer(text: string): JoinOptions {
+export function parseMemberAddress(text: string): JoinOptions {
   const [, host, port, rack, datacenter] = FORM.exec(text.trim()) ?? [];
   const address = host === undefined ? undefined : parseHostPort(`${host}:${port}`);
   if (address === undefined || address.port === 0) {

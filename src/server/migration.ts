@@ -39,15 +39,19 @@ export interface MigrationParts {
 /**
  * The number of keys per batch, and the maximum number of attempts for a key that keeps changing.
  */
-const AT_ONCE = 32;
-const MOST_ROUNDS = 10;
+const BATCH_KEYS = 32;
+const MAX_ATTEMPTS = 10;
 
 /** Thrown when the target rejects AUTH or SELECT. */
 class Refusal extends Error {}
 
 export async function migrate(parts: MigrationParts, migration: Migration): Promise<string> {
   const { to, timeoutMs, toDatabase, password, keys } = migration;
-  const own = new Asker(parts.runtime, parts.connect(migration.database), Number.POSITIVE_INFINITY);
+  const own = new Requester(
+    parts.runtime,
+    parts.connect(migration.database),
+    Number.POSITIVE_INFINITY,
+  );
   const stream = parts.dial(to, timeoutMs);
   let isDialled = false;
   stream.then(
@@ -56,7 +60,7 @@ export async function migrate(parts: MigrationParts, migration: Migration): Prom
     },
     () => {},
   );
-  const target = new Asker(parts.runtime, new StreamClient(parts.codec, stream), timeoutMs);
+  const target = new Requester(parts.runtime, new StreamClient(parts.codec, stream), timeoutMs);
   try {
     const there = await Promise.all(keys.map((key) => own.ask("EXISTS", key)));
     const found = keys.filter((_, at) => numberOf(there[at]!) > 0);
@@ -64,9 +68,9 @@ export async function migrate(parts: MigrationParts, migration: Migration): Prom
     if (password.length > 0) required(await target.ask("AUTH", ...password));
     required(await target.ask("SELECT", toDatabase));
     let refusal: string | undefined;
-    for (let at = 0; at < found.length; at += AT_ONCE) {
-      const told = await moveSome(own, target, found.slice(at, at + AT_ONCE), migration);
-      refusal ??= told;
+    for (let at = 0; at < found.length; at += BATCH_KEYS) {
+      const error = await moveSome(own, target, found.slice(at, at + BATCH_KEYS), migration);
+      refusal ??= error;
     }
     return refusal === undefined ? "OK" : targetError(refusal);
   } catch (error) {
@@ -86,8 +90,8 @@ const targetError = (text: string) => `ERR Target instance replied with error: $
  * Moves a batch of keys. Resolves to the first error, if any. A rejected key stays on this node.
  */
 async function moveSome(
-  own: Asker,
-  target: Asker,
+  own: Requester,
+  target: Requester,
   keys: readonly Uint8Array[],
   { copies, replaces }: Migration,
 ): Promise<string | undefined> {
@@ -95,7 +99,7 @@ async function moveSome(
   // Each key needs its own transaction, because keys in a ring have different owners.
   await Promise.all(
     keys.map(async (key) => {
-      const error = await own.alone(() => moveKey(own, target, key, copies, replaces));
+      const error = await own.exclusive(() => moveKey(own, target, key, copies, replaces));
       refusal ??= error;
     }),
   );
@@ -103,13 +107,13 @@ async function moveSome(
 }
 
 async function moveKey(
-  own: Asker,
-  target: Asker,
+  own: Requester,
+  target: Requester,
   key: Uint8Array,
   copies: boolean,
   replaces: boolean,
 ): Promise<string | undefined> {
-  for (let round = 0; round < MOST_ROUNDS; round++) {
+  for (let round = 0; round < MAX_ATTEMPTS; round++) {
     if (!copies) await own.ask("WATCH", key);
     const [value, ttl] = await Promise.all([own.ask("DUMP", key), own.ask("PTTL", key)]);
     // The key was deleted in the meantime.
@@ -133,7 +137,7 @@ async function moveKey(
 }
 
 /** Sends commands over one connection, with a timeout. */
-class Asker {
+class Requester {
   readonly #runtime: Pick<Runtime, "after">;
   readonly #connection: Pick<NodeConnection, "send" | "hangUp">;
   readonly #timeoutMs: number;
@@ -172,7 +176,7 @@ class Asker {
    * Runs `work` after all earlier work. A connection can WATCH keys for only one transaction at a
    * time.
    */
-  alone<T>(work: () => Promise<T>): Promise<T> {
+  exclusive<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#last.then(work);
     this.#last = done.catch(() => {});
     return done;

@@ -26,11 +26,11 @@ export class Monitors {
     this.#settings = settings;
     this.#clients = clients;
     clients.onAdd(({ session }) => {
-      if (this.areThere) session.setHostOnly("monitors", true);
+      if (this.isActive) session.setHostOnly("monitors", true);
     });
   }
 
-  get areThere(): boolean {
+  get isActive(): boolean {
     return this.#all.size !== 0;
   }
 
@@ -57,7 +57,7 @@ export class Monitors {
 
   #note(): void {
     for (const { session } of this.#clients as Iterable<ClientHandle>) {
-      session.setHostOnly("monitors", this.areThere);
+      session.setHostOnly("monitors", this.isActive);
     }
   }
 
@@ -67,7 +67,7 @@ export class Monitors {
   }
 
   /** Sends a command that a script called to the monitors. */
-  tellOfScript(database: number, row: ShownRow, args: Arguments): void {
+  reportScriptCommand(database: number, row: ShownRow, args: Arguments): void {
     this.#show(`${database} lua`, row, args, undefined);
   }
 

@@ -16,7 +16,7 @@ import type { Grant } from "./tickets/grant.ts";
 export function requirePermission(grant: Grant, row: ServerRow, args: Arguments): void {
   if (isAllowed(grant, row, args)) return;
   throw new CommandError(
-    `NOPERM the ticket does not allow this '${row.fullName}', and it was not run; ${told(grant)}`,
+    `NOPERM the ticket does not allow this '${row.fullName}', and it was not run; ${describeGrant(grant)}`,
   );
 }
 
@@ -75,7 +75,7 @@ function textsFrom(args: Arguments, start: number): string[] {
 /** The maximum number of a ticket's patterns or commands that an error message lists. */
 const SHOWN_NAMES = 8;
 
-function told({ read, write, commands }: Grant): string {
+function describeGrant({ read, write, commands }: Grant): string {
   const shown = (names: readonly string[]) =>
     names.length === 0
       ? "nothing"

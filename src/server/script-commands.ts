@@ -30,7 +30,7 @@ export function makeScripts(dispatcher: ScriptDispatcher, modules: () => LuaModu
     store,
     log,
     modules,
-    host: new DoorCommands(dispatcher),
+    host: new ServerScriptHost(dispatcher),
     redisVersion: REDIS_VERSION,
     monotonic: () => runtime.monotonic(),
     nextTurn: () =>
@@ -57,7 +57,7 @@ export function makeScripts(dispatcher: ScriptDispatcher, modules: () => LuaModu
   return scripts;
 }
 
-class DoorCommands implements ScriptHost {
+class ServerScriptHost implements ScriptHost {
   readonly #host: ScriptDispatcher;
   /** The client state in which scripts run connection commands such as SELECT. */
   #session: ClientState | undefined;

@@ -130,7 +130,7 @@ export interface SessionCommand extends CommandFacts {
    * Returns true if the call reports on all commands, so that lazily loaded commands must be loaded
    * first. Not needed for a command that is itself loaded lazily.
    */
-  tellsOfAll?(args: Arguments): boolean;
+  needsAllCommands?(args: Arguments): boolean;
   run(call: SessionCall): LaterReply | undefined;
 }
 

@@ -4,7 +4,7 @@
 import type { LaterReply, LateWrite } from "../engine/kernel-driver.ts";
 import type { SessionCall } from "./session-command.ts";
 import { WaitingClient } from "./waiting.ts";
-import type { Asking } from "./write-holders.ts";
+import type { ReplicaPoll } from "./write-holders.ts";
 
 export interface ReplicationTarget {
   readonly onDisk: boolean;
@@ -24,19 +24,20 @@ export function untilHeld(call: SessionCall, request: ReplicationTarget): LaterR
   const { clients, runtime } = host;
   let isHere = request.here === undefined;
   let waiting: WaitingClient | undefined;
-  const write: LateWrite = (reply) => request.write(asking.others)(reply);
+  const write: LateWrite = (reply) => request.write(poll.others)(reply);
   const look = () => {
-    const isEnough = asking.others >= request.others && (request.others !== 0 || asking.isHeard);
+    const isEnough =
+      poll.others >= request.others && (request.others !== 0 || poll.hasAllResponses);
     if (isHere && isEnough) waiting?.answer(write);
   };
-  const asking: Asking = host.ring!.holders.ask(session, request.onDisk, look);
+  const poll: ReplicaPoll = host.ring!.holders.ask(session, request.onDisk, look);
   waiting = new WaitingClient({
     clients,
     runtime,
     id: session.facts.id,
     timeoutMs: request.timeoutMs,
     timedOut: write,
-    ended: () => asking.end(),
+    ended: () => poll.end(),
   });
   void request.here?.then(() => {
     isHere = true;

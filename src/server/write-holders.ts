@@ -49,18 +49,18 @@ export class WriteHolders {
   }
 
   /** Starts polling the other members. `changed` is called after each response. */
-  ask(session: ClientState, onDisk: boolean, changed: () => void): Asking {
+  ask(session: ClientState, onDisk: boolean, changed: () => void): ReplicaPoll {
     const { ring, strict, runtime } = this.#parts;
     const { self, members } = ring.topology;
     if (strict?.covers(session.database) === true) {
       const entry = strict.group.status?.applied ?? 0;
       const holds: Holds = (member, waitLimitMs) => this.#holds(member, onDisk, entry, waitLimitMs);
-      return new Asking([members], self, runtime, holds).begin(changed);
+      return new ReplicaPoll([members], self, runtime, holds).begin(changed);
     }
     const written = ring.sets[session.writtenSet];
     const sets = (written === undefined ? ring.sets : [written]).map(membersOf);
     const holds: Holds = (member, waitLimitMs) => this.#holds(member, onDisk, 0, waitLimitMs);
-    return new Asking(sets, self, runtime, holds).begin(changed);
+    return new ReplicaPoll(sets, self, runtime, holds).begin(changed);
   }
 
   async #holds(
@@ -127,13 +127,13 @@ export class WriteHolders {
 type Holds = (member: Member, waitLimitMs: number) => Promise<boolean>;
 
 /** Polls the replicas of a write and tracks which of them have it. */
-export class Asking {
+export class ReplicaPoll {
   readonly #sets: readonly (readonly Member[])[];
   readonly #self: Member;
   readonly #runtime: Pick<Runtime, "after">;
   readonly #holds: Holds;
   readonly #holders = new Set<Member>();
-  readonly #unheard: Set<Member>;
+  readonly #pending: Set<Member>;
   #isEnded = false;
 
   /** `sets` holds the replica set of the write, or all possible sets if it is unknown. */
@@ -147,11 +147,11 @@ export class Asking {
     this.#self = self;
     this.#runtime = runtime;
     this.#holds = holds;
-    this.#unheard = new Set(sets.flat().filter((member) => member !== self));
+    this.#pending = new Set(sets.flat().filter((member) => member !== self));
   }
 
   begin(changed: () => void): this {
-    for (const member of [...this.#unheard]) void this.#follow(member, changed);
+    for (const member of [...this.#pending]) void this.#follow(member, changed);
     return this;
   }
 
@@ -164,8 +164,8 @@ export class Asking {
   }
 
   /** True once every member has responded or failed at least once. */
-  get isHeard(): boolean {
-    return this.#unheard.size === 0;
+  get hasAllResponses(): boolean {
+    return this.#pending.size === 0;
   }
 
   end(): void {
@@ -173,12 +173,12 @@ export class Asking {
   }
 
   async #follow(member: Member, changed: () => void): Promise<void> {
-    let patience = TIMEOUT_MS;
+    let timeoutMs = TIMEOUT_MS;
     for (let pause = PAUSE_MS; !this.#isEnded; pause = Math.min(pause * 2, LONGEST_PAUSE_MS)) {
-      const holds = await this.#holds(member, patience);
-      patience = Math.min(patience * 2, MAX_TIMEOUT_MS);
+      const holds = await this.#holds(member, timeoutMs);
+      timeoutMs = Math.min(timeoutMs * 2, MAX_TIMEOUT_MS);
       if (holds) this.#holders.add(member);
-      this.#unheard.delete(member);
+      this.#pending.delete(member);
       if (this.#isEnded) return;
       changed();
       if (holds) return;

@@ -226,12 +226,12 @@ export class BackendRequests implements CommandRequests {
     if (way === "local" || way === "client" || way === "stream" || way === "refused") {
       if (!this.#server.answer(`ERR ${name.toUpperCase()} cannot be part of a transaction here`))
         return false;
-      own.isSpoilt = true;
+      own.isAborted = true;
       return true;
     }
     if (way === "select") own.isChanged = true;
     if (way !== "end" || args.length !== 1) return this.pass(bytes, 1);
-    if (!own.isSpoilt || name === "discard") {
+    if (!own.isAborted || name === "discard") {
       if (!this.pass(bytes, 1)) return false;
       own.endTransaction();
       return true;

@@ -13,7 +13,7 @@ export class OwnState implements OwnConnection {
   /**
    * True if the node rejected a command of the transaction, so that EXEC must not run the others.
    */
-  isSpoilt = false;
+  isAborted = false;
   /** True while keys are watched. */
   isWatching = false;
   /** True while a blocking command is waiting for its reply. */
@@ -37,7 +37,7 @@ export class OwnState implements OwnConnection {
   /** Records that EXEC or DISCARD was sent. */
   endTransaction(): void {
     this.inMulti = false;
-    this.isSpoilt = false;
+    this.isAborted = false;
     this.isWatching = false;
   }
 

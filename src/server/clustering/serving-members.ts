@@ -57,7 +57,7 @@ export interface Shard {
  */
 const TIMEOUT_MS = 700;
 /** The polling interval during that wait, in ms. */
-const LOOK_MS = 20;
+const POLL_MS = 20;
 const ID_DIGITS = 40;
 
 export class ServingMembers {
@@ -87,7 +87,7 @@ export class ServingMembers {
     return new Promise((resolve) => {
       const look = (left: number): void => {
         if (left <= 0 || !this.#awaitsLeader) resolve();
-        else runtime.after(LOOK_MS, () => look(left - LOOK_MS));
+        else runtime.after(POLL_MS, () => look(left - POLL_MS));
       };
       look(TIMEOUT_MS);
     });
@@ -186,13 +186,13 @@ function memberOf(
   local: string,
 ): readonly ServingMember[] {
   const isSelf = hints === undefined;
-  const told = isSelf ? own : clients;
-  if (told === undefined) return [];
+  const advertised = isSelf ? own : clients;
+  if (advertised === undefined) return [];
   const { host, port } = member.address;
   return [
     {
       id: member.id.repeat(Math.ceil(ID_DIGITS / member.id.length)).slice(0, ID_DIGITS),
-      address: placed(told, isSelf && isAnywhere(host) ? local : host),
+      address: placed(advertised, isSelf && isAnywhere(host) ? local : host),
 
       peerPort: port,
       datacenter: member.datacenter,

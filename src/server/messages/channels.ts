@@ -42,7 +42,7 @@ const FEW_CLIENTS = 8;
 /** Shorter delays are not worth a timer. */
 const MIN_REST_MS = 0.3;
 /** The message type for each kind of subscription. */
-const HEARD_AS = { channel: "message", pattern: "pmessage", shard: "smessage" } as const;
+const MESSAGE_TYPES = { channel: "message", pattern: "pmessage", shard: "smessage" } as const;
 
 export class Channels {
   readonly #parts: ChannelsParts;
@@ -55,7 +55,7 @@ export class Channels {
   readonly #remoteGlobs = new Map<string, Glob>();
   readonly #tapes = { 2: new Tape(2), 3: new Tape(3) };
   /** Subscribers with buffered messages. */
-  #hearing: Subscriber[] = [];
+  #pending: Subscriber[] = [];
   #isScheduled = false;
   /** The monotonic time until which messages are buffered. */
   #restsUntil = 0;
@@ -173,11 +173,11 @@ export class Channels {
       let start = protocol === 2 ? of2 : of3;
       if (start === -1) {
         start = tape.length;
-        tape.write(HEARD_AS[kind], pattern, channel, text);
+        tape.write(MESSAGE_TYPES[kind], pattern, channel, text);
         if (protocol === 2) of2 = start;
         else of3 = start;
       }
-      if (subscriber.hear(tape, start, tape.length)) this.#hearing.push(subscriber);
+      if (subscriber.enqueue(tape, start, tape.length)) this.#pending.push(subscriber);
     }
     this.counters.delivered += subscribers.size;
     this.#schedule();
@@ -186,7 +186,7 @@ export class Channels {
 
   #schedule(): void {
     if (this.#tapes[2].length + this.#tapes[3].length > MANY_BYTES) this.#flush();
-    if (this.#isScheduled || this.#hearing.length === 0) return;
+    if (this.#isScheduled || this.#pending.length === 0) return;
     this.#isScheduled = true;
     const { runtime } = this.#parts;
     const flush = () => {
@@ -195,7 +195,7 @@ export class Channels {
     };
     runtime.endOfTurn(() => {
       const restMs = this.#restsUntil - runtime.monotonic();
-      if (this.#hearing.length <= FEW_CLIENTS || restMs < MIN_REST_MS) flush();
+      if (this.#pending.length <= FEW_CLIENTS || restMs < MIN_REST_MS) flush();
       else runtime.after(restMs, flush);
     });
   }
@@ -203,10 +203,10 @@ export class Channels {
   #flush(): void {
     const { runtime, limitBytes } = this.#parts;
     const start = runtime.monotonic();
-    const hearing = this.#hearing;
-    this.#hearing = [];
+    const pending = this.#pending;
+    this.#pending = [];
     const most = limitBytes();
-    for (const subscriber of hearing) subscriber.flush(most);
+    for (const subscriber of pending) subscriber.flush(most);
     this.#tapes[2].clear();
     this.#tapes[3].clear();
     const end = runtime.monotonic();

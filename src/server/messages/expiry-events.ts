@@ -13,7 +13,7 @@ import type { FieldEvent } from "../../store/field-events.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import type { Channels } from "./channels.ts";
 import { type WantedEvents, wantedEvents } from "./event-classes.ts";
-import { tellOfKey } from "./key-channels.ts";
+import { publishKeyEvent } from "./key-channels.ts";
 
 export interface ExpiryEventsParts {
   readonly settings: Settings;
@@ -43,7 +43,9 @@ export class ExpiryEvents {
     const wanted = wantedEvents(settings.get("keyspaceEvents"));
     const { classes } = wanted;
     const wantsFields = classes.has("x") || classes.has("h") || classes.has("g");
-    streams.onFieldEvent(wantsFields ? (event) => this.#tellOfFields(wanted, event) : undefined);
+    streams.onFieldEvent(
+      wantsFields ? (event) => this.#publishFieldEvent(wanted, event) : undefined,
+    );
     const isWanted = classes.has("x") || classes.has("e");
     if (isWanted === (this.#reader !== undefined)) return;
     if (!isWanted) {
@@ -52,7 +54,9 @@ export class ExpiryEvents {
       return;
     }
     try {
-      this.#reader = new ChangeReader(streams, ALL_KEYS, { from: undefined }, () => this.#tell());
+      this.#reader = new ChangeReader(streams, ALL_KEYS, { from: undefined }, () =>
+        this.#publish(),
+      );
     } catch (error) {
       if (!(error instanceof OutOfMemory)) throw error;
       log.warn(
@@ -61,15 +65,15 @@ export class ExpiryEvents {
     }
   }
 
-  #tellOfFields(wanted: WantedEvents, event: FieldEvent): void {
+  #publishFieldEvent(wanted: WantedEvents, event: FieldEvent): void {
     const { channels } = this.#parts;
     const { classes } = wanted;
     // Valkey puts this event in the class of expiry events, and Redis in that of hash events.
-    if (classes.has("x") || classes.has("h")) tellOfKey(channels, wanted, event, "hexpired");
-    if (event.isDeleted && classes.has("g")) tellOfKey(channels, wanted, event, "del");
+    if (classes.has("x") || classes.has("h")) publishKeyEvent(channels, wanted, event, "hexpired");
+    if (event.isDeleted && classes.has("g")) publishKeyEvent(channels, wanted, event, "del");
   }
 
-  #tell(): void {
+  #publish(): void {
     const { settings, channels } = this.#parts;
     const wanted = wantedEvents(settings.get("keyspaceEvents"));
     for (let frame = this.#reader?.next(); frame !== undefined; frame = this.#reader?.next()) {
@@ -80,7 +84,7 @@ export class ExpiryEvents {
       const [letter, event] = isEvicted ? ["e", "evicted"] : ["x", "expired"];
       if (!wanted.classes.has(letter)) continue;
       const { database } = frameHead(frame);
-      tellOfKey(channels, wanted, { database, key: change.key }, event);
+      publishKeyEvent(channels, wanted, { database, key: change.key }, event);
     }
   }
 }

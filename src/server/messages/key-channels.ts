@@ -9,7 +9,7 @@ import type { Channels } from "./channels.ts";
 import type { WantedEvents } from "./event-classes.ts";
 
 /** Publishes an event for a key on the enabled channels. */
-export function tellOfKey(
+export function publishKeyEvent(
   channels: Pick<Channels, "tell">,
   { byKey, byEvent }: Pick<WantedEvents, "byKey" | "byEvent">,
   { database, key }: { readonly database: number; readonly key: Uint8Array },

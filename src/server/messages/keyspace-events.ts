@@ -13,7 +13,7 @@ import type { ClientRegistry } from "../clients.ts";
 import type { Channels } from "./channels.ts";
 import { type WantedEvents, wantedEvents, wantsCommands } from "./event-classes.ts";
 import { eventsOf, LAST_FIRST, NEW_FIRST, ONLY_GONE, SAYS_GONE } from "./event-names.ts";
-import { tellOfKey } from "./key-channels.ts";
+import { publishKeyEvent } from "./key-channels.ts";
 import { hasConsumer, MAKE_CONSUMERS } from "./new-consumers.ts";
 
 export interface KeyspaceEventsParts {
@@ -35,7 +35,7 @@ interface Seen {
 const MAX_WORD_BYTES = 16;
 
 /** The error for event classes that a ring does not support. */
-export const RING_TELLS =
+export const UNSUPPORTED_IN_RING =
   "a ring sends notifications only for expired keys (Kx, Ex or KEx) and evicted keys (e); use RINGLET CHANGES to follow all changes, or strict databases, which support all events";
 
 export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
@@ -48,7 +48,7 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
     const { settings, store, keyspaces, clients } = parts;
     const setting = settings.get("keyspaceEvents");
     if (store.replicated && keyspaces.all.length === 1 && wantsCommands(setting)) {
-      throw new SettingError("keyspaceEvents", RING_TELLS);
+      throw new SettingError("keyspaceEvents", UNSUPPORTED_IN_RING);
     }
     this.#follow();
     settings.onChange("keyspaceEvents", () => this.#follow());
@@ -79,14 +79,17 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
     store.fieldEvents.deliver();
     const result = run();
     if (events === undefined) {
-      for (const one of seen) if (one.stamp === undefined) this.#tell("mkeymiss", one);
+      for (const one of seen) if (one.stamp === undefined) this.#publish("mkeymiss", one);
       return result;
     }
-    const told = seen.map((one, position) => ({ one, names: events(words, position, store.now) }));
+    const perKey = seen.map((one, position) => ({
+      one,
+      names: events(words, position, store.now),
+    }));
     const name = words[0]!;
-    if (LAST_FIRST.has(name)) told.reverse();
-    if (NEW_FIRST.has(name)) for (const { one } of told) this.#tellNew(store, one);
-    for (const { one, names } of told) this.#compare(store, name, one, names);
+    if (LAST_FIRST.has(name)) perKey.reverse();
+    if (NEW_FIRST.has(name)) for (const { one } of perKey) this.#publishNew(store, one);
+    for (const { one, names } of perKey) this.#compare(store, name, one, names);
     return result;
   }
 
@@ -95,7 +98,7 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
     const without = this.#look(watched, []).filter((one) => !hasConsumer(store, one, args));
     const result = run();
     for (const one of without) {
-      if (hasConsumer(store, one, args)) this.#tell("txgroup-createconsumer", one);
+      if (hasConsumer(store, one, args)) this.#publish("txgroup-createconsumer", one);
     }
     return result;
   }
@@ -107,7 +110,7 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
     const views = Array.from({ length: args.length }, (_, index) => args.view(index));
     const indexes = keyIndexes(command, views);
     const [name] = words;
-    const target = name === "copy" ? numberBehind(words, "db") : undefined;
+    const target = name === "copy" ? numberAfter(words, "db") : undefined;
     const keys = indexes.map((index, position) => ({
       database: position === 1 ? (target ?? database) : database,
       key: args.bytes(index),
@@ -120,21 +123,21 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
   #compare(store: EmbeddedStore, command: string, before: Seen, names: readonly string[]): void {
     const stamp = stampOf(store, before);
     if (stamp === before.stamp) return;
-    if (!NEW_FIRST.has(command)) this.#tellNew(store, before);
+    if (!NEW_FIRST.has(command)) this.#publishNew(store, before);
     const isGone = stamp === undefined;
-    if (!isGone || !ONLY_GONE.has(command)) for (const name of names) this.#tell(name, before);
-    if (isGone && !names.some((name) => SAYS_GONE.has(name))) this.#tell("gdel", before);
+    if (!isGone || !ONLY_GONE.has(command)) for (const name of names) this.#publish(name, before);
+    if (isGone && !names.some((name) => SAYS_GONE.has(name))) this.#publish("gdel", before);
   }
 
-  #tellNew(store: EmbeddedStore, before: Seen): void {
+  #publishNew(store: EmbeddedStore, before: Seen): void {
     if (before.stamp === undefined && stampOf(store, before) !== undefined) {
-      this.#tell("nnew", before);
+      this.#publish("nnew", before);
     }
   }
 
-  #tell(event: string, seen: Seen): void {
+  #publish(event: string, seen: Seen): void {
     if (!this.#wanted.classes.has(event[0]!)) return;
-    tellOfKey(this.#parts.channels, this.#wanted, seen, event.slice(1));
+    publishKeyEvent(this.#parts.channels, this.#wanted, seen, event.slice(1));
   }
 }
 
@@ -153,7 +156,7 @@ function stampOf(
   return entry === 0 ? undefined : table!.stamp(entry);
 }
 
-function numberBehind(words: readonly string[], option: string): number | undefined {
+function numberAfter(words: readonly string[], option: string): number | undefined {
   const at = words.indexOf(option, 3);
   return at < 0 ? undefined : Number(words[at + 1]);
 }

@@ -28,7 +28,7 @@ interface SubscribedAt {
  * Returns true if a ticket allows a subscription. A channel needs read permission for the key of
  * the same name.
  */
-export const mayHear = (read: KeyNames, kind: SubscriptionKind, name: string): boolean =>
+export const maySubscribe = (read: KeyNames, kind: SubscriptionKind, name: string): boolean =>
   kind === "pattern" ? read.hasAllThatFit(name) : read.has(name);
 
 export class Subscriber {
@@ -60,7 +60,7 @@ export class Subscriber {
   keepOnly(read: KeyNames | undefined): void {
     for (const kind of SUBSCRIPTION_KINDS) {
       for (const name of this.names[kind]) {
-        if (read === undefined || !mayHear(read, kind, name)) {
+        if (read === undefined || !maySubscribe(read, kind, name)) {
           this.#channels.unsubscribe(this, kind, name);
         }
       }
@@ -73,7 +73,7 @@ export class Subscriber {
   }
 
   /** Queues a range of the tape for sending. Returns true if nothing was queued before. */
-  hear(tape: Tape, start: number, end: number): boolean {
+  enqueue(tape: Tape, start: number, end: number): boolean {
     if (this.#tape === tape && this.#end === start) {
       this.#end = end;
       return false;

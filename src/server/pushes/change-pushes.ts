@@ -95,11 +95,11 @@ export class Following {
       const first = this.#reader.next();
       if (first === undefined) return;
       this.#client.push((push) => {
-        this.#tell(push, first);
+        this.#writeChange(push, first);
         while (push.length < CHUNK_BYTES) {
           const next = this.#reader.next();
           if (next === undefined) return;
-          this.#tell(push, next);
+          this.#writeChange(push, next);
         }
       });
     }
@@ -114,7 +114,7 @@ export class Following {
     this.#cover?.release();
   }
 
-  #tell(push: RespWriter, next: Uint8Array | "gap"): void {
+  #writeChange(push: RespWriter, next: Uint8Array | "gap"): void {
     if (next === "gap") {
       this.#counters.resyncs++;
       this.#head(push, "resync", 3);
@@ -126,10 +126,10 @@ export class Following {
       this.#head(push, change.kind, 3);
       return;
     }
-    const tellsValue = change.kind === "set" && this.#withValues;
-    this.#head(push, change.kind, tellsValue ? 5 : 4);
+    const hasValue = change.kind === "set" && this.#withValues;
+    this.#head(push, change.kind, hasValue ? 5 : 4);
     push.bulk(change.key);
-    if (!tellsValue) return;
+    if (!hasValue) return;
     if (change.value === undefined) push.null();
     else push.bulk(change.value);
   }

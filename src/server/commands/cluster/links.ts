@@ -1,5 +1,5 @@
 /** CLUSTER LINKS: lists the members that this node is connected to. */
-import { writeFacts } from "../../facts.ts";
+import { writeFields } from "../../facts.ts";
 import type { SessionCommand } from "../../session-command.ts";
 import { ofMembers } from "./family.ts";
 
@@ -15,7 +15,7 @@ export const links: SessionCommand = ofMembers(
     const linked = all.filter(({ isSelf, isUp }) => !isSelf && isUp);
     reply.array(linked.length);
     for (const { id, since } of linked) {
-      writeFacts(reply, {
+      writeFields(reply, {
         direction: "to",
         node: id,
         "create-time": Math.floor(since),

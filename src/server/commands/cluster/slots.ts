@@ -1,7 +1,7 @@
 /** CLUSTER SLOTS and SHARDS: map hash slots to the members that clients should use. */
 import type { RespWriter } from "../../../codec/resp-writer.ts";
 import type { ServingMember, Shard } from "../../clustering/serving-members.ts";
-import { writeFacts } from "../../facts.ts";
+import { writeFields } from "../../facts.ts";
 import type { SessionCommand } from "../../session-command.ts";
 import { ofMembers } from "./family.ts";
 
@@ -67,7 +67,7 @@ export const shards: SessionCommand = ofMembers(
       const { members } = ranges[0]!;
       reply.array(members.length);
       for (const { id, address } of members) {
-        writeFacts(reply, {
+        writeFields(reply, {
           id,
           [port]: address.port,
           ip: address.host,

@@ -5,7 +5,7 @@ import { SettingError } from "../../../base/settings/settings.ts";
 import { CommandError, syntaxError } from "../../../store/commands/command.ts";
 import { FixedParameter, type Parameter } from "../../config-parameters.ts";
 import { wantsCommands } from "../../messages/event-classes.ts";
-import { RING_TELLS } from "../../messages/keyspace-events.ts";
+import { UNSUPPORTED_IN_RING } from "../../messages/keyspace-events.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
 import { CONFIG, findParameter } from "./family.ts";
 
@@ -32,7 +32,7 @@ export const set: SessionCommand = subcommand(
     }
     const { keyspaceEvents = "" } = changes;
     if (host.ring !== undefined && host.strict === undefined && wantsCommands(keyspaceEvents)) {
-      throw failed("notify-keyspace-events", RING_TELLS);
+      throw failed("notify-keyspace-events", UNSUPPORTED_IN_RING);
     }
     explained(args.text(2), () => host.settings.setAll(changes));
     for (const [i, parameter] of parameters) {

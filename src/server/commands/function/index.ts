@@ -39,12 +39,12 @@ const on =
     const answer = new RespWriter();
     answer.protocol = reply.protocol;
     FUNCTION_ACTIONS[name]({ scripts, store, args, reply: answer });
-    if (libraries.persisted !== before) return whenKept(libraries.persisted!, answer.view());
+    if (libraries.persisted !== before) return whenPersisted(libraries.persisted!, answer.view());
     reply.raw(answer.view());
     return undefined;
   };
 
-async function whenKept(persisted: Promise<void>, answer: Uint8Array): LaterReply {
+async function whenPersisted(persisted: Promise<void>, answer: Uint8Array): LaterReply {
   try {
     await persisted;
     return (reply) => reply.raw(answer);

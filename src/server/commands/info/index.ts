@@ -33,7 +33,7 @@ export const info: SessionCommand = {
   dangerous: true,
   redisServer: { way: "info" },
   dynomite: { isPassedOn: true },
-  tellsOfAll: (args) => sectionsIn(args).some((name) => OF_ALL_COMMANDS.has(name)),
+  needsAllCommands: (args) => sectionsIn(args).some((name) => OF_ALL_COMMANDS.has(name)),
   run({ host, session, args, reply }) {
     reply.verbatim("txt", infoText(host, sectionsIn(args), session));
   },

@@ -5,19 +5,19 @@ import type { SubscriptionKind } from "../../../ring/messages/audience.ts";
 import type { Subscriber } from "../../messages/subscriber.ts";
 
 /** Writes one confirmation, including the client's remaining number of subscriptions. */
-export function tellSubscription(
+export function writeConfirmation(
   reply: RespWriter,
   subscriber: Subscriber | undefined,
   about: {
     /** The command name in lower case. */
-    readonly said: string;
+    readonly commandName: string;
     readonly kind: SubscriptionKind;
     /** The channel or pattern. Undefined if there was nothing to unsubscribe from. */
     readonly name: Uint8Array | undefined;
   },
 ): void {
   reply.push(3);
-  reply.latin1(about.said);
+  reply.latin1(about.commandName);
   if (about.name === undefined) reply.null();
   else reply.bulk(about.name);
   const { channel, pattern, shard } = subscriber?.names ?? NOTHING;

@@ -2,9 +2,9 @@
 
 import type { SubscriptionKind } from "../../../ring/messages/audience.ts";
 import { NO_KEYS } from "../../../store/commands/command.ts";
-import { mayHear, Subscriber } from "../../messages/subscriber.ts";
+import { maySubscribe, Subscriber } from "../../messages/subscriber.ts";
 import type { SessionCommand } from "../../session-command.ts";
-import { tellSubscription } from "./confirmation.ts";
+import { writeConfirmation } from "./confirmation.ts";
 
 export const subscribe = subscribing("channel", {
   name: "subscribe",
@@ -41,13 +41,17 @@ function subscribing(
     ofConnection: true,
     isAllowed({ read }, args) {
       const names = Array.from({ length: args.length - 1 }, (_, i) => args.text(i + 1));
-      return names.every((name) => mayHear(read, kind, name));
+      return names.every((name) => maySubscribe(read, kind, name));
     },
     run({ host, session, args, reply }) {
       session.subscriber ??= new Subscriber(host.clients.get(session.facts.id)!, host.channels);
       for (let i = 1; i < args.length; i++) {
         host.channels.subscribe(session.subscriber, kind, args.text(i));
-        tellSubscription(reply, session.subscriber, { said: facts.name, kind, name: args.view(i) });
+        writeConfirmation(reply, session.subscriber, {
+          commandName: facts.name,
+          kind,
+          name: args.view(i),
+        });
       }
       session.noteSubscriptions();
     },

@@ -4,7 +4,7 @@ import { fromLatin1 } from "../../../base/latin1.ts";
 import type { SubscriptionKind } from "../../../ring/messages/audience.ts";
 import { NO_KEYS } from "../../../store/commands/command.ts";
 import type { SessionCommand } from "../../session-command.ts";
-import { tellSubscription } from "./confirmation.ts";
+import { writeConfirmation } from "./confirmation.ts";
 
 export const unsubscribe = unsubscribing("channel", {
   name: "unsubscribe",
@@ -31,7 +31,7 @@ function unsubscribing(
   kind: SubscriptionKind,
   facts: Pick<SessionCommand, "name" | "syntax" | "since" | "summary">,
 ): SessionCommand {
-  const said = facts.name;
+  const commandName = facts.name;
   return {
     ...facts,
     arity: -1,
@@ -47,9 +47,10 @@ function unsubscribing(
       const names = given.length === 0 ? [...(subscriber?.names[kind] ?? [])] : given;
       for (const name of names) {
         if (subscriber !== undefined) host.channels.unsubscribe(subscriber, kind, name);
-        tellSubscription(reply, subscriber, { said, kind, name: fromLatin1(name) });
+        writeConfirmation(reply, subscriber, { commandName, kind, name: fromLatin1(name) });
       }
-      if (names.length === 0) tellSubscription(reply, subscriber, { said, kind, name: undefined });
+      if (names.length === 0)
+        writeConfirmation(reply, subscriber, { commandName, kind, name: undefined });
       session.noteSubscriptions();
     },
   };

@@ -17,7 +17,7 @@ import { CommandError, notAnInteger, syntaxError } from "../../../store/commands
 import { readInteger } from "../../../store/commands/parse.ts";
 import { FollowedMachines } from "../../pushes/followed-machines.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
-import { RINGLET, whenGroupsCome } from "./family.ts";
+import { afterGroupsLoad, RINGLET } from "./family.ts";
 
 /** `key` is the collection's name in the form that tickets use for keys. */
 type Action = (call: SessionCall, key: string) => void;
@@ -43,7 +43,7 @@ export const collection: SessionCommand = subcommand(
     if (inTransaction) {
       throw new CommandError("ERR RINGLET COLLECTION is not possible in a transaction");
     }
-    const later = whenGroupsCome(call);
+    const later = afterGroupsLoad(call);
     if (later !== undefined) return later;
     const action = Object.hasOwn(ACTIONS, args.word(2)) ? ACTIONS[args.word(2)] : undefined;
     if (action === undefined) throw syntaxError();

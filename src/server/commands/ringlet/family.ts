@@ -20,7 +20,7 @@ export function ringOf({ host }: SessionCall): RingKeyspace {
  * If the code for Raft groups is still loading, runs the command again once it has loaded and
  * returns the reply. Otherwise returns undefined.
  */
-export function whenGroupsCome({ host, session, args }: SessionCall): LaterReply | undefined {
+export function afterGroupsLoad({ host, session, args }: SessionCall): LaterReply | undefined {
   const coming = host.groups?.coming;
   if (coming === undefined) return undefined;
   const command = args.copy();

@@ -8,7 +8,7 @@ import type { Management } from "../../../group/operator.ts";
 import type { GroupMember, GroupRole, Votes } from "../../../group/status.ts";
 import { CommandError, syntaxError } from "../../../store/commands/command.ts";
 import { type CommandHost, type SessionCommand, subcommand } from "../../session-command.ts";
-import { RINGLET, whenGroupsCome } from "./family.ts";
+import { afterGroupsLoad, RINGLET } from "./family.ts";
 
 type Agreeing = Pick<GroupView, "status" | "unavailableReason" | "manage" | "recover">;
 
@@ -31,7 +31,7 @@ export const group: SessionCommand = subcommand(
     if (inTransaction) {
       throw new CommandError("ERR RINGLET GROUP is not possible in a transaction");
     }
-    const later = whenGroupsCome(call);
+    const later = afterGroupsLoad(call);
     if (later !== undefined) return later;
     const action = args.word(2);
     const isChange = ACTIONS.includes(action);

@@ -52,7 +52,11 @@ export function ofSentinel(
 const NOWHERE = "ERR Redis clients cannot connect to this node";
 
 /** Returns the fields common to all entries. `flags` is "master", "slave" or "sentinel". */
-export const factsOf = (name: string, flags: string, { id, address, isUp }: ServingMember) => ({
+export const commonFields = (
+  name: string,
+  flags: string,
+  { id, address, isUp }: ServingMember,
+) => ({
   name,
   ip: address.host,
   port: address.port,

@@ -2,9 +2,9 @@
  * SENTINEL GET-MASTER-ADDR-BY-NAME, MASTER, MASTERS, CKQUORUM and MYID: describe the master and the
  * quorum.
  */
-import { writeFacts } from "../../facts.ts";
+import { writeFields } from "../../facts.ts";
 import type { SessionCall, SessionCommand } from "../../session-command.ts";
-import { factsOf, ofSentinel, type Watched } from "./family.ts";
+import { commonFields, ofSentinel, type Watched } from "./family.ts";
 
 export const getMasterAddrByName: SessionCommand = ofSentinel(
   {
@@ -28,7 +28,7 @@ export const master: SessionCommand = ofSentinel(
     syntax: "name:string",
     summary: "Describes the master.",
   },
-  (reply, watched, call) => writeFacts(reply, masterFacts(watched, call), true),
+  (reply, watched, call) => writeFields(reply, masterFields(watched, call), true),
 );
 
 export const masters: SessionCommand = ofSentinel(
@@ -41,14 +41,14 @@ export const masters: SessionCommand = ofSentinel(
   (reply, watched, call) => {
     const { names } = call.host.clustering.news;
     reply.array(names.size);
-    for (const name of names) writeFacts(reply, masterFacts({ ...watched, name }, call), true);
+    for (const name of names) writeFields(reply, masterFields({ ...watched, name }, call), true);
   },
 );
 
-function masterFacts({ name, all, master }: Watched, { host }: SessionCall) {
+function masterFields({ name, all, master }: Watched, { host }: SessionCall) {
   const others = all.length - 1;
   return {
-    ...factsOf(name, "master", master),
+    ...commonFields(name, "master", master),
     "info-refresh": 0,
     "role-reported": "master",
     "role-reported-time": 0,

@@ -2,9 +2,9 @@
  * SENTINEL REPLICAS and SLAVES list all members but the master. SENTINEL SENTINELS lists all but
  * this node.
  */
-import { writeFacts } from "../../facts.ts";
+import { writeFields } from "../../facts.ts";
 import type { SessionCommand } from "../../session-command.ts";
-import { factsOf, ofSentinel } from "./family.ts";
+import { commonFields, ofSentinel } from "./family.ts";
 
 const ofReplicas = (name: string, since: string, summary: string): SessionCommand =>
   ofSentinel(
@@ -15,7 +15,7 @@ const ofReplicas = (name: string, since: string, summary: string): SessionComman
       for (const member of others) {
         const { host, port } = member.address;
         const facts = {
-          ...factsOf(`${host}:${port}`, "slave", member),
+          ...commonFields(`${host}:${port}`, "slave", member),
           "info-refresh": 0,
           "role-reported": "slave",
           "role-reported-time": 0,
@@ -27,7 +27,7 @@ const ofReplicas = (name: string, since: string, summary: string): SessionComman
           "slave-repl-offset": 0,
           "replica-announced": 1,
         };
-        writeFacts(reply, facts, true);
+        writeFields(reply, facts, true);
       }
     },
   );
@@ -52,12 +52,12 @@ export const sentinels: SessionCommand = ofSentinel(
     reply.array(others.length);
     for (const member of others) {
       const facts = {
-        ...factsOf(member.id, "sentinel", member),
+        ...commonFields(member.id, "sentinel", member),
         "last-hello-message": 0,
         "voted-leader": "?",
         "voted-leader-epoch": 0,
       };
-      writeFacts(reply, facts, true);
+      writeFields(reply, facts, true);
     }
   },
 );
