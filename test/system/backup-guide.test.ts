@@ -1,0 +1,54 @@
+// Runs the commands of docs/backup.md against a standalone node, strict databases and a ring.
+import { expect, it } from "vitest";
+import { blocksOf, PageShell } from "./page-shell.ts";
+import { requireProgram } from "./programs.ts";
+import { until } from "./until.ts";
+
+const commandsOf = (heading: string) => blocksOf("docs/backup.md", heading)[0]!.text;
+
+/** Starts the nodes of a section and waits until they are ready. Returns a function that stops them. */
+async function start(shell: PageShell, heading: string, size: number) {
+  const output = await shell.start(`${commandsOf(heading)}jobs -p > pids; wait; echo all exited`);
+  for (let n = 1; n <= size; n++) {
+    const url = `http://127.0.0.1:${await shell.port(7200 + n)}/readyz`;
+    const isReady = async () => (await fetch(url, { method: "HEAD" }).catch(() => {}))?.ok === true;
+    await until(isReady, output);
+  }
+  return async () => {
+    await shell.run("kill $(cat pids)");
+    await until(() => output().includes("all exited"), output);
+  };
+}
+
+it.for([
+  ["Standalone node", 1, "Point-in-time exports"],
+  ["Strict databases", 3, "Online backup with an RDB export"],
+  ["Ring", 3, "Exporting a ring"],
+] as const)("docs/backup.md: %s", async ([mode, size, exportSection], context) => {
+  const shell = new PageShell(requireProgram(context, "redis-cli"));
+  const send = (command: string) => shell.run(`redis-cli -p ${7000 + size} ${command}`);
+  const expectOriginalData = async () => {
+    expect(await send("GET greeting")).toBe('"hello"\n');
+    expect(await send("EXPIRETIME greeting")).toBe("(integer) 99999999999\n");
+    expect(await send("-n 2 HGET user name")).toBe('"Ann"\n');
+  };
+
+  let stop = await start(shell, mode, size);
+  await send("SET greeting hello EXAT 99999999999");
+  await send("-n 2 HSET user name Ann");
+  await shell.run(commandsOf(exportSection));
+  await stop();
+  await shell.run(commandsOf("Offline backup of the data directory"));
+
+  await shell.run("rm -r data");
+  stop = await start(shell, mode, size);
+  expect(await send("GET greeting")).toBe("(nil)\n");
+  await shell.run(commandsOf("Restore from an RDB file"));
+  await expectOriginalData();
+  expect(await send("SET greeting overwritten")).toBe("OK\n");
+  await stop();
+
+  await shell.run(commandsOf("Restore a data directory"));
+  await start(shell, mode, size);
+  await expectOriginalData();
+});
