@@ -33,22 +33,20 @@ it.for([
     expect(await send("-n 2 HGET user name")).toBe('"Ann"\n');
   };
 
-  let stop = await start(shell, mode, size);
+  const stop = await start(shell, mode, size);
   await send("SET greeting hello EXAT 99999999999");
   await send("-n 2 HSET user name Ann");
   await shell.run(commandsOf(exportSection));
   await stop();
   await shell.run(commandsOf("Offline backup of the data directory"));
 
-  await shell.run("rm -r data");
-  stop = await start(shell, mode, size);
-  expect(await send("GET greeting")).toBe("(nil)\n");
-  await shell.run(commandsOf("Restore from an RDB file"));
-  await expectOriginalData();
-  expect(await send("SET greeting overwritten")).toBe("OK\n");
-  await stop();
-
+  await shell.run("rm -r data/*");
   await shell.run(commandsOf("Restore a data directory"));
   await start(shell, mode, size);
+  await expectOriginalData();
+
+  await send("FLUSHALL");
+  expect(await send("GET greeting")).toBe("(nil)\n");
+  await shell.run(commandsOf("Restore from an RDB file"));
   await expectOriginalData();
 });
