@@ -44,9 +44,9 @@ export function readSubscribeOptions(
 
 function readNames(given: unknown, name: string): readonly string[] {
   const names: unknown[] = Array.isArray(given) ? given : [given];
-  const other = names.find((each) => typeof each !== "string");
-  if (other === undefined) return names as string[];
-  throw badArgument(`${name} must be a string, not ${typeName(other)}`);
+  const index = names.findIndex((each) => typeof each !== "string");
+  if (index < 0) return names as string[];
+  throw badArgument(`${name} must be a string, not ${typeName(names[index])}`);
 }
 
 const READERS: OptionReaders<SubscribeOptions> = {

@@ -72,7 +72,13 @@ describe("client.subscribe()", () => {
     expect((await next).done).toBe(true);
     await settle();
     expect(await publish("a", "1")).toBe(0);
-    const wrong: unknown[] = [[], {}, { channel: "a" }, { channels: [1] }];
+    const wrong: unknown[] = [
+      [],
+      {},
+      { channel: "a" },
+      { channels: [1] },
+      { channels: [undefined] },
+    ];
     for (const to of wrong) {
       expect(() => client.subscribe(to as string)).toThrow(
         expect.objectContaining({ code: "BAD_ARGUMENT" }),
