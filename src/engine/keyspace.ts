@@ -102,11 +102,7 @@ export class Keyspaces<C extends Client = Client> {
    */
   ofTransaction({ database }: C, { queue, watched }: EndedTransaction): Keyspace<C> {
     if (this.all.length === 1) return this.#own;
-    const databases = [
-      database,
-      ...queue.selected(database),
-      ...watched.map((key) => key.database),
-    ];
+    const databases = [database, ...queue.selected, ...watched.map((key) => key.database)];
     return databases.map((index) => this.of(index)).find((one) => one !== this.#own) ?? this.#own;
   }
 }

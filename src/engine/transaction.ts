@@ -57,6 +57,8 @@ export class Transaction {
   readonly commands: Uint8Array[][] = [];
   /** The full name of each command, in lower case. */
   readonly names: string[] = [];
+  /** The database of each queued SELECT that will succeed. */
+  readonly selected: number[] = [];
   /** Undefined until a ring has seen the first key. */
   owner: KeyOwner | undefined;
   /** The total size of all queued arguments. */
@@ -71,18 +73,11 @@ export class Transaction {
     if (this.broken) return;
     this.commands.push(args.copy());
     this.names.push(row.fullName);
+    const selected = selectedBy(row.fullName, this.commands.at(-1)!);
+    if (selected !== undefined) this.selected.push(selected);
     this.bytes += args.totalBytes;
     if (row.write) this.writes = true;
     if (row.denyOom) this.denyOom = true;
-  }
-
-  /** Returns the database after each queued SELECT, starting from `database`. */
-  selected(database: number): number[] {
-    return this.names.flatMap((name, index) => {
-      if (name !== "select") return [];
-      database = databaseAfter(this.commands[index]!, database);
-      return [database];
-    });
   }
 
   /** Separates the commands on keys from the others. `database` is selected at the start. */
@@ -93,7 +88,7 @@ export class Transaction {
     const onKeys: QueuedCommand[] = [];
     const places = this.commands.map((args, index) => {
       const name = this.names[index]!;
-      if (name === "select") database = databaseAfter(args, database);
+      database = selectedBy(name, args) ?? database;
       return isOnKeys(name, args) ? onKeys.push({ database, args }) - 1 : undefined;
     });
     const merge: SplitTransaction["merge"] = (replies, runQueued) => (reply) => {
@@ -112,24 +107,16 @@ export class Transaction {
     this.broken = true;
     this.commands.length = 0;
     this.names.length = 0;
+    this.selected.length = 0;
     this.bytes = 0;
   }
 }
 
-/** Returns the database in which the client's next command will run, counting a queued SELECT. */
-export function nextDatabase(client: {
-  database: number;
-  transaction: Transaction | undefined;
-}): number {
-  const { database, transaction } = client;
-  const index = transaction?.names.lastIndexOf("select") ?? -1;
-  return index < 0 ? database : databaseAfter(transaction!.commands[index]!, database);
-}
-
-/** Returns the database that a SELECT names, or `before` if that SELECT will fail. */
-function databaseAfter(args: readonly Uint8Array[], before: number): number {
+/** Returns the database that a command selects. Undefined if it is not a valid SELECT. */
+function selectedBy(name: string, args: readonly Uint8Array[]): number | undefined {
+  if (name !== "select") return undefined;
   const text = latin1(args[1]!);
-  return /^(?:[0-9]|1[0-5])$/.test(text) ? Number(text) : before;
+  return /^(?:[0-9]|1[0-5])$/.test(text) ? Number(text) : undefined;
 }
 
 /**

@@ -3,7 +3,7 @@
 import type { Settings } from "../base/settings/settings.ts";
 import type { CommandRow } from "../engine/command-table.ts";
 import type { Keyspaces } from "../engine/keyspace.ts";
-import { nextDatabase, transactionTooLong } from "../engine/transaction.ts";
+import { transactionTooLong } from "../engine/transaction.ts";
 import type { Scripts } from "../scripts/scripts.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/commands/command.ts";
@@ -46,7 +46,7 @@ export function requireAdmission(
   if (!node.isInTransaction) node.clustering.redirects?.check(session, row, args);
   const { keyspaces } = node;
   if (keyspaces.guard.concerns(row.fullName)) {
-    keyspaces.guard.check(nextDatabase(session), row.fullName, args);
+    keyspaces.guard.check(transaction?.selected.at(-1) ?? session.database, row.fullName, args);
   }
   keyspaces.of(session.database).admit(session, row, args);
   if (transaction === undefined || row.facts.isRunInMulti) return;

@@ -37,6 +37,7 @@ describe.each([
   it.each([
     ["select 1 → move k 0", /^-ERR MOVE cannot/],
     ["select 0 → move k 1", /^-ERR MOVE cannot/],
+    ["select 0 → multi → select 1 → select 99 → move k 0", /^-ERR MOVE cannot/],
     ["select 1 → copy k c db 0", /^-ERR COPY cannot/],
     ["select 1 → copy k c db 1 db 0", /^-ERR COPY cannot/],
     ["select 0 → swapdb 0 1", /^-ERR SWAPDB cannot/],
