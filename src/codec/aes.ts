@@ -132,15 +132,15 @@ export function aesFace(instance: CodecInstance<AesExports>, native?: AesProvide
 export function decryptFailed(): CodecError {
   return new CodecError(
     "DECRYPT_FAILED",
-    "decryption failed, nothing was used: the sender has another key, or the bytes were changed",
+    "decryption failed, nothing was used: the sender has a different key, or the data was modified",
   );
 }
 
 function checkKey(key: Uint8Array, iv: Uint8Array): void {
   if (key.length !== BLOCK_BYTES) {
-    throw new CodecError("AES_BAD_KEY", `an AES-128 key has 16 bytes, this one has ${key.length}`);
+    throw new CodecError("AES_BAD_KEY", `an AES-128 key must be 16 bytes, got ${key.length}`);
   }
   if (iv.length !== BLOCK_BYTES) {
-    throw new CodecError("AES_BAD_IV", `an AES-CBC iv has 16 bytes, this one has ${iv.length}`);
+    throw new CodecError("AES_BAD_IV", `an AES-CBC IV must be 16 bytes, got ${iv.length}`);
   }
 }

@@ -73,25 +73,22 @@ export function capabilitiesFace(instance: CodecInstance<CapabilitiesExports>): 
 function refusal(status: number, at: number, found: number, length: number): CodecError {
   const [code, reason] = (
     [
-      ["CAP_TRUNCATED", `it ends at byte ${length}, inside what begins at byte ${at}`],
+      ["CAP_TRUNCATED", `it is truncated at byte ${length}, in the field at byte ${at}`],
       ["CAP_BAD_MAGIC", 'it does not begin with "CAP"'],
-      ["CAP_BAD_VERSION", `its version is ${found}, and only ${VERSION} is known`],
-      ["CAP_TOO_MANY_ENTRIES", `it has ${found} entries of at most ${CAP_MAX_ENTRIES}`],
+      ["CAP_BAD_VERSION", `its version is ${found}, but only ${VERSION} is supported`],
+      ["CAP_TOO_MANY_ENTRIES", `it has ${found} entries, and the limit is ${CAP_MAX_ENTRIES}`],
       [
         "CAP_NAME_TOO_LONG",
-        `the name at byte ${at} has ${found} bytes of at most ${CAP_MAX_NAME_BYTES}`,
+        `the name at byte ${at} has ${found} bytes, and the limit is ${CAP_MAX_NAME_BYTES}`,
       ],
       ["CAP_NON_ASCII_NAME", `the name at byte ${at} has the byte ${found}, which is not ASCII`],
       [
         "CAP_VALUE_TOO_LONG",
-        `the value at byte ${at} has ${found} bytes of at most ${CAP_MAX_VALUE_BYTES}`,
+        `the value at byte ${at} has ${found} bytes, and the limit is ${CAP_MAX_VALUE_BYTES}`,
       ],
     ] as const
   )[status - 1]!;
-  return new CodecError(
-    code,
-    `capability advertisement refused, nothing of it was used: ${reason}`,
-  );
+  return new CodecError(code, `invalid capability advertisement, nothing was used: ${reason}`);
 }
 
 /** Decodes an advertisement that has already been validated. */

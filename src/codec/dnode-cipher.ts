@@ -138,7 +138,7 @@ function cipherKey(sessionKey: Uint8Array): Uint8Array {
   if (sessionKey.length === SESSION_KEY_BYTES) return sessionKey.subarray(0, BLOCK_BYTES);
   throw new CodecError(
     "AES_BAD_KEY",
-    `a dnode session key has 32 bytes, this one has ${sessionKey.length}`,
+    `a dnode session key must be 32 bytes, got ${sessionKey.length}`,
   );
 }
 
@@ -147,7 +147,7 @@ function plainChunkBytes(mbufBytes: number): number {
   if (mbufBytes % BLOCK_BYTES !== 0 || mbufBytes < MIN_MBUF_BYTES || mbufBytes > MAX_MBUF_BYTES) {
     throw new CodecError(
       "DNODE_BAD_MBUF_SIZE",
-      `mbuf_size ${mbufBytes} is not a multiple of 16 from ${MIN_MBUF_BYTES} to ${MAX_MBUF_BYTES}: set it as the other nodes do`,
+      `mbuf_size ${mbufBytes} is not a multiple of 16 from ${MIN_MBUF_BYTES} to ${MAX_MBUF_BYTES}: use the same value as the other nodes`,
     );
   }
   return mbufBytes - MBUF_OVERHEAD_BYTES;

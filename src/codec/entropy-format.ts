@@ -62,7 +62,7 @@ const SIZES = {
   cipherBytes: { code: "ENTROPY_BAD_CIPHER_SIZE", least: 1, most: MAX_CHUNK_BYTES },
 } as const;
 
-const NOT_WHOLE = "the snapshot is not whole, have it sent again";
+const NOT_WHOLE = "the snapshot is incomplete, send it again";
 const NOT_WRITTEN = "nothing was written";
 
 /** Throws if a negotiated size is outside its valid range. */
@@ -100,7 +100,7 @@ export function refusal(status: number, values: readonly number[]): CodecError {
         `it begins with 0x${values[0]!.toString(16)}, not 0x${ENTROPY_MAGIC.toString(16)}`,
       );
     case 2:
-      return refused("ENTROPY_BAD_COMMAND", `its command ${values[1]} is not 1, send`);
+      return refused("ENTROPY_BAD_COMMAND", `its command is ${values[1]}, not 1 (send)`);
     case 3:
       return badSize("headerBytes", values[2]!);
     case 4:
@@ -132,7 +132,7 @@ export function tooLarge(found: number, limit: number, outcome?: string): CodecE
 }
 
 export function emptyChunk(outcome?: string): CodecError {
-  return refused("ENTROPY_EMPTY_CHUNK", "a chunk holds no bytes", outcome);
+  return refused("ENTROPY_EMPTY_CHUNK", "a chunk is empty", outcome);
 }
 
 function chunkTooLong(found: number, limit: string, outcome?: string): CodecError {

@@ -195,7 +195,7 @@ export class SnapshotOpener {
     if (plain.length > this.#left) {
       throw refused(
         "ENTROPY_OVERSHOOT",
-        `a chunk brings ${plain.length} bytes where ${this.#left} are left`,
+        `a chunk has ${plain.length} bytes, but only ${this.#left} remain`,
       );
     }
     this.#left -= plain.length;

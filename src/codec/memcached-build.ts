@@ -51,8 +51,8 @@ const BAD_LINE = "CLIENT_ERROR bad command line format";
  * line. The first entry is status 2.
  */
 const LINE_ERRORS: readonly (readonly [code: string, reply: string, text: string])[] = [
-  ["MEMCACHED_BAD_COMMAND", "ERROR", "no such command, or too few or too many words for it"],
-  ["MEMCACHED_BAD_LINE", BAD_LINE, "a word of the line has the wrong form"],
+  ["MEMCACHED_BAD_COMMAND", "ERROR", "unknown command, or wrong number of arguments"],
+  ["MEMCACHED_BAD_LINE", BAD_LINE, "an argument is malformed"],
   ["MEMCACHED_BAD_KEY", BAD_LINE, "a key is longer than 250 bytes, or has control characters"],
   [
     "MEMCACHED_BAD_DELETE",
@@ -69,7 +69,7 @@ const LINE_ERRORS: readonly (readonly [code: string, reply: string, text: string
     "CLIENT_ERROR invalid exptime argument",
     "the time is not a number of seconds",
   ],
-  ["MEMCACHED_BAD_CHUNK", "CLIENT_ERROR bad data chunk", "CR LF is missing behind the data"],
+  ["MEMCACHED_BAD_CHUNK", "CLIENT_ERROR bad data chunk", "CR LF is missing after the data"],
   [
     "MEMCACHED_TOO_LARGE",
     "SERVER_ERROR object too large for cache",

@@ -117,7 +117,7 @@ function line(words: readonly string[]): Uint8Array {
   if (text.length > MAX_LINE_BYTES) {
     throw new CodecError(
       "MEMCACHED_LONG_LINE",
-      `a line of ${text.length} bytes cannot be written, only up to ${MAX_LINE_BYTES}: ask for fewer keys at once`,
+      `cannot write a line of ${text.length} bytes, the limit is ${MAX_LINE_BYTES}: request fewer keys at once`,
     );
   }
   return fromLatin1(`${text}\r\n`);
@@ -133,7 +133,7 @@ function checkedKey(key: Uint8Array): string {
   if (key.length === 0 || key.length > MAX_MEMCACHED_KEY_BYTES || !isWord(text)) {
     throw new CodecError(
       "MEMCACHED_BAD_KEY",
-      `a key of ${key.length} bytes cannot be written: a key has 1 to ${MAX_MEMCACHED_KEY_BYTES}, without space or control characters`,
+      `a key of ${key.length} bytes cannot be written: a key must have 1 to ${MAX_MEMCACHED_KEY_BYTES} bytes and no spaces or control characters`,
     );
   }
   return text;
@@ -143,7 +143,7 @@ function checkedToken(token: string): string {
   if (token === "" || !isWord(token)) {
     throw new CodecError(
       "MEMCACHED_BAD_TOKEN",
-      `the token ${JSON.stringify(token)} cannot be written: it has characters, but no space or control characters`,
+      `the token ${JSON.stringify(token)} cannot be written: a token must be non-empty and have no spaces or control characters`,
     );
   }
   return token;

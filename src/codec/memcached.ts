@@ -118,8 +118,8 @@ const RECORD_FULL = 11;
 const REPLY_FULL = 7;
 
 const replyErrorOf = errorsOf("memcached reply", [
-  ["MEMCACHED_BAD_WORD", "no reply to this request begins like this"],
-  ["MEMCACHED_BAD_REPLY_LINE", "a line does not have the form that its first word announces"],
+  ["MEMCACHED_BAD_WORD", "the first word is unexpected"],
+  ["MEMCACHED_BAD_REPLY_LINE", "a line is malformed"],
   ["MEMCACHED_NO_CRLF", "a data block is not followed by CR LF"],
   ["MEMCACHED_LONG_VALUE", "a data block is longer than the limit"],
   ["MEMCACHED_LONG_LINE", "a line is longer than 64 KiB"],

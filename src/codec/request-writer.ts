@@ -71,7 +71,7 @@ export function writeRequest(
     request[at++] = CR;
     request[at++] = LF;
   }
-  if (at !== length) throw badArgument("its bytes have changed meanwhile");
+  if (at !== length) throw badArgument("an argument changed while it was being encoded");
   return request;
 }
 
@@ -137,7 +137,7 @@ function itemOf(
   if (item.length > maxBytes) throw longArgument(index, item.length, maxBytes);
   if (typeof item !== "string" || ASCII.test(item)) return item;
   if (/\p{Surrogate}/u.test(item)) {
-    throw badArgument(`argument ${index} has half of a surrogate pair, which has no bytes`);
+    throw badArgument(`argument ${index} has half of a surrogate pair, which UTF-8 cannot encode`);
   }
   const bytes = TEXT.encode(item);
   if (bytes.length > maxBytes) throw longArgument(index, bytes.length, maxBytes);
@@ -221,7 +221,7 @@ function wrongType(arg: unknown, index: number): CodecError {
   const type = typeName(arg);
   const isGone = ArrayBuffer.isView(arg) || type.endsWith("ArrayBuffer");
   const remedy = isGone
-    ? "whose bytes are gone: it was transferred"
+    ? "whose buffer is detached: it was transferred"
     : `but commands take only text, numbers, booleans and bytes${REMEDIES.get(type) ?? ""}`;
   return badArgument(`argument ${index} is ${type}, ${remedy}`);
 }
@@ -229,7 +229,7 @@ function wrongType(arg: unknown, index: number): CodecError {
 const REMEDIES: ReadonlyMap<string, string> = new Map([
   ["an array", ": spread it (...)"],
   ["a Promise", ": await it"],
-  ["an object", ": JSON.stringify() makes text of it"],
+  ["an object", ": convert it with JSON.stringify()"],
 ]);
 
 const tooMany = (count: number, most: number): CodecError =>

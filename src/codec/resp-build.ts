@@ -90,7 +90,7 @@ export class RespBuilder {
         return { type: "map", entries };
       }
       default:
-        throw new CodecError("RESP_TOKEN", `the codec wrote a token of no type (${kind})`);
+        throw new CodecError("RESP_TOKEN", `the codec wrote a token of unknown type (${kind})`);
     }
   }
 

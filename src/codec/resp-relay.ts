@@ -109,7 +109,8 @@ export class RespRelay {
    */
   stopAt(name: string, number: number): void {
     const bytes = TEXT.encode(name);
-    if (bytes.length === 0 || bytes.length > 32) throw new RangeError(`${name} is no name`);
+    if (bytes.length === 0 || bytes.length > 32)
+      throw new RangeError(`${name} is not a valid command name`);
     const at = this.#instance.place(bytes, SLACK_BYTES);
     this.#instance.exports.relayName(at, bytes.length, number);
   }

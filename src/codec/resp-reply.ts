@@ -61,24 +61,27 @@ export interface RespReplyExports extends CodecMemoryExports {
 const TOKENS_FULL = 20;
 
 const errorOf = errorsOf("reply", [
-  ["RESP_BAD_TYPE", "no type of reply begins with this byte"],
+  ["RESP_BAD_TYPE", "the type byte is unknown"],
   ["RESP_BAD_LINE", "a line has a CR or an LF without the other"],
   ["RESP_LONG_LINE", "a line is longer than 64 KiB"],
   ["RESP_BAD_INTEGER", "an integer is not a 64-bit number"],
   ["RESP_BAD_DOUBLE", "a double is not a number"],
   ["RESP_BAD_BIG_NUMBER", "a big number is not a number"],
   ["RESP_BAD_BOOLEAN", "a boolean is neither t nor f"],
-  ["RESP_BAD_NULL", "a null has something in it"],
+  ["RESP_BAD_NULL", "a null is not empty"],
   ["RESP_BAD_LENGTH", "the length of a bulk is not a number"],
   ["RESP_LONG_BULK", "a bulk is longer than 512 MiB"],
   ["RESP_BAD_COUNT", "the count of an aggregate is not a number"],
   ["RESP_TOO_MANY", "an aggregate has more than 16777216 elements"],
-  ["RESP_TOO_DEEP", "more than 32 aggregates are inside one another"],
+  ["RESP_TOO_DEEP", "aggregates are nested more than 32 levels deep"],
   ["RESP_NO_CRLF", "a bulk is not followed by CR LF"],
   ["RESP_BAD_VERBATIM", "a verbatim string has no format"],
-  ["RESP_BAD_CHUNK", "a chunk is outside of a streamed string, or something else is in one"],
-  ["RESP_BAD_END", "an end has no beginning, or something is missing before it"],
-  ["RESP_NESTED_PUSH", "a push is inside of another value"],
+  [
+    "RESP_BAD_CHUNK",
+    "a chunk is outside a streamed string, or a streamed string contains another type",
+  ],
+  ["RESP_BAD_END", "an end marker has no streamed aggregate, or comes too early"],
+  ["RESP_NESTED_PUSH", "a push is nested in another value"],
 ]);
 
 const HEADER_WORDS = 5;

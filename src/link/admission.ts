@@ -37,10 +37,10 @@ export class Admission {
     if ("refusal" in verdict) return { code: "NOT_ADMITTED", text: verdict.refusal };
     const { link } = verdict;
     if (link === self) {
-      return { code: "SELF", text: `both nodes say that they are ${nameOf(hello.facts)}` };
+      return { code: "SELF", text: `both nodes claim to be ${nameOf(hello.facts)}` };
     }
     if (dialled !== undefined && dialled.link !== link) {
-      const text = `the node at this address is ${nameOf(hello.facts)}, and another was expected; compare the configured addresses`;
+      const text = `the node at this address is ${nameOf(hello.facts)}, but a different node was expected; check the configured addresses`;
       return { code: "WRONG_PEER", text };
     }
     if (this.#parts.peers.find(link)?.isHeld === true) return HELD_DOWN;

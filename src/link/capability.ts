@@ -78,7 +78,7 @@ export class CapabilityRegistry {
     for (const capability of capabilities) {
       const { name, supportedValues } = capability;
       if (this.#capabilities.has(name)) throw badCapability(name, "is registered twice");
-      if (supportedValues.length === 0) throw badCapability(name, "supports no value");
+      if (supportedValues.length === 0) throw badCapability(name, "has no supported values");
       this.#capabilities.set(name, capability);
     }
     this.#entries = [...this.#capabilities.values()]
@@ -144,7 +144,7 @@ export class CapabilityRegistry {
       if (best !== undefined && best !== null) {
         const written = capability.encode(best);
         if (readValue(capability, written) !== undefined) return agreedOn(name, best, written);
-        this.#fault(name, "merge() has returned a value that it does not have");
+        this.#fault(name, "merge() returned a value that decode() rejects");
       }
     } catch (error) {
       this.#fault(name, error instanceof Error ? error.message : String(error));

@@ -78,7 +78,7 @@ export function describeFailure(
     case "dnode":
       return words(
         "PEER_VERSION_1",
-        `Closed the connection with ${at} (PEER_VERSION_1): it speaks only framing version 1, or is not a node, and this build needs version 2.`,
+        `Closed the connection with ${at} (PEER_VERSION_1): the peer speaks only framing version 1 or is not a node, and this node requires version 2.`,
       );
     case "silent":
       return words(
@@ -91,7 +91,7 @@ export function describeFailure(
       return words("timeout", `Closed the connection with ${at}: its handshake took too long.`);
     case "lost":
       if (!isDialled) return undefined;
-      return words("lost", `The connection with ${at} broke in the handshake.`);
+      return words("lost", `The connection with ${at} was lost during the handshake.`);
   }
 }
 

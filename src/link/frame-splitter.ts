@@ -65,7 +65,7 @@ export class FrameSplitter {
   #lengthAt(bytes: Uint8Array, at: number): number {
     const length = view(bytes).getUint32(at, true);
     if (length < FRAME_BYTES.header) {
-      throw new RingletError("BAD_FRAME", `a frame says that it has ${length} bytes`);
+      throw new RingletError("BAD_FRAME", `a frame has an invalid length of ${length} bytes`);
     }
     if (length > this.#maxFrameBytes) {
       throw new RingletError(

@@ -347,6 +347,6 @@ function keyLengthOf(frame: Uint8Array, type: string): number {
 export function badFrame(type: string, frame: Uint8Array): RingletError {
   return new RingletError(
     "BAD_FRAME",
-    `a ${type} frame of ${frame.length} bytes does not hold what it says; nothing of it was applied`,
+    `a ${type} frame of ${frame.length} bytes is malformed; nothing of it was applied`,
   );
 }

@@ -55,14 +55,17 @@ type AnyCapability = Capability<unknown>;
 export const capabilityList: OptionReader<readonly AnyCapability[]> = (given, at) => {
   if (!Array.isArray(given)) throw wrongOption(at, "a list of capabilities", given);
   if (given.length > CAP_MAX_ENTRIES) {
-    throw new SettingError(at, `there are ${given.length}, and at most ${CAP_MAX_ENTRIES} may be`);
+    throw new SettingError(
+      at,
+      `${given.length} capabilities exceed the limit of ${CAP_MAX_ENTRIES}`,
+    );
   }
   const names = new Set<string>();
   return given.map((each: unknown, i) => {
     const capability = capabilityOf(each, `${at}[${i}]`);
     if (names.has(capability.name)) {
       const name = JSON.stringify(capability.name);
-      throw new SettingError(`${at}[${i}].name`, `${name} is registered twice: leave one out`);
+      throw new SettingError(`${at}[${i}].name`, `${name} is registered twice: remove one`);
     }
     names.add(capability.name);
     return capability;
@@ -94,12 +97,12 @@ const READERS = {
 function capabilityOf(given: unknown, at: string): AnyCapability {
   const found = readOptions(READERS, partsOf(given), { at });
   const { name, supportedValues } = found;
-  if (name === undefined) throw new SettingError(`${at}.name`, "give it, too");
+  if (name === undefined) throw new SettingError(`${at}.name`, "a name is required");
   if (supportedValues === undefined || supportedValues.length === 0) {
-    throw new SettingError(`${at}.supportedValues`, "give at least one value");
+    throw new SettingError(`${at}.supportedValues`, "at least one value is required");
   }
   if ((found.encode === undefined) !== (found.decode === undefined)) {
-    throw new SettingError(at, "give both encode and decode, or neither");
+    throw new SettingError(at, "set both encode and decode, or neither");
   }
   checkName(name, `${at}.name`);
   const { encode = encodeJson, decode = decodeJson } = found;
@@ -129,15 +132,15 @@ function partsOf(given: unknown): unknown {
 function checkName(name: string, at: string): void {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what ASCII begins with
   if (!/^[\x00-\x7f]+$/.test(name))
-    throw new SettingError(at, "give ASCII characters, at least one");
+    throw new SettingError(at, "the name must be a non-empty ASCII string");
   if (name.length > CAP_MAX_NAME_BYTES) {
-    const reason = `it has ${name.length} characters, and may have ${CAP_MAX_NAME_BYTES}`;
+    const reason = `the name has ${name.length} characters, and the limit is ${CAP_MAX_NAME_BYTES}`;
     throw new SettingError(at, reason);
   }
   if (name.startsWith(OWN_PREFIX)) {
     throw new SettingError(
       at,
-      `names that begin with ${OWN_PREFIX} are those of nodes: use another`,
+      `names that begin with ${OWN_PREFIX} are reserved: use a different name`,
     );
   }
 }
@@ -148,7 +151,7 @@ function checkName(name: string, at: string): void {
  */
 function checkValues({ supportedValues, merge, encode, decode }: AnyCapability, at: string): void {
   if (supportedValues.length > CAP_MAX_VALUES) {
-    const reason = `there are ${supportedValues.length}, and at most ${CAP_MAX_VALUES} may be`;
+    const reason = `${supportedValues.length} values exceed the limit of ${CAP_MAX_VALUES}`;
     throw new SettingError(`${at}.supportedValues`, reason);
   }
   for (const [i, value] of supportedValues.entries()) {
@@ -157,17 +160,19 @@ function checkValues({ supportedValues, merge, encode, decode }: AnyCapability, 
     if (!(bytes instanceof Uint8Array))
       throw wrongOption(`${at}.encode`, "a Uint8Array back", bytes);
     if (bytes.length > CAP_MAX_VALUE_BYTES) {
-      const reason = `it takes ${bytes.length} bytes, and may take ${CAP_MAX_VALUE_BYTES}`;
+      const reason = `the encoded value has ${bytes.length} bytes, and the limit is ${CAP_MAX_VALUE_BYTES}`;
       throw new SettingError(own, reason);
     }
     const read = tried(`${at}.decode`, () => decode(bytes)) ?? undefined;
-    if (read === undefined)
-      throw new SettingError(own, "decode() does not read what encode() wrote");
+    if (read === undefined) throw new SettingError(own, "decode() rejects the output of encode()");
   }
   const best = tried(`${at}.merge`, () => merge(supportedValues));
   if (best instanceof Promise) {
     best.catch(() => undefined);
-    throw new SettingError(`${at}.merge`, "give a function that answers at once, not a promise");
+    throw new SettingError(
+      `${at}.merge`,
+      "the function must be synchronous, but returned a promise",
+    );
   }
 }
 
@@ -176,7 +181,10 @@ function tried<T>(at: string, run: () => T): T {
   try {
     return run();
   } catch (error) {
-    throw new SettingError(at, `it has thrown: ${error instanceof Error ? error.message : error}`);
+    throw new SettingError(
+      at,
+      `the function threw an error: ${error instanceof Error ? error.message : error}`,
+    );
   }
 }
 
@@ -196,7 +204,7 @@ function lastOfBoth(
 const encodeJson = (value: unknown): Uint8Array => {
   const json = JSON.stringify(value, inOrder);
   if (json === undefined)
-    throw new TypeError("JSON cannot hold one of the values; give encode and decode");
+    throw new TypeError("a value cannot be encoded as JSON; set encode and decode");
   return new TextEncoder().encode(json);
 };
 

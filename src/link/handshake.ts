@@ -187,7 +187,10 @@ export class Handshake {
         return;
       case "marker":
         if (this.#agreed === undefined) {
-          this.#end = { kind: "broken", reason: "it switched framing before it advertised" };
+          this.#end = {
+            kind: "broken",
+            reason: "it switched framing before sending an advertisement",
+          };
           return;
         }
         this.#framing = 2;
@@ -204,7 +207,7 @@ export class Handshake {
 
   #advertised({ data, entries }: Extract<OpeningEvent, { kind: "advertisement" }>): void {
     if (this.#peerAdvertisement !== undefined) {
-      this.#end = { kind: "broken", reason: "it advertised twice" };
+      this.#end = { kind: "broken", reason: "it sent two advertisements" };
       return;
     }
     const { role, registry } = this.#options;
@@ -265,12 +268,12 @@ export class Handshake {
     const { role, secret, requireEncryption, admit } = this.#options;
     const hello = decodeHello(body);
     if (hello === undefined) {
-      this.#refuse("BAD_HELLO", "the hello cannot be read");
+      this.#refuse("BAD_HELLO", "the hello is malformed");
       return;
     }
     this.#peer = { hello, body };
     if (hello.who === role) {
-      this.#refuse("REFLECTED", `both sides say that they are the ${role} of the connection`);
+      this.#refuse("REFLECTED", `both sides claim to be the ${role} of the connection`);
       return;
     }
     if (hello.secured !== secret.length > 0) {
@@ -284,7 +287,7 @@ export class Handshake {
     if (requireEncryption && !this.#encrypts) {
       this.#refuse(
         "NOT_ENCRYPTED",
-        `the ${role} of the connection requires encryption (require-encryption), and the ${hello.who} cannot encrypt; run all nodes where AES-256-GCM is available, or let none require it`,
+        `the ${role} of the connection requires encryption (require-encryption), and the ${hello.who} cannot encrypt; run all nodes where AES-256-GCM is available, or turn the setting off on all nodes`,
       );
       return;
     }
@@ -303,7 +306,7 @@ export class Handshake {
         "SECRET_MISMATCH",
         secret.length > 0
           ? "the cluster secrets of the two nodes differ; give all nodes the same one"
-          : "the two nodes have not read the same handshake; something between them changes it",
+          : "the two nodes saw different handshakes; a proxy or other device between them is modifying the traffic",
       );
       return;
     }

@@ -65,7 +65,7 @@ export class LinkHub {
     this.capabilities =
       options.capabilities ??
       new CapabilityRegistry(all, (name, reason) => {
-        const words = `The capability ${printable(name)} of this program has failed, and its lowest value holds: ${printable(reason)}.`;
+        const words = `The capability ${printable(name)} of this application failed, so its lowest value is used: ${printable(reason)}.`;
         this.#said.say(`capability ${name}`, reason, words);
       });
     advertisementOf(codec, this.capabilities.advertisement());
@@ -357,7 +357,9 @@ export class LinkHub {
       encrypted: session.isEncrypted,
     });
     if (this.#secret.length > 0 && !session.isEncrypted) {
-      log.warn(`The link with ${nameOf(hello.facts)} is not encrypted: one of the two cannot.`);
+      log.warn(
+        `The link with ${nameOf(hello.facts)} is not encrypted, because one of the two nodes does not support encryption.`,
+      );
     }
     events.opened(session);
     session.ping();

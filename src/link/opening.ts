@@ -80,7 +80,7 @@ export function advertisementOf(
 function tooLong({ length }: Uint8Array, limit: number): RingletError {
   return new RingletError(
     "ADVERTISEMENT_TOO_LONG",
-    `the capabilities take ${length} bytes of at most ${limit}; advertise fewer, or shorter ones`,
+    `the capabilities take ${length} bytes, and the limit is ${limit}; advertise fewer or shorter ones`,
   );
 }
 

@@ -139,7 +139,7 @@ export class RecordOpener {
     const plain = this.#plain.subarray(0, sealed.length - TAG_BYTES);
     const { cipher, nonce } = this.#key.next();
     if (!cipher.open(nonce, header, sealed, plain)) {
-      throw undecryptable("a record is not what the peer encrypted");
+      throw undecryptable("an encrypted record failed authentication");
     }
     return plain;
   }
@@ -149,7 +149,7 @@ export class RecordOpener {
 function lengthAt(bytes: Uint8Array, at: number): number {
   const length = view(bytes).getUint32(at, true);
   if (length <= TAG_BYTES || length > MAX_RECORD_BYTES + TAG_BYTES) {
-    throw undecryptable(`a record says that it has ${length} bytes`);
+    throw undecryptable(`an encrypted record has an invalid length of ${length} bytes`);
   }
   return length;
 }

@@ -118,7 +118,7 @@ export class LinkRequests {
       return Promise.reject(
         new RingletError(
           "LINK_BUSY",
-          `${exchange.waiting.size} requests already wait for the node; this one was not sent`,
+          `${exchange.waiting.size} requests are already waiting for the node; this request was not sent`,
         ),
       );
     }
@@ -130,7 +130,7 @@ export class LinkRequests {
         reject(
           new RingletError(
             "DEADLINE",
-            `the node did not answer within ${wait} ms; whether it has done what was asked is unknown`,
+            `the node did not answer within ${wait} ms; whether it ran the request is unknown`,
           ),
         );
       });
@@ -193,7 +193,7 @@ export class LinkRequests {
       reject(
         new RingletError(
           "LINK_LOST",
-          "the link to the node broke before it answered; whether it has done what was asked is unknown",
+          "the link to the node broke before it answered; whether it ran the request is unknown",
         ),
       );
     }
@@ -217,14 +217,14 @@ export class LinkRequests {
     const fail = (error: unknown) => answer(RESPONSE_STATUS.error, errorBody(error));
     const handler = this.#handlers.get(kind);
     if (handler === undefined) {
-      fail(new RingletError("UNKNOWN_KIND", `this node answers no requests of the kind ${kind}`));
+      fail(new RingletError("UNKNOWN_KIND", `this node does not support requests of kind ${kind}`));
       return;
     }
     if (exchange.running >= this.#maxPerLink) {
       fail(
         new RingletError(
           "LINK_BUSY",
-          `${exchange.running} requests of this link are already running`,
+          `${exchange.running} requests from this link are already running`,
         ),
       );
       return;
@@ -321,7 +321,7 @@ function nextId(exchange: Exchange): number {
 const tooManyLong = (): RingletError =>
   new RingletError(
     "LINK_BUSY",
-    `${MAX_HELD_BYTES} bytes of long values already wait for the link; nothing was sent`,
+    `${MAX_HELD_BYTES} bytes of large values are already queued for the link; nothing was sent`,
   );
 
 function errorBody(error: unknown): Uint8Array {

@@ -194,7 +194,7 @@ export class OpenLinkSession implements LinkSession {
         this.#endStream();
         return;
       default:
-        this.reject(`it sent a frame of the unknown type ${type}`);
+        this.reject(`it sent a frame of unknown type ${type}`);
     }
   }
 

@@ -151,7 +151,7 @@ export class SimDisk {
           if (this.usedBytes + bytes.length > this.maxBytes) {
             throw new RingletError(
               "DISK_FULL",
-              `there is no room for ${name}; nothing was written`,
+              `there is no free space for ${name}; nothing was written`,
             );
           }
           file.append(bytes);
@@ -165,7 +165,7 @@ export class SimDisk {
   }
 
   #create(name: string, file: StoredFile): void {
-    if (this.#files.has(name)) throw new RingletError("DISK_FAILED", `${name} is there already`);
+    if (this.#files.has(name)) throw new RingletError("DISK_FAILED", `${name} already exists`);
     this.#name(new Map([[name, file]]));
   }
 
@@ -176,7 +176,7 @@ export class SimDisk {
 
   #file(name: string): StoredFile {
     const file = this.#files.get(name);
-    if (file === undefined) throw new RingletError("DISK_FAILED", `there is no ${name}`);
+    if (file === undefined) throw new RingletError("DISK_FAILED", `${name} does not exist`);
     return file;
   }
 }

@@ -220,7 +220,7 @@ export class Network implements ConnectionNetwork {
         }
         const place = this.#places.get(name);
         if (place === undefined || this.#refusing.has(to.host)) {
-          answer(`dial ${name} refused`, () => fail("DIAL_REFUSED", "nobody listens there"));
+          answer(`dial ${name} refused`, () => fail("DIAL_REFUSED", "connection refused"));
           return;
         }
         const connection = this.#connect(process, host, to, place);

@@ -150,7 +150,8 @@ class Run {
       this.#report("liveness", `members did not join or leave: ${changes.pending}`);
     }
     const isWhole = await this.#eventually(() => this.#isWholeForLong(), HEAL_MS);
-    if (!isWhole) this.#report("liveness", `the cluster was not whole ${HEAL_MS} ms after healing`);
+    if (!isWhole)
+      this.#report("liveness", `the cluster was not healthy ${HEAL_MS} ms after healing`);
     const healedMs = world.nowMs;
     await world.advance(AFTER_MS + (cluster.departed.size > 0 ? HEARING_MS : 0));
     for (const client of this.#clients) client.stop();
@@ -309,7 +310,7 @@ class Run {
       if (served === undefined) continue;
       const { kernel } = served.node.store;
       const bytes = kernel.memory.buffer.byteLength;
-      if (bytes > MOST_MEMORY_BYTES) this.#report("memory", `${host} has taken ${bytes} bytes`);
+      if (bytes > MOST_MEMORY_BYTES) this.#report("memory", `${host} uses ${bytes} bytes`);
       const pending = pendingOf(served);
       if (pending !== 0) this.#report("memory", `${pending} requests are pending at ${host}`);
     }

@@ -92,7 +92,7 @@ describe("show that", () => {
     };
     const mutant = await mutants.load(change, "sim/group/memory-run.ts");
     const { problems } = await (mutant.runGroupInMemory as typeof runGroupInMemory)({ seed });
-    expect(problems.join()).toContain("has begun a log at");
+    expect(problems.join()).toContain("started a new log at");
   }, 120_000);
 
   it("a state is offered again that a leader sent while the link was opening", async () => {

@@ -252,7 +252,7 @@ export class DialledConnection implements StreamHandler, DnodeSession {
     for (const [id, { deadlineMs, reject }] of this.#waiting) {
       if (deadlineMs > nowMs) continue;
       this.#waiting.delete(id);
-      reject(new RingletError("DEADLINE", `${this.remoteAddress} has not answered in time`));
+      reject(new RingletError("DEADLINE", `${this.remoteAddress} did not reply in time`));
     }
     const overdue = this.#held.filter(({ deadlineMs }) => deadlineMs <= nowMs);
     if (overdue.length > 0) {
@@ -265,7 +265,7 @@ export class DialledConnection implements StreamHandler, DnodeSession {
   #notSent(): RingletError {
     return new RingletError(
       "LINK_DOWN",
-      `${this.remoteAddress} accepts no requests now; nothing was sent to it`,
+      `${this.remoteAddress} is not accepting requests; nothing was sent to it`,
     );
   }
 
@@ -278,10 +278,13 @@ export class DialledConnection implements StreamHandler, DnodeSession {
           this.#take(event.id)?.resolve(event.payload);
           break;
         case "unanswered":
-          this.#take(event.id)?.reject(lost("it has answered later requests, but not this one"));
+          this.#take(event.id)?.reject(
+            lost("the peer skipped this request and replied to later ones"),
+          );
           break;
         case "opening":
-          if (!this.#isProven) this.close("it speaks version 2, and was slow to say so");
+          if (!this.#isProven)
+            this.close("the peer speaks version 2, but its opening arrived late");
           break;
         case "end":
           this.close(`rejected: ${event.code}`);

@@ -64,7 +64,7 @@ export class HubConnections {
     return this.#served?.take(stream, (code) => {
       // A late opening is not worth logging, because the peer reconnects and sends it again.
       if (code === undefined || code === LATE_OPENING) return;
-      const words = `Closed a connection of a version 1 peer at ${host} (${code}): what it sent could not be served.`;
+      const words = `Closed a connection from a version 1 peer at ${host} (${code}): its input could not be processed.`;
       this.#hub.said.say(`version 1 ${host}`, code, words);
     });
   }

@@ -81,13 +81,13 @@ export function dialledKey(
 export function warnOfKeyLength({ key: { bits } }: PeerSecurity, log: Logger): void {
   if (bits < SAFE_BITS) {
     log.warn(
-      "The key of pem_key_file is too short to be safe. If the ring has no Dynomite nodes, give all nodes a key of at least 2048 bits.",
+      "The key in pem_key_file is too short to be safe. If the ring has no Dynomite nodes, give all nodes a key of at least 2048 bits.",
       { bits },
     );
   }
   if (bits > BITS_OF_C) {
     log.warn(
-      "The key of pem_key_file has more than 1024 bits, which makes Dynomite nodes crash. Use a key of 1024 bits if the ring has any.",
+      "The key in pem_key_file has more than 1024 bits, which makes Dynomite nodes crash. Use a 1024-bit key if the ring has Dynomite nodes.",
       { bits },
     );
   }

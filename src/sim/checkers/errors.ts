@@ -28,7 +28,7 @@ export function checkErrors(operations: readonly Operation[], facts: ErrorFacts)
     if (line.level !== "error") continue;
     if (facts.lossExpected && line.message.startsWith("All replicas of a range")) continue;
     if (facts.clocksAreOff && line.message.includes("coordinates no requests")) continue;
-    report(`${line.node} said at ${line.atMs.toFixed(1)} ms: ${line.message}`);
+    report(`${line.node} logged at ${line.atMs.toFixed(1)} ms: ${line.message}`);
   }
   for (const { id, reply, command, node } of operations) {
     if (!isError(reply) || !reply.error.includes("internal error")) continue;

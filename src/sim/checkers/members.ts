@@ -28,7 +28,7 @@ export function checkMembers(views: readonly MembersView[]): Problem[] {
   for (const { node, others } of views) {
     for (const { name, life, health } of others) {
       if (life === "active" && health === "alive") continue;
-      problems.push(`${node} holds ${name} for ${health ?? "unknown"}, ${life ?? "unheard of"}`);
+      problems.push(`${node} considers ${name} ${health ?? "unknown"}, ${life ?? "unheard of"}`);
     }
   }
   return problems.map((text) => ({ checker: CHECKER, text, operations: [] }));

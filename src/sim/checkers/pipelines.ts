@@ -21,7 +21,7 @@ export function checkPipelines(operations: readonly Operation[]): Problem[] {
       if (!isBehind || writer.client !== client || writer.connection !== connection) continue;
       problems.push({
         checker: CHECKER,
-        text: `${command.join(" ")} by ${client} at ${node} returned ${JSON.stringify(value)}, which the same connection wrote behind it`,
+        text: `${command.join(" ")} by ${client} at ${node} returned ${JSON.stringify(value)}, which the same connection wrote after it`,
         operations: [operation.id, writer.id],
       });
     }

@@ -295,7 +295,7 @@ class RegisterCheck {
     const why =
       refused === undefined
         ? "which nobody had written by then"
-        : "the write of which was answered as not done";
+        : "whose write was reported as failed";
     this.#report(`${told(read)}, ${why}`, [read.operation, refused]);
   }
 

@@ -34,7 +34,7 @@ export function checkReplicas({ states, ownersOf }: ReplicaFacts): Problem[] {
   }
   return [
     ...report("replicas differ in", differing),
-    ...report("nodes hold what is not theirs:", misplaced),
+    ...report("nodes hold keys that they do not own:", misplaced),
   ];
 }
 

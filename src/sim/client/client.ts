@@ -250,7 +250,8 @@ class ClientSession implements StreamHandler {
       return;
     }
     const operation = this.pending.shift();
-    if (operation === undefined) throw new Error(`a reply to nothing: ${JSON.stringify(reply)}`);
+    if (operation === undefined)
+      throw new Error(`a reply without a request: ${JSON.stringify(reply)}`);
     operation.answer(reply);
     if (--this.#pipelines[0]! === 0) this.#pipelines.shift();
   }

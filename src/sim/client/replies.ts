@@ -55,7 +55,7 @@ function readReply(text: string, start: number): Read | undefined {
     case "*":
       return readItems(text, end, Number(line));
   }
-  throw new Error(`no reply: ${JSON.stringify(text.slice(start, start + 99))}`);
+  throw new Error(`invalid reply: ${JSON.stringify(text.slice(start, start + 99))}`);
 }
 
 function readBulk(text: string, start: number, length: number): Read | undefined {

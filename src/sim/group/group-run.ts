@@ -111,7 +111,7 @@ class GroupRun {
       isQuiet = true;
     });
     if (!(await world.until(() => isQuiet, HEALING_MS))) {
-      this.#problems.push("a change of the members never ends");
+      this.#problems.push("a membership change never completed");
     }
     const nodes = this.#group.members;
     for (const node of nodes) {
@@ -142,12 +142,12 @@ class GroupRun {
   #check(): void {
     const { world, members: nodes } = this.#group;
     for (const { process, error } of world.failures) {
-      this.#problems.push(`${process} has thrown: ${error}`);
+      this.#problems.push(`${process} threw: ${error}`);
     }
     for (const [{ name }, operations] of this.#operations) {
       const wrong = whyNotLinearizable(operations);
       if (wrong === undefined) continue;
-      this.#problems.push(`${name} has no order:\n  ${wrong.map(lineOf).join("\n  ")}`);
+      this.#problems.push(`${name} is not linearizable:\n  ${wrong.map(lineOf).join("\n  ")}`);
     }
     const states = nodes.map(({ group }) => group && [...group.state.parts()].map(toHex).join());
     if (new Set(states).size > 1) this.#problems.push("nodes have different states");
@@ -163,7 +163,7 @@ class GroupRun {
       this.#group.members.some(({ name }) => name === node),
     );
     if (voters.length >= 3 && racks.size === 3 && areMembers) return;
-    this.#problems.push(`these vote in the end: ${voters.join(", ")}`);
+    this.#problems.push(`unexpected final voters: ${voters.join(", ")}`);
   }
 
   // ---- Clients ----

@@ -83,7 +83,7 @@ export class GroupWorld {
   async start(): Promise<void> {
     for (const node of this.members) node.start();
     const isOnline = () => this.members.every(({ group }) => group?.isOnline);
-    if (!(await this.world.until(isOnline, 60_000))) throw new Error("no group has begun");
+    if (!(await this.world.until(isOnline, 60_000))) throw new Error("the group did not start");
   }
 
   node(index: number): GroupNode {

@@ -90,7 +90,7 @@ class MemoryRun {
     await world.advance(1000);
     for (const node of nodes) this.#checkValues(node);
     for (const { process, error } of world.failures) {
-      this.#problems.push(`${process} has thrown: ${error}`);
+      this.#problems.push(`${process} threw: ${error}`);
     }
     const { size } = this.#answered;
     return {
@@ -108,7 +108,7 @@ class MemoryRun {
     for (const node of this.#group.nodes) {
       if (node.name === name || node.group?.holdsLog !== true) continue;
       const at = this.#group.world.nowMs;
-      this.#problems.push(`${name} has begun a log at ${at}, while ${node.name} had one`);
+      this.#problems.push(`${name} started a new log at ${at}, while ${node.name} had one`);
     }
   }
 
@@ -120,7 +120,8 @@ class MemoryRun {
   #checkValues(node: GroupNode): void {
     const values = this.#valuesOf(node);
     const lost = [...this.#answered].filter((value) => values?.get(bytesOf(value)) === undefined);
-    if (lost.length > 0) this.#problems.push(`${node.name} lacks ${lost}, which was answered`);
+    if (lost.length > 0)
+      this.#problems.push(`${node.name} is missing the acknowledged values ${lost}`);
   }
 
   async #client(at: number): Promise<void> {

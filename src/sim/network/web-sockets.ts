@@ -99,7 +99,7 @@ class SimWebSocket implements MessageSocket, StreamHandler {
   }
 
   closed(error?: Error): void {
-    const cut = () => new RingletError("CLOSED", "the WebSocket has ended without a word");
+    const cut = () => new RingletError("CLOSED", "the WebSocket closed without a close frame");
     this.stream.closed(error ?? (this.#isOver ? undefined : cut()));
   }
 }

@@ -202,7 +202,7 @@ class StrictRun {
     const { world } = this.#group;
     for (const node of this.#group.members) node.start();
     const isWell = () => this.#isWell;
-    if (!(await world.until(isWell, HEALING_MS))) throw new Error("the members have not begun");
+    if (!(await world.until(isWell, HEALING_MS))) throw new Error("the members did not start");
     const clients = Array.from({ length: CLIENTS }, (_, at) => this.#client(at));
     const faults = this.#makeFaults();
     const changes = this.#coming?.run(() => this.#isOver);
@@ -214,7 +214,7 @@ class StrictRun {
       isQuiet = true;
     });
     if (!(await world.until(() => isQuiet, HEALING_MS))) {
-      this.#problems.push("a change of the members never ends");
+      this.#problems.push("a membership change never completed");
     }
     for (const node of this.#group.members) {
       node.process?.resume();
@@ -247,7 +247,7 @@ class StrictRun {
 
   #check(): void {
     for (const { process, error } of this.#group.world.failures) {
-      this.#problems.push(`${process} has thrown: ${error}`);
+      this.#problems.push(`${process} threw: ${error}`);
     }
     for (const [key, operations] of this.#operations) {
       const wrong = whyNotLinearizable(operations);
@@ -256,7 +256,7 @@ class StrictRun {
         ({ call, begin, answered }) =>
           `${begin.toFixed(1)} to ${answered?.at.toFixed(1) ?? "?"}: ${call.text} → ${answered?.answer.trimEnd() ?? "?"}`,
       );
-      this.#problems.push(`${key} has no order:\n  ${lines.slice(-40).join("\n  ")}`);
+      this.#problems.push(`${key} is not linearizable:\n  ${lines.slice(-40).join("\n  ")}`);
     }
     // A repair would hide the difference from the comparisons below, so report it here.
     if (this.#members.some(({ checks }) => (checks?.differences ?? 0) > 0)) {

@@ -138,5 +138,5 @@ it("a function of the program that fails harms no link: the lowest value holds, 
   fails = true;
   await linked([one, await start(1, [sound])]);
   expect(one.capability(addresses[1]!, "broken")).toBe(1);
-  expect(warnings.join("\n")).toMatch(/The capability broken .* has failed, .*: no idea\./);
+  expect(warnings.join("\n")).toMatch(/The capability broken .* failed, .*: no idea\./);
 });

@@ -102,15 +102,15 @@ const entry = (name: string, ...rest: Buffer[]) =>
   Buffer.concat([Buffer.from("CAP\u0001"), u32(1), u32(name.length).subarray(0, 2), ...rest]);
 
 it.each([
-  ["ends too soon", entry("framing", Buffer.from("fra")), /ends at byte 13/],
+  ["ends too soon", entry("framing", Buffer.from("fra")), /truncated at byte 13/],
   ["has another magic", Buffer.from("CAPS\0\0\0\0\0"), /version is 83/],
   ["has 1,025 entries", Buffer.concat([Buffer.from("CAP\u0001"), u32(1025)]), /1025 entries/],
-  ["has a name of 257 bytes", entry("x".repeat(257)), /257 bytes of at most 256/],
+  ["has a name of 257 bytes", entry("x".repeat(257)), /257 bytes, and the limit is 256/],
   ["has a name that is not ASCII", entry("x", Buffer.from([0xe9, 0, 0])), /not ASCII/],
   [
     "has a value of 16,385 bytes",
     entry("x", Buffer.from("x\u0001\0"), u32(16_385)),
-    /16385 bytes of at most 16384/,
+    /16385 bytes, and the limit is 16384/,
   ],
 ])("an advertisement that %s is refused whole, and the node goes on", async (_, bytes, reason) => {
   const peer = await LinkPeer.dial(port);

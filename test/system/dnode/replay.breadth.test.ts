@@ -89,7 +89,7 @@ async function play(
   const got = await peer.frames(recorded.length);
   const isComparable = (_: unknown, i: number) =>
     !MISSING.test(decrypt(bodyOf(commands[i]!))) && decrypt(bodyOf(recorded[i]!)) !== STOPPED;
-  const isClosed = node.log.includes("Closed a connection of a version 1 peer");
+  const isClosed = node.log.includes("Closed a connection from a version 1 peer");
   return {
     count: recorded.length,
     wanted: recorded

@@ -198,7 +198,7 @@ test("where one side requires encryption and the other cannot, it is refused, wi
   const bare = { crypto: { hmacSha256: nodeLinkCrypto.hmacSha256 } };
   const strict = { requireEncryption: true };
   const text = (requires: string, cannot: string) =>
-    `the ${requires} of the connection requires encryption (require-encryption), and the ${cannot} cannot encrypt; run all nodes where AES-256-GCM is available, or let none require it`;
+    `the ${requires} of the connection requires encryption (require-encryption), and the ${cannot} cannot encrypt; run all nodes where AES-256-GCM is available, or turn the setting off on all nodes`;
   const asAcceptor = talk(side("dialler", bare), side("acceptor", strict));
   expect(refusals(asAcceptor)).toEqual([
     ["refused", "NOT_ENCRYPTED", text("acceptor", "dialler")],

@@ -129,7 +129,7 @@ test("errors of a handler reach the asker with their code", async () => {
   await world.advance(10);
   expect(typed).toEqual(["MOVED: it is\nelsewhere"]);
   expect(untyped).toEqual(["INTERNAL: a bug"]);
-  expect(unknown).toEqual(["UNKNOWN_KIND: this node answers no requests of the kind 99"]);
+  expect(unknown).toEqual(["UNKNOWN_KIND: this node does not support requests of kind 99"]);
 });
 
 test("a request without a response ends at its deadline, and a late response is passed over", async () => {
@@ -140,7 +140,7 @@ test("a request without a response ends at its deadline, and a late response is 
   expect([never, late]).toEqual([[], []]);
   await world.advance(2);
   expect(never).toEqual([
-    "DEADLINE: the node did not answer within 500 ms; whether it has done what was asked is unknown",
+    "DEADLINE: the node did not answer within 500 ms; whether it ran the request is unknown",
   ]);
   await world.advance(500);
   expect(late).toEqual(never);

@@ -83,7 +83,7 @@ test.each(TAMPERS)(
     expect(other.ends).toEqual(["0 undecryptable"]);
     expect(other.hub.counters.decryptFailures).toBe(1);
     expect(other.warnings).toEqual([
-      expect.stringMatching(/^Closed the link to node0:\d+: a record /),
+      expect.stringMatching(/^Closed the link to node0:\d+: an encrypted record /),
     ]);
     // At most the genuine one of a pair has come through.
     const frames = other.frames.get(other.openedSessions.find(({ link }) => link === 0)!)!;

@@ -198,11 +198,11 @@ describe("members", () => {
       "members hold different records: a 1, b 1f",
     ]);
     expect(found(view("a", { health: "dead" }), view("b", { life: "joining" }))).toEqual([
-      "a holds x for dead, active",
-      "b holds x for alive, joining",
+      "a considers x dead, active",
+      "b considers x alive, joining",
     ]);
     expect(found(view("a", { health: undefined, life: undefined }))).toEqual([
-      "a holds x for unknown, unheard of",
+      "a considers x unknown, unheard of",
     ]);
   });
 });

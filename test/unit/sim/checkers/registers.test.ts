@@ -193,7 +193,7 @@ describe("a history that breaks one is found:", () => {
     [
       "a value whose write was answered as not done",
       (h) => h.add("SET r a", [0, 1], NO_QUORUM).add("GET r", [2, 3], "a", ONE),
-      /the write of which was answered as not done/,
+      /whose write was reported as failed/,
     ],
     [
       "a value of another register",
