@@ -38,7 +38,7 @@ export interface EntropyReader {
  * Initial buffer size for an incomplete chunk. It is small so that a length prefix alone cannot
  * make the decoder allocate megabytes.
  */
-const FIRST_ROOM_BYTES = 4096;
+const FIRST_BUFFER_BYTES = 4096;
 
 type Awaiting = "negotiation" | "header" | "length" | "chunk" | "nothing";
 
@@ -53,7 +53,7 @@ export class SnapshotOpener {
   #awaiting: Awaiting = "negotiation";
   /** Length of the item being read. `#have` counts how many of its bytes are buffered. */
   #needed = NEGOTIATION_BYTES;
-  #room = new Uint8Array(0);
+  #buffer = new Uint8Array(0);
   #have = 0;
   #negotiation: EntropyNegotiation | undefined;
   #header: SnapshotHeader | undefined;
@@ -98,7 +98,7 @@ export class SnapshotOpener {
       return this.#take(bytes);
     } catch (error) {
       this.#failure = error;
-      this.#room = new Uint8Array(0);
+      this.#buffer = new Uint8Array(0);
       throw error;
     }
   }
@@ -125,13 +125,13 @@ export class SnapshotOpener {
       const part = bytes.subarray(at, at + missing);
       at += part.length;
       if (part.length < missing) {
-        this.#keep(part);
+        this.#append(part);
       } else if (this.#have === 0) {
         this.#read(part, opened);
       } else {
-        this.#keep(part);
+        this.#append(part);
         this.#have = 0;
-        this.#read(this.#room.subarray(0, this.#needed), opened);
+        this.#read(this.#buffer.subarray(0, this.#needed), opened);
       }
     }
     return opened;
@@ -141,14 +141,16 @@ export class SnapshotOpener {
    * Buffers part of an item. The buffer grows with the bytes received, never with the announced
    * length.
    */
-  #keep(part: Uint8Array): void {
+  #append(part: Uint8Array): void {
     const length = this.#have + part.length;
-    if (length > this.#room.length) {
-      const room = new Uint8Array(Math.min(this.#needed, Math.max(2 * length, FIRST_ROOM_BYTES)));
-      room.set(this.#room.subarray(0, this.#have));
-      this.#room = room;
+    if (length > this.#buffer.length) {
+      const buffer = new Uint8Array(
+        Math.min(this.#needed, Math.max(2 * length, FIRST_BUFFER_BYTES)),
+      );
+      buffer.set(this.#buffer.subarray(0, this.#have));
+      this.#buffer = buffer;
     }
-    this.#room.set(part, this.#have);
+    this.#buffer.set(part, this.#have);
     this.#have = length;
   }
 

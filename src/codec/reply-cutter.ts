@@ -74,7 +74,7 @@ export class ReplyCutter {
   readonly #instance: CodecInstance;
   readonly #face: ReplyRun;
   /** The saved scanner state for the current reply. All zeros between replies. */
-  readonly #kept: Uint8Array;
+  readonly #savedState: Uint8Array;
   readonly #need: DataView;
   /** An incomplete line, which is scanned again together with the next chunk. */
   #line: Uint8Array | undefined;
@@ -86,8 +86,8 @@ export class ReplyCutter {
   constructor(instance: CodecInstance, face: ReplyRun) {
     this.#instance = instance;
     this.#face = face;
-    this.#kept = new Uint8Array(face.stateBytes);
-    this.#need = new DataView(this.#kept.buffer);
+    this.#savedState = new Uint8Array(face.stateBytes);
+    this.#need = new DataView(this.#savedState.buffer);
   }
 
   /**
@@ -109,7 +109,7 @@ export class ReplyCutter {
     const instance = this.#instance;
     const input = instance.place(bytes, SLACK_BYTES);
     const { state, stateBytes, result, run } = this.#face;
-    if (this.#isBegun) instance.bytes.set(this.#kept, state);
+    if (this.#isBegun) instance.bytes.set(this.#savedState, state);
     else instance.bytes.fill(0, state, state + stateBytes);
     const { length } = bytes;
     let at = 0;
@@ -140,7 +140,7 @@ export class ReplyCutter {
       }
       at += read;
       if (status === INCOMPLETE) {
-        this.#kept.set(instance.bytes.subarray(state, state + stateBytes));
+        this.#savedState.set(instance.bytes.subarray(state, state + stateBytes));
         const whole = data.getUint32(result + 4, true);
         this.isMidReply = read > whole || (replies === 0 && this.isMidReply);
         this.#isBegun = this.isMidReply;
@@ -172,9 +172,9 @@ export class ReplyCutter {
     const replies = data.getUint32(result + 8, true);
     const end = at + data.getUint32(result + 12, true);
     const given = data.getUint32(result + 16, true);
-    this.#kept.set(instance.bytes.subarray(state, state + stateBytes));
+    this.#savedState.set(instance.bytes.subarray(state, state + stateBytes));
     this.#isBegun = status === INCOMPLETE;
-    this.isMidReply = this.#kept[VALUE_GIVEN] === 1;
+    this.isMidReply = this.#savedState[VALUE_GIVEN] === 1;
     if (given > 0) {
       taker.take(instance.bytes.subarray(input + outAt, input + outAt + given), replies);
     }

@@ -11,7 +11,7 @@ const CR = 13;
 const LF = 10;
 
 /** Capacity that clear() shrinks a larger buffer to, in bytes. */
-const KEPT_BYTES = 64 * 1024;
+const RETAINED_BYTES = 64 * 1024;
 const SHORT_BYTES = 48;
 
 /**
@@ -65,7 +65,7 @@ export class RespWriter {
   /** Discards the output. */
   clear(): void {
     this.#length = 0;
-    if (this.#bytes.length > KEPT_BYTES) this.#bytes = new Uint8Array(KEPT_BYTES);
+    if (this.#bytes.length > RETAINED_BYTES) this.#bytes = new Uint8Array(RETAINED_BYTES);
   }
 
   /**

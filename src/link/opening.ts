@@ -146,7 +146,7 @@ export class OpeningReader {
   readonly #codec: LinkCodec;
   readonly #maxBytes: number;
   readonly #skipsJunk: boolean;
-  #kept: Uint8Array = NOTHING;
+  #buffered: Uint8Array = NOTHING;
   #hasAdvertisement = false;
 
   /**
@@ -164,7 +164,7 @@ export class OpeningReader {
    * bytes of that traffic.
    */
   get unread(): Uint8Array {
-    return this.#kept;
+    return this.#buffered;
   }
 
   /**
@@ -172,7 +172,7 @@ export class OpeningReader {
    * "dnode" or "broken" event.
    */
   push(bytes: Uint8Array): OpeningEvent[] {
-    const input = this.#kept.length === 0 ? bytes : concat([this.#kept, bytes]);
+    const input = this.#buffered.length === 0 ? bytes : concat([this.#buffered, bytes]);
     const events: OpeningEvent[] = [];
     let at = 0;
     while (at < input.length) {
@@ -214,12 +214,12 @@ export class OpeningReader {
         return [...events, broken(error instanceof Error ? error.message : String(error))];
       }
     }
-    this.#kept = input.slice(at);
+    this.#buffered = input.slice(at);
     return events;
   }
 
   #dnode(input: Uint8Array, at: number): OpeningEvent {
-    this.#kept = input.slice(at);
+    this.#buffered = input.slice(at);
     return { kind: "dnode" };
   }
 }

@@ -44,10 +44,10 @@ export function deriveKeys(
   const salt = concat([nonces.dialler, nonces.acceptor]);
   const prk = hkdfExtract(crypto, salt, secret);
   const key = (label: string) => hkdfExpandKey(crypto, prk, `ringlet link 2 ${label}`);
-  const said = [advertisements.dialler, advertisements.acceptor, hellos.dialler, hellos.acceptor];
+  const parts = [advertisements.dialler, advertisements.acceptor, hellos.dialler, hellos.acceptor];
   // Omit these parts if both are empty, to match peers that do not know the CAPABILITIES frame.
-  if (more.dialler.length + more.acceptor.length > 0) said.push(more.dialler, more.acceptor);
-  const transcript = concat(said.flatMap((part) => [lengthOf(part), part]));
+  if (more.dialler.length + more.acceptor.length > 0) parts.push(more.dialler, more.acceptor);
+  const transcript = concat(parts.flatMap((part) => [lengthOf(part), part]));
   const proof = (role: LinkRole) => crypto.hmacSha256(key(`${role}'s proof`), transcript);
   return {
     proofs: { dialler: proof("dialler"), acceptor: proof("acceptor") },

@@ -24,7 +24,7 @@ export const MAX_RECORD_BYTES = 64 * 1024;
 const LENGTH_BYTES = 4;
 const OVERHEAD_BYTES = LENGTH_BYTES + TAG_BYTES;
 /** Maximum size of the output buffer that a RecordSealer retains between calls. */
-const KEPT_BYTES = 4 * (MAX_RECORD_BYTES + OVERHEAD_BYTES);
+const RETAINED_BYTES = 4 * (MAX_RECORD_BYTES + OVERHEAD_BYTES);
 
 /** The current key and nonce counter of one direction. */
 class RecordKey {
@@ -67,7 +67,7 @@ export class RecordSealer {
   seal(plain: Uint8Array): Uint8Array {
     const count = Math.ceil(plain.length / MAX_RECORD_BYTES);
     const total = plain.length + count * OVERHEAD_BYTES;
-    const out = this.#room(total);
+    const out = this.#outputBuffer(total);
     let at = 0;
     for (let from = 0; from < plain.length; from += MAX_RECORD_BYTES) {
       const part = plain.subarray(from, from + MAX_RECORD_BYTES);
@@ -81,10 +81,10 @@ export class RecordSealer {
     return out.subarray(0, total);
   }
 
-  #room(length: number): Uint8Array {
-    if (length > KEPT_BYTES) return new Uint8Array(length);
+  #outputBuffer(length: number): Uint8Array {
+    if (length > RETAINED_BYTES) return new Uint8Array(length);
     if (this.#out.length < length) {
-      this.#out = new Uint8Array(Math.min(KEPT_BYTES, 2 * length));
+      this.#out = new Uint8Array(Math.min(RETAINED_BYTES, 2 * length));
     }
     return this.#out;
   }

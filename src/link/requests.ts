@@ -203,7 +203,7 @@ export class LinkRequests {
   #run(session: LinkSession, frame: Uint8Array): void {
     const { id, timeoutMs, kind, body } = decodeRequest(frame);
     if (timeoutMs === 0 && this.#brief.has(kind)) {
-      this.#hear(session, kind, body);
+      this.#runOneWay(session, kind, body);
       return;
     }
     const exchange = this.#exchangeOf(session);
@@ -255,7 +255,7 @@ export class LinkRequests {
   }
 
   /** Runs the handler of a one-way request. Errors are ignored, because no requester is waiting. */
-  #hear({ link }: LinkSession, kind: number, body: Uint8Array): void {
+  #runOneWay({ link }: LinkSession, kind: number, body: Uint8Array): void {
     try {
       this.#handlers.get(kind)!({ link, body, deadline: this.#runtime.monotonic() });
     } catch {}

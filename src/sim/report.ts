@@ -18,7 +18,9 @@ export function describeRun(report: RunReport): string {
     `nodes: ${plan.places.map(({ host, datacenter, rack }) => `${host} ${datacenter}/${rack}`).join(", ")}`,
     `settings: ${JSON.stringify(plan.settings)} ${JSON.stringify({ ...plan.cluster, secret: undefined })}${plan.webSockets === true ? ", over WebSockets" : ""}`,
     ...problems.slice(0, MOST_PROBLEMS).map(({ checker, text }) => `  ${checker}: ${short(text)}`),
-    ...problems.slice(0, 1).flatMap((problem) => tellOperations(problem.operations, operations)),
+    ...problems
+      .slice(0, 1)
+      .flatMap((problem) => describeOperations(problem.operations, operations)),
     ...(problems.length > MOST_PROBLEMS ? [`  and ${problems.length - MOST_PROBLEMS} more`] : []),
     `faults:${faults.length === 0 ? " none" : ""}`,
     ...faults.map((fault) => `  ${describeFault(fault)}`),
@@ -31,11 +33,11 @@ function short(text: string): string {
   return text.replaceAll(/_x+/g, "_");
 }
 
-function tellOperations(ids: readonly number[], operations: readonly Operation[]): string[] {
+function describeOperations(ids: readonly number[], operations: readonly Operation[]): string[] {
   return [...new Set(ids)].slice(0, MOST_OPERATIONS).map((id) => {
     const { command, client, node, invokedMs, endedMs, reply, outcome } = operations[id]!;
     const span = `${invokedMs.toFixed(3)}–${endedMs?.toFixed(3) ?? "…"} ms`;
-    const said = short(JSON.stringify(reply ?? null)).slice(0, 120);
-    return `    #${id} ${short(command.join(" ")).slice(0, 120)} by ${client} at ${node}, ${span}: ${outcome} ${said}`;
+    const replyText = short(JSON.stringify(reply ?? null)).slice(0, 120);
+    return `    #${id} ${short(command.join(" ")).slice(0, 120)} by ${client} at ${node}, ${span}: ${outcome} ${replyText}`;
   });
 }

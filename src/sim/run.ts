@@ -336,11 +336,11 @@ class Run {
     await this.#eventually(() => answers.size === this.#cluster.nodes.length, HEAL_MS);
     const final = new Map<string, string>();
     for (const [i, register] of registers.entries()) {
-      const said = this.#cluster.nodes.map(({ host }) => answers.get(host)?.[i]);
-      const [value] = said;
-      if (said.some((each) => each !== value || isError(each))) {
+      const replies = this.#cluster.nodes.map(({ host }) => answers.get(host)?.[i]);
+      const [value] = replies;
+      if (replies.some((each) => each !== value || isError(each))) {
         const texts = this.#cluster.nodes.map(
-          ({ host }, n) => `${host} ${JSON.stringify(said[n])}`,
+          ({ host }, n) => `${host} ${JSON.stringify(replies[n])}`,
         );
         this.#report("audit", `nodes answer differently for ${register}: ${texts.join(", ")}`);
         return undefined;

@@ -41,8 +41,8 @@ export class FrameReader {
   #other: DnodeOptions["payload"] | undefined;
   readonly #counters: DnodeCounters;
   /** The buffered start of an incomplete frame. */
-  #kept: Uint8Array[] = [];
-  #keptBytes = 0;
+  #buffered: Uint8Array[] = [];
+  #bufferedBytes = 0;
   /** Parsing is not retried until this many bytes are buffered. */
   #wantedBytes = 0;
 
@@ -69,19 +69,19 @@ export class FrameReader {
     take: (frame: DnodeFrameRead) => string | undefined,
     takeMany?: TakeMany,
   ): string | undefined {
-    this.#kept.push(bytes);
-    this.#keptBytes += bytes.length;
-    if (this.#keptBytes < this.#wantedBytes) {
+    this.#buffered.push(bytes);
+    this.#bufferedBytes += bytes.length;
+    if (this.#bufferedBytes < this.#wantedBytes) {
       // Copy the bytes, because the transport may reuse its buffer.
-      this.#kept[this.#kept.length - 1] = bytes.slice();
+      this.#buffered[this.#buffered.length - 1] = bytes.slice();
       return undefined;
     }
-    const input = joined(this.#kept);
+    const input = joined(this.#buffered);
     const from = takeMany?.(input) ?? 0;
     const { frames, end, skipped, wanted, error } = this.#parse(input, from);
     const rest = input.slice(end);
-    this.#kept = rest.length === 0 ? [] : [rest];
-    this.#keptBytes = rest.length;
+    this.#buffered = rest.length === 0 ? [] : [rest];
+    this.#bufferedBytes = rest.length;
     this.#wantedBytes = rest.length + wanted;
     for (const frame of frames) {
       this.#counters.skippedBytes += frame.skipped;

@@ -59,8 +59,8 @@ export function sessionCipher(
       try {
         return codec.openDnodePayload(sessionKey, sealed, mbufBytes, isWhole);
       } catch (error) {
-        const isOfOthers = error instanceof CodecError && error.code === "DECRYPT_FAILED";
-        if (!isOfOthers || iv.length !== KEY_BYTES) throw error;
+        const mayUseOwnIv = error instanceof CodecError && error.code === "DECRYPT_FAILED";
+        if (!mayUseOwnIv || iv.length !== KEY_BYTES) throw error;
         const plain = openWithIv(sealed, isWhole);
         hasOwnIv = true;
         return plain;

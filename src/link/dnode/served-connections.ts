@@ -49,7 +49,7 @@ export class ServedConnections {
    * reached and no silent connection can be evicted.
    */
   take(stream: ByteStream, closed: (code: string | undefined) => void): StreamHandler | undefined {
-    if (!this.#makeRoom()) return undefined;
+    if (!this.#freeSlot()) return undefined;
     const { codec, unwrapKey, mustEncrypt, passesOpenings, answerMany } = this.#options;
     const connection = new ServedConnection({
       stream,
@@ -85,7 +85,7 @@ export class ServedConnections {
    * Returns true if another connection can be accepted. At the limit, evicts the oldest connection
    * that has never sent data, because its peer may be long gone.
    */
-  #makeRoom(): boolean {
+  #freeSlot(): boolean {
     if (this.#open.size < this.#options.maxConnections()) return true;
     for (const connection of this.#open) {
       if (connection.hasSpoken) continue;

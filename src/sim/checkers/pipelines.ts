@@ -16,9 +16,9 @@ export function checkPipelines(operations: readonly Operation[]): Problem[] {
     }
     for (const { kind, value, operation } of events) {
       const writer = kind === "read" && typeof value === "string" ? writers.get(value) : undefined;
-      const isBehind = writer !== undefined && writer.id > operation.id;
+      const isLater = writer !== undefined && writer.id > operation.id;
       const { client, connection, command, node } = operation;
-      if (!isBehind || writer.client !== client || writer.connection !== connection) continue;
+      if (!isLater || writer.client !== client || writer.connection !== connection) continue;
       problems.push({
         checker: CHECKER,
         text: `${command.join(" ")} by ${client} at ${node} returned ${JSON.stringify(value)}, which the same connection wrote after it`,

@@ -247,7 +247,7 @@ class RegisterCheck {
   #stampedBy({ operation }: Write, at: number): number {
     if (operation === undefined || operation.write === "DC_EACH_SAFE_QUORUM") return 0;
     if (operation.datacenter === this.#facts.datacenters[at]) {
-      if (!looksAtNothing(operation)) return 0;
+      if (!isBlindWrite(operation)) return 0;
       return operation.reply === undefined ? Number.POSITIVE_INFINITY : operation.endedMs!;
     }
     return operation.outcome === "ok" ? operation.endedMs! : Number.POSITIVE_INFINITY;
@@ -296,13 +296,13 @@ class RegisterCheck {
       refused === undefined
         ? "which nobody had written by then"
         : "whose write was reported as failed";
-    this.#report(`${told(read)}, ${why}`, [read.operation, refused]);
+    this.#report(`${describeRead(read)}, ${why}`, [read.operation, refused]);
   }
 
   #reportStale(read: Read): void {
     const settled = this.#settledBefore(read);
     const newest = settled.reduce((one, other) => (one.beginMs > other.beginMs ? one : other));
-    const text = `${told(read)}, although ${toldWrite(newest)} before it began`;
+    const text = `${describeRead(read)}, although ${describeWrite(newest)} before it began`;
     this.#report(text, [newest.operation, read.operation]);
   }
 
@@ -331,7 +331,7 @@ class RegisterCheck {
  * Returns true for a blind write. Only blind writes can be restamped, because other writes depend
  * on the previous value.
  */
-function looksAtNothing({ command }: Operation): boolean {
+function isBlindWrite({ command }: Operation): boolean {
   const [name, ...rest] = command.map((word) => word.toLowerCase());
   if (name === "set") return !rest.slice(2).some((word) => LOOKING_OPTIONS.includes(word));
   return BLIND_COMMANDS.includes(name!);
@@ -352,12 +352,13 @@ function because(older: Write, newer: Write): string {
   const at = isBefore(older, newer);
   const seen = newer.seenBy[at];
   const settled = older.settledBy[at];
-  const first = settled === undefined ? toldWrite(older) : `${told(settled)} at a safe level`;
-  const then = seen === undefined ? toldWrite(newer) : told(seen);
+  const first =
+    settled === undefined ? describeWrite(older) : `${describeRead(settled)} at a safe level`;
+  const then = seen === undefined ? describeWrite(newer) : describeRead(seen);
   return `${first}, and after that ${then}`;
 }
 
-function told({ operation, value }: Read): string {
+function describeRead({ operation, value }: Read): string {
   if (operation === undefined) return `the replicas hold ${shown(value)} at the end`;
   const { command, client, node, read, id, invokedMs, endedMs } = operation;
   const span = `${invokedMs.toFixed(1)}–${endedMs!.toFixed(1)} ms`;
@@ -365,7 +366,7 @@ function told({ operation, value }: Read): string {
   return `${words} by ${client} at ${node} (#${id}, ${span}, ${read}) returned ${shown(value)}`;
 }
 
-function toldWrite({ operation, value }: Write): string {
+function describeWrite({ operation, value }: Write): string {
   if (operation === undefined) return "it had been empty at first";
   const { outcome, write, client, node, id, invokedMs, endedMs } = operation;
   const how = outcome === "ok" ? `acknowledged at ${write}` : "not acknowledged";

@@ -186,7 +186,7 @@ class ClientSession implements StreamHandler {
   isBroken = false;
   readonly #parts: SessionParts;
   readonly #replies = new ReplyReader();
-  #patience: Timer | undefined;
+  #replyTimer: Timer | undefined;
   #leaving = false;
   #over = false;
 
@@ -210,7 +210,7 @@ class ClientSession implements StreamHandler {
     for (const command of commands) this.pending.push(this.#parts.begin(command));
     this.#pipelines.push(commands.length);
     this.#write(commands);
-    if (this.#patience === undefined) this.#wait();
+    if (this.#replyTimer === undefined) this.#wait();
   }
 
   /** Closes the connection once all requests have been answered. */
@@ -227,8 +227,8 @@ class ClientSession implements StreamHandler {
       this.#take(reply);
       if (this.#over) return;
     }
-    this.#patience?.cancel();
-    this.#patience = undefined;
+    this.#replyTimer?.cancel();
+    this.#replyTimer = undefined;
     if (this.pending.length !== 0) this.#wait();
     else if (this.#leaving) this.#end("lost");
   }
@@ -258,13 +258,13 @@ class ClientSession implements StreamHandler {
 
   #wait(): void {
     const { process, waitLimitMs } = this.#parts;
-    this.#patience = process.after(waitLimitMs, () => this.#end("waited"));
+    this.#replyTimer = process.after(waitLimitMs, () => this.#end("waited"));
   }
 
   #end(why: "lost" | "waited"): void {
     if (this.#over) return;
     this.#over = true;
-    this.#patience?.cancel();
+    this.#replyTimer?.cancel();
     for (const operation of this.pending.splice(0)) operation.giveUp(this.isBroken ? "lost" : why);
     this.#parts.stream.destroy();
     this.#parts.closed();

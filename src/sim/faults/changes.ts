@@ -175,7 +175,7 @@ export class MemberChanges {
         return this.#isReplaced(place, instead!);
       case "cancel":
         if (this.#cluster.document?.change !== undefined)
-          this.#tell((memberRequests) => memberRequests.cancel());
+          this.#sendRequest((memberRequests) => memberRequests.cancel());
         return true;
       case "remove":
         // The last member of a rack can only be replaced, not removed.
@@ -213,7 +213,7 @@ export class MemberChanges {
       else if (document?.change === undefined) {
         const address = { host: place.host, port: PEER_PORT };
         const adds = [{ address, instead: `${instead.host}:${PEER_PORT}` }];
-        this.#tell((memberRequests) => memberRequests.change({ adds, removes: [] }));
+        this.#sendRequest((memberRequests) => memberRequests.change({ adds, removes: [] }));
       }
       return false;
     }
@@ -256,8 +256,8 @@ export class MemberChanges {
         ...(copy !== undefined && { copies: [copy] }),
         ...(isOneOfTwo && { writes: [`${place.host}:${PEER_PORT}`] }),
       };
-      const wish = { action, member: `${place.host}:${PEER_PORT}`, accepts } as const;
-      this.#tell((memberRequests) => memberRequests.part(wish));
+      const request = { action, member: `${place.host}:${PEER_PORT}`, accepts } as const;
+      this.#sendRequest((memberRequests) => memberRequests.part(request));
     }
     return false;
   }
@@ -328,10 +328,10 @@ export class MemberChanges {
   }
 
   /** Sends an operator's request to a random member. */
-  #tell(wish: (memberRequests: MemberRequests) => Promise<unknown>): void {
+  #sendRequest(request: (memberRequests: MemberRequests) => Promise<unknown>): void {
     const rings = this.#cluster.nodes.flatMap(({ served }) => served?.node.ring ?? []);
     if (rings.length === 0) return;
-    wish(this.#random.pick(rings).keeper.memberRequests).catch((error: unknown) => {
+    request(this.#random.pick(rings).keeper.memberRequests).catch((error: unknown) => {
       // The request fails if another change is in progress or a member is down. It is retried
       // later.
       if (!(error instanceof RingletError)) throw error;

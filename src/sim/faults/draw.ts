@@ -61,7 +61,7 @@ export function drawFaults(random: Random, around: FaultSurroundings): Fault[] {
  */
 const LAPSE = {
   everyMs: 1300,
-  behindMs: 1000,
+  lagMs: 1000,
   earliestMs: 300,
   latestMs: 500,
   downMs: 10,
@@ -74,7 +74,7 @@ const LAPSE = {
  */
 export function drawLapses(random: Random, { places, durationMs }: FaultSurroundings): Fault[] {
   const faults: Fault[] = [];
-  const { everyMs, behindMs: forMs, earliestMs, latestMs, downMs } = LAPSE;
+  const { everyMs, lagMs: forMs, earliestMs, latestMs, downMs } = LAPSE;
   for (let atMs = 0; atMs + everyMs <= durationMs; atMs += everyMs) {
     const [from, to, node] = random.shuffled(hostsOf(places)) as [string, string, string];
     faults.push({ kind: "stall", atMs, forMs, from, to });
@@ -186,8 +186,8 @@ const BLOCKED: Readonly<
   Record<PartitionShape, (random: Random, places: readonly NodePlace[]) => Directions>
 > = {
   isolate: (random, places) => {
-    const [alone, ...others] = random.shuffled(hostsOf(places));
-    return apart([alone!], others);
+    const [isolated, ...others] = random.shuffled(hostsOf(places));
+    return apart([isolated!], others);
   },
   halves: (random, places) => {
     const hosts = random.shuffled(hostsOf(places));

@@ -373,10 +373,10 @@ export class GroupNode implements GroupLinks {
       this.#ways.delete(other);
       other.#ways.delete(this);
     }
-    const tell = (): void => {
+    const notify = (): void => {
       for (const listener of this.#onLink) listener(other.name, isUp);
     };
-    this.#process?.after(0, tell);
+    this.#process?.after(0, notify);
   }
 
   arrive(from: GroupNode, group: string, packet: Uint8Array): void {

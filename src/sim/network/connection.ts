@@ -220,12 +220,12 @@ export class SimStream implements ByteStream {
   }
 
   /** Closes this side and notifies its process in a separate event. */
-  #close(error: Error | undefined, tell: "fin" | "reset" | undefined): void {
+  #close(error: Error | undefined, signal: "fin" | "reset" | undefined): void {
     if (this.#state !== "open") return;
     this.#state = "closing";
     this.#error = error;
-    if (tell === undefined) this.out.abandon();
-    else this.out.close(tell);
+    if (signal === undefined) this.out.abandon();
+    else this.out.close(signal);
     this.#later("closed", () => {
       this.#state = "closed";
       this.#sayClosed();

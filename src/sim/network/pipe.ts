@@ -177,11 +177,11 @@ export class Pipe {
   #pump(): void {
     const { windowBytes, cutChance } = this.#around.path;
     while (this.#waitingBytes !== 0) {
-      const room = windowBytes - this.#travellingBytes;
+      const freeBytes = windowBytes - this.#travellingBytes;
       // Wait for enough free space, or the window would fill with ever smaller segments.
-      if (room < Math.min(this.#waitingBytes, windowBytes * LEAST_ROOM)) break;
+      if (freeBytes < Math.min(this.#waitingBytes, windowBytes * MIN_FREE_FRACTION)) break;
       const first = this.#waiting[0]!;
-      let length = Math.min(first.length, room, SEGMENT_BYTES);
+      let length = Math.min(first.length, freeBytes, SEGMENT_BYTES);
       if (this.#around.random.chance(cutChance)) length = 1 + this.#around.random.below(length);
       if (length === first.length) this.#waiting.shift();
       else this.#waiting[0] = first.subarray(length);
@@ -281,7 +281,7 @@ export class Pipe {
 const EMPTY = new Uint8Array(0);
 const POISON = 0xff;
 /** Fraction of the window that must be free before part of the queued data is sent. */
-const LEAST_ROOM = 0.25;
+const MIN_FREE_FRACTION = 0.25;
 /** Maximum segment size. */
 const SEGMENT_BYTES = 64 * 1024;
 /** Maximum size of one read. */
