@@ -1,23 +1,23 @@
-// What a node is told of the server that keeps its data, where that is not the node itself.
+// Options for proxy mode, in which a backend server stores the node's data.
 
 import { formatHostPort, type HostPort } from "../base/host-port.ts";
 import { type OptionReader, readOptions } from "../base/options/options.ts";
 import { type AddressOption, address, choice, text, wholeNumber } from "../base/options/readers.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
 
-/** A Redis, Valkey or memcached server behind a node. */
+/** The Redis, Valkey or memcached backend of a node in proxy mode. */
 export interface BackendOptions {
   readonly kind: "redis" | "memcached";
   readonly address: HostPort | UnixSocket;
-  /** What figures and logs call it. */
+  /** The backend's name in statistics and logs. Default: its address. */
   readonly name: string;
-  /** Connections that requests are shared out over. */
+  /** The number of connections that share the requests. Default: 1 for Redis, 4 for memcached. */
   readonly connections: number;
-  /** Longest wait before a lost server is dialled again. */
+  /** The maximum delay before reconnecting to the backend, in ms. Default: 10000. */
   readonly retryTimeoutMs: number;
-  /** Failures in a row after which the server counts as down. */
+  /** The number of consecutive failures after which the backend is considered down. Default: 3. */
   readonly failureLimit: number;
-  /** Password that is sent with AUTH on every connection; undefined: none. */
+  /** The password to send with AUTH on every connection. Undefined if there is no password. */
   readonly requirepass: string | undefined;
 }
 
@@ -25,20 +25,23 @@ export interface UnixSocket {
   readonly path: string;
 }
 
-/** The same as a program gives it: only the address must be there. */
+/** BackendOptions as an application passes them. Only `address` is required. */
 export type GivenBackend = {
   readonly [Name in Exclude<keyof BackendOptions, "address">]?: BackendOptions[Name] | undefined;
 } & { readonly address: AddressOption | UnixSocket };
 
-/** Connections to a server. Memcached shares its work out by connection, over four threads where nothing else is said. */
+/**
+ * The default number of connections. Memcached assigns each connection to one of its threads, and
+ * has four threads by default.
+ */
 const CONNECTIONS = { redis: 1, memcached: 4 } as const;
 const RETRY_TIMEOUT_MS = 10_000;
 const FAILURE_LIMIT = 3;
-/** The largest number of Dynomite, and the largest that it keeps in one byte. */
+/** Dynomite's limits for numeric settings and for settings that it stores in one byte. */
 const MOST = 2_147_483_647;
 const ONE_BYTE = 255;
 
-/** Fills in what holds where nothing is said. */
+/** Fills in the defaults for omitted options. */
 export function completeBackend(
   given: Omit<GivenBackend, "address"> & Pick<BackendOptions, "address">,
 ): BackendOptions {
@@ -54,7 +57,10 @@ export function completeBackend(
   };
 }
 
-/** Reads what a program says of the server. */
+/**
+ * Parses and validates an application's backend options. Throws SettingError if `address` is
+ * missing.
+ */
 export const readBackend: OptionReader<BackendOptions> = (value, at) => {
   const { address, ...given } = readOptions(READERS, value, { at });
   if (address !== undefined) return completeBackend({ address, ...given });

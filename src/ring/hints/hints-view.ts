@@ -1,25 +1,34 @@
-/** What operators see of hints: how many wait for each member and for how long, and what became of the others. */
+/**
+ * Monitoring types for hinted handoff. A hint is a write that a node stores for an unreachable
+ * member and delivers later.
+ */
 
 /**
- * Why hints are dropped. full: one of the bounds of bytes; expired: the member has been away for too long; forgotten: it has lost its memory
- * and copies everything; disk: they could not be written; left: there is no such member any more.
+ * The reasons for dropping a hint:
+ * - "full": a byte limit was reached.
+ * - "expired": the member was down for too long.
+ * - "forgotten": the member lost its data and will copy everything.
+ * - "disk": the hint could not be written to disk.
+ * - "left": the member has left the cluster.
  */
 export const HINT_DROPS = ["full", "expired", "forgotten", "disk", "left"] as const;
 export type HintDrop = (typeof HINT_DROPS)[number];
 
-/** What waits for a member. */
+/** The hints that are queued for one member. */
 export interface WaitingHints {
   readonly hints: number;
   readonly bytes: number;
-  /** When the oldest was written, in ms since the epoch; undefined where there is none. */
+  /**
+   * When the oldest hint was written, in ms since the Unix epoch. Undefined if there are no hints.
+   */
   readonly since: number | undefined;
-  /** No more are kept for it, for lack of room: it will copy the rest. */
+  /** True if there is no space for more hints. The member will copy the remaining writes. */
   readonly isFull: boolean;
 }
 
-/** What a node has counted since it began. */
+/** Hint counters since the node started. */
 export interface HintCounts {
-  /** Hints that were kept, and that their members have acknowledged. */
+  /** The number of hints stored. `delivered` counts the hints that members have acknowledged. */
   readonly kept: number;
   readonly delivered: number;
   readonly dropped: Readonly<Record<HintDrop, number>>;
@@ -27,6 +36,6 @@ export interface HintCounts {
 
 export interface HintsView {
   readonly counts: HintCounts;
-  /** By the index of a member. */
+  /** Returns the hints queued for the member with the given index. */
   waiting(link: number): WaitingHints;
 }

@@ -44,7 +44,11 @@ export interface TopologyChange {
   readonly lost?: readonly string[] | undefined;
   /** Members that are down for good, for which no quorum waits: what they alone have acknowledged is given up. By index; left out: none are. */
   readonly givenUp?: readonly number[] | undefined;
-  /** How long those that come may take to start, in ms; left out: as long as a process does that asks for it. */
+  /**
+   * How long joining members may take to start, in ms. If omitted, the default for a process that
+   * asked to join applies. The name `patienceMs` is part of the topology document's wire and disk
+   * format and must not change.
+   */
   readonly patienceMs?: number | undefined;
   /** By index: the ranges that a member is to have when the change is over; from "reading" on those that it had. Left out: the same. */
   readonly beside: Readonly<Record<string, readonly string[]>>;

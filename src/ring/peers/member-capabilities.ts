@@ -1,4 +1,7 @@
-/** What this node has agreed on with each member, and who hears when that changes. */
+/**
+ * Tracks the capabilities that this node has negotiated with each member, and notifies listeners of
+ * changes.
+ */
 import { callEach } from "../../base/call-each.ts";
 import { RingletError } from "../../base/errors.ts";
 import { formatHostPort } from "../../base/host-port.ts";
@@ -11,7 +14,7 @@ import { type Member, memberName } from "../placement/member.ts";
 import type { Topology } from "../placement/topology.ts";
 import type { Peers } from "./peers.ts";
 
-/** This node and a member agree on another value than before. */
+/** Emitted when the value negotiated with a member changes. */
 export interface CapabilityEvent {
   readonly member: Member;
   readonly name: string;
@@ -19,7 +22,10 @@ export interface CapabilityEvent {
   readonly before: unknown;
 }
 
-/** A member: as onMember() and members() tell of it, its id, or where its peers reach it, as "host:port". */
+/**
+ * Identifies a member: an object from onMember() or members(), the member's ID, or its peer address
+ * as "host:port".
+ */
 export type MemberReference = Member | { readonly member: Member } | string;
 
 export interface MemberCapabilitiesParts {
@@ -30,14 +36,20 @@ export interface MemberCapabilitiesParts {
 
 export class MemberCapabilities {
   readonly #parts: MemberCapabilitiesParts;
-  /** What holds where nothing was agreed on, and what this node would agree on with itself. */
+  /**
+   * `#floors` holds the values that apply before any negotiation. `#own` holds the values that this
+   * node would negotiate with itself.
+   */
   readonly #floors: AgreedCapabilities;
   readonly #own: AgreedCapabilities;
-  /** As it was agreed on last, by index: it stays while a member is away. */
+  /** The last negotiated values by member index. They are retained while a member is down. */
   readonly #agreed = new Map<number, AgreedCapabilities>();
   readonly #listeners = new Set<(event: CapabilityEvent) => void>();
 
-  /** To be made before anybody else hears of members: who is told that one is up finds what was agreed on. */
+  /**
+   * Must be constructed before other listeners subscribe to `peers`, so that the negotiated values
+   * are current when those listeners receive an "up" event.
+   */
   constructor(parts: MemberCapabilitiesParts) {
     const { registry, peers } = parts;
     this.#parts = parts;
@@ -49,19 +61,20 @@ export class MemberCapabilities {
   }
 
   /**
-   * The value of a capability that was agreed on with a member last; its floor before that. Undefined for a name that this node does not
-   * know. Throws RingletError BAD_ARGUMENT for what is no member.
+   * Returns the value last negotiated with a member, or the capability's floor if there has been no
+   * negotiation. Returns undefined if this node does not know the capability. Throws a RingletError
+   * with code BAD_ARGUMENT if `member` is not a member.
    */
   of(member: MemberReference, name: string): unknown {
     return this.#with(this.#memberOf(member)).value(name);
   }
 
-  /** All that was agreed on with a member, sorted by name. */
+  /** Returns all capabilities negotiated with a member, sorted by name. */
   with(member: Member): readonly AgreedCapability[] {
     return this.#with(member).all;
   }
 
-  /** Calls `listener` when a value changes; returns what ends that. */
+  /** Calls `listener` when a value changes. Returns a function that removes the listener. */
   onChange(listener: (event: CapabilityEvent) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -72,7 +85,7 @@ export class MemberCapabilities {
     return this.#agreed.get(member.index) ?? this.#floors;
   }
 
-  /** `agreed`: undefined where the member is one of Dynomite, which agrees on nothing. */
+  /** Records a negotiation. `agreed` is omitted for a Dynomite node, which does not negotiate. */
   #linked(member: Member, agreed: AgreedCapabilities = this.#floors): void {
     const before = this.#with(member);
     this.#agreed.set(member.index, agreed);

@@ -1,4 +1,7 @@
-/** What the members know of each other over the links of a ring: Membership with sessions, the ring's members and their addresses. */
+/**
+ * Runs the membership protocol (gossip and failure detection) over the ring's peer links. Connects
+ * Membership to the peer sessions, the ring's members and their addresses.
+ */
 import { formatHostPort, type HostPort, isAnywhere } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -24,44 +27,50 @@ export interface MemberLinksParts {
   readonly runtime: Runtime;
   readonly settings: Settings;
   readonly log: Logger;
-  /** What this build can do. */
+  /** The capabilities that this build supports. */
   readonly capabilities: readonly string[];
-  /** Where records outlive the process; undefined: nowhere. */
+  /** Stores member records across restarts. Undefined if records are not persisted. */
   readonly persistence: Persistence | undefined;
-  /** A member is dialled at another address from now on. */
+  /** Called when this node starts dialing a member at a different address. */
   readonly moved: (member: Member) => void;
-  /** Whether a member answers, as far as this node finds, has changed. */
+  /** Called when this node's assessment of a member's health changes. */
   readonly doubted: (member: Member) => void;
 }
 
-/** What is known of a member beside the link to it. */
+/** Information about a member that comes from the membership protocol rather than from its link. */
 export interface MemberKnowledge {
-  /** Where it is in its life, as it says; undefined: it has said nothing, as Dynomite nodes. */
+  /**
+   * The lifecycle state that the member reports. Undefined if it has reported none, as with
+   * Dynomite nodes.
+   */
   readonly life: MemberLifeState | undefined;
-  /** Whether it answers anybody, since when in ms since the epoch; undefined of the node itself, and where `life` is. */
+  /**
+   * The failure detector's result, with `since` in ms since the Unix epoch. Undefined for this
+   * node, and whenever `life` is undefined.
+   */
   readonly finding: Finding | undefined;
-  /** Where Redis clients reach it, as it says: see MemberRecord. */
+  /** The address that the member advertises to Redis clients. See MemberRecord. */
   readonly clients?: HostPort | undefined;
 }
 
-/** What a node has counted of the messages about members. */
+/** Counters for the membership protocol. */
 export interface MemberCounts {
   readonly messagesIn: number;
   readonly messagesOut: number;
   readonly bytesIn: number;
   readonly bytesOut: number;
-  /** Times that a member was found suspect, and dead. */
+  /** The number of times that a member was marked suspect. `foundDead` is the same for dead. */
   readonly foundSuspect: number;
   readonly foundDead: number;
-  /** Messages that are none. */
+  /** The number of messages that could not be decoded. */
   readonly unreadable: number;
-  /** Records of members that were not taken. */
+  /** The number of rejected member records, by reason. */
   readonly refused: Readonly<Record<RecordRefusal, number>>;
 }
 
-/** Most members that are known, those that have left counted. */
+/** The maximum number of known members, including members that have left. */
 const MAX_KNOWN_MEMBERS = 4096;
-/** How often records that have changed are written, in ms. */
+/** The interval at which changed records are persisted, in ms. */
 const SAVE_MS = 1000;
 
 interface Linked {
@@ -70,13 +79,13 @@ interface Linked {
 }
 
 export class MemberLinks {
-  /** The machine that this gives links, time and what to say. */
+  /** The protocol state machine. This class supplies its links, clock and local state. */
   readonly membership: Membership;
   readonly #parts: MemberLinksParts;
   readonly #table: MemberTable;
   readonly #addresses: MemberAddresses;
   readonly #persisted: PersistedRecords | undefined;
-  /** Those with a session that carries messages about members, by id. */
+  /** The peers whose session carries membership messages, by member ID. */
   readonly #linked = new Map<string, Linked>();
   readonly #counts = {
     messagesOut: 0,
@@ -141,12 +150,12 @@ export class MemberLinks {
     });
   }
 
-  /** Takes in what was kept of the last run. Rejects as Persistence.scan() does. */
+  /** Loads the records that the previous run persisted. Rejects if Persistence.scan() rejects. */
   async start(): Promise<void> {
     await this.#persisted?.load(() => this.#moment().wallMs);
   }
 
-  /** What is known of a member, this node too. */
+  /** Returns the known state of a member, which may be this node. */
   of({ id }: Member): MemberKnowledge {
     const moment = this.#moment();
     const record = this.#table.get(id);
@@ -166,13 +175,13 @@ export class MemberLinks {
     return { ...this.#counts, unreadable, refused: this.#table.refused };
   }
 
-  /** Whether a member does not answer, though its link may be open. */
+  /** Returns true if a member is suspect or dead, even if its link is still open. */
   isDoubted({ id }: Member): boolean {
     const health = this.membership.find(id, this.#moment())?.health;
     return health === "suspect" || health === "dead";
   }
 
-  /** A MEMBERS frame has come from a member. */
+  /** Handles a MEMBERS frame from a member. */
   received(member: Member, frame: Uint8Array): void {
     this.#counts.messagesIn++;
     this.#counts.bytesIn += frame.length;
@@ -180,7 +189,7 @@ export class MemberLinks {
     this.#flush();
   }
 
-  /** To be called several times a second. */
+  /** Runs the protocol's periodic work. Must be called several times per second. */
   tick(): void {
     const moment = this.#moment();
     for (const [id, linked] of this.#linked) {
@@ -197,20 +206,23 @@ export class MemberLinks {
     this.#persisted?.save();
   }
 
-  /** Tells all members where this node is in its life. */
+  /** Announces this node's lifecycle state to all members. */
   say(state: MemberLifeState): void {
     if (this.#table.self.state === state) return;
     this.#table.say({ state }, this.#moment().wallMs);
     this.#flush();
   }
 
-  /** Tells all members where clients reach this node. */
+  /** Announces this node's client address to all members. */
   serveClients(address: HostPort): void {
     this.#table.say({ clients: address }, this.#moment().wallMs);
     this.#flush();
   }
 
-  /** This node goes: the others need not find that out. */
+  /**
+   * Announces that this node is shutting down, so that the other members do not have to detect a
+   * failure.
+   */
   async close(): Promise<void> {
     this.say("left");
     await this.#persisted?.close();
@@ -223,7 +235,7 @@ export class MemberLinks {
 
   #up(member: Member): void {
     const peer = this.#parts.peers.of(member.index);
-    // A Dynomite node, or of a version that knows of no such messages.
+    // Skip Dynomite nodes and releases that do not support membership messages.
     if (peer?.session === undefined || peer.session.capability(MEMBERS.name) === 0) return;
     this.#linked.set(member.id, { peer, chunksIn: peer.session.chunksIn });
     this.membership.up(member.id, this.#moment());
@@ -252,14 +264,15 @@ export class MemberLinks {
     const { ring } = this.#parts;
     const { state, epoch, writtenAt } = this.#table.self;
     const { wallMs } = this.#moment();
-    // The clock was ahead and has been set right: others refuse what seems to come from the future.
+    // The clock was ahead and has been corrected. Rewrite the record, because other members reject
+    // timestamps in the future.
     if (writtenAt > wallMs) this.#table.say({}, wallMs);
     if (epoch !== ring.epoch) this.#table.say({ epoch: ring.epoch }, wallMs);
     const isReady = ring.refusal === undefined && !ring.isFenced;
     if (state === "joining" && isReady) this.#table.say({ state: "active" }, wallMs);
   }
 
-  /** Undefined for this node, and for one that is no member of the ring. */
+  /** Returns undefined for this node and for an ID that does not belong to a ring member. */
   #memberOf(id: string): Member | undefined {
     return this.#parts.peers.all.find(({ member }) => member.id === id)?.member;
   }

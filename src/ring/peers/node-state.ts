@@ -31,7 +31,11 @@ export interface NodeState {
    * it of them yet.
    */
   readonly missed: bigint | undefined;
-  /** What the one that is told did not get of this node when their last session was over; undefined: anything. */
+  /**
+   * The point after which this node stored the recipient's undelivered writes as hints, as of the
+   * end of their last session. Undefined if any write may be missing. The name `kept` is part of
+   * the wire format and must not change.
+   */
   readonly kept: HintsSince | undefined;
   /** Its datacenter lacks records with at least this stamp that it has got from another datacenter since. */
   readonly brought: bigint | undefined;

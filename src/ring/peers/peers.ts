@@ -1,29 +1,31 @@
-/** The other members as this node sees them: which have an open session, and what each has said of itself. */
+/**
+ * Tracks the other members of the ring: their open sessions and the state that each last reported.
+ */
 import type { DnodeSession } from "../../link/dnode/dialled-connection.ts";
 import type { LinkSession } from "../../link/link.ts";
 import type { Health } from "../../members/failure-detector.ts";
 import type { Member, Topology } from "../placement/topology.ts";
 import type { NodeState } from "./node-state.ts";
 
-/** What a node knows of another member. */
+/** This node's view of another member. */
 export interface Peer {
   readonly member: Member;
   session: LinkSession | undefined;
-  /** The connection to it where it is a Dynomite node. */
+  /** The connection to the member, if the member is a Dynomite node. */
   dnode: DnodeSession | undefined;
-  /** Whether it was one when it was connected last. */
+  /** True if the member was a Dynomite node when it last connected. */
   isDynomite: boolean;
-  /** What it said last, also after it is gone. */
+  /** The state that the member last reported. Retained after the member disconnects. */
   state: NodeState | undefined;
-  /** When its session opened or ended, in ms since the epoch. */
+  /** When the session opened or closed, in ms since the Unix epoch. */
   since: number;
-  /** Why it was refused or its session ended last. */
+  /** The reason why the member was last rejected or its last session closed. */
   lastReason: string;
 }
 
 /**
- * Something about a member that users may want to know of: of the link to it ("up", "down"), of what it holds ("fenced", "caught-up"),
- * and whether it answers anybody (its health).
+ * A change in a member's link ("up", "down"), in the state of its data ("fenced", "caught-up"), or
+ * in its health according to the failure detector.
  */
 export interface MemberEvent {
   readonly kind: "up" | "down" | "fenced" | "caught-up" | Health;
@@ -32,19 +34,19 @@ export interface MemberEvent {
 
 export class Peers {
   readonly #self: Member;
-  /** By link number; this node has none. */
+  /** The peers by link number. This node has no entry. */
   readonly #peers: Map<number, Peer>;
   readonly #open = new Set<Peer>();
   readonly #listeners = new Set<(event: MemberEvent) => void>();
 
-  /** `now`: ms since the epoch. */
+  /** `now` is in ms since the Unix epoch. */
   constructor({ members, self }: Pick<Topology, "members" | "self">, now: number) {
     this.#self = self;
     const others = members.filter((member) => member !== self);
     this.#peers = new Map(others.map((member) => [member.index, newPeer(member, now)]));
   }
 
-  /** Others are the members from now on; who is none any more stays until its session is over. */
+  /** Updates the member list. A removed member is retained while its session is open. */
   setMembers(members: readonly Member[], now: number): void {
     for (const member of members) {
       if (member === this.#self || this.#peers.has(member.index)) continue;
@@ -56,20 +58,20 @@ export class Peers {
     }
   }
 
-  /** Another number when a session has opened or ended since. */
+  /** Incremented whenever a session opens or closes. */
   turn = 0;
 
-  /** How many there are. */
+  /** The number of peers. */
   get count(): number {
     return this.#peers.size;
   }
 
-  /** All, in the order of their indexes. */
+  /** All peers, ordered by index. */
   get all(): readonly Peer[] {
     return [...this.#peers.values()];
   }
 
-  /** Those that have an open session now. */
+  /** The peers that have an open session. */
   get open(): readonly Peer[] {
     return [...this.#open];
   }
@@ -82,28 +84,28 @@ export class Peers {
     return this.#peers.get(link);
   }
 
-  /** The peer whose session this is; undefined for one that is over. */
+  /** Returns the peer that owns a session, or undefined if the session has closed. */
   withSession(session: LinkSession): Peer | undefined {
     const peer = this.#peers.get(session.link);
     return peer?.session === session ? peer : undefined;
   }
 
-  /** Whether a session with a member is open; true for this node. */
+  /** Returns true if the member has an open session or is this node. */
   isUp(member: Member): boolean {
     return member === this.#self || this.#peers.get(member.index)?.session !== undefined;
   }
 
-  /** The same, or a connection to it as a Dynomite node. */
+  /** Returns true if the member is up, or is connected as a Dynomite node. */
   isReached(member: Member): boolean {
     return this.isUp(member) || this.#peers.get(member.index)?.dnode !== undefined;
   }
 
-  /** Whether one of them is a Dynomite node. */
+  /** True if at least one peer is a Dynomite node. */
   get someAreOfC(): boolean {
     return this.all.some(({ isDynomite }) => isDynomite);
   }
 
-  /** A peer is a Dynomite node, and connected from now on; `undefined`: no more. */
+  /** Records that a Dynomite peer has connected, or has disconnected if `session` is undefined. */
   dnode(peer: Peer, session: DnodeSession | undefined, now: number, reason = ""): void {
     peer.dnode = session;
     if (session !== undefined) peer.isDynomite = true;
@@ -127,7 +129,7 @@ export class Peers {
     this.#open.delete(peer);
   }
 
-  /** Calls `listener` when a member changes; returns what ends that. */
+  /** Calls `listener` for each member event. Returns a function that removes the listener. */
   onChange(listener: (event: MemberEvent) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

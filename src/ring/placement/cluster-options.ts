@@ -1,54 +1,75 @@
-/** What makes a node a member of a cluster: the part of a node's configuration that its topology is built from. */
+/** The options that make a node a cluster member. The topology is built from these options. */
 import type { HashName } from "../../codec/hash.ts";
 import type { DnodeOptions } from "../../link/dnode/dnode-options.ts";
 import type { PeerSecurity } from "../../link/dnode/peer-security.ts";
 import type { PeerAddress } from "../../transport/transport.ts";
 
-/** How the racks share the keys out among their members. */
+/** The algorithms that distribute keys among the members of a rack. */
 export const DISTRIBUTIONS = ["vnode", "random_slicing"] as const;
 
 export type Distribution = (typeof DISTRIBUTIONS)[number];
 
-/** A member and its cluster, as configured. All nodes of a cluster must be given the same but for what says who they are. */
+/**
+ * The configuration of a member and its cluster. All nodes in a cluster must use the same options,
+ * except for those that identify the node.
+ */
 export interface ClusterOptions {
-  /** Name of the cluster ("ringlet" by default); nodes of another one are refused. */
+  /** The cluster name. Nodes with a different name are rejected. Default: "ringlet". */
   readonly name?: string;
-  /** Where this node stands: "localdc" and "localrack" by default. A rack is one whole copy of the data. */
+  /**
+   * This node's datacenter (default: "localdc") and rack (default: "localrack"). Each rack holds
+   * one complete copy of the data.
+   */
   readonly datacenter?: string;
   readonly rack?: string;
-  /** Its tokens, decimal, in any order; in one text, separated by commas. */
+  /** This node's tokens in decimal, in any order: an array or a comma-separated string. */
   readonly tokens: string | readonly string[];
-  /** Where it listens for its peers. */
+  /** The address on which this node listens for peers. */
   readonly listen: PeerAddress;
-  /** Where its peers reach it, as their seeds name it; `listen` by default. */
+  /** The address at which peers reach this node, as written in their seeds. Default: `listen`. */
   readonly advertise?: PeerAddress;
   /**
-   * The other members: `host:port:rack:datacenter:tokens`, tokens separated by commas, an IPv6 address in brackets. This node may be
-   * among them, so that every node can have the same list.
+   * The other members, each as `host:port:rack:datacenter:tokens`. Separate tokens with commas, and
+   * put an IPv6 address in brackets. The list may include this node, so that all nodes can use the
+   * same list.
    */
   readonly seeds?: readonly string[];
   /**
-   * Addresses of members, "host:port", of a cluster that is to take this node in while it runs: tokens, seeds and hash are theirs then, and
-   * datacenter and rack, where they are given, say where it is to stand.
+   * The "host:port" addresses of members of a running cluster to join. The cluster then supplies
+   * the tokens, seeds and hash function. `datacenter` and `rack`, if set, select where this node is
+   * placed.
    */
   readonly join?: readonly string[];
-  /** Hash function of the keys; "murmur" by default. */
+  /** The hash function for keys. Default: "murmur". */
   readonly hash?: HashName;
-  /** Two characters, as in "{}": of a key that has both, only what lies between them is hashed. None by default. */
+  /**
+   * Two delimiter characters, such as "{}". If a key contains both, only the text between them is
+   * hashed. Default: no hash tag.
+   */
   readonly hashTag?: string;
-  /** "vnode" by default: a key belongs to the first token at or after its own. */
+  /**
+   * The key distribution. Default: "vnode", which assigns a key to the first token at or after the
+   * key's hash.
+   */
   readonly distribution?: Distribution;
   /**
-   * With "random_slicing", the table of a rack: `rack:datacenter:token=end,token=end,…`. Each slice ends at `end` (of 2^64 points,
-   * inclusive, decimal, ascending, the last 18446744073709551615) and belongs to the member whose first token is `token`. A
-   * rack without a table has equal slices in the order of its tokens.
+   * The slice tables for "random_slicing", one per rack, as
+   * `rack:datacenter:token=end,token=end,…`. Each slice ends at `end` (inclusive, in decimal, out
+   * of 2^64 points) and belongs to the member whose first token is `token`. The ends must ascend,
+   * and the last must be 18446744073709551615. A rack without a table is divided into equal slices
+   * in token order.
    */
   readonly slices?: readonly string[];
-  /** What all nodes of the cluster know and nobody else: links are encrypted with it. Without one they are open. */
+  /**
+   * The shared secret that encrypts links between members. Without a secret, links are unencrypted.
+   */
   readonly secret?: string;
-  /** What encrypts links as Dynomite does; without `secret`, that of links between members of this kind is made of its key. */
+  /**
+   * Dynomite-compatible link encryption. If `secret` is not set, the secret for links between
+   * Ringlet members is derived from this key.
+   */
   readonly security?: PeerSecurity;
-  /** How members that are Dynomite nodes are spoken to. */
+  /** Options for the dnode protocol, which is used with members that are Dynomite nodes. */
   readonly version1?: DnodeOptions;
 }
 

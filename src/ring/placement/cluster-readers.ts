@@ -1,4 +1,4 @@
-/** How a program's description of its cluster is read. */
+/** Parses and validates the cluster options that an application passes. */
 import type { HostPort } from "../../base/host-port.ts";
 import { type OptionReader, wrongOption } from "../../base/options/options.ts";
 import {
@@ -17,24 +17,32 @@ import { type PeerSecurity, SECURE_SERVER_OPTIONS } from "../../link/dnode/peer-
 import type { ClusterOptions, Distribution } from "./cluster-options.ts";
 import { splitSeeds } from "./seed.ts";
 
-/** A cluster as a program describes it: ClusterOptions, with addresses and lists as people write them. */
+/** ClusterOptions as an application passes them. Addresses and lists may also be strings. */
 export interface GivenCluster
   extends Omit<ClusterOptions, "listen" | "advertise" | "seeds" | "slices" | "join" | "tokens"> {
-  /** Its tokens, decimal; in one text, separated by commas. Left out with `join`. */
+  /**
+   * This node's tokens in decimal: an array or a comma-separated string. Omit when using `join`.
+   */
   readonly tokens?: string | readonly string[] | undefined;
-  /** Members of a running cluster that is to take this node in, `host:port` of each: a list, or one text with commas between them. */
+  /**
+   * The `host:port` addresses of members of a running cluster to join: an array or a
+   * comma-separated string.
+   */
   readonly join?: string | readonly string[] | undefined;
-  /** Where it listens for its peers; 127.0.0.1:8101 by default. */
+  /** The address on which this node listens for peers. Default: 127.0.0.1:8101. */
   readonly listen?: AddressOption | undefined;
-  /** Where its peers reach it, as their seeds name it; `listen` by default. */
+  /** The address at which peers reach this node, as written in their seeds. Default: `listen`. */
   readonly advertise?: AddressOption | undefined;
-  /** The other members, `host:port:rack:datacenter:tokens` of each: a list, or one text with commas between them. */
+  /**
+   * The other members, each as `host:port:rack:datacenter:tokens`: an array or a comma-separated
+   * string.
+   */
   readonly seeds?: string | readonly string[] | undefined;
-  /** The tables of racks with "random_slicing": a list, or one text with semicolons between them. */
+  /** The slice tables for "random_slicing": an array or a semicolon-separated string. */
   readonly slices?: string | readonly string[] | undefined;
 }
 
-/** A list, or one text that `split` makes a list of. */
+/** Returns a reader that accepts an array of strings, or one string that `split` divides. */
 function listOf(split: (text: string) => string[]): OptionReader<readonly string[]> {
   return (value, at) => (typeof value === "string" ? split(value) : texts(value, at));
 }
@@ -45,7 +53,7 @@ export const splitAddresses = (text: string): string[] =>
 export const splitSlices = (text: string): string[] =>
   text.split(";").filter((table) => table.trim() !== "");
 
-/** Most of what Dynomite's keys may have. */
+/** The largest value that Dynomite's numeric settings accept. */
 const MOST = 2_147_483_647;
 
 const security: OptionReader<PeerSecurity> = (value, at) => {
@@ -69,7 +77,7 @@ export const CLUSTER_READERS = {
   advertise: address,
   seeds: listOf(splitSeeds),
   join: listOf(splitAddresses),
-  // What these may be is said with the topology.
+  // The values of `hash` and `distribution` are validated when the topology is built.
   hash: text as OptionReader<HashName>,
   distribution: text as OptionReader<Distribution>,
   hashTag: text,

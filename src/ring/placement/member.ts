@@ -1,30 +1,50 @@
-/** Members of a cluster and where they stand: racks, which hold a whole copy of the data each, in datacenters. */
+/**
+ * Types for members, racks and datacenters. A datacenter consists of racks, and each rack holds one
+ * complete copy of the data.
+ */
 import { formatHostPort } from "../../base/host-port.ts";
 import type { Token } from "../../codec/token.ts";
 import type { PeerAddress } from "../../transport/transport.ts";
 import { digestOf } from "./digest.ts";
 
-/** One configured member. */
+/** A member of the cluster. */
 export interface Member {
-  /** Position in Topology.members: the node number in stamps and the link number in the kernel. */
+  /**
+   * The position in Topology.members. Also the node number in stamps and the link number in the
+   * kernel.
+   */
   readonly index: number;
-  /** Never that of another member, and the same after every restart: memberIdOf() where and with which tokens it began. */
+  /**
+   * A unique ID that is stable across restarts. memberIdOf() derives it from the member's initial
+   * datacenter, rack and tokens.
+   */
   readonly id: string;
-  /** What placeName() calls it; left out: after the token that it was configured with. */
+  /**
+   * The name that placeName() returns. If omitted, the name is derived from the configured token.
+   */
   readonly place?: string | undefined;
   readonly datacenter: string;
   readonly rack: string;
-  /** In the order of the ring. */
+  /** The member's tokens in ring order. */
   readonly tokens: readonly Token[];
-  /** The tokens in plain decimal (no leading zeros, below 2^32 for one word): what a hello tells. */
+  /**
+   * The tokens in canonical decimal form (no leading zeros, below 2^32 for a one-word token), as
+   * sent in the hello message.
+   */
   readonly tokenTexts: readonly string[];
-  /** The token that is configured first, by which Dynomite knows a member; undefined where it is more than one word of 32 bits. */
+  /**
+   * The first configured token, which Dynomite uses to identify a member. Undefined if the token is
+   * longer than one 32-bit word.
+   */
   readonly firstToken: number | undefined;
-  /** Where its peers reach it, as configured, or as moveMember() has said since. */
+  /**
+   * The address at which peers reach the member: the configured address, unless moveMember() has
+   * changed it.
+   */
   readonly address: PeerAddress;
 }
 
-/** The id of a member that begins at this place of the ring: sixteen hexadecimal digits. */
+/** Returns the ID, 16 hexadecimal digits, of a member that starts at this position in the ring. */
 export function memberIdOf({
   datacenter,
   rack,
@@ -33,12 +53,12 @@ export function memberIdOf({
   return digestOf([["ringlet member 1", datacenter, rack, ...tokenTexts]]);
 }
 
-/** A member has another address from now on. */
+/** Changes a member's address. */
 export function moveMember(member: Member, address: PeerAddress): void {
   (member as { address: PeerAddress }).address = address;
 }
 
-/** One whole copy of the data. */
+/** A group of members that together hold one complete copy of the data. */
 export interface Rack {
   readonly name: string;
   readonly members: readonly Member[];
@@ -46,11 +66,14 @@ export interface Rack {
 
 export interface Datacenter {
   readonly name: string;
-  /** By name. As many as a key has replicas here. */
+  /** The racks, sorted by name. Their number is the replication factor in this datacenter. */
   readonly racks: readonly Rack[];
 }
 
-/** Where a member stands in the ring, which no other one shares: its name for what outlives its address. */
+/**
+ * Returns a unique name for the member's position in the ring. Use it for state that must survive a
+ * change of address.
+ */
 export function placeName({
   place,
   datacenter,
@@ -60,7 +83,7 @@ export function placeName({
   return place ?? `${datacenter}/${rack}/${tokenTexts[0]}`;
 }
 
-/** A member as messages to people name it. */
+/** Formats a member for logs and error messages. */
 export function memberName({
   datacenter,
   rack,

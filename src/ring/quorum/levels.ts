@@ -1,23 +1,30 @@
 /**
- * Consistency levels, and how many replicas each of them needs: the one place on the host that says so. The kernel, the reference of the
- * tests and the simulator's checkers state it for themselves, so that each can find a mistake of the others.
+ * Defines the consistency levels and the number of replicas that each requires. This is the only
+ * definition in the host. The kernel, the tests' reference model and the simulator's checkers have
+ * independent definitions, so that each can detect mistakes in the others.
  */
 
 import { CONSISTENCY_LEVELS } from "../../base/settings/ring-settings.ts";
 
 export type ConsistencyLevel = Uppercase<(typeof CONSISTENCY_LEVELS)[number]>;
 
-/** All levels, by number; the kernel uses the same numbers. */
+/** All levels, indexed by level number. The kernel uses the same numbers. */
 export const LEVELS: readonly ConsistencyLevel[] = CONSISTENCY_LEVELS.map(
   (name) => name.toUpperCase() as ConsistencyLevel,
 );
 
 interface LevelRule {
-  /** How many of the replicas that are configured in a datacenter must answer, whoever is up. */
+  /** How many of a datacenter's configured replicas must respond, regardless of how many are up. */
   readonly needs: "one" | "majority";
-  /** The datacenters in which so many must answer: that of the node that was asked, or every one with a replica. */
+  /**
+   * The datacenters that must meet `needs`: the coordinator's own, or every datacenter with a
+   * replica.
+   */
   readonly counts: "own" | "every";
-  /** Whether what a read returns is held by all that it needs, so that no later read returns something older. */
+  /**
+   * True if a read returns only a value that a quorum stores, so that no later read returns an
+   * older value.
+   */
   readonly isSafe: boolean;
 }
 
@@ -28,43 +35,50 @@ const RULES: Readonly<Record<ConsistencyLevel, LevelRule>> = {
   DC_EACH_SAFE_QUORUM: { needs: "majority", counts: "every", isSafe: true },
 };
 
-/** The level of a name, whatever its case; undefined for any other text. */
+/** Parses a level name, ignoring case. Returns undefined for an unknown name. */
 export function parseLevel(text: string): ConsistencyLevel | undefined {
   const upper = text.toUpperCase();
   return LEVELS.find((level) => level === upper);
 }
 
-/** How many of the `n` replicas that are configured in a datacenter must answer. */
+/** Returns how many of a datacenter's `n` configured replicas must respond. */
 export function neededReplicas(level: ConsistencyLevel, n: number): number {
   return RULES[level].needs === "one" ? 1 : majority(n);
 }
 
 /**
- * How many must have a write of the `n` replicas of a datacenter and the `beside` others that take it while its range moves: any so many
- * have a quorum of the present replicas among them, and one of the next.
+ * Returns the number of acknowledgements that a write needs from a datacenter's `n` replicas and
+ * the `beside` additional members that receive writes while a range moves. Any group of this size
+ * contains a quorum of the current replicas and a quorum of the new replicas.
  */
 export function neededToWrite(level: ConsistencyLevel, n: number, beside: number): number {
   if (RULES[level].needs === "one") return 1;
-  // A datacenter that comes has no replicas yet.
+  // A joining datacenter has no replicas yet.
   return (n === 0 ? 0 : majority(n)) + beside;
 }
 
-/** Whether so many replicas must answer in every datacenter, and not only in this node's. */
+/** Returns true if the level requires responses from every datacenter, not only the local one. */
 export function countsEveryDatacenter(level: ConsistencyLevel): boolean {
   return RULES[level].counts === "every";
 }
 
-/** Whether a quorum must hold what a read returns. */
+/** Returns true if a quorum must store a value before a read returns it. */
 export function isSafe(level: ConsistencyLevel): boolean {
   return RULES[level].isSafe;
 }
 
-/** The level at which a write reads what it depends on: its own, but nothing need be written back in this datacenter before. */
+/**
+ * Returns the level at which a write reads the values that it depends on. This is the write's own
+ * level, except that the read needs no write-back in the local datacenter.
+ */
 export function readLevelOfWrite(level: ConsistencyLevel): ConsistencyLevel {
   return level === "DC_SAFE_QUORUM" ? "DC_QUORUM" : level;
 }
 
-/** The least number that is more than half of `n`: any two groups of so many have a replica in common. */
+/**
+ * Returns the smallest number greater than half of `n`. Any two groups of this size share a
+ * replica.
+ */
 export function majority(n: number): number {
   return Math.floor(n / 2) + 1;
 }

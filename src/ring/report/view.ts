@@ -1,4 +1,7 @@
-/** What operators see of a ring: its members and how they are, as one node knows them, and what that node has counted. */
+/**
+ * Monitoring types for a ring: the members and their state as one node sees them, and that node's
+ * counters.
+ */
 import type { HistogramCounts } from "../../base/histogram.ts";
 import { formatHostPort } from "../../base/host-port.ts";
 import type { DescribedGroup } from "../../group/described-group.ts";
@@ -16,68 +19,78 @@ import type { Member } from "../placement/topology.ts";
 import type { ConsistencyLevel } from "../quorum/levels.ts";
 
 /**
- * "up"; "fenced": it lacks its last store epoch, so it takes writes, answers no reads and copies its ranges; "catching-up": it copies
- * what it may have missed, and answers reads; "down".
+ * The states of a member:
+ * - "up": connected and current.
+ * - "catching-up": serves reads while it copies writes that it may have missed.
+ * - "fenced": has lost its last store epoch. It accepts writes, but serves no reads while it copies
+ *   its ranges.
+ * - "down": not connected.
  */
 export const MEMBER_STATES = ["up", "catching-up", "fenced", "down"] as const;
 
 export type MemberState = (typeof MEMBER_STATES)[number];
 
-/** A member as the node that tells of it sees it. */
+/** A member as the reporting node sees it. */
 export interface MemberView extends MemberKnowledge {
   readonly member: Member;
   readonly state: MemberState;
-  /** Since when it has been up or down, in ms since the epoch. */
+  /** When the member came up or went down, in ms since the Unix epoch. */
   readonly since: number;
-  /** Why it is down, or its server refuses commands, as far as the node knows. */
+  /** The reason why the member is down or its backend rejects commands, if known. */
   readonly reason: string | undefined;
-  /** What its server says while that refuses commands; undefined: it does not, or there is none. */
+  /**
+   * The error with which the member's backend rejects commands. Undefined if the backend accepts
+   * commands or there is no backend.
+   */
   readonly refuses?: string | undefined;
-  /** Identity of what it holds. */
+  /** The store epoch, which identifies the member's copy of the data. */
   readonly epoch: string | undefined;
-  /** The writes that the node keeps for it; undefined of the node itself. */
+  /** The hints that this node has queued for the member. Undefined for this node. */
   readonly hints: WaitingHints | undefined;
-  /** What follows is of the session with it; undefined where there is none. */
+  /** Details of the session with the member. Undefined if there is no session. */
   readonly link:
     | {
         readonly rttMs: number | undefined;
-        /** How far its clock is ahead, in ms. */
+        /** How far the member's clock is ahead of this node's clock, in ms. */
         readonly clockOffsetMs: number;
-        /** Requests that it has not answered. */
+        /** The number of requests that the member has not answered yet. */
         readonly pendingRequests: number;
-        /** Bytes that wait to leave. */
+        /** The number of bytes waiting to be sent. */
         readonly queuedBytes: number;
         readonly isEncrypted: boolean;
-        /** What both sides have agreed on, sorted by name. */
+        /** The negotiated capabilities, sorted by name. */
         readonly capabilities: readonly AgreedCapability[];
       }
     | undefined;
 }
 
-/** How long requests of clients waited for other members. */
+/** A histogram of the time that client requests waited for other members. */
 export interface LatencyView {
   readonly level: ConsistencyLevel;
   readonly operation: "read" | "write";
   readonly counts: HistogramCounts;
 }
 
-/** A range of tokens that the node is a replica of. */
+/** A token range that this node replicates. */
 export interface RangeView {
-  /** Its replicas, of every datacenter. */
+  /** The replicas of the range in all datacenters. */
   readonly members: readonly Member[];
-  /** Of the ring: 0 to 1. */
+  /** The range's share of the ring, from 0 to 1. */
   readonly share: number;
-  /** When all replicas were last proven equal, in ms since the epoch; undefined: not since the node began. */
+  /**
+   * When all replicas were last verified to be equal, in ms since the Unix epoch. Undefined if that
+   * has not happened since the node started.
+   */
   readonly equalAt: number | undefined;
 }
 
-/** What comparing and repairing replicas has come to since the node began. */
+/** Anti-entropy repair statistics since the node started. */
 export interface RepairView {
   readonly rounds: number;
   readonly failedRounds: number;
-  /** Entries that were looked at: none where replicas are equal. */
+  /** The number of entries examined. No entries are examined while the replicas are equal. */
   readonly visitedEntries: number;
-  /** Bytes of the requests that this node made, and of their answers. */
+  /** The total size in bytes of this node's repair requests and their responses. */
   readonly bytes: number;
   readonly repairedHere: number;
   readonly repairedThere: number;
@@ -85,77 +98,97 @@ export interface RepairView {
   readonly ranges: readonly RangeView[];
 }
 
-/** How the server behind a node is that refuses commands. */
+/** The state of a backend that rejects commands. */
 export interface TroubledServer extends ServerTrouble {
-  /** Whether another member reaches one that refuses nothing. */
+  /** True if another member can reach a backend that accepts all commands. */
   readonly isOutdone: boolean;
 }
 
 export interface RingView {
   readonly placement: Placement;
-  /** Why the node coordinates no requests; undefined: it does. */
+  /** The reason why the node does not coordinate requests. Undefined if it does. */
   readonly refusal: string | undefined;
-  /** Why it takes no writes, though it coordinates: its disk is full; undefined: it does. */
+  /**
+   * The reason why the node rejects writes while still coordinating (its disk is full). Undefined
+   * if it accepts writes.
+   */
   readonly writeRefusal: string | undefined;
   readonly isFenced: boolean;
-  /** How the server behind the node is while that refuses commands; undefined: it does not, or there is none. */
+  /**
+   * The state of the backend while it rejects commands. Undefined if the backend accepts commands
+   * or there is no backend.
+   */
   readonly trouble?: TroubledServer | undefined;
-  /** Whether the node has just started, and waits for a quorum of the replicas of every range to be reached. */
+  /**
+   * True if the node has just started and is waiting to reach a quorum of replicas for every range.
+   */
   readonly isGathering: boolean;
-  /** Whether it lacks other members only because they start after it, as the pods of a StatefulSet do. */
+  /**
+   * True if the only missing members are those that start after this node, as the pods of a
+   * StatefulSet do.
+   */
   readonly awaitsLater: boolean;
-  /** Whether the node gossips, and has heard of no other member yet. */
+  /** True if the node uses gossip and has not discovered another member yet. */
   readonly isJoining: boolean;
-  /** Whether the node reaches a quorum of the replicas of no range. */
+  /** True if the node cannot reach a quorum of replicas for any range. */
   readonly isCutOff: boolean;
-  /** Members that join or leave now; undefined, or left out: none do. */
+  /** The membership change in progress, if any. */
   readonly change?: ChangeUnderWay | undefined;
-  /** Every member, the node itself too, in the order of their indexes. */
+  /** Returns all members, including this node, ordered by index. */
   members(): readonly MemberView[];
-  /** What the kernel has counted, by name; `plus`: position among several of that name. */
+  /**
+   * Returns a kernel counter. `plus` is the offset within a group of counters that share the name.
+   */
   counter(name: RingCounter, plus?: number): number;
   readonly linkCounters: LinkCounters;
-  /** Records that the node has copied to catch up, and pages of records that it has served to others. */
+  /**
+   * The number of records that this node has copied to catch up. `servedPages` counts the pages of
+   * records that it has sent to other members.
+   */
   readonly copiedRecords: number;
   readonly servedPages: number;
   readonly memberCounts: MemberCounts;
-  /** Writes that were kept for members. */
+  /** Hinted handoff counters. */
   readonly hintCounts: HintCounts;
   latencies(): readonly LatencyView[];
-  /** A text: why replicas are not compared. */
+  /** Returns the repair statistics, or a string that explains why repair is disabled. */
   repairs(): RepairView | string;
 }
 
-/** The page /ring: a view as JSON, which `ringlet ring` and `ringlet status` read. */
+/** The JSON response of the /ring endpoint, which `ringlet ring` and `ringlet status` read. */
 export interface RingDescription {
   readonly cluster: string;
   readonly digest: string;
   readonly hash: string;
-  /** The two characters; empty for none. */
+  /** The two hash tag delimiters. Empty if there is no hash tag. */
   readonly hashTag: string;
   readonly distribution: string;
   readonly coordinating: boolean;
-  /** Why it does not coordinate; empty where it does. */
+  /** The reason why the node does not coordinate requests. Empty if it does. */
   readonly refusal: string;
-  /** Why it takes no writes, though it coordinates; empty where it does. */
+  /**
+   * The reason why the node rejects writes while still coordinating. Empty if it accepts writes.
+   */
   readonly writeRefusal: string;
   readonly fenced: boolean;
-  /** The share of the keys, from 0 to 1, of whose replicas in its datacenter it reaches no quorum. */
+  /**
+   * The fraction of keys, from 0 to 1, for which the node cannot reach a quorum in its datacenter.
+   */
   readonly withoutQuorum: number;
-  /** Index of the node that tells this. */
+  /** The index of the reporting node. */
   readonly self: number;
   readonly members: readonly MemberDescription[];
-  /** The change of the members that is under way; left out where none is. */
+  /** The membership change in progress. Omitted if there is none. */
   readonly change?: ChangeUnderWay | undefined;
-  /** Why the replicas of ranges are not compared; empty: they are. */
+  /** The reason why anti-entropy repair is disabled. Empty if repair is enabled. */
   readonly repairOff: string;
   readonly ranges: readonly RangeDescription[];
-  /** Strict databases; left out where there are none. */
+  /** The Raft group of the strict databases. Omitted if there are no strict databases. */
   readonly strict?: DescribedGroup | undefined;
 }
 
 export interface RangeDescription {
-  /** Indexes of its replicas. */
+  /** The member indexes of the range's replicas. */
   readonly members: readonly number[];
   readonly share: number;
   readonly equalAt: number | null;
@@ -167,17 +200,20 @@ export interface MemberDescription {
   readonly rack: string;
   readonly address: string;
   readonly tokens: readonly string[];
-  /** Of the ring, in its rack: 0 to 1. */
+  /** The member's share of the ring within its rack, from 0 to 1. */
   readonly share: number;
   readonly state: MemberState;
   readonly since: number;
   readonly reason: string | null;
-  /** What its server says while that refuses commands; left out while it does not. */
+  /** The error with which the member's backend rejects commands. Omitted if there is no error. */
   readonly refuses?: string | undefined;
   readonly epoch: string | null;
-  /** What the member says of itself. */
+  /** The lifecycle state that the member reports. */
   readonly life: MemberLifeState | null;
-  /** Whether it answers anybody, since when in ms since the epoch, why that is thought, and how surprising its silence is. */
+  /**
+   * The failure detector's result. The next three fields give the time of the last change (in ms
+   * since the Unix epoch), the reason, and the suspicion level (phi).
+   */
   readonly health: Health | null;
   readonly healthSince: number | null;
   readonly healthReason: string | null;
@@ -187,13 +223,19 @@ export interface MemberDescription {
   readonly pendingRequests: number | null;
   readonly queuedBytes: number | null;
   readonly encrypted: boolean | null;
-  /** What both sides of the link have agreed on, by name; left out by a node that tells no such thing. */
+  /**
+   * The capabilities negotiated on the link, by name. Omitted by nodes that do not report
+   * capabilities.
+   */
   readonly capabilities?: Readonly<Record<string, string>> | null;
-  /** Writes that are kept for it, their bytes, and when the oldest was written, in ms since the epoch. */
+  /**
+   * The number of hints queued for the member. The next two fields give their size in bytes and the
+   * time of the oldest hint, in ms since the Unix epoch.
+   */
   readonly hints: number | null;
   readonly hintBytes: number | null;
   readonly hintsSince: number | null;
-  /** No more are kept, for lack of room. */
+  /** True if there is no space for more hints. */
   readonly hintsFull: boolean | null;
 }
 
@@ -262,7 +304,10 @@ export function describeRing(view: RingView): RingDescription {
 const textsOf = (agreed: readonly AgreedCapability[]): Readonly<Record<string, string>> =>
   Object.fromEntries(agreed.map(({ name, text }) => [name, text]));
 
-/** The page /cluster_describe of Dynomite: a member's name and host are its host, `token` its first token as a number. */
+/**
+ * Returns the response of Dynomite's /cluster_describe endpoint. `name` and `host` are both the
+ * member's host, and `token` is its first token as a number.
+ */
 export function describeCluster({ placement }: RingView): unknown {
   return {
     dcs: placement.topology.datacenters.map(({ name, racks }) => ({
@@ -280,7 +325,7 @@ export function describeCluster({ placement }: RingView): unknown {
   };
 }
 
-/** A number where JSON can hold it exactly, else its digits. */
+/** Returns the token as a number if JSON can represent it exactly, and otherwise as a string. */
 function jsonToken(text: string): number | string {
   const number = Number(text);
   return Number.isSafeInteger(number) ? number : text;

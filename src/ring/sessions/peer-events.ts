@@ -120,6 +120,7 @@ export class PeerEvents implements LinkEvents {
         ...status.forHello(),
         ...this.#parts.keeper().facts,
         topology: digest,
+        // The name `keptBy` is part of the hello message's wire format and must not change.
         keptBy,
         ...(strict && { strict }),
       },
