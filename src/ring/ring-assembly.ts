@@ -322,7 +322,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     bytesPerSecond: () => settings.get("moveBytesPerSecond"),
     noRoom: (reason) => {
       log.error(
-        "This node has no room for its share of the data, and calls the change of the members off.",
+        "This node does not have enough memory for its share of the data, and is cancelling the membership change.",
         { reason },
       );
       // It may be too late for that, or somebody else was faster.
@@ -407,7 +407,7 @@ function otherStrict({ settings }: RingParts, { strict = "" }: JoinOptions): str
 
 /** Why members cannot join or leave while such a cluster runs; undefined: they can. */
 function unavailableReasonIn({ server, placement }: RingParts): string | undefined {
-  if (server !== undefined) return "the data is in servers behind the members";
+  if (server !== undefined) return "the data is stored in backends";
   const { distribution } = placement.topology;
   return distribution === "vnode" ? undefined : `its distribution is ${distribution}`;
 }

@@ -333,7 +333,7 @@ export class RingCommands {
   /** Transactions, and WATCH before them, need stamps at every replica. */
   #requireNoDnode(set: ReplicaSet): void {
     if (!this.#executor.dnode.concerns(set, true)) return;
-    throw notWithDnode("it knows neither transactions nor WATCH");
+    throw notWithDnode("it does not support transactions or WATCH");
   }
 
   #requireCoordinating(): void {

@@ -113,7 +113,9 @@ export class RingLife {
     this.remember();
     readiness.publish();
     this.#parts.log.info(
-      isFenced ? "This node answers no reads." : "This node holds its ranges and answers reads.",
+      isFenced
+        ? "This node is not serving reads."
+        : "This node has its ranges and is serving reads.",
     );
     peers.tell(isFenced ? "fenced" : "caught-up", this.#ring.topology.self);
     status.sayToAll();

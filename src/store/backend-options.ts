@@ -64,7 +64,10 @@ export function completeBackend(
 export const readBackend: OptionReader<BackendOptions> = (value, at) => {
   const { address, ...given } = readOptions(READERS, value, { at });
   if (address !== undefined) return completeBackend({ address, ...given });
-  throw new SettingError(`${at}.address`, 'say where the server is, as in "127.0.0.1:6379"');
+  throw new SettingError(
+    `${at}.address`,
+    'specify the address of the backend, as in "127.0.0.1:6379"',
+  );
 };
 
 const serverAddress: OptionReader<HostPort | UnixSocket> = (value, at) => {

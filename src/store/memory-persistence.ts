@@ -41,7 +41,7 @@ export class MemoryPersistence implements Persistence {
     this.#usedBytes = usedBefore;
     throw new RingletError(
       "DISK_FULL",
-      `there is no room for more than ${this.maxBytes} bytes; nothing was written`,
+      `there is no space for more than ${this.maxBytes} bytes; nothing was written`,
     );
   }
 

@@ -198,7 +198,7 @@ it("says so, too, where the nodes connect anew while all servers load", async (c
   // A node that has lost its server uses it again when it has seen that no FLUSHALL was missed there.
   await Promise.all(servers.map((server) => server.call("CLIENT", "KILL", "TYPE", "normal")));
   for (const member of ring.members) {
-    const lines = ["does not answer;", "refuses commands"];
+    const lines = ["is not responding.", "refuses commands"];
     await until(
       async () => lines.every((line) => member.log.includes(line)),
       () => member.log,

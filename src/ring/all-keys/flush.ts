@@ -34,7 +34,7 @@ export class Flush {
     this.#context = context;
     this.#servers = servers;
     context.port.onRequest(REQUEST_KIND.newestStamp, () => {
-      if (this.#hasForgotten) throw notHere("the node that was asked has lost its memory");
+      if (this.#hasForgotten) throw notHere("the target node has lost its data");
       return new FieldWriter().u64(context.store.newestStamp).done();
     });
   }

@@ -55,7 +55,7 @@ export function decodeGather(
   const database = reader.u8();
   const view = GatherView.readFrom(reader, topology);
   if (kind === "count" || kind === "random") return { request: { kind, database }, view };
-  if (kind !== "scan") throw notHere("the node that was asked does not know the request");
+  if (kind !== "scan") throw notHere("the target node does not support the request");
   const cursor = reader.u32();
   const count = reader.u32();
   const pattern = reader.u8() === 1 ? reader.bytes() : undefined;

@@ -51,7 +51,7 @@ export class GatherServer {
     const { port, store, runtime } = this.#context;
     const { topology } = port;
     const { request, view } = decodeGather(body, topology);
-    if (port.isFenced) throw notHere("the node that was asked is still copying its data");
+    if (port.isFenced) throw notHere("the target node is still copying its data");
     store.setNow(runtime.now());
     return tell(this.#keys, request, new ToldKeys(port, view, topology.self));
   }
@@ -152,7 +152,7 @@ export class EmbeddedKeys implements KeyTeller {
   /** Throws NOT_HERE. */
   #database(number: number): Database {
     const database = this.#store.databases[number];
-    if (database === undefined) throw notHere("the node that was asked has no such database");
+    if (database === undefined) throw notHere("the target node has no such database");
     return database;
   }
 }

@@ -253,7 +253,7 @@ export class Gather {
     const body = encodeGather(request, view);
     try {
       const left = deadline - runtime.monotonic();
-      if (left <= 0) throw new RingletError("DEADLINE", "the time of the command is over");
+      if (left <= 0) throw new RingletError("DEADLINE", "the command timed out");
       if (member === port.topology.self) return await this.#server.serve(body);
       if (port.dnode(member) !== undefined) {
         const keys = new ScannedKeys({

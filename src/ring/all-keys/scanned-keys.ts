@@ -69,7 +69,7 @@ export class ScannedKeys implements KeyTeller {
     const place = contentOf(next);
     const number = Number(latin1(place));
     if (number > MAX_CURSOR) {
-      throw new RingletError("BAD_CURSOR", "the server has too many keys to tell about them");
+      throw new RingletError("BAD_CURSOR", "the backend has too many keys to list");
     }
     const found = itemsOf(keys).map(contentOf);
     return { next: number, keys: found.filter((key) => told.has(key)) };

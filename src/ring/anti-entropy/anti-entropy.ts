@@ -251,9 +251,9 @@ export class AntiEntropy {
   async #repairWith(peer: Peer): Promise<RepairOutcome> {
     const { ring } = this.#parts;
     const none = { member: peer.member, ranges: 0, repairedHere: 0, repairedThere: 0 };
-    if (ring.isFenced) return { ...none, failure: "this node still copies its ranges" };
+    if (ring.isFenced) return { ...none, failure: "this node is still copying its ranges" };
     if (peer.session === undefined) return { ...none, failure: "it is down" };
-    if (peer.state?.fenced === true) return { ...none, failure: "it still copies its ranges" };
+    if (peer.state?.fenced === true) return { ...none, failure: "it is still copying its ranges" };
     if (!this.#isComparable(peer)) return { ...none, failure: "it cannot compare ranges" };
     while (this.#running.has(peer.member.index)) await this.#running.get(peer.member.index);
     return this.#compare(peer);
@@ -300,7 +300,7 @@ export class AntiEntropy {
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;
       this.counters.failedRounds++;
-      log.debug("A comparison with another replica was interrupted; the node repeats it.", {
+      log.debug("A comparison with another replica was interrupted and will be retried.", {
         with: memberName(member),
         reason: error.message,
       });
@@ -340,7 +340,10 @@ export class AntiEntropy {
   async #answer(link: number, body: Uint8Array): Promise<Uint8Array> {
     const { ring, peers, store } = this.#parts;
     if (ring.isFenced) {
-      throw new RingletError("FENCED", "this node copies its ranges, and compares them afterwards");
+      throw new RingletError(
+        "FENCED",
+        "this node is copying its ranges and will compare them afterwards",
+      );
     }
     if (beginsComparison(body)) await this.#caughtUp();
     const peer = peers.of(link)!;

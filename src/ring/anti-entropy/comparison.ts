@@ -266,7 +266,7 @@ export async function answerCompare(
   }
   const range = ranges.find(({ name }) => name === request.name);
   if (range === undefined || !knowsLeaves(records, bitsOf(request))) {
-    throw new RingletError("UNKNOWN_RANGE", "this node is no replica of the range");
+    throw new RingletError("UNKNOWN_RANGE", "this node is not a replica of the range");
   }
   switch (request.kind) {
     case "leaves": {

@@ -24,8 +24,8 @@ export interface SetUpParts extends Pick<RingParts, "runtime" | "store" | "setti
 /** Why replicas are not compared, or what compares them. */
 export function antiEntropyOf(parts: SetUpParts): AntiEntropy | string {
   const { ring, runtime, store, settings, log, placement, peers } = parts;
-  if (parts.isServers) return "the data is in the server behind the node";
-  if (settings.get("cache")) return "the ring is a cache, whose members evict by themselves";
+  if (parts.isServers) return "the data is stored in a backend";
+  if (settings.get("cache")) return "the ring is a cache, whose members evict keys independently";
   const ranges = rangesOf(placement).own;
   return new AntiEntropy({
     ring,

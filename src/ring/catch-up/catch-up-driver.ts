@@ -300,7 +300,9 @@ export class CatchingUp {
   }
 
   #fence(reason: string): void {
-    this.#parts.log.warn("This node copies its ranges again before it answers reads.", { reason });
+    this.#parts.log.warn("This node must copy its ranges again before it serves reads.", {
+      reason,
+    });
     this.#catchUp.fence();
     this.#considerFence();
   }
@@ -324,11 +326,11 @@ export class CatchingUp {
     const { log } = this.#parts;
     if (loss === "kept") {
       log.warn(
-        "Most replicas of a range have restarted without their data. Another one has kept what it held: only a write that had not reached it can be missing.",
+        "Most replicas of a range have restarted without their data. Another replica still has its data, so only writes that had not reached that replica can be missing.",
       );
     } else if (loss === "gone") {
       log.error(
-        "All replicas of a range that can be reached have restarted without their data: what was written there before is gone, unless one that is down has kept it.",
+        "All replicas of a range that can be reached have restarted without their data: earlier writes to the range are lost, unless a replica that is down still has them.",
       );
     }
   }

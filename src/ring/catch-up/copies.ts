@@ -81,7 +81,7 @@ export class Copies {
       (error: unknown) => {
         catchUp.failed(index);
         if (!(error instanceof RingletError)) throw error;
-        log.debug("A range copy was interrupted; the node repeats it.", {
+        log.debug("A range copy was interrupted and will be retried.", {
           from: index,
           reason: error.message,
         });
@@ -101,7 +101,7 @@ export class Copies {
       const page = await ring.request(from, REQUEST_KIND.copy, body, timeoutMs);
       if (this.#stopped) throw new RingletError("CLOSED", "the node is closing");
       if (page.length < PAGE_FORMAT.header) {
-        throw new RingletError("BAD_PAGE", "a page of a range copy is too short to be one");
+        throw new RingletError("BAD_PAGE", "a page of a range copy is truncated");
       }
       if (isLocal && pages.applyRow !== undefined) {
         this.records += pages.applyRow(page.subarray(PAGE_FORMAT.header));

@@ -36,5 +36,5 @@ export function leavesIn(body: Uint8Array): LeafSet | undefined {
   const bits = body[first]!;
   const read = bits > MAX_LEAF_BITS ? undefined : decodeLeaves(body, first + 1, bits);
   if (read?.end === body.length) return read.leaves;
-  throw new RingletError("BAD_REQUEST", "a request for what moves names no leaves");
+  throw new RingletError("BAD_REQUEST", "a request for moving ranges contains no leaves");
 }

@@ -103,7 +103,7 @@ export class ExecuteServer {
   /** Runs a write that may come more than once. */
   #once(link: number, id: RequestId, run: () => Promise<Uint8Array>): Promise<Uint8Array> {
     if (id.isRetry && id.executorEpoch !== this.#context.port.runId) {
-      return Promise.reject(outcomeUnknown("the executor was started again"));
+      return Promise.reject(outcomeUnknown("the executor restarted"));
     }
     const asker = `${link}:${id.epoch}`;
     return this.#remembered.once(asker, id.counter, id.isRetry, async () => {
@@ -141,7 +141,7 @@ export class ExecuteServer {
     const set =
       keys.length === 0 ? ownersOfAll(port) : joinSets(undefined, keys, route, hasHashTag);
     if (!set?.local.includes(port.topology.self)) {
-      throw notHere("the node that was asked holds no replica of the keys");
+      throw notHere("the target node is not a replica of the keys");
     }
     return set;
   }
@@ -149,20 +149,20 @@ export class ExecuteServer {
   /** What keeps items knows neither transactions nor WATCH. */
   #requireKeys(): void {
     if (this.#runner === this.#executor) return;
-    throw notHere("the node that was asked keeps items, and runs no transactions");
+    throw notHere("the target node stores memcached items and does not support transactions");
   }
 
   #requireReadable(): void {
     const { port } = this.#context;
     if (!port.isUp(port.topology.self)) {
-      throw notHere("the server behind the node that was asked does not answer");
+      throw notHere("the backend of the target node does not answer");
     }
-    if (port.isFenced) throw notHere("the node that was asked is still copying its data");
-    if (port.refusal !== undefined) throw notHere("the node that was asked may not coordinate now");
+    if (port.isFenced) throw notHere("the target node is still copying its data");
+    if (port.refusal !== undefined) throw notHere("the target node cannot coordinate requests now");
   }
 }
 
-const unknownHere = () => notHere("the node that was asked does not know the command");
+const unknownHere = () => notHere("the target node does not know the command");
 
 function fitsArity({ arity }: Pick<Command, "arity">, args: readonly Uint8Array[]): boolean {
   return arity < 0 ? args.length >= -arity : args.length === arity;

@@ -109,7 +109,7 @@ export class LongMoves {
     store.setNow(runtime.now());
     const isKnown = from.database < DATABASES && to.database < DATABASES;
     if (port.isFenced || !isKnown || store.kernel.hostObserve(time) === 0) {
-      throw notHere("the node that was asked cannot copy a hash now");
+      throw notHere("the target node cannot copy a hash now");
     }
     const copy = new HashCopy(store, { from, to, removes }, stamp, digest);
     await this.#inSlices(copy);

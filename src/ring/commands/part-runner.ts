@@ -36,7 +36,7 @@ export class PartRunner {
     const isReplica = set.local.includes(self);
     const { dnode } = executor;
     if (dnode.concerns(set, found.writes)) {
-      if (runner !== executor) throw notWithDnode("this one keeps items");
+      if (runner !== executor) throw notWithDnode("this node stores memcached items");
       if (!found.writes) return dnode.read(command);
       dnode.require(command);
       if (!dnode.hasOurs(set)) return dnode.write(command);

@@ -43,7 +43,7 @@ export class RingScripts {
     const set = part?.set ?? ownersOfAll(port);
     if (set === undefined) return embedded.write({ ...command, set }).result;
     if (this.#parts.dnode.concerns(set, true)) {
-      throw notWithDnode("it cannot take what a script writes");
+      throw notWithDnode("it cannot accept writes from scripts");
     }
     return this.#parts.parts.run({ ...command, set, deadline });
   }
@@ -53,7 +53,7 @@ export class RingScripts {
     const set = ownersOfAll(this.#context.port);
     if (set !== undefined) return set;
     throw new CommandError(
-      "ERR a script without keys cannot be part of a transaction, since no member holds all keys; nothing was run. Name the keys of the script behind their number",
+      "ERR a script without keys cannot be part of a transaction, since no member holds all keys; nothing was run. Pass the script's keys after numkeys",
     );
   }
 }

@@ -110,7 +110,7 @@ const SMALL_P = 112;
 const SMALL_I = 105;
 
 const NO_ITEMS = new TextEncoder().encode(
-  "SERVER_ERROR this node takes no memcached requests, and has done nothing: start it with --memcached-listen\r\n",
+  "SERVER_ERROR this node does not accept memcached requests, and nothing was done: start it with --memcached-listen\r\n",
 );
 const NOT_SERVED =
   "ERR Dynomite: Dynomite's current state does not allow this request (the node runs no commands now)";
@@ -157,7 +157,7 @@ export function dialledDnode(parts: DialledParts): DnodePeers {
       const datacenter = datacenterOf(link);
       const { racks } = datacenters.find(({ name }) => name === datacenter)!;
       if (racks.length > MAX_RACKS_OF_C) {
-        return `its datacenter ${datacenter} has ${racks.length} racks, and Dynomite overruns its memory with more than ${MAX_RACKS_OF_C}; take racks out, or replace it`;
+        return `its datacenter ${datacenter} has ${racks.length} racks, and Dynomite overruns its memory with more than ${MAX_RACKS_OF_C}; remove racks, or replace the node`;
       }
       if (hash === "hsieh_signed") {
         return "hash is hsieh_signed, with which some keys have other owners than with Dynomite's hsieh; set another hash on all nodes";

@@ -53,7 +53,7 @@ export class HintDelivery {
       .catch((error: unknown) => {
         if (!(error instanceof RingletError)) throw error;
         this.#retryAt.set(link, runtime.monotonic() + RETRY_MS);
-        log.debug("Hints were not delivered; the node sends them again.", {
+        log.debug("Hint delivery failed and will be retried.", {
           link,
           reason: error.message,
         });

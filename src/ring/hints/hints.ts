@@ -76,7 +76,7 @@ export class Hints implements HintsView {
       bytesPerSecond: () => settings.get("hintBytesPerSecond"),
       send: (link, frames) => parts.send(link, concat([...frames])),
       delivered: (link, hints) =>
-        log.info("A node has received the writes that were kept for it.", {
+        log.info("All hints for a member were delivered.", {
           node: this.#nameOf(link),
           hints,
         }),
@@ -180,9 +180,12 @@ export class Hints implements HintsView {
     this.#saveAt = runtime.monotonic() + SAVE_MS;
     this.#hints.save();
     for (const link of this.#hints.expire()) {
-      log.warn("A node has been away for too long: it will copy what it has missed.", {
-        node: this.#nameOf(link),
-      });
+      log.warn(
+        "A member has been down too long for hinted handoff. It will copy the writes that it missed.",
+        {
+          node: this.#nameOf(link),
+        },
+      );
     }
     for (const { member } of peers.all) this.#tellOfRoom(member.index);
   }
@@ -194,7 +197,7 @@ export class Hints implements HintsView {
     else {
       this.#told.add(link);
       this.#parts.log.warn(
-        "There is no room for more hints for a node (--hint-bytes-per-member, --hint-bytes): it will copy the rest.",
+        "The hint limit for a member was reached (--hint-bytes-per-member, --hint-bytes). The member will copy the remaining writes.",
         { node: this.#nameOf(link) },
       );
     }

@@ -44,24 +44,19 @@ export class ChangeChecks {
     const others = peers.all.filter(({ member }) => !going.includes(member) || peers.isUp(member));
     for (const { member, session, isDynomite } of others) {
       const name = memberName(member);
-      if (isDynomite)
-        throw refused(`${name} is a Dynomite node, which keeps to its list of members`);
+      if (isDynomite) throw refused(`${name} is a Dynomite node, which has a fixed member list`);
       if (session === undefined) {
-        throw refused(
-          `${name} is down: start it again, or take it out with ringlet member remove or replace`,
-        );
+        throw refused(`${name} is down: start it again, or use ringlet member remove or replace`);
       }
       if (!knowsChanges(session)) {
-        throw refused(
-          `${name} is of a release that keeps to its list of members: upgrade it first`,
-        );
+        throw refused(`${name} runs a release with a fixed member list: upgrade it first`);
       }
     }
     const isClean = (member: Member) => this.#keeper.toldBy(member)?.isClean === true;
     if (!this.#isClean || !others.every(({ member }) => isClean(member))) {
       throw new RingletError(
         "RING_BUSY",
-        "members have only just started, or still tidy up after the last change: try again in a few seconds",
+        "members have only just started, or are still cleaning up after the last change: try again in a few seconds",
       );
     }
   }
@@ -88,7 +83,7 @@ export class ChangeChecks {
       if (silent === undefined && objections.length === 0) return;
       // A group may only be electing a leader.
       if (runtime.monotonic() > until) {
-        const [why = `${memberName(silent!)} does not say whether something would be lost`] =
+        const [why = `${memberName(silent!)} did not report whether data would be lost`] =
           objections;
         const names = among(goes).map(({ address }) => formatHostPort(address));
         throw refused(`${names.join(" and ")} cannot go: ${why}`);

@@ -67,7 +67,7 @@ export function withoutChange(document: TopologyDocument): TopologyDocument {
   if (change === undefined) throw refused("no change is under way");
   if (change.step === "reading" || change.step === "settling") {
     throw refused(
-      `${change.what}: the next owners of the keys are read already, so this change is finished and not called off`,
+      `${change.what}: the new owners of the keys already serve reads, so this change cannot be cancelled and will complete`,
     );
   }
   const isNew = ({ index }: DocumentMember) => change.comes.includes(index);
@@ -120,7 +120,7 @@ export function requireQuiet({ change }: TopologyDocument): void {
   if (change === undefined) return;
   throw new RingletError(
     "RING_BUSY",
-    `another change is under way: ${changeText(change)}. Wait for its end, or call it off with ringlet member cancel`,
+    `another change is under way: ${changeText(change)}. Wait for it to finish, or cancel it with ringlet member cancel`,
   );
 }
 

@@ -50,7 +50,7 @@ export function forecastText(
   return [
     tableOf([["MEMBER", "RACK", "NOW", "THEN"], ...rows]),
     `What moves: ${amount}, ${(moved / Math.max(least, Number.EPSILON)).toFixed(2)} times the least for equal shares.`,
-    "Nothing has changed yet: ringlet ring commit begins it.",
+    "Nothing has changed yet: run ringlet ring commit to start the change.",
   ].join("\n");
 }
 

@@ -71,9 +71,9 @@ export class Installation {
     this.writeTables();
     this.#parts.compareAgain();
     if (change === undefined) foreign.expect();
-    if (missed && isMember) this.#parts.lose("the members have changed while it was away");
+    if (missed && isMember) this.#parts.lose("the membership changed while it was down");
     else if (isRead && !isReadStep(before) && !hadAll) {
-      this.#parts.lose("it has got ranges before it had copied them");
+      this.#parts.lose("it was assigned ranges before it had copied them");
     }
     readiness.considerPeers();
     readiness.publish();
@@ -118,7 +118,7 @@ export class Installation {
     foreign.expect();
     foreign.dropAll();
     log.warn(
-      "Members have joined or left while this node was away, so it copies all that it is to hold.",
+      "Cluster membership changed while this node was down, so the node copies all of its ranges.",
     );
   }
 }
@@ -129,7 +129,7 @@ const isReadStep = ({ change }: TopologyDocument): boolean =>
 /** Whether no change has come and gone between two documents. */
 function follows(document: TopologyDocument, before: TopologyDocument): boolean {
   if (document.origin !== before.origin) {
-    throw new RingletError("RING_REFUSED", "the topology is that of another cluster");
+    throw new RingletError("RING_REFUSED", "the topology belongs to another cluster");
   }
   return before.version >= document.began - 1;
 }

@@ -49,13 +49,9 @@ export async function joinCluster(parts: JoinerParts): Promise<PersistedTopology
       if (isBusy) heardAt = runtime.monotonic();
       const isOver = runtime.monotonic() - heardAt > PATIENT_MS;
       if (error.code === "RING_REFUSED" || isOver) {
-        throw new RingletError(
-          "CANNOT_JOIN",
-          `${at} has not taken this node in: ${error.message}`,
-          {
-            cause: error,
-          },
-        );
+        throw new RingletError("CANNOT_JOIN", `${at} did not admit this node: ${error.message}`, {
+          cause: error,
+        });
       }
       if (said !== error.message)
         log.info("Waiting to join the cluster.", { at, reason: error.message });

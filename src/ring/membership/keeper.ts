@@ -236,7 +236,7 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     this.#installedAt = runtime.monotonic();
     const { change, version } = document;
     const what = change === undefined ? "no change is under way" : changeText(change);
-    log.info("The members of the cluster are others now, or about to be.", { version, what });
+    log.info("Cluster membership changed or is changing.", { version, what });
     if (persistence !== undefined) {
       // Without a disk that takes it, the others tell it again.
       keepTopology(persistence, { document, self: ring.topology.self.index }).catch(() => {});

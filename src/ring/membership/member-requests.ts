@@ -51,7 +51,7 @@ export class MemberRequests {
         if (!this.#parts.peers.isUp(same))
           return { document: this.#keeper.document, self: same.index, membersRequireAuth };
         throw refused(
-          `${name} is the address of a member that is up: give the new one another (--dyn-listen, --dyn-advertise)`,
+          `${name} is the address of a member that is up: give the new member a different address (--dyn-listen, --dyn-advertise)`,
         );
       }
       // Who comes with another change may not be up yet: that is no reason to refuse this one.
@@ -143,10 +143,10 @@ export class MemberRequests {
   async commit(): Promise<string> {
     const plan = this.#plan;
     if (plan === undefined) {
-      throw refused("there is no plan at this node: make one here with ringlet ring plan");
+      throw refused("this node has no plan: create one on this node with ringlet ring plan");
     }
     if (plan.version !== this.#keeper.document.version) {
-      throw refused("the members have changed since the plan was made: make it again");
+      throw refused("the members have changed since the plan was made: create a new plan");
     }
     const text = await this.change(plan.change);
     this.#plan = undefined;
@@ -229,7 +229,7 @@ export class MemberRequests {
     if (decided?.change !== undefined) {
       throw new RingletError(
         "RING_BUSY",
-        `another change is under way: ${changeText(decided.change)}. Wait for its end`,
+        `another change is under way: ${changeText(decided.change)}. Wait for it to finish`,
       );
     }
     throw undecided(this.#keeper);
@@ -240,6 +240,6 @@ const undecided = ({ decisions }: DecidingKeeper): RingletError =>
   new RingletError(
     "RING_UNDECIDED",
     decisions.lacksVotes
-      ? "members that have started anew vote when they have heard from the others, and too few have: start those that are down, and try again"
+      ? "restarted members can vote only after they have heard from the other members, and too few have: start the members that are down, and try again"
       : "fewer than half of the members have answered, so whether the change has begun is unknown: see ringlet status, and try again",
   );

@@ -215,10 +215,10 @@ export class TopologyMessenger implements AgreedTopology {
     const { document } = this.#keeper;
     const message = decode(told, document);
     if (message === undefined) {
-      throw new RingletError("BAD_REQUEST", "it is no message about the topology");
+      throw new RingletError("BAD_REQUEST", "it is not a topology message");
     }
     if (isVisitor(link) && message.type !== "join") {
-      throw new RingletError("BAD_REQUEST", "only members ask for that");
+      throw new RingletError("BAD_REQUEST", "only members may send this request");
     }
     switch (message.type) {
       case "newest":

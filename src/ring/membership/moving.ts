@@ -218,7 +218,7 @@ export class MovingCopies {
       const page: Uint8Array = await next;
       if (version !== this.#version) throw new RingletError("MOVED", "the topology has changed");
       if (page.length < PAGE_FORMAT.header) {
-        throw new RingletError("BAD_PAGE", "a page of a range copy is too short to be one");
+        throw new RingletError("BAD_PAGE", "a page of a range copy is truncated");
       }
       const isLast = page[0]! >= DATABASES;
       const isBusy =

@@ -101,7 +101,9 @@ function memberOf(
   const key = addressKey(comer.address);
   if (members.some(({ address }) => addressKey(address) === key)) {
     const name = formatHostPort(comer.address);
-    throw refused(`${name} is the address of a member already: give the new one another`);
+    throw refused(
+      `${name} is already the address of a member: give the new member a different address`,
+    );
   }
   if (index >= MAX_MEMBERS) {
     throw refused(`the cluster has had ${index} members, and no more can ever join it`);
@@ -140,7 +142,7 @@ function placeFor(
   }
   if (racks.size === 0) {
     throw refused(
-      `there is no datacenter ${datacenter}, only ${datacenters.join(", ")}: to begin a new one, give --rack, too`,
+      `there is no datacenter ${datacenter}, only ${datacenters.join(", ")}: to create a datacenter, also give --rack`,
     );
   }
   const [[smallest]] = [...racks].sort(
@@ -204,13 +206,13 @@ function requireCopies(
     const changes = lost.length + [...next].filter((rack) => !old.has(rack)).length;
     if (changes > 1 && !isOver) {
       throw refused(
-        `racks of ${datacenter} come and go one at a time, so that each quorum knows what the one before it has written: make several changes of this`,
+        `racks of ${datacenter} must be added or removed one at a time, so that each quorum overlaps the previous quorum: split this into several changes`,
       );
     }
     const name = isOver ? datacenter : `${datacenter}/${lost[0]}`;
     if (lost.length === 0 || accepted.includes(name)) continue;
     const loss = isOver
-      ? `datacenter ${datacenter} would have no member, and its clients no data near them`
+      ? `datacenter ${datacenter} would have no member, so its clients would have no local data`
       : `rack ${lost[0]} would have no member: ${datacenter} would keep ${copies(next.size)} of all keys in place of ${old.size}, and ${bearing(next.size)}`;
     const remedy = isOver ? "Accept it" : "Replace it by another member, or accept it";
     throw refused(`${loss}. ${remedy} with --lose-copy ${name}`);

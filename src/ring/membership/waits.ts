@@ -26,7 +26,7 @@ export function waitOf(
   const isDown = (member: Member) => !peers.isUp(member) && !change.givenUp?.includes(member.index);
   const coming = change.comes.flatMap((index) => memberAt(index) ?? []).filter(isDown);
   const canBeCalledOff = change.step !== "reading" && change.step !== "settling";
-  const orCancel = canBeCalledOff ? ", or call the change off with ringlet member cancel" : "";
+  const orCancel = canBeCalledOff ? ", or cancel the change with ringlet member cancel" : "";
   if (change.step === "waiting" && coming.length > 0) {
     return `it waits for ${namesOf(coming)}: start it with --join${orCancel}`;
   }

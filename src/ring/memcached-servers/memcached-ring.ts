@@ -28,7 +28,7 @@ export interface MemcachedRingParts {
 export class MemcachedRing implements KeyServer {
   readonly commands: CommandTable = new ItemCommands();
   readonly catchUpOff =
-    "catch-up: off, since memcached keeps no stamps and cannot be walked: what its server lacks comes with reads at a quorum";
+    "catch-up: off, since memcached stores no stamps and cannot be scanned: quorum reads repair missing items";
   readonly #parts: MemcachedRingParts;
   readonly #items: ServerItems;
   #port: RingPort | undefined;

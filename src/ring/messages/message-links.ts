@@ -118,7 +118,7 @@ export class MessageLinks {
     if (bytes > most) {
       throw new RingletError(
         "TOO_LONG",
-        `a message to other members has up to ${most - AROUND_MESSAGE_BYTES} bytes with its channel (--max-frame); nobody was sent this one`,
+        `a message to other members has up to ${most - AROUND_MESSAGE_BYTES} bytes with its channel (--max-frame); this message was not sent to anyone`,
       );
     }
     this.#add(bytes, (to) => writeMessage(to, kind, channel, text));
@@ -189,7 +189,7 @@ export class MessageLinks {
       this.dropped++;
       if (outgoing.isShort) return;
       outgoing.isShort = true;
-      const text = "A member misses messages of this node's clients: too many wait for it.";
+      const text = "Pub/sub messages for a member are being dropped because its queue is full.";
       this.#parts.log.warn(text, { node: memberName(member) });
       return;
     }

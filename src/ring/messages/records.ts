@@ -73,4 +73,4 @@ function readKind(reader: FieldReader): SubscriptionKind {
 }
 
 const malformed = (what: string): RingletError =>
-  new RingletError("MALFORMED_REQUEST", `what a member tells of messages has ${what}`);
+  new RingletError("MALFORMED_REQUEST", `a member's pub/sub frame contains ${what}`);

@@ -47,7 +47,7 @@ export class ClockWatch {
       return `the clock of this node is more than ${mostMs} ms away from that of most others; correct it`;
     }
     if (!this.#parts.clock.isInDoubt) return undefined;
-    return "the clock of this node has jumped, and no other node has confirmed where it is now";
+    return "the clock of this node has jumped, and no other node has confirmed the new time";
   }
 
   #refuse(reason: string | undefined): boolean {

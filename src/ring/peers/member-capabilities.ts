@@ -109,7 +109,7 @@ export class MemberCapabilities {
     const known = members.map(memberName).join(", ");
     throw new RingletError(
       "BAD_ARGUMENT",
-      `there is no such member: give one of members(), or its address. There are ${known}`,
+      `there is no such member: pass an entry of members(), or its address. The members are ${known}`,
     );
   }
 }

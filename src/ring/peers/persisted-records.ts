@@ -75,7 +75,7 @@ export class PersistedRecords {
       const reason = error instanceof Error ? error.message : String(error);
       if (!this.#hasFailed)
         log.warn(
-          "The disk does not take what this node knows of the other members. After a restart, the node learns it from them again.",
+          "Could not write the member records to disk. After a restart, the node will fetch them from the other members.",
           { reason },
         );
       this.#hasFailed = true;

@@ -299,7 +299,7 @@ function checkSecret(secret: string | undefined): void {
   if (secret === undefined || secret.length >= MIN_SECRET_LENGTH) return;
   throw new RingletError(
     "BAD_SECRET",
-    `the secret of the cluster has ${secret.length} characters: use at least ${MIN_SECRET_LENGTH} random ones, or none for open links`,
+    `the secret of the cluster has ${secret.length} characters: use at least ${MIN_SECRET_LENGTH} random characters, or no secret for unencrypted links`,
   );
 }
 
@@ -351,7 +351,7 @@ function checkTokens(members: readonly Member[]): void {
       if (other !== undefined) {
         throw new RingletError(
           "DUPLICATE_TOKEN",
-          `token ${member.tokenTexts[i]} appears twice in rack ${member.rack} of ${member.datacenter}, at ${formatHostPort(other.address)} and ${formatHostPort(member.address)}: give each member of a rack other tokens`,
+          `token ${member.tokenTexts[i]} appears twice in rack ${member.rack} of ${member.datacenter}, at ${formatHostPort(other.address)} and ${formatHostPort(member.address)}: give each member of a rack different tokens`,
         );
       }
       seen.set(place, member);

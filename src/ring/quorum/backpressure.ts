@@ -169,8 +169,10 @@ export class HeldBack {
     const { log } = this.#parts;
     const node = this.#parts.nameOf(link);
     if (isBehind)
-      log.warn("The node sends no requests to a member: they would arrive too late.", { node });
-    else log.info("The node sends requests to a member again.", { node });
+      log.warn("Stopped sending requests to a member because they would arrive too late.", {
+        node,
+      });
+    else log.info("Resumed sending requests to a member.", { node });
   }
 
   /** Takes over what the kernel has not sent. */

@@ -40,7 +40,7 @@ export class HostRequests {
       return Promise.reject(
         new RingletError(
           "LINK_BUSY",
-          `${memberName(member)} was not asked: too much data already waits to be sent to it`,
+          `${memberName(member)} was not asked: too much data is already queued for it`,
         ),
       );
     }

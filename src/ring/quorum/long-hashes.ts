@@ -157,7 +157,7 @@ export class LongHashes {
   #answer(reader: FieldReader): Uint8Array {
     const { ring, store } = this.#parts;
     if (ring.isFenced) {
-      const text = "the node that was asked is still copying its data; nothing was done";
+      const text = "the target node is still copying its data; nothing was done";
       throw new RingletError("NOT_HERE", text);
     }
     const [database, key, digest] = [reader.u8(), reader.bytes(), reader.u64()];

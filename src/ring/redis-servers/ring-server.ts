@@ -123,7 +123,7 @@ export class RingServer {
   #considerMaster(): void {
     const follows = FOLLOWS.has(codeWordOf(this.trouble?.says ?? ""));
     if (follows && !this.#isFollowing) {
-      this.#ring?.lose("the server behind this node follows another one");
+      this.#ring?.lose("the backend of this node is a replica of another server");
     }
     this.#isFollowing = follows;
   }
@@ -293,7 +293,7 @@ export class RingServer {
   #recognize(connection: BackendConnection, runId: string | undefined): void {
     for (const known of this.#known) if (!known.isOpen) this.#known.delete(known);
     if (this.#runId !== undefined && runId !== this.#runId) {
-      const reason = "the server behind this node was started again, or is another one";
+      const reason = "the backend of this node was restarted or replaced";
       this.#ring?.lose(reason);
       const error = new BackendError(
         "BACKEND_LOST",
@@ -312,7 +312,7 @@ const UTF8 = new TextDecoder();
 /** Why a server cannot hold the keys of a node of a ring. */
 function refusalOf(fields: ReadonlyMap<string, string>, side: string): string | undefined {
   const version = fields.get("redis_version");
-  if (version === undefined) return "it does not tell its version (INFO server)";
+  if (version === undefined) return "it does not report its version (INFO server)";
   if (Number.parseInt(version, 10) < FIRST_VERSION) {
     return `its version is ${version}, and a ring needs ${FIRST_VERSION}.0 or later`;
   }

@@ -75,7 +75,7 @@ export class ServerFlush {
       if (!(error instanceof RingletError)) throw error;
       const reason = error.message;
       this.#parts.log.warn(
-        "The server behind this node has not run a FLUSHALL of the ring yet. The node tries again.",
+        "The backend has not yet applied a ring-wide FLUSHALL. The node will retry.",
         {
           reason,
         },

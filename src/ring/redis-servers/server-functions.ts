@@ -146,7 +146,7 @@ export class ServerFunctions {
       const reply = await store.query([...restore, TEXT.encode("FLUSH")]);
       if (!isError(reply)) await this.#facts.write("functions", stamp);
       else
-        log.warn("The server behind this node refuses the functions of the other members.", {
+        log.warn("The backend rejected the functions of the other members.", {
           reason: latin1(reply, 1, reply.length - 2),
         });
     });

@@ -72,10 +72,7 @@ export class ServerPages implements RecordPages {
     for (const count of STEP_KEYS) {
       const { next, keys } = await this.#parts.store.walk(ofKeys ? "keys" : "side", cursor, count);
       if (next > MAX_CURSOR) {
-        throw new RingletError(
-          "BAD_CURSOR",
-          "the server behind the node has too many keys to copy",
-        );
+        throw new RingletError("BAD_CURSOR", "the backend has too many keys to copy");
       }
       const most = count === 1 ? Number.POSITIVE_INFINITY : page.pageBytes;
       const wanted = keys.filter((key) => this.#isFor(page.link, key));

@@ -34,4 +34,4 @@ export async function walkOn(
 const TEXT = new TextEncoder();
 const MAX_PLACE = 0xffff_ffff;
 const TOO_LARGE =
-  "ERR the server behind this node has returned a cursor above 2^32, which a ring cannot pass on: read the key at the server";
+  "ERR the backend returned a cursor above 2^32, which a ring cannot pass on: read the key directly from the backend";

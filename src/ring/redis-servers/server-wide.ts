@@ -143,7 +143,7 @@ const SHOWN_BYTES = 512;
 const OK = TEXT.encode("+OK\r\n");
 
 const writesWithoutKeys = (name: string): string =>
-  `ERR '${name}' names no key: nothing was done. In a ring, a command runs where its keys are: give their number, and their names`;
+  `ERR '${name}' names no key: nothing was done. In a ring, a command runs where its keys are: pass numkeys and the key names`;
 
 /** The reply to SCRIPT KILL or FUNCTION KILL from those of the servers, of which one or none was running something. */
 function killed(replies: readonly Uint8Array[]): Uint8Array {

@@ -152,7 +152,7 @@ export class PeerEvents implements LinkEvents {
     const peer = peers.of(session.link);
     const state = stateFromJson(session.peer.state);
     if (peer === undefined || state === undefined || ring.isClosed) {
-      session.close("the hello lacks facts about the node");
+      session.close("the hello message lacks node metadata");
       return;
     }
     if (store.kernel.linkOpen(session.link) >>> 0 === 0) {

@@ -358,14 +358,14 @@ export class Backend {
   #reached(): void {
     this.#failures = 0;
     if (this.#said === "up") return;
-    this.#parts.log.info("The server behind the node answers.", { server: this.address });
+    this.#parts.log.info("The backend is responding.", { server: this.address });
     this.#said = "up";
     this.#parts.onReached?.();
   }
 
   #lost(slot: Slot, error: BackendError): void {
     if (this.#closed) return;
-    this.#parts.log.warn("A connection to the server behind the node was lost.", {
+    this.#parts.log.warn("A connection to the backend was lost.", {
       server: this.address,
       reason: error.message,
     });
@@ -385,7 +385,7 @@ export class Backend {
     if (!this.isUp && this.#said !== error.message) {
       this.#said = error.message;
       this.#parts.log.warn(
-        "The server behind the node does not answer; clients get an error until it does.",
+        "The backend is not responding. Clients get an error until it responds again.",
         {
           server: this.address,
           reason: error.message,

@@ -75,7 +75,7 @@ function stepsOf({ protocol, database, password }: ConnectionKind): Step[] {
 /** A server that is loading, busy or without its master says so to clients itself. */
 function refusalOf(error: string): string | undefined {
   if (error.startsWith("NOAUTH")) {
-    return "the server wants a password: set redis_requirepass in the configuration file";
+    return "the server requires a password: set redis_requirepass in the configuration file";
   }
   if (/^DENIED|^ERR max number of clients/.test(error)) return `the server says: ${error}`;
   return undefined;

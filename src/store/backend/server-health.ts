@@ -111,12 +111,12 @@ export class ServerHealth {
     const trouble = await backend.aside((connection) => this.#ask(connection));
     if (trouble !== undefined) return;
     log.info(
-      "Another server answers at the address of the one behind the node; the node uses it from now on.",
+      "A different server now answers at the backend's address. The node will use that server.",
       {
         server: backend.address,
       },
     );
-    backend.reconnect("the server at this address is another one now");
+    backend.reconnect("a different server now answers at this address");
   }
 
   #set(trouble: ServerTrouble | undefined): void {
@@ -126,10 +126,9 @@ export class ServerHealth {
     this.#trouble = trouble;
     const { backend, log, changed } = this.#parts;
     const server = backend.address;
-    if (trouble === undefined)
-      log.info("The server behind the node accepts all commands again.", { server });
+    if (trouble === undefined) log.info("The backend accepts all commands again.", { server });
     else if (!wasKnown) {
-      log.warn(`The server behind the node refuses commands; ${this.#parts.meanwhile}.`, {
+      log.warn(`The backend refuses commands; ${this.#parts.meanwhile}.`, {
         server,
         reason: trouble.says,
       });

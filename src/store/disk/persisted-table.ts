@@ -112,18 +112,18 @@ export class PersistedTable implements Settling {
     await this.#files.list().catch((error: unknown) => {
       const reason = textOf(error);
       this.#parts.log.warn(
-        "The node could not write the manifest of its data. It tries again when it rewrites the data.",
+        "Could not write the data manifest. The node will retry at the next rewrite of its data files.",
         { reason },
       );
       this.#files.tellFacts();
     });
     if (this.#mustRewrite) {
-      this.#parts.log.error("The node rewrites its data on the disk.", {
+      this.#parts.log.error("Rewriting the data files.", {
         reason: "its files were damaged",
       });
       this.writeTable().catch(() => {});
     }
-    if (!this.#reserve.fill()) this.#refuse("there is too little room on the disk");
+    if (!this.#reserve.fill()) this.#refuse("there is not enough free disk space");
   }
 
   /** Whether nothing may leave the node now before it is synced. */
@@ -367,7 +367,7 @@ export class PersistedTable implements Settling {
         this.#refuse(reason);
       } else if (!this.#isClosed) {
         log.warn(
-          "The node could not rewrite its data on the disk. It keeps the files that it has, and nothing is lost.",
+          "Could not rewrite the data files. The existing files remain in use, and no data is lost.",
           { reason },
         );
       }
@@ -429,7 +429,8 @@ export class PersistedTable implements Settling {
 
   async #pause(): Promise<void> {
     await new Promise<void>((done) => this.#parts.runtime.after(PAGE_PAUSE_MS, done));
-    if (this.#isClosed) throw new RingletError("NODE_CLOSED", "the node closes; the changes stay");
+    if (this.#isClosed)
+      throw new RingletError("NODE_CLOSED", "the node is closing; the changes are retained");
   }
 
   /** What this member of a ring holds has become something else; that is written before anything else leaves the node. */

@@ -67,7 +67,7 @@ export function versionIn(head: Uint8Array): number | undefined {
 /** `input`: with sums. Throws RdbError. */
 export function* readFile(input: RdbInput): Generator<FilePart, FileEnd, void> {
   const version = versionIn(input.take(Math.min(9, input.left)));
-  if (version === undefined) throw broken("it does not begin as an RDB file");
+  if (version === undefined) throw broken("it does not start with an RDB header");
   let database = 0;
   let expiry = 0;
   let isOfAof = false;
@@ -105,7 +105,7 @@ export function* readFile(input: RdbInput): Generator<FilePart, FileEnd, void> {
       case PART.functionsBefore:
         throw new RdbError(
           "RDB_UNKNOWN",
-          "a candidate of Redis 7.0 has written its functions: load them into a later release, and have that write the file",
+          "its functions were written by a release candidate of Redis 7.0: load the file into a later release, and save it again",
         );
       case PART.moduleFacts: {
         const module = moduleName(input.integer());
@@ -199,7 +199,7 @@ function passModule(input: RdbInput): void {
         input.string();
         break;
       default:
-        throw broken("the value of a module is none");
+        throw broken("a module value is malformed");
     }
   }
 }

@@ -125,7 +125,7 @@ export class LongArgument extends BackendError {
   constructor(bytes: number, most: number) {
     super(
       "SERVER_TAKES_LESS",
-      `ERR an argument has ${bytes} bytes, but the server behind the node accepts at most ${most} (${LIMIT})`,
+      `ERR an argument has ${bytes} bytes, but the backend accepts at most ${most} (${LIMIT})`,
     );
   }
 }

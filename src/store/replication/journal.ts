@@ -38,7 +38,7 @@ export class Journal {
   }
 
   begin(): void {
-    if (this.#isActive) throw new Error("the journal has begun already");
+    if (this.#isActive) throw new Error("the journal has already started");
     this.#isActive = true;
   }
 

@@ -33,7 +33,7 @@ it("a ring whose members are killed has all that was acknowledged, and copies no
   await three!.ready();
   await cluster.equal();
   // It went on as the store that it was, and was never without its state.
-  expect(three!.log).not.toContain("answers no reads");
+  expect(three!.log).not.toContain("is not serving reads");
 
   await Promise.all(cluster.members.map((member) => member.kill()));
   await Promise.all(cluster.members.map((member) => member.start()));

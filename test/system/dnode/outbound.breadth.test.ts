@@ -129,10 +129,10 @@ describe("two nodes and one of Dynomite", () => {
       refusal("there is only database 0"),
       "+OK\r\n",
       refusal("does not know 'flushall'"),
-      refusal("neither transactions nor WATCH"),
+      refusal("does not support transactions or WATCH"),
       "+OK\r\n",
       "+QUEUED\r\n",
-      refusal("neither transactions nor WATCH"),
+      refusal("does not support transactions or WATCH"),
       "+OK\r\n",
       refusal("do not count towards this level"),
     ]);

@@ -253,7 +253,7 @@ it("serves on by a quorum while a server is gone under load, and fills it again 
     () => "the servers differ",
   );
   const { members: views } = JSON.parse(await members[0]!.page("/ring"));
-  expect(views[0].reason).toMatch(/^catch-up: off, since memcached keeps no stamps/);
+  expect(views[0].reason).toMatch(/^catch-up: off, since memcached stores no stamps/);
 });
 
 it("makes a replica that differs as the majority is", async (context) => {

@@ -5,7 +5,7 @@ import { type Command, type CommandFlag, ONE_KEY, type RingFacts } from "../comm
 import { decodeOperation, ITEM_COMMANDS, writeOutcome } from "./item-message.ts";
 
 export const memcachedCommands: readonly Command[] = [
-  itemCommand(ITEM_COMMANDS.read, ["readonly"], "Reads an item."),
+  itemCommand(ITEM_COMMANDS.read, ["readonly"], "Returns a memcached item."),
   itemCommand(ITEM_COMMANDS.change, ["write"], "Deletes a memcached item or changes its expiry."),
   itemCommand(ITEM_COMMANDS.set, ["write", "denyoom"], "Stores a memcached item unconditionally.", {
     leaves: "replaced",

@@ -5,7 +5,7 @@ import type { ServerCommand } from "./server-command.ts";
 
 export const EQUALS = {
   because:
-    "the ring keeps the servers equal, and none of them follows another. Add a member to the ring for one more copy",
+    "the ring replicates the data between the servers, so no server is a replica of another. To get another copy, add a member to the ring",
 } as const;
 
 export const serverCommands: readonly ServerCommand[] = [

@@ -175,7 +175,7 @@ describe("the one that answers", () => {
         else expect(["answered", "refused"]).toContain(await answer);
       }
     }
-    await expect(answerCompare(records, [], asked[1]!, () => {})).rejects.toThrow(/no replica/);
+    await expect(answerCompare(records, [], asked[1]!, () => {})).rejects.toThrow(/not a replica/);
   });
 });
 

@@ -58,7 +58,7 @@ describe("a change of the members", () => {
     const begun = withMember(before, WISH, BEGINNING);
     const copying = nextStep(nextStep(begun));
     expect(withoutChange(copying).members).toEqual(before.members);
-    expect(() => withoutChange(nextStep(copying))).toThrow("are read already");
+    expect(() => withoutChange(nextStep(copying))).toThrow("already serve reads");
   });
 
   it("is refused while another one is under way, and where a copy of the data would be lost", () => {

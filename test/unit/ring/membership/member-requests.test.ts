@@ -39,7 +39,9 @@ it("finds members by their addresses, however they are written, and refuses one 
     expect(memberRequests.plan({ adds: [], removes: [name] })).toContain("-");
   expect(() =>
     memberRequests.plan({ adds: [{ address: NEW }, { address: NEW }], removes: [] }),
-  ).toThrow("10.200.0.1:8101 is the address of a member already: give the new one another");
+  ).toThrow(
+    "10.200.0.1:8101 is already the address of a member: give the new member a different address",
+  );
   expect(() => memberRequests.plan({ adds: [], removes: ["nobody"] })).toThrow(
     "there is no member nobody",
   );

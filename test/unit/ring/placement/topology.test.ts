@@ -197,11 +197,11 @@ describe("what cannot be is refused with what to do:", () => {
     [{ seeds: ["10.0.0.1:8101:r1:dc1:"] }, "BAD_TOKEN: 10.0.0.1:8101: "],
     [
       { seeds: ["10.0.0.1:8101:r2:dc1:7,100"] },
-      "DUPLICATE_TOKEN: token 100 appears twice in rack r2 of dc1, at 10.0.0.1:8101 and 127.0.0.1:8101: give each member of a rack other tokens",
+      "DUPLICATE_TOKEN: token 100 appears twice in rack r2 of dc1, at 10.0.0.1:8101 and 127.0.0.1:8101: give each member of a rack different tokens",
     ],
     [
       { secret: "fifteen letters" },
-      "BAD_SECRET: the secret of the cluster has 15 characters: use at least 16 random ones, or none for open links",
+      "BAD_SECRET: the secret of the cluster has 15 characters: use at least 16 random characters, or no secret for unencrypted links",
     ],
     [{ secret: "" }, "BAD_SECRET: the secret of the cluster has 0 characters"],
     [{ tokens: "7,7" }, "DUPLICATE_TOKEN: token 7 appears twice in rack r2 of dc1"],
