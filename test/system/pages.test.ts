@@ -51,7 +51,7 @@ it("docs/cluster.md: three members that are set up by hand find each other", asy
 
 it("docs/snapshots.md: a snapshot takes the data of one node to another", async (context) => {
   const shell = new PageShell(requireProgram(context, "redis-cli"));
-  const [setUp, copy] = blocksOf("docs/snapshots.md", "Snapshots");
+  const [setUp, copy] = blocksOf("docs/snapshots.md", "Native snapshots");
   await shell.start(setUp!.text);
   for (const port of [7001, 7002, 8105, 8106]) await shell.listens(port);
   await shell.run("redis-cli -p 7001 SET greeting hello");
@@ -72,16 +72,16 @@ it("docs/from-redis.md: data comes from redis-server, and goes back", async (con
   await shell.run(blocks("Copy the data"));
   expect(await at(8102, "GET deleted")).toBe('"1"\n');
   await at(6379, "DEL deleted");
-  await shell.run(blocks("Switch over with all writes"));
+  await shell.run(blocks("Switch over without losing writes"));
   expect(await at(8102, "KEYS '*'")).toBe('1) "a list"\n');
   await at(6379, "CLIENT UNPAUSE");
   await at(6379, "SET moved 1");
   await at(8102, "DEL 'a list'");
   // It prints names as they are, unless it prints to a terminal.
-  await shell.run(blocks("Move key by key").replace("--scan", "--raw --scan"));
+  await shell.run(blocks("Migrate without downtime").replace("--scan", "--raw --scan"));
   expect(await at(6379, "DBSIZE")).toBe("(integer) 0\n");
   expect(await at(8102, "LRANGE 'a list' 0 -1")).toBe('1) "a"\n2) "b"\n');
-  await shell.run(blocks("The way back"));
+  await shell.run(blocks("Migrate back to Redis"));
   expect(await shell.run("head -c 5 back.rdb")).toBe("REDIS");
 });
 

@@ -75,7 +75,7 @@ it("members are given up by name, a datacenter comes and goes, and a change says
   const flags = ["--listen", `${HOST}:0`, "--cluster-name", "tested", ...taken];
   expect(await runRinglet(["serve", "--join", addressOf(first), ...flags])).toMatchObject({
     code: 2,
-    stderr: expect.stringMatching(/has not taken this node in: .* of a member that is up: give/),
+    stderr: expect.stringMatching(/did not admit this node: .* of a member that is up: give/),
   });
   await first.logs(/is refused as a member: .* is the address of a member that is up/);
 
@@ -103,7 +103,7 @@ it("members are given up by name, a datacenter comes and goes, and a change says
   // One that has no room for its share does so by itself: writes would need it.
   const small = await joining("--rack", "r1", "--maxmemory", "40kb");
   await small.start();
-  await small.logs(/no room for its share of the data, and calls the change .* off/);
+  await small.logs(/not have enough memory for its share of the data, and is cancelling/);
   await isQuiet();
   await hasAll(first);
 

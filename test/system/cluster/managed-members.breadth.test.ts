@@ -71,13 +71,13 @@ it("members with disks restart in the middle of changes, move, are replaced, and
   const other = await joining("other", ["--cluster-name", "another"]);
   expect(await runRinglet(["serve", ...other.flags], other)).toMatchObject({
     code: 2,
-    stderr: expect.stringMatching(/has not taken this node in.*belongs to the cluster/s),
+    stderr: expect.stringMatching(/did not admit this node.*belongs to the cluster/s),
   });
   const liar = { ...other, env: { RINGLET_CLUSTER_SECRET: "the secret of another one" } };
   const flags = [...other.flags, "--cluster-name", "tested"];
   expect(await runRinglet(["serve", ...flags], liar)).toMatchObject({
     code: 2,
-    stderr: expect.stringMatching(/has not taken this node in.*secret/s),
+    stderr: expect.stringMatching(/did not admit this node.*secret/s),
   });
   await second.logs(/refused.*belongs to the cluster/i);
   await second.logs(/refused.*secret/i);

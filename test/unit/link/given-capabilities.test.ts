@@ -65,14 +65,18 @@ it.each([
     [{ ...VALUES, supported: [1] }],
     /capabilities\[0\].supported: unknown option/,
   ],
-  ["no name", [{ supportedValues: [1] }], /capabilities\[0\].name: give it, too/],
-  ["an empty name", [{ ...VALUES, name: "" }], /at least one/],
+  ["no name", [{ supportedValues: [1] }], /capabilities\[0\].name: a name is required/],
+  ["an empty name", [{ ...VALUES, name: "" }], /non-empty/],
   ["a name that is not ASCII", [{ ...VALUES, name: "größe" }], /ASCII/],
-  ["a name of 257 characters", [{ ...VALUES, name: "x".repeat(257) }], /257 .* may have 256/],
-  ["a name of nodes", [{ ...VALUES, name: "ringlet_x" }], /those of nodes/],
+  ["a name of 257 characters", [{ ...VALUES, name: "x".repeat(257) }], /257 .* limit is 256/],
+  ["a name of nodes", [{ ...VALUES, name: "ringlet_x" }], /are reserved/],
   ["a name twice", [VALUES, VALUES], /capabilities\[1\].name: "n" is registered twice/],
   ["no value", [{ ...VALUES, supportedValues: [] }], /at least one value/],
-  ["a value that JSON has not", [{ ...VALUES, supportedValues: [undefined] }], /JSON cannot hold/],
+  [
+    "a value that JSON has not",
+    [{ ...VALUES, supportedValues: [undefined] }],
+    /cannot be encoded as JSON/,
+  ],
   [
     "a value of 16,385 bytes",
     [{ ...VALUES, supportedValues: ["x".repeat(16_383)] }],
@@ -87,9 +91,9 @@ it.each([
   [
     "a decoder that reads nothing",
     [{ ...VALUES, encode: () => new Uint8Array(1), decode: (): undefined => undefined }],
-    /does not read what encode\(\) wrote/,
+    /rejects the output of encode\(\)/,
   ],
-  ["a merge that is late", [{ ...VALUES, merge: async () => 1 }], /answers at once/],
+  ["a merge that is late", [{ ...VALUES, merge: async () => 1 }], /must be synchronous/],
   [
     "a merge that throws",
     [
@@ -100,12 +104,12 @@ it.each([
         },
       },
     ],
-    /capabilities\[0\].merge: it has thrown: no idea/,
+    /capabilities\[0\].merge: the function threw an error: no idea/,
   ],
   [
     "1,025 capabilities",
     Array.from({ length: 1025 }, (_, i) => ({ ...VALUES, name: `n${i}` })),
-    /1025, and at most 1024/,
+    /1025 capabilities exceed the limit of 1024/,
   ],
 ])("%s is refused, and the message says what to give", (_, given, message) => {
   expect(() => capabilityList(given, "capabilities")).toThrow(

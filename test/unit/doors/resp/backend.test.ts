@@ -401,7 +401,7 @@ describe("where the server does not answer, a client", () => {
       },
     });
     const client = node.connect();
-    expect(await client.ask("GET a")).toMatch("wants a password: set redis_requirepass");
+    expect(await client.ask("GET a")).toMatch("requires a password: set redis_requirepass");
     node.server.password = "";
     node.server.replies.set("client", "-ERR max number of clients reached\r\n");
     await node.world.advance(1100);

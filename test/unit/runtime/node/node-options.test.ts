@@ -256,7 +256,10 @@ describe("of options that cannot be is said:", () => {
       'cluster: a cluster member needs tokens: also set tokens, for example to "0"',
     ],
     [{ rack: "r1" }, 'rack: a cluster member needs tokens: also set tokens, for example to "0"'],
-    [{ backend: {} }, 'backend.address: say where the server is, as in "127.0.0.1:6379"'],
+    [
+      { backend: {} },
+      'backend.address: specify the address of the backend, as in "127.0.0.1:6379"',
+    ],
     [{ requirepass: "a", password: "a" }, "password: duplicates requirepass: set only one of them"],
     [
       { rack: "a", cluster: { tokens: "0", rack: "a" } },
