@@ -84,7 +84,7 @@ export class MemoryShare {
    * Records the size of the values stored on the host, and returns the current limit for the node's
    * linear memory.
    */
-  linearRoom(valueBytes: number): number {
+  linearBudget(valueBytes: number): number {
     this.heardAt = this.#now();
     this.#valueBytes = valueBytes;
     return Math.max(0, this.#left + this.#linearBytes());
@@ -96,7 +96,7 @@ export class MemoryShare {
   }
 
   /** The current limit for the total size of client buffers. */
-  get clientRoom(): number {
+  get clientBudget(): number {
     return Math.max(0, this.#left + this.#clientBytes);
   }
 

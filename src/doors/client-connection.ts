@@ -79,9 +79,9 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
   lastInputAt = 0;
 
   /** True if the backend pushes messages to this client, which may therefore stay idle. */
-  isListener = false;
+  isSubscribed = false;
   /** True while commands are waiting to be passed to the backend. */
-  waitsInFront = false;
+  isHeldByProxy = false;
   /** Bytes of the commands that are waiting to be passed to the backend. */
   protected backendInputBytes = 0;
 
@@ -184,12 +184,12 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
    * Counts input that bypasses this connection on its way to the backend. A negative value undoes
    * the count.
    */
-  passedIn(bytes: number): void {
+  countRelayedInput(bytes: number): void {
     this.countInput(bytes);
   }
 
   /** Counts output that the backend sent to the client. */
-  passedOut(bytes: number): void {
+  countRelayedOutput(bytes: number): void {
     this.outputBytes += bytes;
     this.noteReplies();
   }

@@ -35,7 +35,10 @@ export class DoorLimits implements RespDoorLimits {
     return this.#settings.get("maxRequestBytes");
   }
   get inFlightBudgetBytes(): number {
-    return Math.min(this.#settings.get("inFlightBudgetBytes"), this.#share?.clientRoom ?? Infinity);
+    return Math.min(
+      this.#settings.get("inFlightBudgetBytes"),
+      this.#share?.clientBudget ?? Infinity,
+    );
   }
   get stalledRequestMs(): number {
     return this.#settings.get("stalledRequestMs");

@@ -12,7 +12,7 @@ import type { ClientCodec } from "../codec/client-codec.ts";
 import type { RequestLimits } from "../codec/request-writer.ts";
 import { hostOf } from "../link/failure.ts";
 import { RepeatedLog } from "../link/repeated-log.ts";
-import type { ServerBehind } from "../node/backend.ts";
+import type { ProxyBackend } from "../node/backend.ts";
 import type { RingletNode } from "../node/node.ts";
 import type { RingView } from "../ring/report/view.ts";
 import type { CommandSet } from "../server/command-set.ts";
@@ -61,13 +61,11 @@ export interface ServedNodeParts {
   /** Required for a ring member. Pass `memberDoors`. */
   readonly member?: MemberDoors | undefined;
   /** Required in proxy mode. Pass the function that proxy-mode.ts exports. */
-  readonly behind?:
-    | ((behind: ServerBehind, parts: BehindParts) => RespDoorParts["serve"])
-    | undefined;
+  readonly proxy?: ((proxy: ProxyBackend, parts: ProxyParts) => RespDoorParts["serve"]) | undefined;
 }
 
 /** The dependencies for serving clients from a backend. */
-export interface BehindParts {
+export interface ProxyParts {
   readonly runtime: Runtime;
   readonly dispatcher: Dispatcher;
   readonly metrics: MetricRegistry;
@@ -125,7 +123,7 @@ export class ServedNode {
 
   constructor(parts: ServedNodeParts) {
     const { node, facts, tickets, strict, shutdown } = parts;
-    const { runtime, settings, log, store, ring, behind } = node;
+    const { runtime, settings, log, store, ring, proxy } = node;
     const member = ring && needed(parts.member, "member");
     const report = member?.report(ring!, store);
     this.node = node;
@@ -145,8 +143,8 @@ export class ServedNode {
           member.clients({
             ...common,
             ring: ring!,
-            server: behind?.redis,
-            items: behind?.memcached,
+            server: proxy?.redis,
+            items: proxy?.memcached,
           })),
       backend: node.backend,
       entropy: node.entropy,
@@ -167,9 +165,9 @@ export class ServedNode {
     const limits = new DoorLimits(settings, node.share);
     this.limits = limits;
     const serve =
-      behind === undefined
+      proxy === undefined
         ? (stream: ByteStream) => stream
-        : needed(parts.behind, "behind")(behind, { runtime, dispatcher, metrics, limits });
+        : needed(parts.proxy, "proxy")(proxy, { runtime, dispatcher, metrics, limits });
     this.#door = new RespDoor({ node, dispatcher, limits, serve });
     this.#doors = [this.#door];
     const { share } = node;

@@ -23,7 +23,7 @@ import type { GroupLinks } from "./links.ts";
 import type { MachineKind } from "./machine.ts";
 import { MemberHost } from "./member-host.ts";
 import { nodeOf } from "./member-id.ts";
-import { type BatchListener, type GroupEvent, GroupNews } from "./news.ts";
+import { type BatchListener, type GroupEvent, GroupEvents } from "./news.ts";
 import type { Management } from "./operator.ts";
 import { OwnMember } from "./own-member.ts";
 import { OwnRequests } from "./own-requests.ts";
@@ -62,7 +62,7 @@ export class Group {
   /** The local Raft member, which holds the log and manages the voters. */
   readonly own: OwnMember;
   readonly #applied: AppliedLog;
-  readonly #news = new GroupNews();
+  readonly #news = new GroupEvents();
   #host: MemberHost | undefined;
   /**
    * True once this node has caught up with the group. From then on, it is online whenever there is
@@ -78,7 +78,7 @@ export class Group {
     this.#transfer = new StateTransfer({
       settings,
       now: () => this.#now,
-      send: (to, packet) => this.own.tell(to, packet),
+      send: (to, packet) => this.own.sendAndFlush(to, packet),
       peers: () => this.own.present.slice(1).map(nodeOf),
       hash: (bytes) => links.hash(bytes),
       arrived: (message) => this.#raft?.step(message),
@@ -141,7 +141,7 @@ export class Group {
     this.#isClosed = true;
     this.own.close();
     this.#requests.close();
-    this.#news.tell({ type: "closed" });
+    this.#news.emit({ type: "closed" });
     await this.#host?.close();
   }
 
@@ -338,11 +338,11 @@ export class Group {
     if (this.#news.isNewLeader(leader)) {
       // Proposals that were sent to the previous leader may not be in any log.
       this.#requests.sendAgain();
-      this.#news.tellLeader(leader);
+      this.#news.sendToLeader(leader);
     }
     this.#news.noteOnline(leader !== undefined && this.#hasCaughtUp);
     if (leader === undefined) return;
-    this.#requests.tellLeader(raft, this.version, (batch) => this.#sendBatch(batch, leader));
+    this.#requests.sendToLeader(raft, this.version, (batch) => this.#sendBatch(batch, leader));
   }
 
   /**
@@ -364,13 +364,13 @@ export class Group {
       this.#news.emitBatch(applied, entry);
     }
     this.#requests.appliedAll(this.version);
-    this.#news.tell({ type: "applied" });
+    this.#news.emit({ type: "applied" });
   }
 
   #install(snapshot: Snapshot): void {
     this.#applied.install(snapshot);
     this.#requests.restored(this.state, this.version);
-    this.#news.tell({ type: "replaced" });
+    this.#news.emit({ type: "replaced" });
   }
 
   /**

@@ -16,7 +16,7 @@ import { Observers } from "./observers/observers.ts";
 import { GroupMachines } from "./open-machine.ts";
 import { OwnLinks } from "./own-links.ts";
 import { withOwn } from "./own-settings.ts";
-import { findGroup, isAlone } from "./persisted-group.ts";
+import { findGroup, isSoleFounder } from "./persisted-group.ts";
 import { type MemberTickets, TicketedLinks } from "./ticketed-links.ts";
 import { type GroupPlaces, requireVoters, whoIsIn, whoNow } from "./who.ts";
 
@@ -83,7 +83,7 @@ export class Groups {
       const parts = this.#partsOf(definition);
       // If the leftover records have no member identity, the other nodes will report whether the
       // group exists.
-      const isDoubtful = isAlone(parts) || (await store.isStray());
+      const isDoubtful = isSoleFounder(parts) || (await store.isStray());
       const isThere = !isDoubtful || (await findGroup(store, parts)) !== undefined;
       if (isThere) this.#open(definition);
     }

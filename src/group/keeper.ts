@@ -8,7 +8,7 @@ import { type Configuration, type Membership, membersOf } from "../raft/configur
 import type { LogIndex, NodeId } from "../raft/position.ts";
 import { nodeOf } from "./member-id.ts";
 import { isNear, type Present, withVotersThatStay } from "./voters.ts";
-import type { GroupWho } from "./who.ts";
+import type { GroupMembership } from "./who.ts";
 
 /**
  * Returns the next membership, or undefined if no change is needed. `present` lists the connected
@@ -18,7 +18,7 @@ export function membershipFor(
   configuration: Configuration,
   present: readonly Present[],
   last: LogIndex,
-  who: GroupWho,
+  who: GroupMembership,
 ): Membership | undefined {
   const members = membersOf(configuration);
   let { voters, learners } = configuration;

@@ -5,7 +5,7 @@ import type { Raft } from "../raft/raft.ts";
 import { nodeOf } from "./member-id.ts";
 import { commandNameOf } from "./unavailable-reason.ts";
 import { haveMajority, nextVoters } from "./voters.ts";
-import type { GroupWho } from "./who.ts";
+import type { GroupMembership } from "./who.ts";
 
 /** The names of the nodes that leave and join in one membership change. */
 export interface NodesLeaving {
@@ -18,7 +18,7 @@ export interface LeavingView {
   readonly raft: Raft;
   /** The member ids of the connected nodes. */
   readonly present: readonly NodeId[];
-  readonly who: GroupWho;
+  readonly who: GroupMembership;
   /** The reason why the group has no leader, if it has none. */
   readonly unavailableReason: string | undefined;
 }

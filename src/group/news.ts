@@ -10,7 +10,7 @@ export type GroupEvent =
 /** Called with the result of each batch that this node applies, before the "applied" event. */
 export type BatchListener = (applied: Applied, at: Position) => void;
 
-export class GroupNews {
+export class GroupEvents {
   readonly #listeners = new Set<(event: GroupEvent) => void>();
   readonly #batchListeners = new Set<BatchListener>();
   #leader: NodeId | undefined;
@@ -31,7 +31,7 @@ export class GroupNews {
     return () => this.#batchListeners.delete(listener);
   }
 
-  tell(event: GroupEvent): void {
+  emit(event: GroupEvent): void {
     for (const listener of [...this.#listeners]) listener(event);
   }
 
@@ -44,15 +44,15 @@ export class GroupNews {
     return leader !== this.#leader;
   }
 
-  tellLeader(leader: NodeId | undefined): void {
+  sendToLeader(leader: NodeId | undefined): void {
     this.#leader = leader;
-    this.tell({ type: "leader", leader: leader === undefined ? undefined : nodeOf(leader) });
+    this.emit({ type: "leader", leader: leader === undefined ? undefined : nodeOf(leader) });
   }
 
   /** Emits "online" or "offline" if the state has changed. */
   noteOnline(isOnline: boolean): void {
     if (isOnline === this.#isOnline) return;
     this.#isOnline = isOnline;
-    this.tell({ type: isOnline ? "online" : "offline" });
+    this.emit({ type: isOnline ? "online" : "offline" });
   }
 }

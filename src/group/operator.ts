@@ -17,7 +17,7 @@ import { GroupError } from "./error.ts";
 import { nodeOf } from "./member-id.ts";
 import type { Packet } from "./packets.ts";
 import { haveMajority, nextVoters, racksOf } from "./voters.ts";
-import type { GroupWho, WhoNow } from "./who.ts";
+import type { GroupMembership, WhoNow } from "./who.ts";
 
 /**
  * "add" makes a node a voter, and "remove" removes its vote. "lead" makes it the leader, after
@@ -185,7 +185,7 @@ function withoutVoter(
   id: NodeId,
   { voters, learners }: Configuration,
   present: readonly NodeId[],
-  who: GroupWho,
+  who: GroupMembership,
 ): Membership | string {
   const node = nodeOf(id);
   const others = voters.filter((one) => one !== id);

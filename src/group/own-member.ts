@@ -26,7 +26,7 @@ import { findGroup, type MemberStore } from "./persisted-group.ts";
 import { Received, type States } from "./received.ts";
 import { Standstill } from "./standstill.ts";
 import type { GroupStatus } from "./status.ts";
-import { heirOf, type Present } from "./voters.ts";
+import { type Present, successorOf } from "./voters.ts";
 import type { WhoNow } from "./who.ts";
 import type { WrittenEntry } from "./written-entry.ts";
 
@@ -127,7 +127,7 @@ export class OwnMember {
     const { self } = links;
     const raft = () => this.#raft;
     const monotonic = () => runtime.monotonic();
-    const send = (to: string, packet: Packet) => this.tell(to, packet);
+    const send = (to: string, packet: Packet) => this.sendAndFlush(to, packet);
     const touch = () => owner.touch();
     this.#founding = new Founding(
       {
@@ -312,7 +312,7 @@ export class OwnMember {
   }
 
   /** Sends a packet, and schedules a flush for the end of the event loop turn. */
-  tell(to: string, packet: Packet): void {
+  sendAndFlush(to: string, packet: Packet): void {
     this.send(to, packet);
     this.#owner.touch();
   }
@@ -377,7 +377,7 @@ export class OwnMember {
     raft.tick();
     if (newLog !== undefined) {
       this.#owner.beginEmpty(newLog.after);
-      raft.beginAnew(newLog);
+      raft.startNewLog(newLog);
     }
     this.#manageMembers(raft);
     this.#owner.ticked(raft);
@@ -389,7 +389,7 @@ export class OwnMember {
     const present = this.present.map((id): Present => ({ id, matches: raft.matchOf(id) }));
     const { committed } = raft.log;
     const who = this.#parts.who();
-    const successor = heirOf(raft.configuration, present, committed, who);
+    const successor = successorOf(raft.configuration, present, committed, who);
     const membership = membershipFor(raft.configuration, present, committed, who);
     if (successor !== undefined) raft.transfer(successor);
     else if (membership !== undefined) raft.change(membership);

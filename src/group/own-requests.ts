@@ -58,7 +58,7 @@ export class OwnRequests {
    * Sends all unsent requests to the leader. `send` returns false if the leader cannot accept more
    * now.
    */
-  tellLeader(raft: Raft, version: LogIndex, send: (batch: Batch) => boolean): void {
+  sendToLeader(raft: Raft, version: LogIndex, send: (batch: Batch) => boolean): void {
     this.#reads.ask(raft);
     for (;;) {
       const batch = this.#proposals.next(version);

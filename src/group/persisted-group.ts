@@ -21,7 +21,7 @@ export interface FindingParts {
  * Returns true if this node is the only founder, so that no other node can be expected to have the
  * log.
  */
-export const isAlone = ({ links, who }: Pick<FindingParts, "links" | "who">): boolean =>
+export const isSoleFounder = ({ links, who }: Pick<FindingParts, "links" | "who">): boolean =>
   who().founders.every((founder) => founder === links.self);
 
 /**
@@ -50,7 +50,7 @@ export async function findGroup(
       });
       return left;
     }
-    if (isAlone(parts)) throw error;
+    if (isSoleFounder(parts)) throw error;
     log.error(
       `This node's copy of the group ${name} is damaged. The node joins the group again and copies everything from the other members.`,
       { reason },

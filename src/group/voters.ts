@@ -6,7 +6,7 @@
 import { type Configuration, type Membership, majority } from "../raft/configuration.ts";
 import type { LogIndex, NodeId } from "../raft/position.ts";
 import { nodeOf } from "./member-id.ts";
-import type { GroupWho } from "./who.ts";
+import type { GroupMembership } from "./who.ts";
 
 export interface Present {
   readonly id: NodeId;
@@ -33,7 +33,7 @@ export const haveMajority = (voters: readonly NodeId[], present: readonly NodeId
 export function nextVoters(
   voters: readonly NodeId[],
   present: readonly NodeId[],
-  { candidates }: Pick<GroupWho, "candidates">,
+  { candidates }: Pick<GroupMembership, "candidates">,
 ): readonly NodeId[] {
   const names = voters.map(nodeOf);
   const free = present.filter(
@@ -56,7 +56,7 @@ export const racksOf = (voters: readonly NodeId[]): number =>
   new Set(voters.map((id) => rackOf(nodeOf(id)))).size;
 
 /** Returns true if a voter must be replaced because its node is leaving or has left the cluster. */
-export const isGoing = (id: NodeId, { candidates, readers }: GroupWho): boolean =>
+export const isGoing = (id: NodeId, { candidates, readers }: GroupMembership): boolean =>
   !candidates.includes(nodeOf(id)) && !readers.includes(nodeOf(id));
 
 /**
@@ -67,7 +67,7 @@ export function withVotersThatStay(
   { voters, learners }: Configuration,
   present: readonly Present[],
   last: LogIndex,
-  who: GroupWho,
+  who: GroupMembership,
 ): Membership | undefined {
   const there = present.map(({ id }) => id);
   const [leader] = there;
@@ -127,11 +127,11 @@ export function withVotersThatStay(
  * Returns the voter to which a departing leader should transfer leadership, or undefined if there
  * is none now.
  */
-export function heirOf(
+export function successorOf(
   { voters }: Configuration,
   present: readonly Present[],
   last: LogIndex,
-  who: GroupWho,
+  who: GroupMembership,
 ): NodeId | undefined {
   const [leader, ...others] = present;
   if (!who.followsMembers || leader === undefined || !isGoing(leader.id, who)) return undefined;

@@ -27,7 +27,7 @@ export interface GroupPlaces {
   readonly haveChanged?: boolean | undefined;
 }
 
-export interface GroupWho {
+export interface GroupMembership {
   readonly members: readonly string[];
   /** The members that never vote or become leader. */
   readonly readers: readonly string[];
@@ -44,14 +44,14 @@ export interface GroupWho {
 }
 
 /** Returns the current membership. Returns a new object after each change. */
-export type WhoNow = () => GroupWho;
+export type WhoNow = () => GroupMembership;
 
 /** Computes the membership of a group. `settings` must include the group's overrides. */
 export function whoIsIn(
   { options }: GroupDefinition,
   { self, order, coming = [], going = [], haveChanged = false, isWaiting }: GroupPlaces,
   settings: GroupSettings,
-): GroupWho {
+): GroupMembership {
   // A standalone node is the only member, whichever members the application has specified.
   if (order.length === 1 && order[0] === self) return onlyWith([self], haveChanged);
   const members =
@@ -79,7 +79,7 @@ export function whoIsIn(
  * Returns a membership in which all members vote. The voters are fixed unless `haveChanged` is
  * true.
  */
-export const onlyWith = (members: readonly string[], haveChanged = false): GroupWho => ({
+export const onlyWith = (members: readonly string[], haveChanged = false): GroupMembership => ({
   members,
   readers: [],
   candidates: members,
@@ -99,7 +99,7 @@ export function whoNow(
   settings: GroupSettings,
 ): WhoNow {
   let seen: GroupPlaces | undefined;
-  let who: GroupWho;
+  let who: GroupMembership;
   return () => {
     const now = places();
     if (now !== seen) who = whoIsIn(definition, now, settings);
@@ -111,7 +111,7 @@ export function whoNow(
 /** Throws GROUP_NO_VOTERS if no member may vote. */
 export function requireVoters(
   { name }: GroupDefinition,
-  { founders, members }: GroupWho,
+  { founders, members }: GroupMembership,
   { order }: GroupPlaces,
 ): void {
   if (founders.length > 0) return;

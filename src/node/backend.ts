@@ -13,10 +13,10 @@ import { ServerHealth } from "../store/backend/server-health.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 
 /** The dependencies that a runtime provides for proxy mode. */
-export type ServerBehindParts = Pick<BackendParts, "options" | "dial" | "codec" | "limits">;
+export type ProxyBackendParts = Pick<BackendParts, "options" | "dial" | "codec" | "limits">;
 
 /** The parts of the node that proxy mode uses. */
-export interface NodeBefore {
+export interface ProxyNode {
   readonly runtime: Runtime;
   readonly log: Logger;
   readonly settings: Settings;
@@ -26,12 +26,12 @@ export interface NodeBefore {
 }
 
 /** Returns the factory for `NodeParts.backend`. */
-export const serverBehind =
-  (parts: ServerBehindParts) =>
-  (node: NodeBefore): ServerBehind =>
-    new ServerBehind(parts, node);
+export const proxyBackend =
+  (parts: ProxyBackendParts) =>
+  (node: ProxyNode): ProxyBackend =>
+    new ProxyBackend(parts, node);
 
-export class ServerBehind {
+export class ProxyBackend {
   readonly backend: Backend;
   /**
    * The ring's storage adapter for a Redis backend. Undefined if there are no other members, in
@@ -46,7 +46,7 @@ export class ServerBehind {
   readonly #health: ServerHealth | undefined;
   readonly #runtime: Runtime;
 
-  constructor(parts: ServerBehindParts, { runtime, log, settings, store, topology }: NodeBefore) {
+  constructor(parts: ProxyBackendParts, { runtime, log, settings, store, topology }: ProxyNode) {
     if (settings.get("clusterEnabled")) {
       throw new SettingError(
         "clusterEnabled",

@@ -21,7 +21,7 @@ import { EmbeddedStore } from "../store/embedded-store.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import { TrapGuard } from "../store/kernel/trap-guard.ts";
 import type { Persistence } from "../store/persistence.ts";
-import type { NodeBefore, ServerBehind } from "./backend.ts";
+import type { ProxyBackend, ProxyNode } from "./backend.ts";
 import { requireUseOfCounters } from "./counter-rule.ts";
 import type { Membership, NodeConfig } from "./membership.ts";
 import { NodeMap, type NodeMapParts } from "./node-map.ts";
@@ -40,9 +40,9 @@ export interface NodeParts {
   readonly settings: Partial<SettingValues>;
   /** Makes the node a cluster member; see membership(). If omitted, the node is standalone. */
   readonly cluster?: ((node: NodeConfig) => Membership) | undefined;
-  /** Enables proxy mode; see serverBehind(). If omitted, the node stores the data itself. */
+  /** Enables proxy mode; see proxyBackend(). If omitted, the node stores the data itself. */
   readonly backend?:
-    | ((node: NodeBefore & { readonly traps: TrapGuard }) => ServerBehind)
+    | ((node: ProxyNode & { readonly traps: TrapGuard }) => ProxyBackend)
     | undefined;
   /** Enables collections; see collections(). */
   readonly groups?: ((parts: Omit<GroupsParts, "kinds">) => GroupsOfNode) | undefined;
@@ -61,7 +61,7 @@ export interface NodeParts {
   /** The node's share of a memory budget that it has in common with other nodes. */
   readonly share?: MemoryShare | undefined;
   /**
-   * Persists the table on a disk that the node owns; see keptOn(). If omitted, the data is lost
+   * Persists the table on a disk that the node owns; see persistOn(). If omitted, the data is lost
    * when the process exits.
    */
   readonly table?: ((node: Keeping) => PersistedStore) | undefined;
@@ -82,7 +82,7 @@ export class RingletNode {
   /** The ring that this node is a member of. Undefined on a standalone node. */
   readonly ring: Ring | undefined;
   /** The backend and its ring adapters. Undefined unless the node is in proxy mode. */
-  readonly behind: ServerBehind | undefined;
+  readonly proxy: ProxyBackend | undefined;
   /** The cluster-wide map. */
   readonly map: NodeMap;
   /** The links and the member list that Raft groups use. */
@@ -163,8 +163,8 @@ export class RingletNode {
       maxBytes: () => settings.get("changesBufferBytes"),
     });
     this.changes = changes;
-    this.behind = parts.backend?.(node);
-    const { backend, redis, memcached } = this.behind ?? {};
+    this.proxy = parts.backend?.(node);
+    const { backend, redis, memcached } = this.proxy ?? {};
     this.ring = member?.join({
       store,
       persistence,
@@ -187,14 +187,14 @@ export class RingletNode {
     this.agreeing = ring === undefined ? STANDALONE : member!.groupLinks(ring);
     this.groups = parts.groups?.({ runtime, log, settings, persistence, ...this.agreeing });
     if (this.groups !== undefined) ring?.keeper.followers.add(this.groups);
-    if (ring !== undefined) this.behind?.join(ring);
+    if (ring !== undefined) this.proxy?.join(ring);
     this.entropy = parts.entropy?.(this);
     this.#timer = contained.every(TICK_MS, () => this.#tick());
   }
 
   /** The backend that holds the data. Undefined unless the node is in proxy mode. */
   get backend(): Backend | undefined {
-    return this.behind?.backend;
+    return this.proxy?.backend;
   }
 
   /** Sets the store's clock to the current time, and returns that time in ms since the epoch. */
@@ -217,7 +217,7 @@ export class RingletNode {
     await this.persisted?.begin();
     await this.ring?.start();
     await this.groups?.start();
-    await this.behind?.backend.start();
+    await this.proxy?.backend.start();
     await this.entropy?.start();
   }
 
@@ -229,7 +229,7 @@ export class RingletNode {
     this.#timer.cancel();
     this.#freeing?.cancel();
     await this.traps.despiteTraps([
-      () => this.behind?.close(),
+      () => this.proxy?.close(),
       () => this.map.close(),
       () => this.changeRelay?.close(),
       () => this.changes.close(),
@@ -247,7 +247,7 @@ export class RingletNode {
     if (this.#freeing === undefined) this.#free();
     this.ring?.tick();
     this.map.tick();
-    this.behind?.tick();
+    this.proxy?.tick();
     for (const listener of this.#onTick) listener();
   }
 

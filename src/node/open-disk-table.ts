@@ -44,7 +44,7 @@ export interface PersistedStore {
  * Returns the factory for `NodeParts.table`. The factory throws the same errors as restoreTable()
  * and PersistedTable.
  */
-export const keptOn =
+export const persistOn =
   (disk: Disk) =>
   (node: Keeping): PersistedStore =>
     openTable(disk, node);
@@ -94,7 +94,7 @@ function openTable(disk: Disk, parts: Keeping): PersistedStore {
  */
 function loadLimits({ settings, share }: Keeping): LoadLimits {
   const ceilingBytes = settings.get("ceilingBytes");
-  const sharedBytes = share?.linearRoom(0) ?? Number.POSITIVE_INFINITY;
+  const sharedBytes = share?.linearBudget(0) ?? Number.POSITIVE_INFINITY;
   return {
     usualBytes: 0.875 * Math.min(ceilingBytes, sharedBytes),
     maxBytes: Math.min(3 * ceilingBytes, 1.25 * sharedBytes),

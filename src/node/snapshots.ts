@@ -119,7 +119,7 @@ function sourceOf(
       backend,
       runtime,
       staging,
-      isInRing: node.behind!.redis !== undefined,
+      isInRing: node.proxy!.redis !== undefined,
     });
   }
   const sourceFor = (table: TableSnapshotParts): StreamSource =>

@@ -14,7 +14,7 @@ export interface RequestClient {
   /** True if the client's unsent replies exceed the output limit. */
   readonly isFull: boolean;
   /** True if the client receives unsolicited messages, such as Pub/Sub messages. */
-  isListener: boolean;
+  isSubscribed: boolean;
   /** Suspends the client's requests until goOn() is called with the same reason. */
   waitFor(wait: Wait): undefined;
   goOn(over: Wait): void;
@@ -98,7 +98,7 @@ export const FAILED = "failed";
  * Returns the connection if it can accept requests. Otherwise suspends the client and returns
  * undefined.
  */
-export function withRoom(
+export function ifWritable(
   connection: BackendConnection,
   client: RequestClient,
 ): BackendConnection | undefined {

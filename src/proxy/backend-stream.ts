@@ -14,14 +14,14 @@ export interface LocalConnection extends StreamHandler {
   /** True while one of the client's commands is blocked in this handler. */
   readonly waiting: boolean;
   /** True if the client receives unsolicited messages. */
-  isListener: boolean;
+  isSubscribed: boolean;
   /** True while the BackendStream is holding back commands of the client. */
-  waitsInFront: boolean;
+  isHeldByProxy: boolean;
   /** True if the connection should close once the received commands are answered. */
   readonly isFinishing: boolean;
   /** Count input and output bytes that bypassed this handler. */
-  passedIn(bytes: number): void;
-  passedOut(bytes: number): void;
+  countRelayedInput(bytes: number): void;
+  countRelayedOutput(bytes: number): void;
   /** Adjusts the count of input bytes that the BackendStream is holding. */
   holdInput(bytes: number): void;
   /** Closes the connection because the client does not read its replies. */
@@ -125,18 +125,18 @@ export class BackendStream<Run extends RequestRun>
     return this.#stream.bufferedBytes > this.#parts.limits.outputLimitBytes;
   }
 
-  get isListener(): boolean {
-    return this.#door.isListener;
+  get isSubscribed(): boolean {
+    return this.#door.isSubscribed;
   }
-  set isListener(isListener: boolean) {
-    this.#door.isListener = isListener;
+  set isSubscribed(isSubscribed: boolean) {
+    this.#door.isSubscribed = isSubscribed;
   }
 
   // ---- Input from the client ----
 
   received(bytes: Uint8Array): void {
     if (this.isClosed || this.#closingText !== undefined) return;
-    this.#door.passedIn(bytes.length);
+    this.#door.countRelayedInput(bytes.length);
     const skipped = Math.min(this.#skipped, bytes.length);
     this.#skipped -= skipped;
     const rest = skipped === 0 ? bytes : bytes.subarray(skipped);
@@ -256,7 +256,7 @@ export class BackendStream<Run extends RequestRun>
 
   answerHere(bytes: Uint8Array): void {
     // The door counts these bytes itself.
-    this.#door.passedIn(-bytes.length);
+    this.#door.countRelayedInput(-bytes.length);
     this.#door.received(bytes);
     if (!this.isClosed && this.#door.waiting) this.waitFor("door");
   }
@@ -264,7 +264,7 @@ export class BackendStream<Run extends RequestRun>
   reply(bytes: Uint8Array): void {
     if (this.isClosed) return;
     this.#stream.write(bytes);
-    this.#door.passedOut(bytes.length);
+    this.#door.countRelayedOutput(bytes.length);
     const { outputLimitBytes, inFlightBudgetBytes } = this.#parts.limits;
     if (this.#stream.bufferedBytes > outputLimitBytes + inFlightBudgetBytes) this.#door.cutOff();
   }
@@ -273,7 +273,7 @@ export class BackendStream<Run extends RequestRun>
 
   waitFor(wait: Wait): undefined {
     this.#wait = wait;
-    this.#door.waitsInFront = true;
+    this.#door.isHeldByProxy = true;
     this.#updateReading();
   }
 
@@ -285,7 +285,7 @@ export class BackendStream<Run extends RequestRun>
     this.#wait = undefined;
     if (this.#held.bytes !== 0) this.#runHeld();
     if (this.#wait !== undefined) return;
-    this.#door.waitsInFront = false;
+    this.#door.isHeldByProxy = false;
     this.#updateReading();
     this.endWhenDone();
   }

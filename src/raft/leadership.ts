@@ -35,7 +35,7 @@ export class Leadership {
   #confirmed: ConfirmedRead[] = [];
   #uncommittedBytes = 0;
   #ticks = 0;
-  #heir: NodeId | undefined;
+  #transferTarget: NodeId | undefined;
   /** Whether there are entries or commits that flush() must send. */
   #hasNews = false;
   /**
@@ -62,8 +62,8 @@ export class Leadership {
   }
 
   /** The target of the leadership transfer in progress, if any. */
-  get heir(): NodeId | undefined {
-    return this.#heir;
+  get transferTarget(): NodeId | undefined {
+    return this.#transferTarget;
   }
 
   /**
@@ -74,13 +74,13 @@ export class Leadership {
     return this.#hasCommitted() && this.#lease?.holds(id, log.configuration) === true;
   }
 
-  get hasUntold(): boolean {
+  get hasDeferred(): boolean {
     return this.#hasSilentCommits || this.#holdsEntries;
   }
 
   /** Makes the next flush() send all deferred entries and commits. */
-  tellAll(): void {
-    if (!this.hasUntold) return;
+  sendDeferred(): void {
+    if (!this.hasDeferred) return;
     this.#sendsAll = true;
     this.#hasNews = true;
   }
@@ -113,7 +113,7 @@ export class Leadership {
     const bytes = commands.reduce((sum, command) => sum + command.length, 0);
     const isFull = this.#uncommittedBytes + bytes > this.#member.limits.maxUncommittedBytes;
     // A proposal larger than the limit is accepted if nothing else is uncommitted.
-    if (this.#heir !== undefined || (isFull && this.#uncommittedBytes > 0))
+    if (this.#transferTarget !== undefined || (isFull && this.#uncommittedBytes > 0))
       return { outcome: "busy" };
     const { term } = this.#member;
     const at = { index: this.#next(), term };
@@ -142,7 +142,7 @@ export class Leadership {
   transfer(to: NodeId): void {
     const { id, log } = this.#member;
     if (to === id || !isVoter(log.configuration, to)) return;
-    this.#heir = to;
+    this.#transferTarget = to;
     // From now on the target can be elected at any time, regardless of lease promises.
     this.#lease?.end();
     this.#ticks = 0;
@@ -172,7 +172,7 @@ export class Leadership {
     switch (message.type) {
       case "appended":
         if (progress.matched(message.matches)) this.#commit();
-        if (message.from === this.#heir) this.#handOver();
+        if (message.from === this.#transferTarget) this.#handOver();
         break;
       case "mismatch": {
         const { index, term } = message.hint;
@@ -207,7 +207,7 @@ export class Leadership {
     if (this.#ticks % limits.heartbeatTicks === 0) this.#beat();
     if (this.#ticks < limits.electionTicks) return true;
     this.#ticks = 0;
-    this.#heir = undefined;
+    this.#transferTarget = undefined;
     const isHeard = (voter: NodeId): boolean =>
       voter === id || this.#progress.get(voter)?.isActive === true;
     const leads = isAgreed(log.configuration, isHeard);
@@ -320,7 +320,7 @@ export class Leadership {
   /** Sends a member its pending entries. With `always`, sends an append even if it is empty. */
   #sendTo(id: NodeId, progress: Progress, always = false): void {
     const { log, limits, snapshot } = this.#member;
-    const isUrgent = always || this.#sendsAll || id === this.#heir;
+    const isUrgent = always || this.#sendsAll || id === this.#transferTarget;
     if (!isUrgent && progress.mayWait(limits.maxHeldBytes)) {
       this.#holdsEntries ||= progress.unsentBytes !== 0;
       return;
@@ -410,8 +410,8 @@ export class Leadership {
   }
 
   #handOver(): void {
-    const heir = this.#heir!;
-    if (this.#progress.get(heir)?.matches !== this.#member.log.last.index) return;
-    this.#member.send(heir, { type: "take-over" });
+    const transferTarget = this.#transferTarget!;
+    if (this.#progress.get(transferTarget)?.matches !== this.#member.log.last.index) return;
+    this.#member.send(transferTarget, { type: "take-over" });
   }
 }

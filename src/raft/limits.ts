@@ -21,7 +21,7 @@ export interface RaftLimits {
   /** The maximum bytes of committed entries in one Ready. */
   readonly maxAppliedBytes: number;
   /**
-   * The maximum bytes of entries held back, until Raft.tellAll(), from a member that the last
+   * The maximum bytes of entries held back, until Raft.sendDeferred(), from a member that the last
    * commit did not need. 0 disables holding back.
    */
   readonly maxHeldBytes: number;

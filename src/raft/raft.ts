@@ -114,7 +114,7 @@ export class Raft {
 
   /** Whether a leadership transfer is in progress. */
   get isHandingOver(): boolean {
-    return this.#leadership()?.heir !== undefined;
+    return this.#leadership()?.transferTarget !== undefined;
   }
 
   /** Whether the log has ever received an entry or a snapshot. */
@@ -173,19 +173,19 @@ export class Raft {
   }
 
   /**
-   * Whether this leader is deferring commits or entries until more entries follow or tellAll() is
+   * Whether this leader is deferring commits or entries until more entries follow or sendDeferred() is
    * called. Under load more entries follow at once, so deferring saves messages. Requires leases.
    */
-  get hasUntold(): boolean {
-    return this.#leadership()?.hasUntold === true;
+  get hasDeferred(): boolean {
+    return this.#leadership()?.hasDeferred === true;
   }
 
   /**
    * Sends all deferred entries and commits. The host calls this when the log has been idle for a
    * while, or when the members that were sent the entries do not respond.
    */
-  tellAll(): void {
-    this.#leadership()?.tellAll();
+  sendDeferred(): void {
+    this.#leadership()?.sendDeferred();
   }
 
   /** Makes the leader notify a member as soon as the current end of the log is committed. */
@@ -224,7 +224,7 @@ export class Raft {
    * vote also has an empty log, and rejects entries of earlier terms from then on. A unanimous vote
    * therefore proves that the old log is gone, and this member starts a new log.
    */
-  beginAnew(newLog: NewLog): void {
+  startNewLog(newLog: NewLog): void {
     // The remaining voters may still be able to elect a leader.
     const isAlive = isAgreed(this.configuration, (id) => newLog.witnesses.includes(id));
     if (this.leader !== undefined || this.holdsLog || isAlive) return;

@@ -61,7 +61,7 @@ export class Libraries {
   }
 
   /** Sets the function that persists the source code of all libraries after each change. */
-  keptBy(keep: (codes: readonly Uint8Array[]) => Promise<void>): void {
+  persistWith(keep: (codes: readonly Uint8Array[]) => Promise<void>): void {
     this.#keep = keep;
   }
 

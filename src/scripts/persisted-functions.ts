@@ -5,10 +5,13 @@ import type { Libraries } from "./libraries.ts";
 
 const KEY = Uint8Array.of(AREA.functions);
 
-export async function keepFunctions(libraries: Libraries, persistence: Persistence): Promise<void> {
+export async function persistFunctions(
+  libraries: Libraries,
+  persistence: Persistence,
+): Promise<void> {
   const persisted = await persistence.get(KEY);
   if (persisted !== undefined) libraries.remember(new FieldReader(persisted).list());
-  libraries.keptBy((codes) => {
+  libraries.persistWith((codes) => {
     const value = new FieldWriter().list(codes).done();
     return persistence.write([{ kind: "put", key: KEY, value }], true);
   });

@@ -35,7 +35,11 @@ export function requireAdmission(
     throw new CommandError("NOAUTH Authentication required.");
   }
   if (session.ticket !== undefined) requirePermission(session.ticket.grant, row, args);
-  if (session.isListener && !node.isInTransaction && !ALLOWED_WHILE_SUBSCRIBED.has(row.fullName)) {
+  if (
+    session.isSubscribed &&
+    !node.isInTransaction &&
+    !ALLOWED_WHILE_SUBSCRIBED.has(row.fullName)
+  ) {
     throw notWhileSubscribed(row.fullName);
   }
   requireState(node, session, row);

@@ -198,13 +198,13 @@ export class ClientState implements Client {
    * True if the client is subscribed in RESP2. Such a client may run only a few commands, because
    * replies could not be distinguished from messages.
    */
-  get isListener(): boolean {
+  get isSubscribed(): boolean {
     return this.#protocol === 2 && this.subscriber?.isActive === true;
   }
 
   /** Updates the kernel flags. Call this whenever the client's subscriptions change. */
   noteSubscriptions(): void {
-    if (this.subscriber !== undefined) this.setHostOnly("listens", this.isListener);
+    if (this.subscriber !== undefined) this.setHostOnly("listens", this.isSubscribed);
   }
 
   /** The change stream that the client follows, if any. */

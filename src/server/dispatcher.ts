@@ -119,7 +119,7 @@ export class Dispatcher implements CommandHost {
     strict?.attach({
       clients: this.clients,
       monitors: this.monitors,
-      publish: (...message) => void this.channels.tell(...message),
+      publish: (...message) => void this.channels.deliver(...message),
     });
     this.startedAt = parts.runtime.monotonic();
     this.runId = toHex(parts.runtime.randomBytes(20));
@@ -260,7 +260,7 @@ export class Dispatcher implements CommandHost {
     }
     if (!this.#inTransaction && this.pause.holds(session, row, args, this))
       return this.#holdBack(session, args);
-    if (this.monitors.isActive && !this.#inTransaction) this.monitors.tell(session, row, args);
+    if (this.monitors.isActive && !this.#inTransaction) this.monitors.report(session, row, args);
     if (session.transaction !== undefined && !row.facts.isRunInMulti) {
       session.transaction.add(row, args);
       reply.simple("QUEUED");

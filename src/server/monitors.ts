@@ -62,7 +62,7 @@ export class Monitors {
   }
 
   /** Sends a client's command to the monitors. */
-  tell(session: ClientState, row: CommandRow, args: Arguments): void {
+  report(session: ClientState, row: CommandRow, args: Arguments): void {
     this.#show(`${session.database} ${session.facts.remoteAddress}`, row, args, session);
   }
 

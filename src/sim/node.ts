@@ -14,7 +14,7 @@ import {
   type NodeConfig,
 } from "../node/membership.ts";
 import { RingletNode } from "../node/node.ts";
-import { keptOn } from "../node/open-disk-table.ts";
+import { persistOn } from "../node/open-disk-table.ts";
 import { dynomitePeers } from "../ring/dynomite/dynomite-peers.ts";
 import type { TopologyDocument } from "../ring/membership/document.ts";
 import { keepTopology, readTopology, readVotes } from "../ring/membership/persisted.ts";
@@ -235,7 +235,7 @@ export class SimNode {
         log: this.#logger(),
         settings: { protectedMode: false, ...facts.settings },
         cluster: this.#membership(links, persisted),
-        table: disk && keptOn(disk),
+        table: disk && persistOn(disk),
         groups: collections,
         persistence: this.#records && new DiskInTime(this.#records, process),
       });

@@ -205,7 +205,7 @@ export class EmbeddedStore implements Table {
     const valueBytes =
       this.counter("usedBytes") - this.counter("liveBytes") - this.counter("indexBytes");
     // The kernel has a page more than it takes.
-    const room = share.linearRoom(valueBytes) - PAGE_BYTES;
+    const room = share.linearBudget(valueBytes) - PAGE_BYTES;
     this.kernel.setCeiling(
       Math.max(0, Math.min(room, this.#ceilingBytes)),
       room < this.#ceilingBytes ? 1 : 0,

@@ -41,7 +41,7 @@ export class ClientTransactions {
     const versions = () => keys.map((key) => ({ ...key, version: machine.versionOf(key) }));
     try {
       let watched = versions();
-      if (!member.wasNewest) {
+      if (!member.isLinearizable) {
         await this.#parts.proposals.catchUp();
         watched = versions();
       }

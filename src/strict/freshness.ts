@@ -9,7 +9,7 @@ export interface FreshnessParts {
   readonly runtime: Pick<Runtime, "monotonic">;
   readonly member: {
     /** Whether local reads up to this moment were linearizable. */
-    readonly wasNewest: boolean;
+    readonly isLinearizable: boolean;
     catchUp(timeoutMs: number): Promise<void>;
   };
 }
@@ -32,7 +32,7 @@ export class Freshness {
   /** The maximum staleness in ms. Undefined if this member has never caught up. */
   get ms(): number | undefined {
     const { runtime, member } = this.#parts;
-    if (member.wasNewest) return 0;
+    if (member.isLinearizable) return 0;
     return this.#newestAt && runtime.monotonic() - this.#newestAt;
   }
 

@@ -44,7 +44,7 @@ import { type Done, Proposals } from "./proposals.ts";
 import { TAKE_RECORDS } from "./records.ts";
 import { recoverStrict } from "./recovery.ts";
 import { RequestScanner } from "./request-scanner.ts";
-import { type LogScripts, SCRIPT_READS, type TellMessage } from "./scripts.ts";
+import { type LogScripts, type PublishMessage, SCRIPT_READS } from "./scripts.ts";
 import { type ProposalClient, proposalOf, StrictDriver } from "./strict-driver.ts";
 import { TableCounters } from "./table-counters.ts";
 import { decodeReplies } from "./transaction.ts";
@@ -74,7 +74,7 @@ export interface ServerHooks {
   /** Reports the commands of scripts that run on this member to MONITOR clients. */
   readonly monitors: ScriptMonitors;
   /** Delivers a message that a script has published to the subscribers of this member. */
-  readonly publish: TellMessage;
+  readonly publish: PublishMessage;
 }
 
 /** Series of numbered writes that are stored in the log, so that every member knows them. */
@@ -213,7 +213,7 @@ export class StrictKeyspace implements Keyspace {
     const [database] = this.#parts.databases;
     const client = { ...NOBODY, database: database! };
     const words = [new TextEncoder().encode(TAKE_RECORDS), frames];
-    const reply = this.#proposals.hasRoom(frames.length)
+    const reply = this.#proposals.hasFreeMemory(frames.length)
       ? latin1(await this.runFor(client, words, false))
       : "-OOM used memory > 'maxmemory'";
     const counts = /^\*2\r\n:(\d+)\r\n:(\d+)/.exec(reply);
@@ -240,7 +240,10 @@ export class StrictKeyspace implements Keyspace {
       );
     }
     const queued = fullName === "exec" ? session.transaction : undefined;
-    if ((queued ?? row).denyOom && !this.#proposals.hasRoom(queued?.bytes ?? args.totalBytes)) {
+    if (
+      (queued ?? row).denyOom &&
+      !this.#proposals.hasFreeMemory(queued?.bytes ?? args.totalBytes)
+    ) {
       throw new CommandError("OOM command not allowed when used memory > 'maxmemory'.");
     }
   }
@@ -308,7 +311,7 @@ export class StrictKeyspace implements Keyspace {
    * Delivers a message that a script has published. Messages are dropped while this member catches
    * up, because its clients subscribed after they were published.
    */
-  tell(...message: Parameters<TellMessage>): void {
+  publish(...message: Parameters<PublishMessage>): void {
     if (this.group.isReady) this.#server?.publish(...message);
   }
 

@@ -55,7 +55,7 @@ const SILENT_MS = 2;
 const BUSY_SILENT_MS = 6;
 /** The number of such waits after which deferred entries and commits are sent even under load. */
 const MOST_SILENCES = 4;
-/** The Raft limits for this host. Holding entries back is safe because the host calls tellAll(). */
+/** The Raft limits for this host. Holding entries back is safe because the host calls sendDeferred(). */
 export const LIMITS = { maxHeldBytes: 192 * 1024 };
 /** The default of LogHostParts.maxLogBytes for a member without a disk. */
 const MAX_LOG_BYTES = 64 * 1024 * 1024;
@@ -151,8 +151,8 @@ export class LogHost {
   readonly #runGuarded = (): void => this.#parts.guard(() => this.#run());
 
   /** Sends all deferred entries and commits to the other members. */
-  tellAll(): void {
-    this.#parts.raft.tellAll();
+  sendDeferred(): void {
+    this.#parts.raft.sendDeferred();
     this.touch();
   }
 
@@ -173,7 +173,7 @@ export class LogHost {
     // Send the requests that were waiting for a batch that has just been applied.
     begin();
     this.#doWhatIsReady();
-    if (this.#announceTimer === undefined && raft.hasUntold) this.#announceLater();
+    if (this.#announceTimer === undefined && raft.hasDeferred) this.#announceLater();
     flush();
   }
 
@@ -188,8 +188,8 @@ export class LogHost {
     this.#announceTimer = runtime.after(scheduler.isBusy ? BUSY_SILENT_MS : SILENT_MS, () => {
       this.#announceTimer = undefined;
       if (log.last.index === last || log.committed === committed || times === MOST_SILENCES) {
-        this.tellAll();
-      } else if (raft.hasUntold) this.#announceLater(times + 1);
+        this.sendDeferred();
+      } else if (raft.hasDeferred) this.#announceLater(times + 1);
     });
   }
 

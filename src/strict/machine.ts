@@ -34,7 +34,7 @@ import type { RunSteps } from "./script-run.ts";
 import { NeedsLog, ScriptTimeLimit } from "./script-time-limit.ts";
 import type { EntryScripts } from "./script-writes.ts";
 import type { LogScripts } from "./scripts.ts";
-import { type StateTaker, takeFrames } from "./state-taker.ts";
+import { type StateLoader, takeFrames } from "./state-taker.ts";
 import { UnloggedOutcomes } from "./unlogged-outcomes.ts";
 import type { Waiting } from "./waiting-lines.ts";
 import type { PlacedKey } from "./watches.ts";
@@ -260,7 +260,7 @@ export class StrictMachine {
   }
 
   /** Runs the table's background maintenance. See EmbeddedStore. */
-  keepHouse(): void {
+  runMaintenance(): void {
     const store = this.#isSettled ? this.store : undefined;
     // Report keys that expire now, because the next entry may not come for a long time.
     store?.changes.expect();
@@ -359,10 +359,10 @@ export class StrictMachine {
   }
 
   /**
-   * Returns a StateTaker that builds a state from its parts. Its finish() replaces the current
+   * Returns a StateLoader that builds a state from its parts. Its finish() replaces the current
    * state. If `parts` is known in advance, it is used to size the index.
    */
-  restore(parts: readonly Uint8Array[] = []): StateTaker {
+  restore(parts: readonly Uint8Array[] = []): StateLoader {
     let hasHead = false;
     const changes: Uint8Array[] = [];
     const copies = new Copies(CHANGES_BLOCK_BYTES);

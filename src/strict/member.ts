@@ -31,7 +31,7 @@ import { hasLuaCommand } from "./lua-commands.ts";
 import type { Applied } from "./machine.ts";
 import type { MemberParts } from "./member-parts.ts";
 import { HAS_WRONG_DATA, memberTexts } from "./member-texts.ts";
-import type { Asker } from "./replies.ts";
+import type { Requester } from "./replies.ts";
 import { StrictRequests } from "./requests.ts";
 import { type CommandEntry, ScriptEntries } from "./script-entries.ts";
 import { ScriptWrites } from "./script-writes.ts";
@@ -113,7 +113,7 @@ export class StrictMember {
           .leaderLast(this.own.present.slice(1))
           .filter((node) => this.#checks?.mayCopyFrom(node) !== false),
       guard: (task) => this.#guard(task),
-      send: (to, packet) => this.own.tell(to, packet),
+      send: (to, packet) => this.own.sendAndFlush(to, packet),
       log: () => this.#host!,
       arrived: (message) => {
         this.#raft()?.step(message);
@@ -138,7 +138,7 @@ export class StrictMember {
         texts,
         memory: this.#memory,
         limits: LIMITS,
-        mayBegin: () => store?.hasUnsure !== true,
+        mayBegin: () => store?.hasSetAsideFiles !== true,
       },
       {
         emptyState: () => [],
@@ -200,9 +200,10 @@ export class StrictMember {
    * Proposes to the Raft log, and notifies `asker` of the result within about `timeoutMs`. Returns
    * an error instead if the proposal is refused immediately.
    */
-  order(proposal: Proposal, asker: Asker, timeoutMs: number): StrictError | undefined {
+  order(proposal: Proposal, requester: Requester, timeoutMs: number): StrictError | undefined {
     const refusal =
-      this.busy ?? this.#requests.add(this.#forLog(proposal), asker, this.#requestClock, timeoutMs);
+      this.busy ??
+      this.#requests.add(this.#forLog(proposal), requester, this.#requestClock, timeoutMs);
     if (this.#requests.becomesDue) this.#host?.touchNow();
     else if (this.#requests.isReady) this.#touch();
     return refusal;
@@ -255,10 +256,10 @@ export class StrictMember {
   }
 
   /** On the leader, sends all deferred entries and commits to the other members now. */
-  readonly hurry = (): void => this.#host?.tellAll();
+  readonly hurry = (): void => this.#host?.sendDeferred();
 
   /** Whether local reads up to this moment were linearizable. Check it after the read. */
-  get wasNewest(): boolean {
+  get isLinearizable(): boolean {
     const raft = this.#raft();
     if (raft === undefined || this.#leader.id !== raft.id || this.#isClosed) return false;
     // Other members may have applied an entry that is still waiting here.
@@ -296,8 +297,8 @@ export class StrictMember {
   }
 
   /** Runs the table's background maintenance. See EmbeddedStore. */
-  keepHouse(): void {
-    if (!this.#isClosed) this.#parts.machine.keepHouse();
+  runMaintenance(): void {
+    if (!this.#isClosed) this.#parts.machine.runMaintenance();
   }
 
   // ---- Monitoring and administration ----
@@ -420,7 +421,7 @@ export class StrictMember {
   #tickStore(store: StrictStore): void {
     store.tick().catch((error: unknown) => this.#fail(error));
     // The old files are obsolete once this member has the log of the other members.
-    if (store.hasUnsure && this.isReady) store.dropUnsure();
+    if (store.hasSetAsideFiles && this.isReady) store.dropUnsure();
   }
 
   /** Sends the batches and reads collected in this turn to the leader. */

@@ -5,7 +5,7 @@ import { CrossDatabaseGuard } from "../engine/cross-database-guard.ts";
 import { STRICT_GROUP } from "../group/default-group.ts";
 import { GroupDefinition } from "../group/definition.ts";
 import { OwnLinks } from "../group/own-links.ts";
-import { isAlone } from "../group/persisted-group.ts";
+import { isSoleFounder } from "../group/persisted-group.ts";
 import { requireVoters, whoNow } from "../group/who.ts";
 import type { RingletNode } from "../node/node.ts";
 import type { LuaModules } from "../scripts/lua-instance.ts";
@@ -90,13 +90,13 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
       store.valueFormat = node.store.valueFormat;
       addLogScripts(store, log, guard, parts.lua, (...message) => {
         messages.note();
-        opened?.tell(...message);
+        opened?.publish(...message);
       });
     },
   });
   const messages = new ScriptMessages(machine, runtime);
   node.messages?.follow(messages);
-  const store = storeOf(parts, isAlone({ links, who }));
+  const store = storeOf(parts, isSoleFounder({ links, who }));
   const member = new StrictMember({
     name: NAME,
     fullName: FULL_NAME,
@@ -138,7 +138,7 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
   member.onApplied = eviction.look;
   let luaAt = Number.POSITIVE_INFINITY;
   node.onTick(() => {
-    member.keepHouse();
+    member.runMaintenance();
     freshness.tick();
     eviction.look();
     // Preload Lua. Otherwise the first script's client would wait while every member loads it.
@@ -168,7 +168,7 @@ function storeOf({ node, disk }: OpeningParts, isOnlyFounder: boolean): StrictSt
     runtime,
     log,
     fsync: () => fsync,
-    isAlone: isOnlyFounder,
+    isSoleFounder: isOnlyFounder,
     acceptsLoss: settings.get("acceptDataLoss"),
   });
 }

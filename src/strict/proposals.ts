@@ -14,7 +14,7 @@ import { mayEvict, usedAfterFreeing } from "./eviction.ts";
 import type { StrictMachine } from "./machine.ts";
 import type { StrictMember } from "./member.ts";
 import { admissionLimit } from "./memory-limits.ts";
-import { type Asker, Replies } from "./replies.ts";
+import { Replies, type Requester } from "./replies.ts";
 import { NeedsLog } from "./script-time-limit.ts";
 import type { LongRead, ProposalTaker } from "./strict-driver.ts";
 
@@ -70,7 +70,7 @@ export class Proposals implements ProposalTaker {
   }
 
   /** Returns true if there is enough free memory for a write of this size. */
-  hasRoom(bytes: number): boolean {
+  hasFreeMemory(bytes: number): boolean {
     const { store } = this.#parts.machine;
     if (store === undefined) return true;
     const { maxMemoryBytes: most, ceilingBytes } = this.#limits;
@@ -114,8 +114,8 @@ export class Proposals implements ProposalTaker {
       this.#answerLater(client, proposal, count);
       return false;
     }
-    const asker = new ClientAsker(this, client, count, !proposal.isRead);
-    const refusal = member.order(proposal, asker, this.#limits.requestTimeoutMs);
+    const requester = new ClientAsker(this, client, count, !proposal.isRead);
+    const refusal = member.order(proposal, requester, this.#limits.requestTimeoutMs);
     if (refusal === undefined) client.awaitAnswer();
     else client.send(this.errorReplies(refusal, count));
     return refusal !== undefined;
@@ -171,10 +171,16 @@ export class Proposals implements ProposalTaker {
     return new Promise((resolve, fail) => {
       const answer = (replies: Uint8Array, waitRequest: WaitRequest | undefined): void =>
         resolve({ replies: replies.slice(), waitRequest });
-      const asker = { writes: !proposal.isRead, answer, fail };
+      const requester = { writes: !proposal.isRead, answer, fail };
       const isFull =
-        !proposal.isRead && proposal.isEviction !== true && !this.hasRoom(proposal.bytes.length);
-      const refusal = member.order({ ...proposal, isFull }, asker, this.#limits.requestTimeoutMs);
+        !proposal.isRead &&
+        proposal.isEviction !== true &&
+        !this.hasFreeMemory(proposal.bytes.length);
+      const refusal = member.order(
+        { ...proposal, isFull },
+        requester,
+        this.#limits.requestTimeoutMs,
+      );
       if (refusal !== undefined) fail(refusal);
     });
   }
@@ -198,11 +204,11 @@ export class Proposals implements ProposalTaker {
    */
   #readNow(proposal: Proposal, slicer?: Slicer): Uint8Array | undefined {
     const { member } = this.#parts;
-    if (!member.wasNewest) return undefined;
+    if (!member.isLinearizable) return undefined;
     const replies = this.#read(proposal, slicer);
     // Check the lease again: the process may have paused, and another member may have become
     // leader. The remaining parts of a long read also reflect this moment.
-    if (member.wasNewest) return replies;
+    if (member.isLinearizable) return replies;
     this.#long?.later.then((write) => write.rest?.abandon());
     return undefined;
   }
@@ -285,7 +291,7 @@ function throughLog(proposal: Proposal, error: unknown): Proposal {
 }
 
 /** Delivers the result of `count` pipelined requests to their client. */
-class ClientAsker implements Asker {
+class ClientAsker implements Requester {
   readonly #proposals: Proposals;
   readonly #client: SessionClient;
   readonly #count: number;

@@ -7,7 +7,7 @@ import type { WaitRequest } from "../store/waits/wait-request.ts";
 import type { StrictError } from "./error.ts";
 
 /** The sender of a proposal. Either answer() or fail() is called, exactly once. */
-export interface Asker {
+export interface Requester {
   /** Whether the proposal may change data. */
   readonly writes: boolean;
   /**
@@ -60,15 +60,15 @@ export class Replies {
   }
 
   /** Passes each proposal's replies to its sender, in order. */
-  tell(askers: readonly Asker[]): void {
+  deliver(requesters: readonly Requester[]): void {
     let from = 0;
-    for (let index = 0; index < askers.length; index++) {
+    for (let index = 0; index < requesters.length; index++) {
       const end = this.#ends[index]!;
-      const asker = askers[index]!;
+      const requester = requesters[index]!;
       const replies = this.#buffer.bytes.subarray(from, end);
       const waits = this.#waits.size === 0 ? undefined : this.#waits.get(index);
-      if (waits?.held === undefined) asker.answer(replies, waits?.waitRequest);
-      else waits.held.then(asker.answer.bind(asker, replies.slice(), waits.waitRequest));
+      if (waits?.held === undefined) requester.answer(replies, waits?.waitRequest);
+      else waits.held.then(requester.answer.bind(requester, replies.slice(), waits.waitRequest));
       from = end;
     }
   }

@@ -9,12 +9,12 @@ import { BatchScheduler } from "./batch-scheduler.ts";
 import { type BatchPlace, BatchWriter, type Proposal, placeBatch } from "./entry.ts";
 import { notAnswered, notRun, queuedAfterScript, replyLost, type StrictError } from "./error.ts";
 import type { Applied, RepliesWanted } from "./machine.ts";
-import { type Asker, Replies } from "./replies.ts";
+import { Replies, type Requester } from "./replies.ts";
 
 interface Sealed {
   readonly number: number;
   readonly bytes: Uint8Array<ArrayBuffer>;
-  readonly askers: readonly Asker[];
+  readonly requesters: readonly Requester[];
   /** The time at which the batch times out, in ms of Runtime.monotonic(). */
   readonly deadline: number;
   wasSent: boolean;
@@ -39,10 +39,11 @@ export class StrictRequests implements RepliesWanted {
   readonly #writer = new BatchWriter();
   readonly #replies = new Replies();
   readonly scheduler = new BatchScheduler(
-    () => this.#waiting.size === 0 && this.#askers.length !== 0 && this.#writer.length < FULL_BYTES,
+    () =>
+      this.#waiting.size === 0 && this.#requesters.length !== 0 && this.#writer.length < FULL_BYTES,
   );
   /** The senders of the proposals in the open batch. */
-  #askers: Asker[] = [];
+  #requesters: Requester[] = [];
   #deadline = 0;
   /** The pending batches by number, oldest first. */
   readonly #waiting = new Map<number, Sealed>();
@@ -67,7 +68,7 @@ export class StrictRequests implements RepliesWanted {
 
   /** Whether no proposal is waiting for the log. */
   get isEmpty(): boolean {
-    return this.#waiting.size === 0 && this.#askers.length === 0;
+    return this.#waiting.size === 0 && this.#requesters.length === 0;
   }
 
   /**
@@ -83,7 +84,7 @@ export class StrictRequests implements RepliesWanted {
    * before the end of the turn.
    */
   get becomesDue(): boolean {
-    return this.#askers.length === this.scheduler.targetSize && this.#isDue();
+    return this.#requesters.length === this.scheduler.targetSize && this.#isDue();
   }
 
   /**
@@ -92,7 +93,7 @@ export class StrictRequests implements RepliesWanted {
    */
   #isDue(): boolean {
     const half = this.scheduler.targetSize;
-    return half !== 0 && this.#askers.length >= half && this.#toSend - this.#floor < 2;
+    return half !== 0 && this.#requesters.length >= half && this.#toSend - this.#floor < 2;
   }
 
   #isReady(isAgreed: boolean): boolean {
@@ -107,7 +108,7 @@ export class StrictRequests implements RepliesWanted {
    */
   add(
     proposal: Proposal,
-    asker: Asker,
+    requester: Requester,
     clock: Pick<Runtime, "monotonic">,
     timeoutMs: number,
   ): StrictError | undefined {
@@ -121,10 +122,10 @@ export class StrictRequests implements RepliesWanted {
       return notRun("too many requests are waiting for the strict databases (--group-max-waiting)");
     }
     if (this.#writer.length !== 0 && this.#writer.length + length > MAX_BATCH_BYTES) this.#seal();
-    if (this.#askers.length === 0) this.#deadline = clock.monotonic() + timeoutMs;
+    if (this.#requesters.length === 0) this.#deadline = clock.monotonic() + timeoutMs;
     this.#writer.add(proposal);
     this.#waitingBytes += length;
-    this.#askers.push(asker);
+    this.#requesters.push(requester);
     this.scheduler.clientArrived();
     return undefined;
   }
@@ -171,8 +172,8 @@ export class StrictRequests implements RepliesWanted {
     this.#progressAt = now;
     switch (turn) {
       case "now": {
-        const askers = this.#take(batch.number);
-        if (askers !== undefined) this.#replies.tell(askers);
+        const requesters = this.#take(batch.number);
+        if (requesters !== undefined) this.#replies.deliver(requesters);
         return;
       }
       case "early":
@@ -192,7 +193,7 @@ export class StrictRequests implements RepliesWanted {
   restored(isDone: (session: bigint, number: number) => boolean): void {
     for (const number of [...this.#waiting.keys()]) {
       if (!isDone(this.#session, number)) continue;
-      for (const asker of this.#take(number)!) asker.fail(replyLost());
+      for (const requester of this.#take(number)!) requester.fail(replyLost());
     }
     this.sendAgain();
   }
@@ -204,7 +205,7 @@ export class StrictRequests implements RepliesWanted {
   tick(now: number, why: () => string): void {
     this.scheduler.tick();
     // Without a leader, next() is not called, so the open batch must be sealed here to time out.
-    if (this.#askers.length !== 0 && this.#deadline <= now) this.#seal();
+    if (this.#requesters.length !== 0 && this.#deadline <= now) this.#seal();
     for (const [number, { deadline, wasSent }] of this.#waiting) {
       if (deadline > now) break;
       this.#giveUp(number, wasSent, why());
@@ -221,8 +222,8 @@ export class StrictRequests implements RepliesWanted {
     this.#seal();
     for (const [number, { wasSent }] of this.#waiting) {
       if (running.session === this.#session && running.number === number) continue;
-      for (const asker of this.#take(number)!) {
-        asker.fail(wasSent && asker.writes ? queuedAfterScript() : error);
+      for (const requester of this.#take(number)!) {
+        requester.fail(wasSent && requester.writes ? queuedAfterScript() : error);
       }
     }
   }
@@ -239,32 +240,32 @@ export class StrictRequests implements RepliesWanted {
   }
 
   #seal(): void {
-    if (this.#askers.length === 0) return;
+    if (this.#requesters.length === 0) return;
     const number = this.#nextNumber++;
     // next() fills in the session and the numbers when it sends the batch.
     const bytes = this.#writer.seal();
-    const askers = this.#askers;
+    const requesters = this.#requesters;
     const deadline = this.#deadline;
-    this.#waiting.set(number, { number, bytes, askers, deadline, wasSent: false });
-    this.#askers = [];
+    this.#waiting.set(number, { number, bytes, requesters, deadline, wasSent: false });
+    this.#requesters = [];
     this.scheduler.batchClosed();
   }
 
   #giveUp(number: number, wasSent: boolean, why: string): void {
-    for (const asker of this.#take(number)!) {
-      asker.fail(wasSent ? notAnswered(why, asker.writes) : notRun(why));
+    for (const requester of this.#take(number)!) {
+      requester.fail(wasSent ? notAnswered(why, requester.writes) : notRun(why));
     }
   }
 
-  #take(number: number): readonly Asker[] | undefined {
+  #take(number: number): readonly Requester[] | undefined {
     const batch = this.#waiting.get(number);
     if (batch === undefined) return undefined;
     this.#waiting.delete(number);
     while (this.#floor < this.#nextNumber && !this.#waiting.has(this.#floor)) this.#floor++;
-    this.scheduler.clientsAnswered(batch.askers.length);
+    this.scheduler.clientsAnswered(batch.requesters.length);
     this.#waitingBytes = Math.max(0, this.#waitingBytes - batch.bytes.length);
     this.#writer.reuse(batch.bytes);
-    return batch.askers;
+    return batch.requesters;
   }
 
   /**
@@ -285,10 +286,10 @@ export class StrictRequests implements RepliesWanted {
       this.#waiting.set(number, { ...batch, number });
     }
     const why = "this member was disconnected for too long";
-    for (const { askers, bytes } of sent!) {
+    for (const { requesters, bytes } of sent!) {
       this.#waitingBytes = Math.max(0, this.#waitingBytes - bytes.length);
-      this.scheduler.clientsAnswered(askers.length);
-      for (const asker of askers) asker.fail(notAnswered(why, asker.writes));
+      this.scheduler.clientsAnswered(requesters.length);
+      for (const requester of requesters) requester.fail(notAnswered(why, requester.writes));
     }
   }
 }

@@ -53,7 +53,7 @@ const LARGE = 0x80;
 /**
  * Delivers a message that a script has published. Each member delivers it to its own subscribers.
  */
-export type TellMessage = (
+export type PublishMessage = (
   kind: "channel" | "shard",
   channel: Uint8Array,
   text: Uint8Array,
@@ -118,14 +118,14 @@ class Supervisor implements LogSupervisor {
 export class LogScripts extends Scripts {
   readonly supervisor: Supervisor;
   readonly #store: EmbeddedStore;
-  readonly #publish: TellMessage;
+  readonly #publish: PublishMessage;
 
   constructor(
     store: EmbeddedStore,
     log: Logger,
     guard: CrossDatabaseGuard,
     modules: () => LuaModules,
-    publish: TellMessage,
+    publish: PublishMessage,
   ) {
     const supervisor = new Supervisor(store);
     super({
@@ -180,15 +180,18 @@ export function addLogScripts(
   log: Logger,
   guard: CrossDatabaseGuard,
   modules: () => LuaModules,
-  publish: TellMessage = () => {},
+  publish: PublishMessage = () => {},
 ): LogScripts {
   const scripts = new LogScripts(store, log, guard, modules, publish);
   store.scripts = scripts;
   return scripts;
 }
 
-const publishWith = (publish: TellMessage, name: "publish" | "spublish", args: Arguments): void =>
-  publish(name === "publish" ? "channel" : "shard", args.view(1), args.view(2));
+const publishWith = (
+  publish: PublishMessage,
+  name: "publish" | "spublish",
+  args: Arguments,
+): void => publish(name === "publish" ? "channel" : "shard", args.view(1), args.view(2));
 
 /**
  * SCRIPT as it runs from the log, so that every member knows the scripts loaded on any member. The
@@ -237,14 +240,14 @@ export const SCRIPT_READS: ReadonlySet<string> = new Set(["exists", "show", ...F
 class LogCommands implements ScriptHost {
   readonly #table = new CommandTable(commands, [ECHO, PING, PUBLISH, SELECT, SPUBLISH, TIME]);
   readonly #guard: CrossDatabaseGuard;
-  readonly #publish: TellMessage;
+  readonly #publish: PublishMessage;
   readonly #store: EmbeddedStore;
   readonly #supervisor: Supervisor;
 
   constructor(
     store: EmbeddedStore,
     guard: CrossDatabaseGuard,
-    publish: TellMessage,
+    publish: PublishMessage,
     supervisor: Supervisor,
   ) {
     this.#store = store;

@@ -25,7 +25,7 @@ import { CopyPace } from "./copy-pace.ts";
 import type { StrictMachine } from "./machine.ts";
 import type { MovingState, StatePart } from "./moving-state.ts";
 import { Slices, type SlicesRuntime } from "./slices.ts";
-import type { StateTaker } from "./state-taker.ts";
+import type { StateLoader } from "./state-taker.ts";
 
 export interface StreamParts {
   readonly machine: StrictMachine;
@@ -91,7 +91,7 @@ interface Receiving {
   readonly asked: Set<string>;
   /** The position by which the source identifies this transfer. */
   at: Position | undefined;
-  taker: StateTaker | undefined;
+  taker: StateLoader | undefined;
   taken: number;
   heardAt: number;
   /** Whether all parts have arrived. Some changes may still have to be applied. */
@@ -103,7 +103,7 @@ export class StateStream implements States {
   readonly #slices: Slices;
   #sending: Sending | undefined;
   #receiving: Receiving | undefined;
-  #arrived: { readonly snapshot: Snapshot; readonly taker: StateTaker } | undefined;
+  #arrived: { readonly snapshot: Snapshot; readonly taker: StateLoader } | undefined;
   readonly #askedForRepair = new Set<string>();
   /** The number of states installed since startup. */
   taken = 0;
@@ -383,7 +383,7 @@ export class StateStream implements States {
    * Applies the changes made during the transfer, in slices. There can be so many that a single
    * step would make the other members consider this member dead, and the transfer would restart.
    */
-  #takeChanges(receiving: Receiving, taker: StateTaker, snapshot: Snapshot, term: Term): void {
+  #takeChanges(receiving: Receiving, taker: StateLoader, snapshot: Snapshot, term: Term): void {
     this.#slices.begin();
     while (taker.takeChange()) {
       if (!this.#slices.isOver()) continue;

@@ -8,7 +8,7 @@ import type { StatePart } from "./moving-state.ts";
 const PAGE_BYTES = 65536;
 
 /** Loads a state one part at a time. */
-export interface StateTaker {
+export interface StateLoader {
   take(part: Uint8Array): void;
   /** Starts loading a MovingState. `beginning` is the source's StrictMachine.beginning. */
   begin(beginning: Uint8Array): void;

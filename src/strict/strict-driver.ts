@@ -15,7 +15,7 @@ export interface ProposalTaker {
   /** The maximum length of an argument. */
   readonly maxBulkBytes: number;
   /** Returns true if there is enough free memory for a write of this size. */
-  hasRoom(bytes: number): boolean;
+  hasFreeMemory(bytes: number): boolean;
   /** Runs a proposal of `count` requests. Returns false if the client must wait for the replies. */
   serve(client: SessionClient, proposal: Proposal, count: number): boolean | LongRead;
 }
@@ -90,7 +90,7 @@ export class StrictDriver implements RequestDriver {
     while (!client.mustWait) {
       scanner.scan(bytes, at, databases.maxBulkBytes);
       const { end, count, writes } = scanner;
-      if (end === at || (writes && (isMoved || !databases.hasRoom(end - at)))) break;
+      if (end === at || (writes && (isMoved || !databases.hasFreeMemory(end - at)))) break;
       const proposal = proposalOf(
         session,
         at === 0 && end === total ? bytes : bytes.subarray(at, end),

@@ -195,7 +195,7 @@ async function votesTwice(Store: typeof StrictStore): Promise<boolean> {
       runtime: nodeRuntime,
       log: SILENT,
       fsync: () => "always",
-      isAlone: false,
+      isSoleFounder: false,
       acceptsLoss: false,
     });
   const voteOf = async (candidate: string): Promise<boolean> => {

@@ -17,7 +17,7 @@ import { StopRequest } from "../stop-request.ts";
 import { textTable } from "../text-table.ts";
 import { WIDTH, wrap } from "../wrap.ts";
 import { DevNode } from "./dev-node.ts";
-import { COMMANDS_TEXT, readOrder } from "./orders.ts";
+import { COMMANDS_TEXT, parseDevCommand } from "./orders.ts";
 import { DEV_HOST, planNodes, wantedPorts } from "./plan.ts";
 import { findFreePorts } from "./ports.ts";
 import { repairDemo } from "./repair-demo.ts";
@@ -161,7 +161,7 @@ function readCommands(nodes: readonly DevNode[], stop: StopRequest): void {
 }
 
 async function execute(line: string, nodes: readonly DevNode[], stop: StopRequest): Promise<void> {
-  const order = readOrder(line, nodes.length);
+  const order = parseDevCommand(line, nodes.length);
   switch (order.kind) {
     case "nothing":
       return;

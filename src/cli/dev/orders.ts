@@ -8,7 +8,7 @@ export type Order =
 export const COMMANDS_TEXT = "status, ring, kill <node>, start <node> or quit";
 
 /** Parses one line. `nodes` is the number of nodes. */
-export function readOrder(line: string, nodes: number): Order {
+export function parseDevCommand(line: string, nodes: number): Order {
   const [word = "", which, ...more] = line.trim().toLowerCase().split(/\s+/);
   if (word === "") return { kind: "nothing" };
   if (more.length === 0) {

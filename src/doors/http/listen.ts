@@ -31,7 +31,7 @@ export async function listenStats(served: ServedNode, listen: ListenHttp): Promi
       state: dispatcher.state,
       strict: dispatcher.strict?.group,
       strictView: () => dispatcher.strict?.describe(dispatcher),
-      askServer: async () => node.behind?.askTrouble(SERVER_TIMEOUT_MS),
+      askServer: async () => node.proxy?.askTrouble(SERVER_TIMEOUT_MS),
       timeoutFactor: new TimeoutFactor(settings),
       metrics,
       settings,

@@ -68,7 +68,7 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
 
   ended(): void {
     this.#ended = true;
-    if (!this.waiting && !this.waitsInFront) this.#end();
+    if (!this.waiting && !this.isHeldByProxy) this.#end();
   }
 
   protected forget(): void {

@@ -51,7 +51,7 @@ export class MemcachedDoor implements MemcachedOwner {
         : {
             port: ring.ring,
             commands: ring.commands,
-            server: node.behind?.memcached,
+            server: node.proxy?.memcached,
             get defaultLevels() {
               return ring.defaultLevels;
             },
@@ -113,10 +113,10 @@ export class MemcachedDoor implements MemcachedOwner {
    */
   #serve(stream: ByteStream): ByteStream {
     const { node, dispatcher, limits } = this.#parts;
-    const { behind, runtime, store } = node;
-    if (behind === undefined || behind.memcached !== undefined) return stream;
+    const { proxy, runtime, store } = node;
+    if (proxy === undefined || proxy.memcached !== undefined) return stream;
     const { state } = dispatcher;
-    const parts = { backend: behind.backend, state, maxValueBytes: () => store.maxBulkBytes };
+    const parts = { backend: proxy.backend, state, maxValueBytes: () => store.maxBulkBytes };
     return new BackendStream({
       stream,
       limits,

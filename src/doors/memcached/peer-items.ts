@@ -40,7 +40,7 @@ export class PeerItems {
     this.#parts = parts;
     this.#own = commandsOn(this.#itemsOf(false));
     this.#forwarded = commandsOn(this.#itemsOf(true));
-    this.#passed = node.behind && new PassedRequests(node.behind.backend);
+    this.#passed = node.proxy && new PassedRequests(node.proxy.backend);
   }
 
   /**
@@ -76,7 +76,7 @@ export class PeerItems {
       commands.runForPeer(args, isForwarded);
     return new Items(
       node.store,
-      { port: ring, commands: { run }, defaultLevels: ONE, server: node.behind?.memcached },
+      { port: ring, commands: { run }, defaultLevels: ONE, server: node.proxy?.memcached },
       codec,
     );
   }

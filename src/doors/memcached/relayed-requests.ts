@@ -7,8 +7,8 @@ import type { CommandRest } from "../../codec/resp-relay.ts";
 import {
   type ClientRequests,
   FAILED,
+  ifWritable,
   type RequestClient,
-  withRoom,
 } from "../../proxy/backend-client.ts";
 import type { HeldRequests } from "../../proxy/held-requests.ts";
 import type { ServingState } from "../../server/serving-state.ts";
@@ -227,7 +227,7 @@ export class RelayedRequests implements ClientRequests<MemcachedRun>, ReplySink 
         return FAILED;
       }
     }
-    return withRoom(this.#shared, this.#client);
+    return ifWritable(this.#shared, this.#client);
   }
 
   /**

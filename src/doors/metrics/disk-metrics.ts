@@ -21,7 +21,7 @@ export function addDiskMetrics(
     type: "gauge",
     unit: "bytes",
     help: "Bytes of the data files. The node reads all of them when it starts.",
-    read: () => persisted.keptBytes,
+    read: () => persisted.persistedBytes,
   });
   metrics.add({
     name: "ringlet_disk_unsynced_bytes",

@@ -194,8 +194,8 @@ export class RespConnection
   }
 
   /** Counts input that bypasses this connection on its way to the backend. */
-  override passedIn(bytes: number): void {
-    super.passedIn(bytes);
+  override countRelayedInput(bytes: number): void {
+    super.countRelayedInput(bytes);
     if (this.#hasPace && this.#door.pace.isLimited) this.#spend({ commands: 0, bytes });
     this.session.lastCommandAt = this.lastInputAt;
   }
@@ -206,7 +206,7 @@ export class RespConnection
    */
   finish(): void {
     this.#ended = true;
-    const isFree = this.waiting ? this.#door.giveUpWait(this) : !this.waitsInFront;
+    const isFree = this.waiting ? this.#door.giveUpWait(this) : !this.isHeldByProxy;
     if (isFree) this.kill(true);
   }
 

@@ -284,11 +284,11 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     this.#open.remove(connection);
   }
 
-  #mayIdle({ waiting, isThrottled, isListener, isPushedTo, session }: RespConnection): boolean {
+  #mayIdle({ waiting, isThrottled, isSubscribed, isPushedTo, session }: RespConnection): boolean {
     return (
       waiting ||
       isThrottled ||
-      isListener ||
+      isSubscribed ||
       isPushedTo ||
       this.dispatcher.clients.isWaiting(session.facts.id)
     );

@@ -2,7 +2,7 @@
 // connection handling.
 
 import type { Release } from "../../engine/client.ts";
-import type { ServerBehind } from "../../node/backend.ts";
+import type { ProxyBackend } from "../../node/backend.ts";
 import { BackendStream } from "../../proxy/backend-stream.ts";
 import { NAMED_COMMANDS } from "../../proxy/redis/backend-commands.ts";
 import { BackendRequests } from "../../proxy/redis/backend-requests.ts";
@@ -10,13 +10,13 @@ import { RelayedCommands } from "../../proxy/redis/relayed-commands.ts";
 import { RING_NAMED_COMMANDS } from "../../proxy/ring/ring-named-commands.ts";
 import { RingRequests } from "../../proxy/ring/ring-requests.ts";
 import { addBackendMetrics, addRingServerMetrics } from "../metrics/backend-metrics.ts";
-import type { BehindParts } from "../served-node.ts";
+import type { ProxyParts } from "../served-node.ts";
 import type { RespDoorParts } from "./door.ts";
 
 /** Returns the function that wraps each client's stream, so that its commands reach the backend. */
-export function serveFromBehind(
-  { backend, redis }: ServerBehind,
-  { runtime, dispatcher, metrics, limits }: BehindParts,
+export function serveFromBackend(
+  { backend, redis }: ProxyBackend,
+  { runtime, dispatcher, metrics, limits }: ProxyParts,
 ): RespDoorParts["serve"] {
   const { codec } = backend;
   addBackendMetrics(metrics, backend);

@@ -53,7 +53,7 @@ export class BackendRequests implements CommandRequests {
   #reset(): void {
     this.drop();
     this.#server.database = 0;
-    this.#client.isListener = false;
+    this.#client.isSubscribed = false;
   }
 
   passLong(parts: () => readonly Uint8Array[]): boolean {
@@ -193,7 +193,7 @@ export class BackendRequests implements CommandRequests {
     if (own === undefined) return false;
     if (own === FAILED) return true;
     own.isRaw = true;
-    this.#client.isListener = true;
+    this.#client.isSubscribed = true;
     own.connection.startRaw(this.#server);
     own.connection.write(bytes);
     return true;

@@ -8,7 +8,7 @@ import type { Backend } from "../../store/backend/backend.ts";
 import type { BackendConnection, ReplySink, SendOptions } from "../../store/backend/connection.ts";
 import { type BackendError, failureText } from "../../store/backend/failure.ts";
 import { SURE_ARGUMENT_BYTES } from "../../store/backend/limits.ts";
-import { FAILED, type RequestClient, withRoom } from "../backend-client.ts";
+import { FAILED, ifWritable, type RequestClient } from "../backend-client.ts";
 import { OwnState } from "./server-session.ts";
 
 const TEXT = new TextEncoder();
@@ -42,10 +42,10 @@ export class ServerRequests implements ReplySink {
   /** True if MULTI failed. All commands up to EXEC are then rejected. */
   isTransactionRefused = false;
   /**
-   * `#isAlone` is true while a command that may make the backend close the connection is in flight
+   * `#isExclusive` is true while a command that may make the backend close the connection is in flight
    * by itself. `#isCutOff` is true if its reply says that the backend is closing the connection.
    */
-  #isAlone = false;
+  #isExclusive = false;
   #isCutOff = false;
 
   constructor(client: RequestClient, parts: RequestParts) {
@@ -79,15 +79,15 @@ export class ServerRequests implements ReplySink {
    * it.
    */
   passParts(parts: readonly Uint8Array[], commands: number): boolean {
-    const isAlone = parts.reduce((sum, { length }) => sum + length, 0) > SURE_ARGUMENT_BYTES;
-    if (isAlone && this.outstanding !== 0) {
+    const isExclusive = parts.reduce((sum, { length }) => sum + length, 0) > SURE_ARGUMENT_BYTES;
+    if (isExclusive && this.outstanding !== 0) {
       this.#client.waitFor("replies");
       return false;
     }
-    const connection = this.#open(commands, isAlone);
+    const connection = this.#open(commands, isExclusive);
     if (connection === undefined) return false;
     if (connection === FAILED) return true;
-    this.#isAlone = isAlone;
+    this.#isExclusive = isExclusive;
     const [first, ...others] = parts;
     this.#send(connection, commands, first!);
     for (const part of others) connection.write(part);
@@ -120,7 +120,7 @@ export class ServerRequests implements ReplySink {
       return this.#client.waitFor("pause");
     }
     if (this.#client.isFull) return this.#client.waitFor("output");
-    if (this.#isAlone) return this.#client.waitFor("replies");
+    if (this.#isExclusive) return this.#client.waitFor("replies");
     const needsOwn = own || this.#own !== undefined || this.protocol === 3 || this.database !== 0;
     let connection: BackendConnection | undefined;
     if (needsOwn) {
@@ -139,7 +139,7 @@ export class ServerRequests implements ReplySink {
       }
       connection = this.#shared;
     }
-    return withRoom(connection, this.#client);
+    return ifWritable(connection, this.#client);
   }
 
   /** Sends one request over the dedicated connection. `sink` can intercept the reply. */
@@ -248,7 +248,7 @@ export class ServerRequests implements ReplySink {
 
   replies(bytes: Uint8Array, count: number): void {
     this.outstanding -= count;
-    if (this.#isAlone)
+    if (this.#isExclusive)
       this.#isCutOff = latin1(bytes, 0, Math.min(bytes.length, CUT_OFF.length)) === CUT_OFF;
     this.#client.reply(bytes);
   }
@@ -263,7 +263,7 @@ export class ServerRequests implements ReplySink {
 
   settled(): void {
     if (this.#client.isClosed || this.outstanding !== 0) return;
-    this.#isAlone = false;
+    this.#isExclusive = false;
     if (this.#isCutOff) {
       this.#isCutOff = false;
       this.#own?.discard();

@@ -178,7 +178,7 @@ export class RingRequests implements CommandRequests {
     if (name === "reset") {
       this.#transaction.clear();
       this.#subscriptions.drop();
-      this.#client.isListener = false;
+      this.#client.isSubscribed = false;
     }
     this.#client.answerHere(bytes);
     return true;

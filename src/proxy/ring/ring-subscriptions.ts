@@ -69,7 +69,7 @@ export class RingSubscriptions implements ReplySink {
       return true;
     }
     this.outstanding++;
-    this.#client.isListener = true;
+    this.#client.isSubscribed = true;
     connection.write(bytes);
     connection.write(this.#parts.backend.codec.writeRequest(["PING", MARK]));
     return true;
@@ -123,7 +123,7 @@ export class RingSubscriptions implements ReplySink {
     if (this.#client.isClosed || this.outstanding !== 0) return;
     if (!this.isActive && this.#connection !== undefined) {
       this.drop();
-      this.#client.isListener = false;
+      this.#client.isSubscribed = false;
     }
     this.#client.goOn("replies");
     this.#client.endWhenDone();

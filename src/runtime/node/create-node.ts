@@ -199,13 +199,12 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
             acceptsLoss: wanted.get("acceptDataLoss"),
           }),
         );
-  const behind =
-    backend && (await import("./proxy-mode.ts")).partsBehind(backend, await loadCodec());
+  const proxy = backend && (await import("./proxy-mode.ts")).proxyParts(backend, await loadCodec());
   const groups = async () => (await import("./groups.ts")).groupsWith(memberTickets, log);
   const parts: NodeParts = {
     runtime: { ...nodeRuntime, endOfTurn: endOfTurn() },
     kernel:
-      member === undefined && behind === undefined
+      member === undefined && proxy === undefined
         ? loadTypes()
         : (await import("./kernel.ts")).loadKernel(),
     log,
@@ -216,7 +215,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     table: data?.table,
     persistence: data?.persistence,
     cluster: member?.membership,
-    backend: behind?.backend,
+    backend: proxy?.backend,
     gossip: gossipPeers({ dial: dialPrograms(), codec }),
     entropy:
       entropyListen === undefined && wanted.get("entropyPeers") === ""
@@ -273,7 +272,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     migrate,
     tickets: ticketKeys?.tickets,
     member: member?.doors,
-    behind: behind?.serve,
+    proxy: proxy?.serve,
   });
   const keepAlive = () => node.settings.get("tcpKeepalive");
   const listenFor = ({ host, port }: ListenAddress): Listen =>
@@ -309,7 +308,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     await strict?.group.start();
     await data?.begun();
     const { scripts } = served.dispatcher;
-    if (scripts) await data?.keepFunctions(scripts.libraries);
+    if (scripts) await data?.persistFunctions(scripts.libraries);
     const forMemcached = isMemcached ? listen : memcachedListen;
     const redis = isMemcached ? undefined : await served.listen(listenFor(listen));
     const memcached =

@@ -13,9 +13,9 @@ import { dirname, join } from "node:path";
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { NodeParts } from "../../node/node.ts";
-import { keptOn } from "../../node/open-disk-table.ts";
+import { persistOn } from "../../node/open-disk-table.ts";
 import type { Libraries } from "../../scripts/libraries.ts";
-import { keepFunctions } from "../../scripts/persisted-functions.ts";
+import { persistFunctions } from "../../scripts/persisted-functions.ts";
 import { DataDamage } from "../../store/disk/damage.ts";
 import type { Disk } from "../../store/disk/disk.ts";
 import { persistedFiles } from "../../store/disk/files.ts";
@@ -41,7 +41,7 @@ export interface DataFolder {
    */
   refuseStrict(): Promise<void>;
   /** Loads the stored function libraries, and persists later changes to them. */
-  keepFunctions(libraries: Libraries): Promise<void>;
+  persistFunctions(libraries: Libraries): Promise<void>;
   /** Called after the node has started. Marks the directory as containing table files. */
   begun(): Promise<void>;
   /** Closes the files and releases the lock. */
@@ -153,9 +153,9 @@ async function openLocked(
   return {
     disk,
     persistence,
-    table: keptOn(disk),
+    table: persistOn(disk),
     refuseStrict: () => refuseLeftOut(persistence),
-    keepFunctions: (libraries) => keepFunctions(libraries, persistence),
+    persistFunctions: (libraries) => persistFunctions(libraries, persistence),
     begun: async () => {
       hasBegun = true;
       restrictModes(folder, log);

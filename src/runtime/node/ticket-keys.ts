@@ -1,6 +1,6 @@
 /** Loads the keys that verify tickets (JWTs) from a file, and reloads them on request. */
 import type { Logger } from "../../base/logger.ts";
-import { sayPassedOver } from "../../server/tickets/keys.ts";
+import { logSkippedKeys } from "../../server/tickets/keys.ts";
 import { Tickets } from "../../server/tickets/tickets.ts";
 import { readNamedFile } from "./named-file.ts";
 
@@ -22,7 +22,7 @@ export async function loadTicketKeys(
 ): Promise<TicketKeysFile> {
   const tickets = new Tickets({ subtle: crypto.subtle, audiences });
   const reload = async () => {
-    sayPassedOver(
+    logSkippedKeys(
       await tickets.useKeys(readNamedFile(path, "TICKET_KEYS_UNREADABLE", `${flag}: the file`)),
       log,
     );

@@ -17,10 +17,10 @@ import { ServedNode, type ServedNodeParts } from "../../doors/served-node.ts";
 import type { WebDoor } from "../../doors/web/door.ts";
 import { listenWeb } from "../../doors/web/listen.ts";
 import { type NodeParts, RingletNode } from "../../node/node.ts";
-import { keptOn } from "../../node/open-disk-table.ts";
+import { persistOn } from "../../node/open-disk-table.ts";
 import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
 import { allCommands } from "../../server/all-commands.ts";
-import { sayPassedOver } from "../../server/tickets/keys.ts";
+import { logSkippedKeys } from "../../server/tickets/keys.ts";
 import { Tickets } from "../../server/tickets/tickets.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
 import type { ByteStream } from "../../transport/stream.ts";
@@ -157,7 +157,7 @@ async function start(
       share,
       groups,
       settings: { ...DEFAULTS, ...settings },
-      table: keptOn(new SqlDisk(storage)),
+      table: persistOn(new SqlDisk(storage)),
       persistence: new SqlPersistence(storage),
       cluster: member?.cluster,
     });
@@ -200,7 +200,7 @@ async function ticketsOf(
   log: Logger,
 ): Promise<Tickets> {
   const tickets = new Tickets({ subtle: crypto.subtle, audiences: [cluster] });
-  sayPassedOver(await tickets.useKeys(keys), log);
+  logSkippedKeys(await tickets.useKeys(keys), log);
   return tickets;
 }
 
@@ -213,7 +213,7 @@ async function answer(running: Running, request: Request): Promise<Response> {
       const reason = `the body is longer than ${maxBodyBytes()} bytes`;
       return door.refuse({ status: 413, reason }, request.headers.get("origin"));
     }
-    if (Number(request.headers.get("content-length") ?? 0) > share.clientRoom) {
+    if (Number(request.headers.get("content-length") ?? 0) > share.clientBudget) {
       const reason = `the objects of this isolate have no memory left for the body: together they may take ${share.limitBytes} bytes (isolateMemoryBytes); nothing was run`;
       return door.refuse({ status: 503, reason }, request.headers.get("origin"));
     }

@@ -14,7 +14,7 @@ import { SwitchNews } from "./switch-news.ts";
 export interface ClusteringParts {
   readonly runtime: Pick<Runtime, "after" | "monotonic">;
   readonly clients: ClientRegistry;
-  readonly channels: Pick<Channels, "tell">;
+  readonly channels: Pick<Channels, "deliver">;
   readonly strict: StrictKeyspace | undefined;
   /** Undefined on a standalone node. */
   readonly members: ClusterMembers | undefined;

@@ -11,7 +11,7 @@ import type { ServingMember, ServingMembers } from "./serving-members.ts";
 export interface SwitchNewsParts {
   readonly strict: AgreedDatabases | undefined;
   readonly serving: ServingMembers;
-  readonly channels: Pick<Channels, "tell">;
+  readonly channels: Pick<Channels, "deliver">;
   /** The cluster name. Undefined on a standalone node. */
   readonly name: string | undefined;
 }
@@ -118,7 +118,7 @@ export class SwitchNews {
   }
 
   #publish(channel: string, text: string): void {
-    this.#parts.channels.tell("channel", TEXT.encode(channel), TEXT.encode(text));
+    this.#parts.channels.deliver("channel", TEXT.encode(channel), TEXT.encode(text));
   }
 }
 

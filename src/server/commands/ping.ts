@@ -8,7 +8,7 @@ export const ping: SessionCommand = {
   ...PING,
   run({ session, args, reply }) {
     if (args.length > 2) throw wrongArity("ping");
-    if (session.isListener) {
+    if (session.isSubscribed) {
       reply.array(2);
       reply.bulk("pong");
       reply.bulk(args.length === 2 ? args.view(1) : "");

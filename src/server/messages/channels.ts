@@ -64,7 +64,7 @@ export class Channels {
   constructor(parts: ChannelsParts) {
     this.#parts = parts;
     parts.elsewhere?.serve({
-      told: (kind, channel, text) => this.tell(kind, channel, text),
+      told: (kind, channel, text) => this.deliver(kind, channel, text),
       tellAll: (each) => {
         for (const kind of SUBSCRIPTION_KINDS) {
           for (const { name, subscribers } of this.#all[kind].values()) {
@@ -116,7 +116,7 @@ export class Channels {
   publish(kind: "channel" | "shard", channel: Uint8Array, text: Uint8Array): number {
     this.#parts.elsewhere?.publish(kind, channel, text);
     this.counters.published++;
-    return this.tell(kind, channel, text) + this.#countElsewhere(kind, channel);
+    return this.deliver(kind, channel, text) + this.#countElsewhere(kind, channel);
   }
 
   /** Returns the subscriber count of every channel or pattern that has subscribers. */
@@ -140,7 +140,7 @@ export class Channels {
   }
 
   /** Delivers a message to the subscribers on this node and returns their number. */
-  tell(kind: SubscriptionKind, channel: Uint8Array, text: Uint8Array): number {
+  deliver(kind: SubscriptionKind, channel: Uint8Array, text: Uint8Array): number {
     const subscription = this.#all[kind].get(latin1(channel));
     let count = 0;
     if (subscription !== undefined) {

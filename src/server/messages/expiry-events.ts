@@ -18,7 +18,7 @@ import { publishKeyEvent } from "./key-channels.ts";
 export interface ExpiryEventsParts {
   readonly settings: Settings;
   readonly streams: ChangeStreams;
-  readonly channels: Pick<Channels, "tell">;
+  readonly channels: Pick<Channels, "deliver">;
   readonly log: Logger;
 }
 

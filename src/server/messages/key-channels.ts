@@ -10,14 +10,14 @@ import type { WantedEvents } from "./event-classes.ts";
 
 /** Publishes an event for a key on the enabled channels. */
 export function publishKeyEvent(
-  channels: Pick<Channels, "tell">,
+  channels: Pick<Channels, "deliver">,
   { byKey, byEvent }: Pick<WantedEvents, "byKey" | "byEvent">,
   { database, key }: { readonly database: number; readonly key: Uint8Array },
   event: string,
 ): void {
   if (byKey) {
     const channel = fromLatin1(`__keyspace@${database}__:${latin1(key)}`);
-    channels.tell("channel", channel, fromLatin1(event));
+    channels.deliver("channel", channel, fromLatin1(event));
   }
-  if (byEvent) channels.tell("channel", fromLatin1(`__keyevent@${database}__:${event}`), key);
+  if (byEvent) channels.deliver("channel", fromLatin1(`__keyevent@${database}__:${event}`), key);
 }

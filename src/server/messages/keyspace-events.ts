@@ -20,7 +20,7 @@ export interface KeyspaceEventsParts {
   readonly settings: Settings;
   readonly store: EmbeddedStore;
   readonly clients: ClientRegistry;
-  readonly channels: Pick<Channels, "tell">;
+  readonly channels: Pick<Channels, "deliver">;
   readonly keyspaces: Keyspaces<ClientState>;
 }
 

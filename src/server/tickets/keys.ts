@@ -67,7 +67,7 @@ export async function readTicketKeys(text: string, subtle: SubtleCrypto): Promis
 }
 
 /** Logs the keys that were skipped. */
-export function sayPassedOver(reasons: readonly string[], log: Logger): void {
+export function logSkippedKeys(reasons: readonly string[], log: Logger): void {
   if (reasons.length === 0) return;
   log.info("Some keys in the key set cannot be used to verify tickets, and are ignored.", {
     keys: reasons.join("; "),

@@ -11,7 +11,7 @@ import { GroupDefinition } from "../../group/definition.ts";
 import { Group, type GroupParts } from "../../group/group.ts";
 import type { GroupLinks } from "../../group/links.ts";
 import type { MachineKind } from "../../group/machine.ts";
-import { type GroupPlaces, type GroupWho, onlyWith, whoNow } from "../../group/who.ts";
+import { type GroupMembership, type GroupPlaces, onlyWith, whoNow } from "../../group/who.ts";
 import { MemoryPersistence } from "../../store/memory-persistence.ts";
 import type { SimProcess } from "../process.ts";
 import { hashBytes, type Random } from "../random.ts";
@@ -210,7 +210,7 @@ interface GroupNodeOptions extends GroupWorldOptions {
   /**
    * The fixed membership of the group. If undefined, the group follows the cluster's membership.
    */
-  readonly who: GroupWho | undefined;
+  readonly who: GroupMembership | undefined;
 }
 
 const RACKS = 3;

@@ -181,7 +181,7 @@ class StrictRun {
       runtime,
       log,
       fsync: () => fsync,
-      isAlone: false,
+      isSoleFounder: false,
       acceptsLoss: settings.get("acceptDataLoss"),
     });
   }

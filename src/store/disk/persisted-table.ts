@@ -326,7 +326,7 @@ export class PersistedTable implements Settling {
   }
 
   /** Bytes that a start has to read. */
-  get keptBytes(): number {
+  get persistedBytes(): number {
     return this.#tableBytes + this.#changedBytes;
   }
 

@@ -179,9 +179,9 @@ export class DataChecks {
     if (sources.length === 0) this.#right = undefined;
     else if (raft.role !== "leader") copyState();
     else if (!raft.isHandingOver) {
-      const heir = sources.find((id) => isVoter(raft.configuration, id));
-      if (heir === undefined) copyState();
-      else raft.transfer(heir);
+      const transferTarget = sources.find((id) => isVoter(raft.configuration, id));
+      if (transferTarget === undefined) copyState();
+      else raft.transfer(transferTarget);
     }
   }
 }

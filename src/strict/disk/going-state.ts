@@ -5,7 +5,7 @@ import type { LogIndex } from "../../raft/position.ts";
 import type { StatePart } from "../moving-state.ts";
 
 /** A state that may keep changing while it is written. */
-export interface GoingState {
+export interface SnapshotSource {
   /** The finished state covers the log at least up to this index. */
   readonly from: LogIndex;
   readonly parts: Iterable<StatePart>;
@@ -21,7 +21,7 @@ export interface GoingState {
 }
 
 /** Wraps a state that does not change while it is written. */
-export function standing({ snapshot, parts }: PersistedState): GoingState {
+export function standing({ snapshot, parts }: PersistedState): SnapshotSource {
   function* all(): Generator<StatePart> {
     for (const bytes of parts) yield { kind: "page", bytes };
   }

@@ -19,7 +19,7 @@ import type { StatePart } from "../moving-state.ts";
 import { Slices, type SlicesRuntime } from "../slices.ts";
 import { FailedEntries } from "./failed-entries.ts";
 import { type FoundLog, readLog, writeBegin, writeHardState } from "./found-log.ts";
-import { type GoingState, standing } from "./going-state.ts";
+import { type SnapshotSource, standing } from "./going-state.ts";
 import { NotedLogs } from "./noted-logs.ts";
 import {
   DRAFT_END,
@@ -40,7 +40,7 @@ export interface StrictStoreParts {
   readonly log: Logger;
   readonly fsync: () => FsyncMode;
   /** Whether this node is the only founder, so that no other member may have the log. */
-  readonly isAlone: boolean;
+  readonly isSoleFounder: boolean;
   /** Whether to continue with the data on disk even if some may be missing (--accept-data-loss). */
   readonly acceptsLoss: boolean;
 }
@@ -78,7 +78,7 @@ export class StrictStore implements MemberStore {
   #held: Uint8Array[] | undefined;
   #turned: Promise<void> | undefined;
   #syncAt = 0;
-  #hasUnsure: boolean | undefined;
+  #hasSetAsideFiles: boolean | undefined;
 
   constructor(parts: StrictStoreParts) {
     this.#parts = parts;
@@ -94,7 +94,7 @@ export class StrictStore implements MemberStore {
    * Throws DataDamage, or RingletError DISK_FAILED or DISK_FULL.
    */
   async load(): Promise<PersistedGroup | undefined> {
-    const { disk, log, isAlone, acceptsLoss } = this.#parts;
+    const { disk, log, isSoleFounder, acceptsLoss } = this.#parts;
     // Remove state files that were still being written when the node stopped.
     for (const name of disk.names()) if (isDraft(name)) disk.remove(name);
     this.failedEntries.load(acceptsLoss);
@@ -103,7 +103,7 @@ export class StrictStore implements MemberStore {
     if (earlier !== undefined) return earlier;
     const found = readLog(disk, await this.#noted.read(), false);
     if (found === undefined) return undefined;
-    if (found.mayLack && !isAlone && !acceptsLoss) {
+    if (found.mayLack && !isSoleFounder && !acceptsLoss) {
       await this.#setAside();
       log.error(
         "The machine lost its power, and this node may be missing the last writes to the strict databases because --fsync is not set to always. It will copy them from the other members. If a majority of the members lost power, the strict databases stay unavailable: start all members once with --accept-data-loss yes to continue with the newest log.",
@@ -191,35 +191,35 @@ export class StrictStore implements MemberStore {
   /**
    * Whether this member has set its old files aside. If so, it must not help to found a new group.
    */
-  get hasUnsure(): boolean {
-    this.#hasUnsure ??= this.#parts.disk.names().some((name) => name.endsWith(UNSURE_END));
-    return this.#hasUnsure;
+  get hasSetAsideFiles(): boolean {
+    this.#hasSetAsideFiles ??= this.#parts.disk.names().some((name) => name.endsWith(UNSURE_END));
+    return this.#hasSetAsideFiles;
   }
 
   /** Deletes the files that were set aside, once this member has the log of the other members. */
   dropUnsure(): void {
     const { disk } = this.#parts;
-    this.#hasUnsure = false;
+    this.#hasSetAsideFiles = false;
     for (const name of disk.names()) if (name.endsWith(UNSURE_END)) disk.remove(name);
   }
 
   async #setAside(): Promise<void> {
     const { disk } = this.#parts;
     for (const { name } of strictFiles(disk.names())) disk.rename(name, `${name}${UNSURE_END}`);
-    this.#hasUnsure = true;
+    this.#hasSetAsideFiles = true;
     await disk.syncNames();
     await this.#noted.write({ number: 0, written: 0, synced: 0 });
   }
 
   async #takeBack(): Promise<void> {
-    if (!this.hasUnsure) return;
+    if (!this.hasSetAsideFiles) return;
     // Nothing written since the files were set aside was ever enough to answer a client.
     await this.forget();
     const { disk } = this.#parts;
     for (const name of disk.names()) {
       if (name.endsWith(UNSURE_END)) disk.rename(name, name.slice(0, -UNSURE_END.length));
     }
-    this.#hasUnsure = false;
+    this.#hasSetAsideFiles = false;
     await disk.syncNames();
   }
 
@@ -275,7 +275,7 @@ export class StrictStore implements MemberStore {
    * Writes a snapshot and deletes the log files that it covers. Resolves to the snapshot's
    * metadata, or to undefined if the write was cancelled.
    */
-  compact(state: GoingState): Promise<Snapshot | undefined> {
+  compact(state: SnapshotSource): Promise<Snapshot | undefined> {
     return this.#writeState(state, false);
   }
 
@@ -361,7 +361,7 @@ export class StrictStore implements MemberStore {
   }
 
   /** Writes a state file. With `isNew`, all earlier log files become obsolete. */
-  async #writeState(state: GoingState, isNew: boolean): Promise<Snapshot | undefined> {
+  async #writeState(state: SnapshotSource, isNew: boolean): Promise<Snapshot | undefined> {
     const { disk, runtime } = this.#parts;
     await this.#turnOver();
     const { number } = this.#log!;

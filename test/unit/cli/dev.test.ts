@@ -2,7 +2,7 @@
 import { createServer } from "node:net";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { readableLog } from "../../../src/cli/dev/log-line.ts";
-import { readOrder } from "../../../src/cli/dev/orders.ts";
+import { parseDevCommand } from "../../../src/cli/dev/orders.ts";
 import { planNodes, wantedPorts } from "../../../src/cli/dev/plan.ts";
 import { findFreePorts } from "../../../src/cli/dev/ports.ts";
 import { readInvocation } from "../../../src/cli/options.ts";
@@ -89,7 +89,7 @@ describe("an order", () => {
     ["", { kind: "nothing" }],
     ["   ", { kind: "nothing" }],
   ])("%j", (line, order) => {
-    expect(readOrder(line, 3)).toEqual(order);
+    expect(parseDevCommand(line, 3)).toEqual(order);
   });
 
   it.each([
@@ -101,7 +101,7 @@ describe("an order", () => {
     ["quit now", "Unknown command."],
     ["stop", "Unknown command."],
   ])("that is none gets told so: %j", (line, message) => {
-    const order = readOrder(line, 3);
+    const order = parseDevCommand(line, 3);
     expect(order.kind === "wrong" ? order.message : order.kind).toContain(message);
   });
 });

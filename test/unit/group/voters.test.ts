@@ -4,7 +4,13 @@ import { Settings } from "../../../src/base/settings/settings.ts";
 import { GroupDefinition } from "../../../src/group/definition.ts";
 import { membershipFor } from "../../../src/group/keeper.ts";
 import { nodeOf } from "../../../src/group/member-id.ts";
-import { haveMajority, heirOf, isGoing, type Present, racksOf } from "../../../src/group/voters.ts";
+import {
+  haveMajority,
+  isGoing,
+  type Present,
+  racksOf,
+  successorOf,
+} from "../../../src/group/voters.ts";
 import { whoIsIn } from "../../../src/group/who.ts";
 import type { Configuration } from "../../../src/raft/configuration.ts";
 import { RandomSource } from "../store/random-source.ts";
@@ -39,9 +45,9 @@ describe("a leader", () => {
         );
       let steps = 0;
       for (; steps < 30; steps++) {
-        const heir = heirOf(configuration, view(), 5, who);
+        const transferTarget = successorOf(configuration, view(), 5, who);
         const next = membershipFor(configuration, view(), 5, who);
-        if (heir !== undefined) led = heir;
+        if (transferTarget !== undefined) led = transferTarget;
         else if (next === undefined) break;
         else {
           expect(haveMajority(next.voters, present.map(idOf)), `seed ${seed}`).toBe(true);

@@ -15,7 +15,7 @@ function begin(limits: Partial<RaftLimits> = { maxHeldBytes: 1000 }) {
   const on = new Group({ raft: Raft, configuration, isVolatile: true, lease, limits });
   on.elect("a");
   const [a, b, c] = ["a", "b", "c"].map((id) => on.member(id).raft) as [Raft, Raft, Raft];
-  a.tellAll();
+  a.sendDeferred();
   on.settle();
   const write = (command = "x", isCut: Parameters<Group["settle"]>[0] = undefined) => {
     a.propose([text(command)]);
@@ -29,12 +29,12 @@ test("who is not needed gets the entries in one message when all are told", () =
   const { on, a, b, c, write, lacks } = begin();
   for (let n = 0; n < 5; n++) write();
   expect([a.log.committed, lacks(b), lacks(c)]).toEqual([a.log.last.index, 0, 5]);
-  expect(a.hasUntold).toBe(true);
-  a.tellAll();
+  expect(a.hasDeferred).toBe(true);
+  a.sendDeferred();
   on.handleAll();
   expect(on.network.filter(({ to }) => to === "c")).toHaveLength(1);
   on.settle();
-  expect([c.log.committed, a.hasUntold]).toEqual([a.log.last.index, false]);
+  expect([c.log.committed, a.hasDeferred]).toEqual([a.log.last.index, false]);
 });
 
 test("no more than the limit waits", () => {
@@ -49,8 +49,8 @@ test("it takes the place of one that does not answer", () => {
   const { on, a, write } = begin();
   const isOfB = ({ to }: { to: string }) => to === "b";
   write("x", isOfB);
-  expect([a.log.last.index - a.log.committed, a.hasUntold]).toEqual([1, true]);
-  a.tellAll();
+  expect([a.log.last.index - a.log.committed, a.hasDeferred]).toEqual([1, true]);
+  a.sendDeferred();
   on.settle(isOfB);
   expect(a.log.committed).toBe(a.log.last.index);
   write("y", isOfB);

@@ -77,7 +77,7 @@ export class Seat {
           acceptsLoss,
           disk: this.#disk.lend(process, () => process.isAlive),
           fsync: () => "always",
-          isAlone: false,
+          isSoleFounder: false,
         })
       : undefined;
     this.member = new StrictMember({

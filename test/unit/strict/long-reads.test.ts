@@ -58,7 +58,7 @@ it("are as of their beginning, and change nothing", async () => {
     machine: one.machine,
     settings: new Settings({}),
     runtime: { ...nodeRuntime, monotonic: () => (now += 10) },
-    member: { wasNewest: true, age: 0 } as StrictMember,
+    member: { isLinearizable: true, age: 0 } as StrictMember,
   });
   let long = 0;
   for (const read of READS) {

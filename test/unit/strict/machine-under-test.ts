@@ -14,7 +14,7 @@ import {
   stampBatch,
 } from "../../../src/strict/entry.ts";
 import { StrictMachine } from "../../../src/strict/machine.ts";
-import { type Asker, Replies } from "../../../src/strict/replies.ts";
+import { Replies, type Requester } from "../../../src/strict/replies.ts";
 
 const TEXT = new TextEncoder();
 const UNIT = { database: 0, protocol: 2, noTouch: false, isTransaction: false } as const;
@@ -52,13 +52,15 @@ export class Member {
   runTogether(proposals: readonly Proposal[]): string[] {
     const replies: string[] = [];
     const answer = (bytes: Uint8Array) => void replies.push(new TextDecoder().decode(bytes));
-    this.#apply(proposals).tell(proposals.map(() => ({ writes: true, answer, fail: () => {} })));
+    this.#apply(proposals).deliver(proposals.map(() => ({ writes: true, answer, fail: () => {} })));
     return replies;
   }
 
   /** Applies a unit as the next entry. `asker`: left out where another member has sent it. */
-  applyUnit(proposal: Proposal, asker?: Asker): void {
-    this.#apply([proposal], asker !== undefined).tell(asker === undefined ? [] : [asker]);
+  applyUnit(proposal: Proposal, requester?: Requester): void {
+    this.#apply([proposal], requester !== undefined).deliver(
+      requester === undefined ? [] : [requester],
+    );
   }
 
   #apply(proposals: readonly Proposal[], isOwn = true): Replies {

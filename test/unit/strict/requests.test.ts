@@ -11,12 +11,12 @@ const proposal = {
 it("is given up in time though nobody has ever led", () => {
   const requests = new StrictRequests(LIMITS, () => new Uint8Array(8));
   const failed: string[] = [];
-  const asker = {
+  const requester = {
     writes: true,
     answer: () => {},
     fail: ({ message }: Error) => void failed.push(message),
   };
-  requests.add(proposal, asker, { monotonic: () => 0 }, 5000);
+  requests.add(proposal, requester, { monotonic: () => 0 }, 5000);
   requests.tick(4999, () => "nobody leads");
   expect(failed).toEqual([]);
   requests.tick(5000, () => "nobody leads");
@@ -26,11 +26,11 @@ it("is given up in time though nobody has ever led", () => {
 
 it("has two batches of a crowd under way, and one of a few clients", () => {
   const requests = new StrictRequests({ maxWaitingBytes: 1e6 }, () => new Uint8Array(8));
-  const asker = { writes: true, answer: () => {}, fail: () => {} };
+  const requester = { writes: true, answer: () => {}, fail: () => {} };
   /** After how many of them a batch leaves within the turn. */
   const come = (clients: number) =>
     Array.from({ length: clients }, (_, at) => at + 1).filter(() => {
-      requests.add(proposal, asker, { monotonic: () => 0 }, 5000);
+      requests.add(proposal, requester, { monotonic: () => 0 }, 5000);
       return requests.becomesDue && requests.next(0) !== undefined;
     });
   expect(come(8)).toEqual([]);
@@ -55,18 +55,18 @@ describe("when nothing is under way", () => {
     const tasks: (() => void)[] = [];
     const later = (task: () => void) => void tasks.push(task);
     const runtime = { now: 0, monotonic: () => runtime.now, nextTurn: later, endOfTurn: later };
-    const asker = { writes: true, answer: () => {}, fail: () => {} };
+    const requester = { writes: true, answer: () => {}, fail: () => {} };
     let hasLeft = false;
     const schedule = requests.scheduler.scheduling(runtime, () => {
       hasLeft = requests.next(0) !== undefined;
     });
-    for (let left = clients; left > 0; left--) requests.add(proposal, asker, runtime, 5000);
+    for (let left = clients; left > 0; left--) requests.add(proposal, requester, runtime, 5000);
     requests.giveUpAll("they are answered");
     /** In which turn the next batch leaves. `comes`: whether a client does in a turn. */
     return (comes: (turn: number) => boolean, turnMs = 0) => {
       for (let turn = 1; turn < 1000; turn++) {
         if (comes(turn)) {
-          requests.add(proposal, asker, runtime, 5000);
+          requests.add(proposal, requester, runtime, 5000);
           schedule();
         }
         for (const task of tasks.splice(0)) task();

@@ -53,8 +53,8 @@ function run(machine: StrictMachine, index: number, words: readonly string[]): s
 
 it("a member that copies the state knows the scripts and functions of the others", () => {
   const one = makeMachine();
-  const asker = { repliesTo: () => undefined };
-  one.apply(encodeBegin(1, new Uint8Array(SECRET_BYTES)), 1, asker);
+  const requester = { repliesTo: () => undefined };
+  one.apply(encodeBegin(1, new Uint8Array(SECRET_BYTES)), 1, requester);
   const [, digest] = run(one, 2, ["SCRIPT", "LOAD", "return 'é'"]).split("\r\n");
   run(one, 3, ["FUNCTION", "LOAD", LIBRARY]);
   const other = makeMachine();

@@ -97,7 +97,7 @@ describe("members with equal data", () => {
           const second = copyOf(first);
           for (const line of after) {
             for (const member of [first, second]) member.run(line);
-            second.machine.keepHouse();
+            second.machine.runMaintenance();
           }
           expect(differing(first, second, work)).toEqual([]);
           expect(differing(second, first, work)).toEqual([]);

@@ -21,8 +21,10 @@ class Machine {
   readonly persistence = new MemoryPersistence();
   readonly #runtime = new TestRuntime();
 
-  open(options: { fsync?: FsyncMode; isAlone?: boolean; acceptsLoss?: boolean } = {}): StrictStore {
-    const { fsync = "always", isAlone = false, acceptsLoss = false } = options;
+  open(
+    options: { fsync?: FsyncMode; isSoleFounder?: boolean; acceptsLoss?: boolean } = {},
+  ): StrictStore {
+    const { fsync = "always", isSoleFounder = false, acceptsLoss = false } = options;
     const runtime = this.#runtime;
     return new StrictStore({
       disk: this.disk.lend(runtime),
@@ -31,7 +33,7 @@ class Machine {
       runtime,
       log: SILENT,
       fsync: () => fsync,
-      isAlone,
+      isSoleFounder,
       acceptsLoss,
     });
   }
@@ -214,14 +216,16 @@ it("comes back as nobody after a loss of power that may have taken entries, and 
   machine.disk.losePower();
   const back = machine.open(options);
   expect(await machine.done(back.load())).toBeUndefined();
-  expect(back.hasUnsure).toBe(true);
+  expect(back.hasSetAsideFiles).toBe(true);
   const accepted = machine.open({ ...options, acceptsLoss: true });
   const kept = (await machine.done(accepted.load()))!;
   expect([kept.id, kept.state.vote, ...commandsOf(kept.entries)]).toEqual(["a", "a", "x"]);
   // Who is alone goes on, and an orderly end leaves nothing in doubt.
   machine.disk.losePower();
-  expect(await machine.done(machine.open({ ...options, isAlone: true }).load())).toBeDefined();
-  const orderly = machine.open({ ...options, isAlone: true });
+  expect(
+    await machine.done(machine.open({ ...options, isSoleFounder: true }).load()),
+  ).toBeDefined();
+  const orderly = machine.open({ ...options, isSoleFounder: true });
   await machine.done(orderly.load());
   await machine.done(orderly.close());
   machine.disk.losePower();

@@ -49,7 +49,7 @@ function fileLines({ store, statistics, persisted }: CommandHost): readonly Line
     ...(persisted === undefined
       ? []
       : ([
-          ["aof_current_size", persisted.keptBytes],
+          ["aof_current_size", persisted.persistedBytes],
           ["aof_unsynced_bytes", persisted.unsyncedBytes],
         ] as const)),
   ];

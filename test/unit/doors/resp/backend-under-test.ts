@@ -2,9 +2,9 @@
 import { SILENT } from "../../../../src/base/logger.ts";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import { concat } from "../../../../src/codec/concat.ts";
-import { serveFromBehind } from "../../../../src/doors/resp/proxy-mode.ts";
+import { serveFromBackend } from "../../../../src/doors/resp/proxy-mode.ts";
 import { ServedNode } from "../../../../src/doors/served-node.ts";
-import { serverBehind } from "../../../../src/node/backend.ts";
+import { proxyBackend } from "../../../../src/node/backend.ts";
 import { collections } from "../../../../src/node/groups.ts";
 import { RingletNode } from "../../../../src/node/node.ts";
 import { loadCodec } from "../../../../src/runtime/node/codec.ts";
@@ -226,7 +226,7 @@ export class BackendNode {
       log: SILENT,
       settings,
       groups: collections,
-      backend: serverBehind({
+      backend: proxyBackend({
         options: {
           kind: "redis",
           address: SERVER,
@@ -244,7 +244,7 @@ export class BackendNode {
     });
     this.served = new ServedNode({
       node: this.node,
-      behind: serveFromBehind,
+      proxy: serveFromBackend,
       commands: allCommands,
       facts: {
         version: "0.0.0-test",

@@ -3,7 +3,7 @@ import { SILENT } from "../../../../src/base/logger.ts";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import { ServedNode } from "../../../../src/doors/served-node.ts";
 import { RingletNode } from "../../../../src/node/node.ts";
-import { keptOn } from "../../../../src/node/open-disk-table.ts";
+import { persistOn } from "../../../../src/node/open-disk-table.ts";
 import { nodeCommands } from "../../../../src/runtime/node/all-commands.ts";
 import type { SimDisk } from "../../../../src/sim/disk.ts";
 import type { KernelExports } from "../../../../src/store/kernel/kernel.ts";
@@ -43,7 +43,7 @@ export class SimulatedProcess {
       kernel: { ...kernel, ...patch?.(kernel) },
       log: { ...SILENT, warn: note, error: note },
       settings: { fsync: "always", diskReserveBytes: 4096, ...settings },
-      table: keptOn(disk.lend(this.runtime, () => this.isAlive)),
+      table: persistOn(disk.lend(this.runtime, () => this.isAlive)),
     });
     this.#served = new ServedNode({ node: this.node, facts: FACTS, commands: nodeCommands });
     this.connect();
