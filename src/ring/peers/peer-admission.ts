@@ -96,7 +96,7 @@ function sameWay(
 ): Admission | undefined {
   if ((facts.state.keptBy ?? "node") !== own.keptBy) {
     return {
-      refusal: `it keeps its data in another way (data_store): all members need the same kind of server behind them, or none`,
+      refusal: `it keeps its data in another way (data_store): all members need the same kind of backend, or none`,
     };
   }
   const { strict: strictThere = "" } = facts.state;

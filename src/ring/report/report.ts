@@ -223,7 +223,7 @@ export class RingReport implements RingView {
   /** `otherwise`: the reason where the server behind a member refuses nothing. */
   #refusalOf(member: Member, otherwise?: string): Pick<MemberView, "reason" | "refuses"> {
     const refuses = this.#ring.troubleOf?.(member);
-    const reason = refuses === undefined ? otherwise : `its server refuses commands: ${refuses}`;
+    const reason = refuses === undefined ? otherwise : `its backend refuses commands: ${refuses}`;
     return { reason, refuses };
   }
 

@@ -352,5 +352,5 @@ function refusalIn(reply: MemcachedReply): "too large" | "no memory" | undefined
 
 function serverError(reply: MemcachedReply): RingletError {
   const said = reply.type === "error" ? `${reply.kind} ${reply.text}` : reply.type;
-  return new RingletError("SERVER_ITEMS", `the server behind the node says: ${said}`);
+  return new RingletError("SERVER_ITEMS", `the backend replied: ${said}`);
 }

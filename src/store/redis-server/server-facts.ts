@@ -40,9 +40,6 @@ export class ServerFacts {
     const reply = await this.#query(request);
     const text = latin1(reply);
     if (reply[0] !== MINUS) return text;
-    throw new RingletError(
-      "SERVER_SCRIPT",
-      `the server behind the node says: ${text.slice(1).trim()}`,
-    );
+    throw new RingletError("SERVER_SCRIPT", `the backend replied: ${text.slice(1).trim()}`);
   }
 }

@@ -79,7 +79,7 @@ export function isForgotten(reply: RespValue): boolean {
 /** The items of an answer. Throws SERVER_SCRIPT where it is none. */
 export function itemsOf(reply: RespValue): readonly RespValue[] {
   if (reply.type === "array") return reply.items;
-  throw new RingletError("SERVER_SCRIPT", `the server behind the node says: ${textOf(reply)}`);
+  throw new RingletError("SERVER_SCRIPT", `the backend replied: ${textOf(reply)}`);
 }
 
 /** The same of a script that has changed nothing before it fails. Throws ServerRefusal, too. */

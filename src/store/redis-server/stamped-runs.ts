@@ -195,7 +195,7 @@ export const isRefusedForMemory = (error: unknown): boolean =>
 /** The command was run, whatever the server says now. */
 function notStamped(error: unknown): never {
   if (!(error instanceof ServerRefusal)) throw error;
-  throw new RingletError("SERVER_SCRIPT", `the server behind the node says: ${error.message}`);
+  throw new RingletError("SERVER_SCRIPT", `the backend replied: ${error.message}`);
 }
 
 const isError = ({ type }: RespValue): boolean => type === "error";

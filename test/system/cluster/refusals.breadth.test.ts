@@ -72,7 +72,7 @@ describe("a node does not start", () => {
     ]);
     expect([code, stdout]).toEqual([2, ""]);
     expect(stderr).toMatch(
-      /^ringlet: [^\n]*requireEncryption: [^\n]*\(--cluster-secret-file, or RINGLET_CLUSTER_SECRET\)[^\n]*\n$/,
+      /^ringlet: [^\n]*requireEncryption: [^\n]*\(--cluster-secret-file or RINGLET_CLUSTER_SECRET\)[^\n]*\n$/,
     );
   });
 

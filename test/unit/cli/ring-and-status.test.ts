@@ -235,7 +235,7 @@ describe("status of servers that refuse commands", () => {
     statusText({ ...RING, members }, NOW).replaceAll(/\s+/g, " ");
 
   it("says whose, why, and that the others go on", () => {
-    const reason = `its server refuses commands: ${refuses}`;
+    const reason = `its backend refuses commands: ${refuses}`;
     const said = text([member(0), member(1, { refuses, reason }), member(2)]);
     expect(said).toContain(
       "1 of 3 backends is refusing commands. Clients are served by the other backends",

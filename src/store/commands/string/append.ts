@@ -13,7 +13,7 @@ export const append: Command = {
   dynomite: { takes: true },
   group: "string",
   since: "2.0.0",
-  complexity: "O(1) per byte appended: a string that grows keeps bytes free behind its end",
+  complexity: "O(1) per byte appended, because a growing string reserves spare capacity",
   summary: "Appends a value to a string. A missing key starts as an empty string.",
   kernel: { file: "change" },
   run(call) {
