@@ -1,4 +1,6 @@
-/** Fills a node until it refuses writes, and checks later that it has every write it acknowledged. */
+/**
+ * Fills a node until it refuses writes, and checks later that it has every write it acknowledged.
+ */
 import type { Decoded } from "./unit/store/decode-reply.ts";
 
 export type Command = readonly (string | number)[];

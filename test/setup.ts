@@ -1,4 +1,5 @@
-// Runs before each test file and seeds fast-check and Math.random(), so that a failure can be repeated.
+// Runs before each test file and seeds fast-check and Math.random(), so that a failure can be
+// repeated.
 import { createHash } from "node:crypto";
 import { relative } from "node:path";
 import fc from "fast-check";

@@ -1,5 +1,6 @@
-// What a batch will look for in large collections: the leaves, and the elements in them, are found and loaded before anything runs, as batch.ts
-// does it with records (collections/searches.ts). The commands go the same ways then.
+// What a batch will look for in large collections: the leaves, and the elements in them, are found
+// and loaded before anything runs, as batch.ts does it with records (collections/searches.ts). The
+// commands go the same ways then.
 
 import { nameAt, nameLength, openElement, valueAt, valueLength } from "./collections/element";
 import { HASH, SET, SORTED_SET } from "./collections/kinds";
@@ -19,13 +20,18 @@ import { slotRecord } from "./table/table";
 
 /** By the number of a command in its batch: the search for its name. */
 const names: u32 = <u32>memory.data(32 * 48, 8);
-/** In such a search: the argument that its key is the hash of, 0 for none; the tree in which that goes to another score, 0 for none. */
+/**
+ * In such a search: the argument that its key is the hash of, 0 for none; the tree in which that
+ * goes to another score, 0 for none.
+ */
 const NAME: u32 = OWN;
 const ORDER: u32 = OWN + 4;
 /** By the same number, two searches: for where a member goes, and for where it is. */
 const scores: u32 = <u32>memory.data(64 * 48, 8);
 
-/** Looks for the names that the first `count` commands of a batch have, whose records are loaded. */
+/**
+ * Looks for the names that the first `count` commands of a batch have, whose records are loaded.
+ */
 export function batchLookInside(context: u32, count: u32): void {
   let isAny = false;
   let hasScores = false;
@@ -98,7 +104,9 @@ function forget(search: u32): void {
   store<u64>(search, 0, OWN);
 }
 
-/** Has known what was found for the command number `index`, and nothing that was found for others. */
+/**
+ * Has known what was found for the command number `index`, and nothing that was found for others.
+ */
 // @ts-ignore: decorator
 @inline
 export function batchKnow(index: u32): void {

@@ -1,5 +1,6 @@
-// What a batch will look up, all of it at once: the slots of its keys and their records are loaded before anything runs, so that
-// their cache misses overlap. A loop that only loads has all of a batch under way at once; one that computes in between does not.
+// What a batch will look up, all of it at once: the slots of its keys and their records are loaded
+// before anything runs, so that their cache misses overlap. A loop that only loads has all of a
+// batch under way at once; one that computes in between does not.
 
 import { batchLookInside, batchLooksNowhere } from "./batch-elements";
 import { CTX_HASHES, CTX_LAYOUT, CTX_SLOTS } from "./context";
@@ -13,7 +14,10 @@ const MIN_KEYS: u32 = 3;
 /** Keeps the loads from being optimised away. */
 let touched: u32 = 0;
 
-/** Notes the hash of the key number `index` of a batch, and where its look-up begins: tableHome(), or 0 for no key. */
+/**
+ * Notes the hash of the key number `index` of a batch, and where its look-up begins: tableHome(),
+ * or 0 for no key.
+ */
 // @ts-ignore: decorator
 @inline
 export function batchNote(context: u32, index: u32, hash: u32, home: u32): void {
@@ -47,7 +51,10 @@ export function batchLookUp(context: u32, count: u32): void {
   if (!RING) batchLookInside(context, count);
 }
 
-/** Looks up `count` keys by their hashes: in the place of each tableHome() comes the slot that most likely holds the key, 0 for none. */
+/**
+ * Looks up `count` keys by their hashes: in the place of each tableHome() comes the slot that most
+ * likely holds the key, 0 for none.
+ */
 export function lookUpTogether(hashes: u32, first: u32, count: u32): void {
   const end = first + (count << 2);
   let loaded: u32 = 0;

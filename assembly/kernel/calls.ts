@@ -1,4 +1,5 @@
-// What the kernel counts of the commands that it answers: calls and errors by command, errors by their code word.
+// What the kernel counts of the commands that it answers: calls and errors by command, errors by
+// their code word.
 
 /** Commands that counters have room for. */
 const COMMANDS: u32 = 256;
@@ -7,7 +8,10 @@ const MINUS: u32 = 45;
 const LETTER_O: u32 = 79;
 const LETTER_W: u32 = 87;
 
-/** By a command's number (commands/dispatch.ts): calls, calls that replied an error, and refusals for want of memory. */
+/**
+ * By a command's number (commands/dispatch.ts): calls, calls that replied an error, and refusals
+ * for want of memory.
+ */
 const calls: usize = memory.data(COUNTER_BYTES, 16);
 const failed: usize = memory.data(COUNTER_BYTES, 16);
 const rejected: usize = memory.data(COUNTER_BYTES, 16);

@@ -1,5 +1,6 @@
-// Time and stamps. Time enters from the host, once per chunk; a stamp is a hybrid logical clock value: 48 bits of
-// milliseconds, 16 bits of counter. The counter spills into the milliseconds when more than 65,535 writes meet in one.
+// Time and stamps. Time enters from the host, once per chunk; a stamp is a hybrid logical clock
+// value: 48 bits of milliseconds, 16 bits of counter. The counter spills into the milliseconds when
+// more than 65,535 writes meet in one.
 
 import { RING } from "./features";
 
@@ -40,7 +41,10 @@ export function observeStamp(stamp: u64): void {
   if (stamp > lastStamp) lastStamp = stamp;
 }
 
-/** The table has become that of another node, and so has the stamp that comes next. What was taken in may have minted some. */
+/**
+ * The table has become that of another node, and so has the stamp that comes next. What was taken
+ * in may have minted some.
+ */
 export function followStamp(stamp: u64): void {
   lastStamp = stamp;
 }
@@ -50,8 +54,8 @@ let isHeld: bool = false;
 let heldStamp: u64 = 0;
 
 /**
- * From `held` = 1 on, the first stamp that is minted stands for all that follow, until it is called with 0: writes that belong
- * together have one stamp. Returns the stamp that was held, 0 for none.
+ * From `held` = 1 on, the first stamp that is minted stands for all that follow, until it is called
+ * with 0: writes that belong together have one stamp. Returns the stamp that was held, 0 for none.
  */
 export function holdStamp(held: u32): u64 {
   const stamp = heldStamp;

@@ -1,5 +1,6 @@
-// What the kernel keeps per connection, 72 bytes: the flags and the database that the host sets, how far a command that came in
-// part has been read, and for a client of the ring its levels, its replies that wait, and the slots that they wait for.
+// What the kernel keeps per connection, 72 bytes: the flags and the database that the host sets,
+// how far a command that came in part has been read, and for a client of the ring its levels, its
+// replies that wait, and the slots that they wait for.
 //
 //    0 u32 flags   4 u32 database   8 u32 bytes of the command in progress that are read   12 u32 arguments it still needs
 //   16 u8 read level, 17 u8 write level (255: no client of the ring)   18 u8 GATE_ flags

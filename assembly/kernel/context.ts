@@ -1,10 +1,11 @@
-// A context: what one feed() works in. The node has one for its connections, and takes another for each command that runs
-// others (EXEC, the API). 64 KiB of header and batch, then the regions:
+// A context: what one feed() works in. The node has one for its connections, and takes another for
+// each command that runs others (EXEC, the API). 64 KiB of header and batch, then the regions:
 //
 //   header (u32 fields, below) · batch (32 entries × 16 bytes at 256, 32 hashes, 32 slots) · marks at 4096
 //   | index 512 KiB | output 256 KiB | input 256 KiB
 //
-// The header is how the kernel and its host speak: the host reads the fields after each return, and writes OUT_LENGTH.
+// The header is how the kernel and its host speak: the host reads the fields after each return, and
+// writes OUT_LENGTH.
 
 import { freePages, PAGE_BYTES, takePages } from "./memory/pages";
 import { takePagesForHost } from "./table/room";
@@ -12,14 +13,23 @@ import { OUTPUT_BYTES } from "./commands/get";
 
 /** Why feed() or resume() returned, a STATUS_. */
 export const CTX_STATUS: u32 = 0;
-/** Address behind the last command that is done (or handed over): where the rest of the input begins. */
+/**
+ * Address behind the last command that is done (or handed over): where the rest of the input
+ * begins.
+ */
 export const CTX_CONSUMED: u32 = 4;
-/** Bytes in the output region; the host sets it to 0 when it has taken them, or counts its own reply in. */
+/**
+ * Bytes in the output region; the host sets it to 0 when it has taken them, or counts its own reply
+ * in.
+ */
 export const CTX_OUT_LENGTH: u32 = 8;
 /** The command for the host: number of arguments, and address of their (address, length) pairs. */
 export const CTX_ARGC: u32 = 12;
 export const CTX_ARGV: u32 = 16;
-/** At the end of the input: bytes that the command in progress still needs at least, 0 for none in progress. */
+/**
+ * At the end of the input: bytes that the command in progress still needs at least, 0 for none in
+ * progress.
+ */
 export const CTX_WANTED: u32 = 20;
 /** The command's number in the kernel, 0 for one it does not know. */
 export const CTX_COMMAND: u32 = 24;
@@ -37,8 +47,9 @@ export const CTX_OUTPUT_BYTES: u32 = 52;
 export const CTX_ERROR: u32 = 56;
 
 /**
- * Of input that several clients have sent (not in rings): how many marks are left, and bytes of output that the host has taken until now. A mark
- * says how much input lies behind the last command of a client, and the last one comes first. When that command is done, the kernel puts in its
+ * Of input that several clients have sent (not in rings): how many marks are left, and bytes of
+ * output that the host has taken until now. A mark says how much input lies behind the last command
+ * of a client, and the last one comes first. When that command is done, the kernel puts in its
  * place how much output there has been.
  */
 export const CTX_MARKS_LEFT: u32 = 112;
@@ -63,7 +74,9 @@ export const CTX_BATCH: u32 = 256;
 
 /** Commands that are parsed, hashed and looked up together. */
 export const BATCH_COMMANDS: u32 = 32;
-/** Of each of them: the hash of its key, and the slot that most likely holds it (0: none), both u32. */
+/**
+ * Of each of them: the hash of its key, and the slot that most likely holds it (0: none), both u32.
+ */
 export const CTX_HASHES: u32 = CTX_BATCH + BATCH_COMMANDS * 16;
 export const CTX_SLOTS: u32 = CTX_HASHES + BATCH_COMMANDS * 4;
 
@@ -105,7 +118,10 @@ export function contextClose(context: u32): void {
   freePages(context, CONTEXT_PAGES);
 }
 
-/** Address for `bytes` bytes of input: the context's region, or pages taken until the next call; 0 at the ceiling. */
+/**
+ * Address for `bytes` bytes of input: the context's region, or pages taken until the next call; 0
+ * at the ceiling.
+ */
 export function inputReserve(context: u32, bytes: u32): u32 {
   releaseBigInput(context);
   if (bytes <= INPUT_BYTES) return load<u32>(context, CTX_INPUT);

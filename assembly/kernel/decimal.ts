@@ -1,5 +1,6 @@
-// Decimal numbers of 64 bits: scores. Those with up to 15 digits, whole ones with up to 19, are read here, exactly; for others the host is asked (see `unread`). Written as Redis
-// writes them, with the fewest digits that mean the same number.
+// Decimal numbers of 64 bits: scores. Those with up to 15 digits, whole ones with up to 19, are
+// read here, exactly; for others the host is asked (see `unread`). Written as Redis writes them,
+// with the fewest digits that mean the same number.
 
 import { putInteger } from "./number";
 import { digitCount, digitPower, digits, findDigits } from "./shortest-digits";
@@ -77,7 +78,8 @@ export function parseDecimal(at: u32, length: u32, as: u32): i32 {
     unreadAs = as;
     return UNREAD;
   }
-  // Both are exact, so their quotient is the nearest number; and so is that of a longer whole number, whose mantissa has 64 bits.
+  // Both are exact, so their quotient is the nearest number; and so is that of a longer whole
+  // number, whose mantissa has 64 bits.
   let value = <f64>mantissa;
   if (hasPoint) value /= load<f64>(powers + (behindPoint << 3));
   parsedDecimal = isNegative ? -value : value;

@@ -1,6 +1,6 @@
-// feed(): one call per socket chunk. Up to 32 commands are parsed, hashed and their slots and records loaded, so that their
-// cache misses overlap; then they run one after the other. A command the kernel does not answer stops the run: the host
-// replies into the output and calls resume().
+// feed(): one call per socket chunk. Up to 32 commands are parsed, hashed and their slots and
+// records loaded, so that their cache misses overlap; then they run one after the other. A command
+// the kernel does not answer stops the run: the host replies into the output and calls resume().
 
 import { arenaMaintain } from "./table/compaction";
 import { batchHash, batchLookUp, batchNote, batchSlot } from "./batch";
@@ -93,13 +93,17 @@ import { tableHint, tableHome } from "./table/table";
 
 /** All of the input is done but for a command in progress, if CTX_WANTED is not 0. */
 export const STATUS_DONE: i32 = 0;
-/** The host must run the command in CTX_ARGC and CTX_ARGV, put its reply into the output, and resume. */
+/**
+ * The host must run the command in CTX_ARGC and CTX_ARGV, put its reply into the output, and
+ * resume.
+ */
 export const STATUS_HOST: i32 = 1;
 /** The output must leave; then resume. */
 export const STATUS_OUTPUT_FULL: i32 = 2;
 /**
- * The host must reply the value in CTX_LARGE as a bulk string behind the output, and resume. CTX_CONSUMED is in front of the
- * command: a host that cannot send so much now may stop here, and feed the command again later.
+ * The host must reply the value in CTX_LARGE as a bulk string behind the output, and resume.
+ * CTX_CONSUMED is in front of the command: a host that cannot send so much now may stop here, and
+ * feed the command again later.
  */
 export const STATUS_LARGE: i32 = 3;
 /** The error is in the output; the connection must close. */
@@ -108,13 +112,18 @@ export const STATUS_PROTOCOL_ERROR: i32 = 4;
 export const STATUS_NO_MEMORY: i32 = 5;
 /** The outbox of a link is full: the host must seal, send and flush all of them, and resume. */
 export const STATUS_OUTBOX_FULL: i32 = 6;
-/** The last command has written keys that clients wait at: the host must see to these, and resume. */
+/**
+ * The last command has written keys that clients wait at: the host must see to these, and resume.
+ */
 export const STATUS_READY: i32 = 7;
 
 /** A part of a command that is shorter than this is simply read again when the rest has come. */
 const REREAD_BYTES: u32 = 16 * 1024;
 
-/** Runs the commands in `length` bytes at `input`, which lie in the context's input. Returns a STATUS_. */
+/**
+ * Runs the commands in `length` bytes at `input`, which lie in the context's input. Returns a
+ * STATUS_.
+ */
 export function feed(context: u32, connection: u32, input: u32, length: u32): i32 {
   store<u32>(context, connection, CTX_CONNECTION);
   store<u32>(context, input, CTX_CONSUMED);
@@ -130,9 +139,10 @@ export function feed(context: u32, connection: u32, input: u32, length: u32): i3
 }
 
 /**
- * Reads on in a long command that came in part, without running it: `length` bytes at `input` follow what has been read of it
- * (word 2 of the connection). Returns whether the command may be whole now, so that all of it is worth a feed(); if not,
- * CTX_WANTED says how many more bytes it needs at least.
+ * Reads on in a long command that came in part, without running it: `length` bytes at `input`
+ * follow what has been read of it (word 2 of the connection). Returns whether the command may be
+ * whole now, so that all of it is worth a feed(); if not, CTX_WANTED says how many more bytes it
+ * needs at least.
  */
 export function scan(context: u32, connection: u32, input: u32, length: u32): bool {
   const unauthenticated = (connectionFlags(connection) & CONNECTION_UNAUTHENTICATED) != 0;
@@ -147,7 +157,8 @@ export function scan(context: u32, connection: u32, input: u32, length: u32): bo
 }
 
 /**
- * Goes on after a return of feed() or resume() with STATUS_HOST, STATUS_OUTPUT_FULL, STATUS_LARGE or STATUS_OUTBOX_FULL.
+ * Goes on after a return of feed() or resume() with STATUS_HOST, STATUS_OUTPUT_FULL, STATUS_LARGE
+ * or STATUS_OUTBOX_FULL.
  */
 export function resume(context: u32): i32 {
   const output = load<u32>(context, CTX_OUTPUT);

@@ -1,5 +1,5 @@
-// What the host's own commands use: one entry at a time, by the key's bytes in linear memory. Addresses of records hold until
-// the next hostWrite, hostRemove, hostRename or resume().
+// What the host's own commands use: one entry at a time, by the key's bytes in linear memory.
+// Addresses of records hold until the next hostWrite, hostRemove, hostRename or resume().
 
 import { arenaMaintain, compact } from "./table/compaction";
 import { keepsTombstones } from "./records/tombstones";
@@ -39,8 +39,8 @@ export function hostFind(database: u32, key: u32, length: u32, touch: u32): u32 
 }
 
 /**
- * Makes or overwrites an entry: see entryWrite(). `expiry` in ms since the epoch, 0 for none. For a host object (FLAG_OBJECT)
- * `valueLength` is its handle. Returns the record, 0 at the ceiling.
+ * Makes or overwrites an entry: see entryWrite(). `expiry` in ms since the epoch, 0 for none. For a
+ * host object (FLAG_OBJECT) `valueLength` is its handle. Returns the record, 0 at the ceiling.
  */
 export function hostWrite(
   database: u32,
@@ -66,7 +66,8 @@ export function hostRemove(database: u32, key: u32, length: u32): bool {
 }
 
 /**
- * Moves the entry of a key to `toKey` of `toDatabase`, which must not be the same: 1, 0 when there is none, -1 at the ceiling.
+ * Moves the entry of a key to `toKey` of `toDatabase`, which must not be the same: 1, 0 when there
+ * is none, -1 at the ceiling.
  */
 export function hostRename(database: u32, key: u32, length: u32, toDatabase: u32, toKey: u32, toLength: u32): i32 {
   if (entryFind(database, keyHash(key, length), key, length) == 0) return 0;
@@ -76,7 +77,10 @@ export function hostRename(database: u32, key: u32, length: u32, toDatabase: u32
   return 1;
 }
 
-/** Sets the expiry of a key, in ms since the epoch, 0 for none: 1, 0 when it is not there, -1 at the ceiling. */
+/**
+ * Sets the expiry of a key, in ms since the epoch, 0 for none: 1, 0 when it is not there, -1 at the
+ * ceiling.
+ */
 export function hostSetExpiry(database: u32, key: u32, length: u32, expiry: f64): i32 {
   if (entryFind(database, keyHash(key, length), key, length) == 0) return 0;
   return entrySetExpiry(database, foundSlot, <u64>expiry) || RING ? 1 : -1;
@@ -103,8 +107,9 @@ export function hostObjectBytes(record: u32, bytes: f64): void {
 }
 
 /**
- * Walks on through a database: writes the records of live entries to `out` (room for 8,192) and returns the cursor to go on
- * from, 0 at the end. Entries are those of 16 home slots, in the order of hashes; walkedCount() tells how many.
+ * Walks on through a database: writes the records of live entries to `out` (room for 8,192) and
+ * returns the cursor to go on from, 0 at the end. Entries are those of 16 home slots, in the order
+ * of hashes; walkedCount() tells how many.
  */
 export function hostWalk(database: u32, cursor: u32, out: u32): u32 {
   const next = tableWalk(database, cursor, out);
@@ -128,8 +133,8 @@ export function walkedCount(): u32 {
 }
 
 /**
- * A live record at random, each with the same chance, or 0 when there is none. Where `tries` draws meet nothing but empty
- * slots, it is the next one behind a random place.
+ * A live record at random, each with the same chance, or 0 when there is none. Where `tries` draws
+ * meet nothing but empty slots, it is the next one behind a random place.
  */
 export function hostRandom(database: u32, tries: u32): u32 {
   if (entriesCount(database) == 0) return 0;
@@ -151,7 +156,8 @@ export function hostCount(database: u32): u32 {
 
 /** Removes every entry of a database, tombstones too. */
 export function hostFlush(database: u32): void {
-  // Nothing in the table is above the newest stamp. Where there are tombstones, setFloor() comes behind this.
+  // Nothing in the table is above the newest stamp. Where there are tombstones, setFloor() comes
+  // behind this.
   if (!keepsTombstones()) noteFloor(database, lastStamp, 0xffff);
   if (!RING && observers & WAITS) noteAllReady();
   detach(database);
@@ -169,8 +175,8 @@ export function hostMaintain(): void {
 }
 
 /**
- * The work of a quiet moment: expires among `slots` slots, frees a few thousand entries of what flushes have removed, compacts up to
- * `bytes`. Returns how many entries it expired.
+ * The work of a quiet moment: expires among `slots` slots, frees a few thousand entries of what
+ * flushes have removed, compacts up to `bytes`. Returns how many entries it expired.
  */
 export function tick(slots: u32, bytes: u32): u32 {
   freeDetached();

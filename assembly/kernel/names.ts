@@ -6,7 +6,9 @@ import { NAME_FACTOR, names } from "./generated/commands";
 const INDEX_BITS: u64 = 10;
 /** Numbers of commands, u8. */
 const index: usize = memory.data(1024, 8);
-/** By number: u64 first letters   8 u64 last letters of a name that is longer than eight   16 u32 letters   20 u8 fewest arguments, 21 u8 most, as in `names` */
+/**
+ * By number: u64 first letters   8 u64 last letters of a name that is longer than eight   16 u32 letters   20 u8 fewest arguments, 21 u8 most, as in `names`
+ */
 const entries: usize = memory.data(256 * 32, 8);
 /** In the place of the most arguments: any odd number of them. */
 const ODD: u32 = 255;
@@ -17,7 +19,10 @@ function placeOf(first: u64, last: u64): usize {
   return index + <usize>(((first ^ (last >> 1)) * NAME_FACTOR) >> (64 - INDEX_BITS));
 }
 
-/** The number of a command that the kernel runs with this many arguments, 0 for any other: that is the host's. */
+/**
+ * The number of a command that the kernel runs with this many arguments, 0 for any other: that is
+ * the host's.
+ */
 export function identify(name: u32, length: u32, argc: u32): u32 {
   let first = wordOfEach(name, length);
   let last: u64 = 0;

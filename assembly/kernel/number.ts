@@ -1,11 +1,15 @@
-// Decimal numbers as Redis reads and writes them: a 64-bit integer without leading zeros, plus sign or spaces.
+// Decimal numbers as Redis reads and writes them: a 64-bit integer without leading zeros, plus sign
+// or spaces.
 
 import { copyCalled } from "./memory/bytes";
 
 /** What parseInteger() read last. */
 export let parsedInteger: i64 = 0;
 
-/** Reads all `length` bytes at `pointer` as one integer into `parsedInteger`; false when they are none. */
+/**
+ * Reads all `length` bytes at `pointer` as one integer into `parsedInteger`; false when they are
+ * none.
+ */
 export function parseInteger(pointer: u32, length: u32): bool {
   if (length == 0 || length > 20) return false;
   let at = pointer;
@@ -76,7 +80,8 @@ export function putNumber(pointer: u32, value: u64): u32 {
     return pointer + 1;
   }
   const above = value < 100_000_000 ? 0 : value / 100_000_000;
-  // Its last eight digits, a byte each: two numbers of four digits become four of two, and eight of one.
+  // Its last eight digits, a byte each: two numbers of four digits become four of two, and eight of
+  // one.
   const eight = value - above * 100_000_000;
   const high = (eight * 109951163) >> 40;
   const fours = high | ((eight - high * 10_000) << 32);

@@ -1,4 +1,5 @@
-// SplitMix64 (Steele, Lea, Flood 2014), seeded by the host: which entries eviction and RANDOMKEY look at. Not for secrets.
+// SplitMix64 (Steele, Lea, Flood 2014), seeded by the host: which entries eviction and RANDOMKEY
+// look at. Not for secrets.
 
 let state: u64 = 0;
 

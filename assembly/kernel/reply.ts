@@ -1,4 +1,5 @@
-// Replies of the kernel's own commands, RESP 2 and 3, appended at `outNext`. The caller has made sure of the room.
+// Replies of the kernel's own commands, RESP 2 and 3, appended at `outNext`. The caller has made
+// sure of the room.
 
 import { writeDecimal } from "./decimal";
 import { RING } from "./features";
@@ -120,7 +121,10 @@ export function replyArray(length: u32): void {
   endLine(writeNumber(outNext + 1, length));
 }
 
-/** The head of an aggregate: its letter in RESP 3, and how many items follow; in RESP 2 an array with `items` of them. */
+/**
+ * The head of an aggregate: its letter in RESP 3, and how many items follow; in RESP 2 an array
+ * with `items` of them.
+ */
 function replyHead(letter: u32, count: u32, items: u32): void {
   store<u8>(outNext, <u8>(resp3 ? letter : 42));
   endLine(writeNumber(outNext + 1, resp3 ? count : items));
@@ -136,7 +140,10 @@ export function replySet(length: u32): void {
   replyHead(126, length, length);
 }
 
-/** Writes the letters of `text`. The build keeps two of them in each unit of a string, and fills the last one with a 0 (tools/packed-texts.mjs). */
+/**
+ * Writes the letters of `text`. The build keeps two of them in each unit of a string, and fills the
+ * last one with a 0 (tools/packed-texts.mjs).
+ */
 export function replyText(text: string): void {
   const from = changetype<usize>(text);
   let length = <u32>text.length << 1;

@@ -1,5 +1,6 @@
-// Running one command for the host, with an output of its choice: what is queued in a transaction, a reply that is longer than the output of a
-// context, and commands that the host's own are made of.
+// Running one command for the host, with an output of its choice: what is queued in a transaction,
+// a reply that is longer than the output of a context, and commands that the host's own are made
+// of.
 
 import { CONNECTION_NO_TOUCH, CONNECTION_RESP3 } from "./connection";
 import { setAnew } from "./commands/collection";
@@ -18,7 +19,10 @@ const UNKNOWN: i32 = -1;
 
 /** Among the flags: numbers may stand as a 0 and their 8 bytes. */
 const GIVEN_NUMBERS: u32 = 0x100;
-/** The command, which adds elements to a collection, makes that anew: what is at the key goes with the same change. */
+/**
+ * The command, which adds elements to a collection, makes that anew: what is at the key goes with
+ * the same change.
+ */
 const ANEW: u32 = 0x200;
 
 let written: u32 = 0;
@@ -26,9 +30,10 @@ let ran: u32 = 0;
 let isUnread: u32 = 0;
 
 /**
- * Runs the command whose arguments `argv` points at, and writes its reply to `out`, which has `room` bytes, not less than a context has. `flags`:
- * CONNECTION_ flags. DONE; UNKNOWN; HOST: its reply takes more room, and nothing was done; LARGE: the reply is the
- * value at ranLarge(). Records may move.
+ * Runs the command whose arguments `argv` points at, and writes its reply to `out`, which has
+ * `room` bytes, not less than a context has. `flags`: CONNECTION_ flags. DONE; UNKNOWN; HOST: its
+ * reply takes more room, and nothing was done; LARGE: the reply is the value at ranLarge(). Records
+ * may move.
  */
 export function runFor(database: u32, flags: u32, argv: u32, argc: u32, out: u32, room: u32): i32 {
   const command = identify(load<u32>(argv), load<u32>(argv, 4), argc);
@@ -48,7 +53,8 @@ export function runFor(database: u32, flags: u32, argv: u32, argc: u32, out: u32
   return outcome;
 }
 
-// ---- For scripts, whose module calls this one without the host, and has another memory -----------------------------------
+// ---- For scripts, whose module calls this one without the host, and has another memory
+// -----------------------------------
 
 /** As runFor(), and counts the command. */
 export function nestedRun(database: u32, flags: u32, argv: u32, argc: u32, out: u32, room: u32): i32 {
@@ -70,9 +76,13 @@ export function nestedGet(address: u32): v128 {
   return v128.load(address);
 }
 
-// ---- What came of it ------------------------------------------------------------------------------------------------------
+// ---- What came of it
+// ------------------------------------------------------------------------------------------------------
 
-/** After HOST: the address of a number that only the host can read, 0: it is the reply that needs more room. */
+/**
+ * After HOST: the address of a number that only the host can read, 0: it is the reply that needs
+ * more room.
+ */
 export function unreadNumber(): u32 {
   return isUnread;
 }

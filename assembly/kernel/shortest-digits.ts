@@ -1,7 +1,9 @@
-// The digits of a double that mean it and no other, nearly always the fewest: Grisu2 (Loitsch, "Printing floating-point numbers quickly and
-// accurately with integers", 2010), as Redis has them.
+// The digits of a double that mean it and no other, nearly always the fewest: Grisu2 (Loitsch,
+// "Printing floating-point numbers quickly and accurately with integers", 2010), as Redis has them.
 
-/** What findDigits() has found: `digitCount` letters, the last of which stands for 10^`digitPower`. */
+/**
+ * What findDigits() has found: `digitCount` letters, the last of which stands for 10^`digitPower`.
+ */
 export const digits: u32 = <u32>memory.data(32, 8);
 export let digitCount: u32 = 0;
 export let digitPower: i32 = 0;
@@ -46,7 +48,8 @@ export function findDigits(value: f64): void {
   const bits = reinterpret<u64>(value);
   const biased = <i32>(bits >> 52);
   const mantissa = (bits & 0xfffffffffffff) | (<u64>(biased != 0) << 52);
-  // The number, and the middles between it and its neighbours, each as 64 bits times 2^exponent. Below a power of two the neighbour is nearer.
+  // The number, and the middles between it and its neighbours, each as 64 bits times 2^exponent.
+  // Below a power of two the neighbour is nearer.
   const shift = clz(mantissa);
   const middle = mantissa << shift;
   const half: u64 = 1 << (shift - 1);

@@ -1,7 +1,8 @@
 /**
  * Restarts a group whose log is lost. If the voters have restarted without the log and no other
  * member has it, no leader can be elected and no data can be saved, so the group starts again
- * empty. The loss is never assumed: every member confirms it with its vote (see Raft.startNewLog()).
+ * empty. The loss is never assumed: every member confirms it with its vote (see
+ * Raft.startNewLog()).
  */
 
 import type { NewLog } from "../raft/elections.ts";

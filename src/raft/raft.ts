@@ -173,8 +173,9 @@ export class Raft {
   }
 
   /**
-   * Whether this leader is deferring commits or entries until more entries follow or sendDeferred() is
-   * called. Under load more entries follow at once, so deferring saves messages. Requires leases.
+   * Whether this leader is deferring commits or entries until more entries follow or sendDeferred()
+   * is called. Under load more entries follow at once, so deferring saves messages. Requires
+   * leases.
    */
   get hasDeferred(): boolean {
     return this.#leadership()?.hasDeferred === true;

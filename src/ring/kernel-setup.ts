@@ -1,4 +1,7 @@
-/** What the kernel must know of the ring: this node's number, its limits, and the tables that it routes by. */
+/**
+ * What the kernel must know of the ring: this node's number, its limits, and the tables that it
+ * routes by.
+ */
 import type { Settings } from "../base/settings/settings.ts";
 import { CounterKeys } from "../store/counter-keys.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
@@ -44,7 +47,10 @@ function setKernelLimits({ kernel }: EmbeddedStore, settings: Settings): void {
   kernel.ringSetRetryDelay(waitMs(settings));
 }
 
-/** Writes the tables of a placement, with a node of each other datacenter that is up. Throws OutOfMemory. */
+/**
+ * Writes the tables of a placement, with a node of each other datacenter that is up. Throws
+ * OutOfMemory.
+ */
 export function writeTables(store: EmbeddedStore, placement: Placement, peers: Peers): void {
   const { kernel, memory } = store;
   const tables = writeRingTables(placement, (member) => peers.isUp(member));

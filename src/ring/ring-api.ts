@@ -1,4 +1,7 @@
-/** What the ring's driver offers to the code that runs requests of the host: the coordinator, the executor, catch-up. */
+/**
+ * What the ring's driver offers to the code that runs requests of the host: the coordinator, the
+ * executor, catch-up.
+ */
 import type { Key } from "../store/database.ts";
 import type { Member, ReplicaSet, Topology } from "./placement/topology.ts";
 
@@ -11,7 +14,10 @@ export interface QuorumOutcome {
   readonly need: number;
   /** Whether a replica refused because it holds something newer. */
   readonly stale: boolean;
-  /** Whether `need` replicas may hold it though they have not acknowledged it: their answers were lost. */
+  /**
+   * Whether `need` replicas may hold it though they have not acknowledged it: their answers were
+   * lost.
+   */
   readonly mayBeHeld: boolean;
 }
 
@@ -19,7 +25,10 @@ export interface QuorumOutcome {
 export interface QuorumOptions {
   /** These members, and no others, instead of the other replicas in this datacenter. */
   readonly among?: readonly Member[] | undefined;
-  /** When it fails at the latest, in ms of Runtime.monotonic(); `requestTimeoutMs` from now by default. */
+  /**
+   * When it fails at the latest, in ms of Runtime.monotonic(); `requestTimeoutMs` from now by
+   * default.
+   */
   readonly deadline?: number | undefined;
   /** The fields that it is about, where there is a hash; left out: all that is at the key. */
   readonly elements?: ReadonlySet<string> | undefined;
@@ -37,11 +46,17 @@ export const REQUEST_KIND = {
   gather: 3,
   /** What a node says of itself: ring and status of operators. */
   describe: 4,
-  /** Tells the receiver from which stamp on it lacks records that could not be sent to it: a u64. The answer is empty. */
+  /**
+   * Tells the receiver from which stamp on it lacks records that could not be sent to it: a u64.
+   * The answer is empty.
+   */
   missed: 5,
   /** Data frames for a replica with a server behind it. */
   data: 6,
-  /** A command of a version 1 peer that the receiver runs by itself: a list of its arguments. The answer is its reply. */
+  /**
+   * A command of a version 1 peer that the receiver runs by itself: a list of its arguments. The
+   * answer is its reply.
+   */
   peerCommand: 7,
   /** Entries or the digest of the cluster-wide map (members/map-messages.ts). */
   map: 8,
@@ -49,13 +64,21 @@ export const REQUEST_KIND = {
   items: 9,
   /** The newest stamp that the receiver has minted or seen: a u64. The request is empty. */
   newestStamp: 10,
-  /** Packets of groups (group/packets.ts), each behind the name of its group. They get no answer. */
+  /**
+   * Packets of groups (group/packets.ts), each behind the name of its group. They get no answer.
+   */
   group: 11,
-  /** What was kept for the receiver while it could not be sent to it: WRITE and BATCH frames. The answer, when all are applied, is empty. */
+  /**
+   * What was kept for the receiver while it could not be sent to it: WRITE and BATCH frames. The
+   * answer, when all are applied, is empty.
+   */
   hints: 12,
   /** Compares the ranges that both hold (anti-entropy/messages.ts). */
   compare: 13,
-  /** Commands that each member has its server run as they came (stamped/server-wide.ts): PUBLISH, SCRIPT KILL … The answer is its reply. */
+  /**
+   * Commands that each member has its server run as they came (stamped/server-wide.ts): PUBLISH,
+   * SCRIPT KILL … The answer is its reply.
+   */
   everywhere: 14,
   /** The functions of these servers (stamped/server-functions.ts). */
   functions: 15,
@@ -65,7 +88,10 @@ export const REQUEST_KIND = {
   stamps: 17,
   /** What changes of keys that the asker does not hold (changes/messages.ts). */
   changes: 18,
-  /** Whether the receiver holds the same of a long hash, and what may differ (quorum/long-hashes.ts). */
+  /**
+   * Whether the receiver holds the same of a long hash, and what may differ
+   * (quorum/long-hashes.ts).
+   */
   hash: 19,
   /** Has the receiver copy a long hash that both hold (commands/long-moves.ts). */
   copyHash: 20,
@@ -79,7 +105,10 @@ export const REQUEST_KIND = {
   flushScripts: 24,
 } as const;
 
-/** Answers a host request: body of the response. Throws RingletError: its code and message reach the asker. */
+/**
+ * Answers a host request: body of the response. Throws RingletError: its code and message reach the
+ * asker.
+ */
 export type RequestHandler = (request: {
   readonly link: number;
   readonly body: Uint8Array;
@@ -89,7 +118,10 @@ export type RequestHandler = (request: {
 
 export interface RingPort {
   readonly topology: Topology;
-  /** Of the topology, once it has changed: another one means other replicas. Left out, or undefined: it is as it was configured. */
+  /**
+   * Of the topology, once it has changed: another one means other replicas. Left out, or undefined:
+   * it is as it was configured.
+   */
   readonly version?: number | undefined;
   /** Every replica set; replicasOf() answers one of these. */
   readonly sets: readonly ReplicaSet[];
@@ -104,41 +136,55 @@ export interface RingPort {
   /** Whether this node lacks its last store epoch: it takes writes and answers no read. */
   readonly isFenced: boolean;
   /**
-   * The newest stamp that this node may have acknowledged before it lost its memory: it acknowledges no write at or below. 0n: it has
-   * lost none; NOT_TOLD: what the others would tell is not known yet, and its own share of a write counts for nothing.
+   * The newest stamp that this node may have acknowledged before it lost its memory: it
+   * acknowledges no write at or below. 0n: it has lost none; NOT_TOLD: what the others would tell
+   * is not known yet, and its own share of a write counts for nothing.
    */
   readonly forgotten: bigint;
-  /** Whether a session with a member is open; of this node, whether the server behind it answers, if it has one. */
+  /**
+   * Whether a session with a member is open; of this node, whether the server behind it answers, if
+   * it has one.
+   */
   isUp(member: Member): boolean;
   /**
-   * Whether a member answers reads, as far as this node knows: of another one it may hear a moment later than that one answers,
-   * so it decides whom to ask first, and never that nobody can be asked.
+   * Whether a member answers reads, as far as this node knows: of another one it may hear a moment
+   * later than that one answers, so it decides whom to ask first, and never that nobody can be
+   * asked.
    */
   isReadable(member: Member): boolean;
   /**
-   * Why the server behind a member refuses commands, its code word first, as far as this node knows: that member is asked last, and counts as
-   * before. Left out where there are no servers.
+   * Why the server behind a member refuses commands, its code word first, as far as this node
+   * knows: that member is asked last, and counts as before. Left out where there are no servers.
    */
   troubleOf?(member: Member): string | undefined;
-  /** Whether a member does not answer, as the failure detector finds: it is asked last, and counts as before. */
+  /**
+   * Whether a member does not answer, as the failure detector finds: it is asked last, and counts
+   * as before.
+   */
   isDoubted(member: Member): boolean;
   /** Identity of a member's process, as it says in its open session; this node's own. */
   runIdOf(member: Member): string | undefined;
   /**
-   * Names what a member holds and the order in which it goes through it: another one after a loss or a restart, "" where it has said
-   * nothing.
+   * Names what a member holds and the order in which it goes through it: another one after a loss
+   * or a restart, "" where it has said nothing.
    */
   holdingOf(member: Member): string;
-  /** Whether a member has shown itself to be a Dynomite node, and whether it is connected; undefined: it has not. */
+  /**
+   * Whether a member has shown itself to be a Dynomite node, and whether it is connected;
+   * undefined: it has not.
+   */
   dnode(member: Member): "up" | "down" | undefined;
-  /** Whether such a member gives nothing that it is sent to other racks. Left out where there is none of them. */
+  /**
+   * Whether such a member gives nothing that it is sent to other racks. Left out where there is
+   * none of them.
+   */
   spreadsNothing?(member: Member): boolean;
   /** Longest key that such members take, in bytes. */
   readonly dnodeKeyBytes: number;
   /**
-   * Sends such a member a command, REQ or REQ_FORWARD; resolves to its reply in RESP 2. Rejects with RingletError LINK_DOWN (it was not
-   * sent), LINK_LOST or DEADLINE (whether it ran is unknown). `writes`, which it is by default: it has more time before the connection
-   * is given up.
+   * Sends such a member a command, REQ or REQ_FORWARD; resolves to its reply in RESP 2. Rejects
+   * with RingletError LINK_DOWN (it was not sent), LINK_LOST or DEADLINE (whether it ran is
+   * unknown). `writes`, which it is by default: it has more time before the connection is given up.
    */
   sendDnode(
     member: Member,
@@ -148,24 +194,29 @@ export interface RingPort {
     writes?: boolean,
   ): Promise<Uint8Array>;
   /**
-   * Arguments with more bytes than these a Dynomite node loses when it is to spread them: where it encrypts for its peers what
-   * has come encrypted.
+   * Arguments with more bytes than these a Dynomite node loses when it is to spread them: where it
+   * encrypts for its peers what has come encrypted.
    */
   readonly maxRelayedBytes: number;
-  /** Whether a member that this node is linked with is of a release without PART_READS; left out: none is. */
+  /**
+   * Whether a member that this node is linked with is of a release without PART_READS; left out:
+   * none is.
+   */
   readonly hasOlderMembers?: boolean;
   /** The replicas of a key. */
   replicasOf(key: Uint8Array): ReplicaSet;
   /**
-   * Sends a host request and resolves to the response's body. Rejects with RingletError: LINK_DOWN (it was not sent),
-   * LINK_LOST (it was sent; whether it ran is unknown), DEADLINE (the same), or the peer's own code.
+   * Sends a host request and resolves to the response's body. Rejects with RingletError: LINK_DOWN
+   * (it was not sent), LINK_LOST (it was sent; whether it ran is unknown), DEADLINE (the same), or
+   * the peer's own code.
    */
   request(member: Member, kind: number, body: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
   /** `isBrief`: the handler needs the body until it returns; left out: it may keep it. */
   onRequest(kind: number, handler: RequestHandler, isBrief?: boolean): void;
   /**
-   * Sends the record of a key, or its tombstone, to the other replicas (and on to the other datacenters); resolves when `need` of
-   * those in this datacenter hold it, or something newer, or cannot any more.
+   * Sends the record of a key, or its tombstone, to the other replicas (and on to the other
+   * datacenters); resolves when `need` of those in this datacenter hold it, or something newer, or
+   * cannot any more.
    */
   replicate(
     database: number,
@@ -174,8 +225,8 @@ export interface RingPort {
     quorumOptions?: QuorumOptions,
   ): Promise<QuorumOutcome>;
   /**
-   * Has `need` other replicas tell whether they hold something newer, which is merged into the table before it resolves. All that
-   * are up are asked: one that is fenced refuses.
+   * Has `need` other replicas tell whether they hold something newer, which is merged into the
+   * table before it resolves. All that are up are asked: one that is fenced refuses.
    */
   readAround(
     database: number,
@@ -184,8 +235,8 @@ export interface RingPort {
     quorumOptions?: QuorumOptions,
   ): Promise<QuorumOutcome>;
   /**
-   * Sends one data request (a whole frame, see link/frame.ts) to each of `members`; resolves when `need` have acknowledged it, which
-   * one that holds something newer does not, or cannot any more.
+   * Sends one data request (a whole frame, see link/frame.ts) to each of `members`; resolves when
+   * `need` have acknowledged it, which one that holds something newer does not, or cannot any more.
    */
   send(
     members: readonly Member[],

@@ -71,8 +71,8 @@ export interface AssemblyParts extends RingParts {
 export type RingAssembly = ReturnType<typeof assembleRing>;
 
 /**
- * The parts neither listen nor dial yet. Until this returns, they may only ask `ring` for its topology and epoch, and have it note handlers of
- * requests.
+ * The parts neither listen nor dial yet. Until this returns, they may only ask `ring` for its
+ * topology and epoch, and have it note handlers of requests.
  */
 export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: AssemblyParts) {
   const { runtime, store, settings, placement, log, dynomite } = parts;

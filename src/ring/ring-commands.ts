@@ -1,4 +1,6 @@
-/** The commands of clients that the host runs in a ring: finds who is to run each, and has it run. */
+/**
+ * The commands of clients that the host runs in a ring: finds who is to run each, and has it run.
+ */
 
 import { RingletError } from "../base/errors.ts";
 import { FieldReader } from "../base/fields.ts";
@@ -106,8 +108,9 @@ export class RingCommands {
   }
 
   /**
-   * Runs a command of the keyspace, its number of arguments being right. The reply in RESP, an error where it failed; undefined:
-   * the command has no keys and is about this node alone, so the caller runs it as a single node does.
+   * Runs a command of the keyspace, its number of arguments being right. The reply in RESP, an
+   * error where it failed; undefined: the command has no keys and is about this node alone, so the
+   * caller runs it as a single node does.
    */
   run(command: ClientCommand): Promise<Uint8Array> | undefined {
     const found = this.#context.commands.get(command.name);
@@ -131,8 +134,8 @@ export class RingCommands {
   }
 
   /**
-   * Runs a command that a version 1 peer has sent (see peer-commands.ts): the reply in RESP 2, an error where it failed. It keeps
-   * `args`.
+   * Runs a command that a version 1 peer has sent (see peer-commands.ts): the reply in RESP 2, an
+   * error where it failed. It keeps `args`.
    */
   runForPeer(args: readonly Uint8Array[], isForwarded: boolean): Uint8Array | Promise<Uint8Array> {
     const reply = this.#ofPeers.run(args, isForwarded);
@@ -141,8 +144,9 @@ export class RingCommands {
   }
 
   /**
-   * What a command that is queued adds to the replica set of its transaction. Throws RingletError CROSS_OWNER for keys of another
-   * set, NOT_IN_TRANSACTION for a command over all owners, and CommandError for one of a type that there is not.
+   * What a command that is queued adds to the replica set of its transaction. Throws RingletError
+   * CROSS_OWNER for keys of another set, NOT_IN_TRANSACTION for a command over all owners, and
+   * CommandError for one of a type that there is not.
    */
   join(before: ReplicaSet | undefined, command: Pick<ClientCommand, "name" | "args">) {
     const { port, commands } = this.#context;
@@ -157,7 +161,9 @@ export class RingCommands {
     return this.joinKeys(before, keys);
   }
 
-  /** What a command answers whose type the members of a ring do not have, whoever holds its keys. */
+  /**
+   * What a command answers whose type the members of a ring do not have, whoever holds its keys.
+   */
   #refusalOf(found: KeyspaceCommand, args: readonly Uint8Array[]): Uint8Array | undefined {
     const { commands, local } = this.#context;
     if (commands !== local || found.command.ring?.lacks !== true) return undefined;
@@ -178,7 +184,10 @@ export class RingCommands {
     return joinSets(before, keys, (key) => port.replicasOf(key), hasHashTag);
   }
 
-  /** The versions of keys of one replica set, for WATCH; `after`: as of a command. Rejects with RingletError. */
+  /**
+   * The versions of keys of one replica set, for WATCH; `after`: as of a command. Rejects with
+   * RingletError.
+   */
   versions(
     keys: readonly Uint8Array[],
     client: ClientOptions,
@@ -209,7 +218,10 @@ export class RingCommands {
     });
   }
 
-  /** Runs a transaction whose keys are all of `set`, at their executor; `after`: as of a command. Rejects with RingletError. */
+  /**
+   * Runs a transaction whose keys are all of `set`, at their executor; `after`: as of a command.
+   * Rejects with RingletError.
+   */
   transaction(
     set: ReplicaSet,
     queued: readonly QueuedCommand[],
@@ -305,8 +317,9 @@ export class RingCommands {
   }
 
   /**
-   * Has `work` do what a client asks now, once this node has found the others, which it looks for right after its start. Work ends by
-   * its deadline, in ms of Runtime.monotonic(), which is the same however long that took.
+   * Has `work` do what a client asks now, once this node has found the others, which it looks for
+   * right after its start. Work ends by its deadline, in ms of Runtime.monotonic(), which is the
+   * same however long that took.
    */
   async #inTime<T>(writes: boolean, work: (deadline: number) => Promise<T>): Promise<T> {
     const { runtime, requestTimeoutMs } = this.#context;
@@ -317,7 +330,8 @@ export class RingCommands {
     this.#requireCoordinating();
     const answer = work(deadline);
     if (started === undefined) return answer;
-    // Not all that is asked knows the deadline: a server behind this node has its own time for each command.
+    // Not all that is asked knows the deadline: a server behind this node has its own time for each
+    // command.
     return new Promise((resolve, reject) => {
       const late = (): void =>
         reject(writes ? outcomeUnknown("no answer came in time") : noAnswer(timeoutMs));
@@ -358,7 +372,9 @@ export class RingCommands {
     }
   }
 
-  /** The text of an error reply for what running `name` threw. What nothing should throw is logged. */
+  /**
+   * The text of an error reply for what running `name` threw. What nothing should throw is logged.
+   */
   textOf(error: unknown, name: string): string {
     if (error instanceof RingletError) return ringErrorText(error);
     return errorText(error, { command: name, log: this.#context.log });

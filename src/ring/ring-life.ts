@@ -5,13 +5,22 @@ import type { Listener } from "../transport/stream.ts";
 import type { RingAssembly, RingDriver } from "./ring-assembly.ts";
 import type { RingParts } from "./ring-parts.ts";
 
-/** How long commands wait after the start for members that neither answer nor refuse a connection, in ms. */
+/**
+ * How long commands wait after the start for members that neither answer nor refuse a connection,
+ * in ms.
+ */
 const MEETING_MS = 1000;
 /** How often nodes tell each other how they are, in ms. */
 const STATUS_INTERVAL_MS = 1000;
-/** How long a node that starts without state waits for a node of another datacenter, which may have it, in ms. */
+/**
+ * How long a node that starts without state waits for a node of another datacenter, which may have
+ * it, in ms.
+ */
 const OTHER_DATACENTERS_MS = 5000;
-/** How long a node that starts waits for the replicas of all ranges before it says that it is ready without them, in ms. */
+/**
+ * How long a node that starts waits for the replicas of all ranges before it says that it is ready
+ * without them, in ms.
+ */
 const GATHERING_MS = 5000;
 
 export class RingLife {

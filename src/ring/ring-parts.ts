@@ -48,7 +48,10 @@ export interface RingParts {
   readonly keptBy: StorageKind;
   /** Where what is to outlive the process is kept; undefined: nowhere. */
   readonly persistence?: Persistence | undefined;
-  /** Who the members are, and what this one has voted, as its last process knew it; undefined: they are those that were configured. */
+  /**
+   * Who the members are, and what this one has voted, as its last process knew it; undefined: they
+   * are those that were configured.
+   */
   readonly persisted?:
     | { readonly topology: PersistedTopology | undefined; readonly votes: Votes | undefined }
     | undefined;
@@ -58,9 +61,14 @@ export interface RingParts {
 
 /** What a member goes on with when its process has ended. */
 export interface RingMemory {
-  /** As it was remembered last; undefined: some of what it held may be gone, or it did not hold its ranges. */
+  /**
+   * As it was remembered last; undefined: some of what it held may be gone, or it did not hold its
+   * ranges.
+   */
   readonly state: HeldState | undefined;
-  /** Remembers it, behind all that the store has taken in and before anything else leaves the node. */
+  /**
+   * Remembers it, behind all that the store has taken in and before anything else leaves the node.
+   */
   remember(state: HeldState | undefined): void;
 }
 

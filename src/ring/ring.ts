@@ -1,6 +1,7 @@
 /**
- * The ring of one node, as the rest of the node sees it: how the members are, and what is asked of them. What is asked goes on to the parts
- * that ring-assembly.ts makes; ring-life.ts begins, ticks and ends them.
+ * The ring of one node, as the rest of the node sees it: how the members are, and what is asked of
+ * them. What is asked goes on to the parts that ring-assembly.ts makes; ring-life.ts begins, ticks
+ * and ends them.
  */
 import { DEFAULT_MBUF_BYTES } from "../codec/dnode-cipher.ts";
 import type { LinkCounters } from "../link/counters.ts";
@@ -153,14 +154,20 @@ export class Ring implements RingDriver {
     return takersOf(this.replicasOf(key)).includes(this.topology.self);
   }
 
-  /** Records with at least this stamp came here from outside of the ring: the others of the datacenter copy what they lack of them. */
+  /**
+   * Records with at least this stamp came here from outside of the ring: the others of the
+   * datacenter copy what they lack of them.
+   */
   brought(oldest: bigint): void {
     this.#own.status.noteBrought(oldest);
   }
 
-  // ---- What doors and the node's housekeeping call -------------------------------------------------------------------
+  // ---- What doors and the node's housekeeping call
+  // -------------------------------------------------------------------
 
-  /** Something has run: what waits for other nodes and for clients leaves at the end of this turn. */
+  /**
+   * Something has run: what waits for other nodes and for clients leaves at the end of this turn.
+   */
   touch(): void {
     this.#own.turns.touch();
   }
@@ -177,7 +184,10 @@ export class Ring implements RingDriver {
 
   readonly fenceChanged = (fenced: boolean): void => this.#life.fenceChanged(fenced);
 
-  /** What this node held may be gone: it is another store from now on, and answers no reads before it has copied its ranges. */
+  /**
+   * What this node held may be gone: it is another store from now on, and answers no reads before
+   * it has copied its ranges.
+   */
   lose(reason: string): void {
     this.epoch = newEpoch(this.#parts.runtime);
     this.#own.catchingUp.lose(reason);
@@ -200,7 +210,8 @@ export class Ring implements RingDriver {
     this.#own.catchingUp.noteRefusedStamp(stamp);
   }
 
-  // ---- How this node and the others are ------------------------------------------------------------------------------
+  // ---- How this node and the others are
+  // ------------------------------------------------------------------------------
 
   get refusal(): string | undefined {
     return this.#own.readiness.refusal;
@@ -224,8 +235,9 @@ export class Ring implements RingDriver {
   }
 
   /**
-   * Whether this node has just started and has not reached a quorum of the replicas of every range yet: what a client asks of
-   * those ranges would fail, though their replicas may only have to be dialled. It gives that up after GATHERING_MS.
+   * Whether this node has just started and has not reached a quorum of the replicas of every range
+   * yet: what a client asks of those ranges would fail, though their replicas may only have to be
+   * dialled. It gives that up after GATHERING_MS.
    */
   get isGathering(): boolean {
     return this.#own.readiness.isGathering;
@@ -236,12 +248,18 @@ export class Ring implements RingDriver {
     return this.#own.readiness.awaitsLater;
   }
 
-  /** Whether this node reaches a quorum of the replicas of no range: what needs one fails here, and may succeed elsewhere. */
+  /**
+   * Whether this node reaches a quorum of the replicas of no range: what needs one fails here, and
+   * may succeed elsewhere.
+   */
   get isCutOff(): boolean {
     return this.#own.readiness.isCutOff;
   }
 
-  /** Resolves when this node coordinates requests, answers reads and has gathered its peers; at once when it does. */
+  /**
+   * Resolves when this node coordinates requests, answers reads and has gathered its peers; at once
+   * when it does.
+   */
   whenReady(): Promise<void> {
     return this.#own.readiness.whenReady();
   }
@@ -268,7 +286,10 @@ export class Ring implements RingDriver {
     return this.#states.isReadable(member);
   }
 
-  /** How the server behind this node is that refuses commands; undefined: it does not, or there is none. */
+  /**
+   * How the server behind this node is that refuses commands; undefined: it does not, or there is
+   * none.
+   */
   get serverTrouble(): ServerTrouble | undefined {
     return this.#parts.server?.trouble;
   }
@@ -336,7 +357,8 @@ export class Ring implements RingDriver {
     return this.#own.catchingUp.servedPages;
   }
 
-  // ---- What is asked of others ---------------------------------------------------------------------------------------
+  // ---- What is asked of others
+  // ---------------------------------------------------------------------------------------
 
   replicasOf(key: Uint8Array): ReplicaSet {
     return this.placement.replicasOf(key);

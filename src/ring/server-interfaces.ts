@@ -19,8 +19,8 @@ export interface ServerKeys {
   /** Tells which keys there are. */
   readonly keys: KeyTeller;
   /**
-   * Runs a command as it came; what it changes of `written` gets a stamp, and goes to nobody. Its reply as protocol 2 has it. Rejects with
-   * RingletError.
+   * Runs a command as it came; what it changes of `written` gets a stamp, and goes to nobody. Its
+   * reply as protocol 2 has it. Rejects with RingletError.
    */
   runUnmodified(args: readonly Uint8Array[], written: readonly Uint8Array[]): Promise<Uint8Array>;
   /** What FLUSHALL is for the servers. */

@@ -1,4 +1,7 @@
-/** What waits for other nodes leaves once per turn of the event loop, and the replies of clients behind it. */
+/**
+ * What waits for other nodes leaves once per turn of the event loop, and the replies of clients
+ * behind it.
+ */
 import type { Runtime } from "../base/runtime.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { DnodeKernel } from "./dynomite/dnode-kernel.ts";

@@ -2,8 +2,9 @@ import { latin1 } from "../base/latin1.ts";
 import type { KernelMemory } from "./kernel/memory.ts";
 
 /**
- * The arguments of one command, where the parser found them in linear memory; argument 0 is the command's name. They are there
- * until the command returns: what outlives it must be copied with bytes() or text().
+ * The arguments of one command, where the parser found them in linear memory; argument 0 is the
+ * command's name. They are there until the command returns: what outlives it must be copied with
+ * bytes() or text().
  */
 export class Arguments {
   readonly #memory: KernelMemory;
@@ -80,12 +81,18 @@ export class Arguments {
     return bytes;
   }
 
-  /** The argument as text, one character per byte: binary-safe as a key of a Map, right for all that is ASCII. */
+  /**
+   * The argument as text, one character per byte: binary-safe as a key of a Map, right for all that
+   * is ASCII.
+   */
   text(index: number): string {
     return latin1(this.#memory.bytes, this.pointer(index), this.size(index));
   }
 
-  /** The argument as text in lower case: names of commands and options; "" where it is longer than any of them. */
+  /**
+   * The argument as text in lower case: names of commands and options; "" where it is longer than
+   * any of them.
+   */
   word(index: number): string {
     return this.size(index) <= LONGEST_WORD ? this.text(index).toLowerCase() : "";
   }

@@ -1,6 +1,7 @@
 /**
- * Which keys are declared counters. What each node has added to one is kept apart, as a field of a hash that is named after the
- * node: so replicas that have counted without hearing of each other come to the sum of both, where of two strings one would win.
+ * Which keys are declared counters. What each node has added to one is kept apart, as a field of a
+ * hash that is named after the node: so replicas that have counted without hearing of each other
+ * come to the sum of both, where of two strings one would win.
  */
 
 import { latin1 } from "../base/latin1.ts";
@@ -20,7 +21,9 @@ export class CounterKeys {
   readonly node: string;
   readonly #names: readonly CounterName[];
 
-  /** `names`: separated by commas, a * at the end for all keys that begin so. Throws SettingError. */
+  /**
+   * `names`: separated by commas, a * at the end for all keys that begin so. Throws SettingError.
+   */
   constructor(names: string, node: string) {
     this.node = node;
     this.#names = counterNames(names);

@@ -12,8 +12,9 @@ import type { Entry, Key, Table } from "./table.ts";
 export type { Entry, Key, Table } from "./table.ts";
 
 /**
- * One of the 16 databases of the embedded store, for the commands that the host runs. Entries expire when they are looked up.
- * Every write mints a stamp. A method that takes an Entry needs one from a find() after the last write.
+ * One of the 16 databases of the embedded store, for the commands that the host runs. Entries
+ * expire when they are looked up. Every write mints a stamp. A method that takes an Entry needs one
+ * from a find() after the last write.
  */
 export class Database extends EntryReader {
   readonly #store: Table;
@@ -38,13 +39,19 @@ export class Database extends EntryReader {
     return this.#store.kernel.volatileCount(this.index) >>> 0;
   }
 
-  /** How long the entries that expire have left in the mean, in ms, as the background work found; 0 where none does. */
+  /**
+   * How long the entries that expire have left in the mean, in ms, as the background work found; 0
+   * where none does.
+   */
   get meanTimeToLive(): number {
     const expiry = this.#store.kernel.meanExpiry(this.index);
     return expiry === 0 ? 0 : Math.max(0, Math.round(expiry - this.#store.now));
   }
 
-  /** The entry of a key, and it counts as an access, unless the client does not want that. 0: there is none. */
+  /**
+   * The entry of a key, and it counts as an access, unless the client does not want that. 0: there
+   * is none.
+   */
   find(key: Key): Entry {
     return this.#look(key, this.#store.countsAccesses ? 1 : 0);
   }
@@ -64,9 +71,10 @@ export class Database extends EntryReader {
   }
 
   /**
-   * Writes a string value of `length` bytes and returns them to be filled; overwrites any type. `expiry`: ms since the epoch, 0
-   * for none. `raw`: as isRaw() tells; `tag`: see tag(). Room must have been made (commands with the flag "denyoom" have it).
-   * Throws OutOfMemory at the ceiling, with the old value in place.
+   * Writes a string value of `length` bytes and returns them to be filled; overwrites any type.
+   * `expiry`: ms since the epoch, 0 for none. `raw`: as isRaw() tells; `tag`: see tag(). Room must
+   * have been made (commands with the flag "denyoom" have it). Throws OutOfMemory at the ceiling,
+   * with the old value in place.
    */
   write(key: Key, length: number, expiry: number, raw = false, tag = 0): Uint8Array<ArrayBuffer> {
     const flags = (raw ? RECORD.raw : 0) | (tag === 0 ? 0 : RECORD.tagged);
@@ -83,8 +91,9 @@ export class Database extends EntryReader {
   }
 
   /**
-   * Makes a string value at least `length` bytes long, zeros behind its old end, keeps its expiry, and returns all of it to be
-   * changed in place. Creates it where it is missing. It counts as changed.
+   * Makes a string value at least `length` bytes long, zeros behind its old end, keeps its expiry,
+   * and returns all of it to be changed in place. Creates it where it is missing. It counts as
+   * changed.
    */
   extend(key: Key, length: number): Uint8Array<ArrayBuffer> {
     const old = this.find(key);
@@ -132,7 +141,10 @@ export class Database extends EntryReader {
     else this.setObject(key, hash);
   }
 
-  /** Writes a host object under a key; overwrites any type. `expiry`: ms since the epoch, 0 for none. */
+  /**
+   * Writes a host object under a key; overwrites any type. `expiry`: ms since the epoch, 0 for
+   * none.
+   */
   setObject(key: Key, object: HostObject, expiry = 0): void {
     const store = this.#store;
     if (object instanceof StampedHashObject) {
@@ -153,8 +165,8 @@ export class Database extends EntryReader {
   }
 
   /**
-   * Notes that a command has changed the host object of a key: mints a stamp, counts its bytes, and removes the key when the
-   * object has become empty.
+   * Notes that a command has changed the host object of a key: mints a stamp, counts its bytes, and
+   * removes the key when the object has become empty.
    */
   objectChanged(key: Key): void {
     const entry = this.peek(key);
@@ -179,9 +191,9 @@ export class Database extends EntryReader {
   }
 
   /**
-   * Moves the entry of `from` to the key `to`, which must be another key or of another database: value and expiry go with it,
-   * a host object is not copied, and what was there is gone. Whether `from` was there. Throws OutOfMemory at the ceiling, with
-   * nothing changed.
+   * Moves the entry of `from` to the key `to`, which must be another key or of another database:
+   * value and expiry go with it, a host object is not copied, and what was there is gone. Whether
+   * `from` was there. Throws OutOfMemory at the ceiling, with nothing changed.
    */
   rename(from: Key, to: Key, target: Database = this): boolean {
     const outcome = this.#store.kernel.hostRename(
@@ -200,8 +212,8 @@ export class Database extends EntryReader {
   }
 
   /**
-   * Sets when a key expires, in ms since the epoch, 0 for never; whether it was there. A time that has passed removes it. Throws OutOfMemory
-   * at the ceiling, with nothing changed.
+   * Sets when a key expires, in ms since the epoch, 0 for never; whether it was there. A time that
+   * has passed removes it. Throws OutOfMemory at the ceiling, with nothing changed.
    */
   setExpiry(key: Key, expiry: number): boolean {
     const store = this.#store;
@@ -223,16 +235,17 @@ export class Database extends EntryReader {
     else kernel.hostObjectDigest(peekRecord(store, this.index, key), hash.sum);
     const { journal } = store;
     if (!journal.isActive) return true;
-    // A replica where the hash expires before it hears of this lets go of all fields: it needs them again.
+    // A replica where the hash expires before it hears of this lets go of all fields: it needs them
+    // again.
     if (was !== 0 && was - store.now < LATE_MS) journal.expiry(this.index, this.#text(key));
     else journal.elements(this.index, this.#text(key), []);
     return true;
   }
 
   /**
-   * One step of a walk in the order of hashes: the live entries of the next few home slots (often none, rarely more than 40),
-   * and the cursor to go on from, 0 at the end. The first cursor is 0. Each key that is there all the time is seen exactly once,
-   * whatever is written in between.
+   * One step of a walk in the order of hashes: the live entries of the next few home slots (often
+   * none, rarely more than 40), and the cursor to go on from, 0 at the end. The first cursor is 0.
+   * Each key that is there all the time is seen exactly once, whatever is written in between.
    */
   walk(cursor: number): { entries: Uint32Array; next: number } {
     const { kernel, memory, walkArea } = this.#store;
@@ -246,7 +259,10 @@ export class Database extends EntryReader {
     return this.#store.kernel.hostRandom(this.index, RANDOM_TRIES) >>> 0;
   }
 
-  /** Removes every entry. Of a replicated store: also what was written before and comes from other replicas later. */
+  /**
+   * Removes every entry. Of a replicated store: also what was written before and comes from other
+   * replicas later.
+   */
   flush(): void {
     const { journal, kernel, replicated } = this.#store;
     kernel.hostFlush(this.index);
@@ -341,7 +357,10 @@ export class Database extends EntryReader {
   }
 }
 
-/** A change of an expiry that is nearer than this may be heard of after it: one hour, longer than clocks and links are late. */
+/**
+ * A change of an expiry that is nearer than this may be heard of after it: one hour, longer than
+ * clocks and links are late.
+ */
 const LATE_MS = 3_600_000;
 /** Empty slots that random() meets before it takes the next entry instead. */
 const RANDOM_TRIES = 1000;

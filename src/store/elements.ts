@@ -1,11 +1,15 @@
-// Collections of the kernel, as the host's commands read them. They write by running commands of the kernel: see commands/kernel-words.ts.
+// Collections of the kernel, as the host's commands read them. They write by running commands of
+// the kernel: see commands/kernel-words.ts.
 
 import { latin1 } from "../base/latin1.ts";
 import type { Arguments } from "./arguments.ts";
 import { KIND, type TypesKernelExports } from "./kernel/kernel-types.ts";
 import type { Key, Table } from "./table.ts";
 
-/** One element: of a set or a list its name only; of a sorted set the value is the score, 8 bytes. Both are copies. */
+/**
+ * One element: of a set or a list its name only; of a sorted set the value is the score, 8 bytes.
+ * Both are copies.
+ */
 export interface Element {
   readonly name: Uint8Array<ArrayBuffer>;
   readonly value: Uint8Array<ArrayBuffer>;
@@ -50,7 +54,10 @@ export class OpenElements {
     return this.#read(rank, count, memberAt);
   }
 
-  /** Those among them that `isMeant` takes, by where the name begins and ends in linear memory. Behind it follows the score, 8 bytes. */
+  /**
+   * Those among them that `isMeant` takes, by where the name begins and ends in linear memory.
+   * Behind it follows the score, 8 bytes.
+   */
   someMembers(
     rank: number,
     count: number,
@@ -90,7 +97,10 @@ export class OpenElements {
     return bytes;
   }
 
-  /** The scores of members of a set or a sorted set, by their names; undefined for each that it does not have. */
+  /**
+   * The scores of members of a set or a sorted set, by their names; undefined for each that it does
+   * not have.
+   */
   scores(names: readonly string[]): (number | undefined)[] {
     if (this.size === 0 || names.length === 0) return names.map(() => undefined);
     const { kernel, memory } = this.#store;
@@ -113,7 +123,10 @@ export class OpenElements {
     }
   }
 
-  /** The next few elements of a walk that a client goes on with later, and its next cursor below 2^32, 0 at the end. */
+  /**
+   * The next few elements of a walk that a client goes on with later, and its next cursor below
+   * 2^32, 0 at the end.
+   */
   step(cursor: number): { readonly elements: readonly Element[]; readonly next: number } {
     let next = 0;
     const elements = this.#written((to, room) => {
@@ -138,7 +151,9 @@ export class OpenElements {
     return told;
   }
 
-  /** Has `write` write elements to an area that is large enough, and `tell` make something of each. */
+  /**
+   * Has `write` write elements to an area that is large enough, and `tell` make something of each.
+   */
   #written<Told>(write: (to: number, room: number) => number, tell: Tell<Told>): Told[] {
     const { kernel, memory } = this.#store;
     let wanted = FIRST_PAGES;

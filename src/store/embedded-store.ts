@@ -53,8 +53,8 @@ export const DEFAULT_MAX_BULK_BYTES = 64 * 1024 * 1024;
 export class OutOfMemory extends RingletError {}
 
 /**
- * The embedded store: the kernel's table, with the objects of the host that its entries point to. One instance of
- * `kernel.wasm` belongs to it alone.
+ * The embedded store: the kernel's table, with the objects of the host that its entries point to.
+ * One instance of `kernel.wasm` belongs to it alone.
  */
 export class EmbeddedStore implements Table {
   readonly kernel: KernelExports;
@@ -62,7 +62,9 @@ export class EmbeddedStore implements Table {
   readonly records: RecordLayout;
   readonly types: TypesKernelExports | undefined;
   readonly objects = new ObjectRegistry();
-  /** Whether it is one of several replicas: removals leave tombstones, fields of hashes have stamps. */
+  /**
+   * Whether it is one of several replicas: removals leave tombstones, fields of hashes have stamps.
+   */
   readonly replicated: boolean;
   readonly journal = new Journal();
   /** What changes in the table, for its disk and for those who follow it. */
@@ -70,9 +72,15 @@ export class EmbeddedStore implements Table {
   readonly fieldEvents = new FieldEvents(this);
   /** The keys that are declared counters; undefined: none. */
   counters: CounterKeys | undefined;
-  /** What runs scripts, a ScriptRunner (commands/scripting/script-runner.ts); undefined: nothing does. */
+  /**
+   * What runs scripts, a ScriptRunner (commands/scripting/script-runner.ts); undefined: nothing
+   * does.
+   */
   scripts: unknown;
-  /** What reads and writes values in Redis's own format, a ValueFormat (rdb/value-format.ts); undefined: nothing does. */
+  /**
+   * What reads and writes values in Redis's own format, a ValueFormat (rdb/value-format.ts);
+   * undefined: nothing does.
+   */
   valueFormat: unknown;
   /** See packedLimits(). */
   readonly #packed = new Map<number, HashLimits>();
@@ -88,7 +96,10 @@ export class EmbeddedStore implements Table {
   replyLimitBytes = MAX_REPLY_BYTES;
   /** Whether Database.find() counts as an access (CLIENT NO-TOUCH). */
   countsAccesses = true;
-  /** Whether look-ups count as hits and misses of the keyspace: while a command that reads runs on the host. */
+  /**
+   * Whether look-ups count as hits and misses of the keyspace: while a command that reads runs on
+   * the host.
+   */
   countsHits = false;
   /** Those that were counted on the host. */
   hostHits = 0;
@@ -166,7 +177,9 @@ export class EmbeddedStore implements Table {
     return this.#walker;
   }
 
-  /** It is that of a member of a ring: one of `members`, by its number. `isNameless`: see Walker. */
+  /**
+   * It is that of a member of a ring: one of `members`, by its number. `isNameless`: see Walker.
+   */
   joinRing(member: number, members: number, isNameless?: () => boolean): void {
     this.#walker = new Walker(this.randomBelow(RUNS), member, members, isNameless);
   }
@@ -176,7 +189,9 @@ export class EmbeddedStore implements Table {
     return this.#now;
   }
 
-  /** Lets time pass: sets the clock of expiry, stamps and access. To be called before anything runs. */
+  /**
+   * Lets time pass: sets the clock of expiry, stamps and access. To be called before anything runs.
+   */
   setNow(milliseconds: number): void {
     this.changes.expect();
     if (this.#share !== undefined) this.#takeShare(this.#share);
@@ -242,7 +257,10 @@ export class EmbeddedStore implements Table {
     this.kernel.setLimits(bytes);
   }
 
-  /** Up to which size a kind of collection (KIND) calls itself "listpack"; 0: how many elements an "intset" has. */
+  /**
+   * Up to which size a kind of collection (KIND) calls itself "listpack"; 0: how many elements an
+   * "intset" has.
+   */
   packedLimits(kind: number): HashLimits {
     return this.#packed.get(kind)!;
   }
@@ -261,7 +279,10 @@ export class EmbeddedStore implements Table {
     return name === "misses" ? counter + this.hostMisses : counter;
   }
 
-  /** Makes sure that `bytes` more can be written, evicting as the policy says; false: the write must be refused. */
+  /**
+   * Makes sure that `bytes` more can be written, evicting as the policy says; false: the write must
+   * be refused.
+   */
   makeRoom(bytes: number): boolean {
     return this.kernel.makeRoom(bytes) !== 0;
   }
@@ -302,8 +323,9 @@ export class EmbeddedStore implements Table {
   }
 
   /**
-   * Has all that is written from now on, until this is called with false, be one change to the disk, to those who follow changes and to those who
-   * wait for keys, though it goes over several turns.
+   * Has all that is written from now on, until this is called with false, be one change to the
+   * disk, to those who follow changes and to those who wait for keys, though it goes over several
+   * turns.
    */
   hold(isHeld: boolean): void {
     this.#isHeld = isHeld;
@@ -311,14 +333,20 @@ export class EmbeddedStore implements Table {
     this.changes.hold(isHeld);
   }
 
-  /** Writes bytes that did not come with the command into linear memory, as a key. Valid until the next place(). */
+  /**
+   * Writes bytes that did not come with the command into linear memory, as a key. Valid until the
+   * next place().
+   */
   place(bytes: Uint8Array): Key {
     this.reserveScratch(bytes.length);
     this.memory.bytes.set(bytes, this.#scratch);
     return { pointer: this.#scratch, length: bytes.length };
   }
 
-  /** Room for `length` bytes in linear memory, valid until the next place(): its address. Throws OutOfMemory. */
+  /**
+   * Room for `length` bytes in linear memory, valid until the next place(): its address. Throws
+   * OutOfMemory.
+   */
   reserveScratch(length: number): number {
     const pages = Math.max(1, Math.ceil(length / PAGE_BYTES));
     if (pages > this.#scratchPages) {
@@ -331,21 +359,27 @@ export class EmbeddedStore implements Table {
   }
 
   /**
-   * From here to endEffects() all writes have one stamp, and what they change is noted. Only for commands that the host runs, all
-   * of them before anything else is written.
+   * From here to endEffects() all writes have one stamp, and what they change is noted. Only for
+   * commands that the host runs, all of them before anything else is written.
    */
   beginEffects(): void {
     this.journal.begin();
     this.kernel.holdStamp(1);
   }
 
-  /** What has changed since beginEffects(), to be sent to other replicas. Call it in any case, also when a command has failed. */
+  /**
+   * What has changed since beginEffects(), to be sent to other replicas. Call it in any case, also
+   * when a command has failed.
+   */
   endEffects(compares?: Compares): Effect[] {
     const stamp = BigInt.asUintN(64, this.kernel.holdStamp(0));
     return effectsOf(this, this.journal.end(), stamp, compares);
   }
 
-  /** Lets go of the objects whose entries are gone. Call it whenever the kernel says that some wait, and after each command. */
+  /**
+   * Lets go of the objects whose entries are gone. Call it whenever the kernel says that some wait,
+   * and after each command.
+   */
   releaseObjects(): void {
     for (;;) {
       const handle = this.kernel.takeReleased();
@@ -355,8 +389,8 @@ export class EmbeddedStore implements Table {
   }
 
   /**
-   * After a command of the host: releases objects, lets the arena compact what the command's writes have earned, and serves those who wait for
-   * what it has written.
+   * After a command of the host: releases objects, lets the arena compact what the command's writes
+   * have earned, and serves those who wait for what it has written.
    */
   afterCommand(): void {
     this.releaseObjects();
@@ -366,8 +400,8 @@ export class EmbeddedStore implements Table {
   }
 
   /**
-   * The work of a quiet moment: compacts a bounded part, frees one of what was flushed, and removes what has expired in another, if
-   * `expiring`. Call it several times a second.
+   * The work of a quiet moment: compacts a bounded part, frees one of what was flushed, and removes
+   * what has expired in another, if `expiring`. Call it several times a second.
    */
   tick(expiring = true): void {
     this.kernel.tick(expiring ? TICK_SLOTS : 0, TICK_COMPACT_BYTES);
@@ -377,7 +411,10 @@ export class EmbeddedStore implements Table {
     if (!this.waits.isEmpty) this.waits.serve();
   }
 
-  /** Frees a bounded part of what was flushed, or evicts one of what is over the limit; whether there is more. */
+  /**
+   * Frees a bounded part of what was flushed, or evicts one of what is over the limit; whether
+   * there is more.
+   */
   free(): boolean {
     const { kernel } = this;
     const isMore = kernel.hostFree() !== 0 || (!this.#isHeld && kernel.evictSome(FREE_KEYS) !== 0);
@@ -395,7 +432,10 @@ export class EmbeddedStore implements Table {
     }
   }
 
-  /** Sets the floor of a database: all that was written at or before this stamp is gone, also what comes later. */
+  /**
+   * Sets the floor of a database: all that was written at or before this stamp is gone, also what
+   * comes later.
+   */
   setFloor(database: number, stamp: bigint, node: number): void {
     this.kernel.setFloor(database, stamp, node);
     this.releaseObjects();
@@ -412,7 +452,10 @@ export class EmbeddedStore implements Table {
 const PAGE_BYTES = 65536;
 /** More than a cursor can tell apart. */
 const RUNS = 2 ** 31;
-/** Slots of the index that one tick() looks at for entries that have expired: well under a millisecond. */
+/**
+ * Slots of the index that one tick() looks at for entries that have expired: well under a
+ * millisecond.
+ */
 const TICK_SLOTS = 65536;
 /** Bytes of records that one tick() compacts at most. */
 const TICK_COMPACT_BYTES = 256 * 1024;

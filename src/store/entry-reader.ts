@@ -61,7 +61,10 @@ export class EntryReader {
     return this.#key(entry) + this.#keyLength(entry);
   }
 
-  /** The bytes of a string value where they are: valid until the next write; writing into it must be followed by changed(). */
+  /**
+   * The bytes of a string value where they are: valid until the next write; writing into it must be
+   * followed by changed().
+   */
   value(entry: Entry): Uint8Array<ArrayBuffer> {
     const start = this.valuePointer(entry);
     return this.#store.memory.bytes.subarray(start, start + this.length(entry));
@@ -91,7 +94,10 @@ export class EntryReader {
     return place === 0 ? 0 : words[place + 1]! * 0x10000 + (words[place]! >>> 16);
   }
 
-  /** The stamp of the entry's last write: equal stamps, equal values, but for fields of hashes that have expired since. */
+  /**
+   * The stamp of the entry's last write: equal stamps, equal values, but for fields of hashes that
+   * have expired since.
+   */
   stamp(entry: Entry): bigint {
     return stampTime(this.#store, entry);
   }
@@ -106,7 +112,10 @@ export class EntryReader {
     return memory.data.getUint32(value + COLLECTION.scores, true) !== 0;
   }
 
-  /** Differs when the value does: the stamp, and of a hash with fields that expire how many there are still. */
+  /**
+   * Differs when the value does: the stamp, and of a hash with fields that expire how many there
+   * are still.
+   */
   version(entry: Entry): bigint | string {
     const stamp = this.stamp(entry);
     if (!this.hasExpiringFields(entry)) return stamp;
@@ -127,7 +136,10 @@ export class EntryReader {
     return (this.#flags(entry) & RECORD.raw) !== 0;
   }
 
-  /** The tag of a string: 32 bits that a memcached client has given with the value, 0 where none has. */
+  /**
+   * The tag of a string: 32 bits that a memcached client has given with the value, 0 where none
+   * has.
+   */
   tag(entry: Entry): number {
     if (!isTagged(this.#store, entry)) return 0;
     return this.#store.memory.data.getUint32(this.valuePointer(entry) + this.length(entry), true);

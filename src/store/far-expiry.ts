@@ -1,4 +1,7 @@
-/** Expiries far ahead, which an entry holds in larger steps: assembly/kernel/records/far-expiry.ts says how. */
+/**
+ * Expiries far ahead, which an entry holds in larger steps: assembly/kernel/records/far-expiry.ts
+ * says how.
+ */
 
 const NEAR_MS = 2 ** 45;
 const [NEAR, FAR, FARTHER, FARTHEST] = [2n ** 45n, 2n ** 50n, 2n ** 52n, 2n ** 53n + 2n ** 42n];

@@ -1,7 +1,8 @@
 /**
- * Items of the memcached protocol: strings of database 0 with 32 bits of flags (their tag) and a version (the stamp of their last
- * write), and what its commands do to them (memcached, doc/protocol.txt). What is no string is no item: reads do not find it, and
- * "set" and "replace" overwrite it.
+ * Items of the memcached protocol: strings of database 0 with 32 bits of flags (their tag) and a
+ * version (the stamp of their last write), and what its commands do to them (memcached,
+ * doc/protocol.txt). What is no string is no item: reads do not find it, and "set" and "replace"
+ * overwrite it.
  */
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import type { Database, Entry, Key } from "./database.ts";
@@ -10,8 +11,9 @@ import type { EmbeddedStore } from "./embedded-store.ts";
 export type StoreMode = "set" | "add" | "replace" | "append" | "prepend";
 
 /**
- * What is done to one item. `exptime`: seconds, as the protocol has them: 0 never, up to 30 days from now, beyond that since 1970,
- * negative at once. `cas`: nothing is done unless this is the version of the item.
+ * What is done to one item. `exptime`: seconds, as the protocol has them: 0 never, up to 30 days
+ * from now, beyond that since 1970, negative at once. `cas`: nothing is done unless this is the
+ * version of the item.
  */
 export type ItemOperation =
   | { readonly do: "read" }
@@ -52,8 +54,9 @@ export interface Item {
 }
 
 /**
- * How an operation ended. "done": as asked; "exists": the item has another version; "refused": add of what is there, replace, append
- * and prepend of what is not; "tooLarge": the value would be longer than allowed.
+ * How an operation ended. "done": as asked; "exists": the item has another version; "refused": add
+ * of what is there, replace, append and prepend of what is not; "tooLarge": the value would be
+ * longer than allowed.
  */
 export type ItemStatus = "done" | "exists" | "missing" | "refused" | "notANumber" | "tooLarge";
 
@@ -96,7 +99,10 @@ export function runItem(
   }
 }
 
-/** When an item expires, in ms since the epoch: 0 never, 1 for what has expired already. `now` in ms since the epoch. */
+/**
+ * When an item expires, in ms since the epoch: 0 never, 1 for what has expired already. `now` in ms
+ * since the epoch.
+ */
 export function expiryOfExptime(exptime: number, now: number): number {
   if (exptime === 0) return 0;
   if (exptime < 0) return EXPIRED;
@@ -206,7 +212,10 @@ function count(
   return write(store, database, key, fromLatin1(String(next)), database.tag(entry), expiry);
 }
 
-/** The number that a value is; undefined for what is none. Spaces may follow it, as memcached leaves them when it counts down. */
+/**
+ * The number that a value is; undefined for what is none. Spaces may follow it, as memcached leaves
+ * them when it counts down.
+ */
 function numberOf(database: Database, entry: Entry): bigint | undefined {
   const length = database.length(entry);
   if (length === 0 || length > MAX_DIGITS + 1) return undefined;

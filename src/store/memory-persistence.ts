@@ -1,4 +1,7 @@
-/** A Persistence that is lost with its process: for nodes that keep nothing, for tests, and as the disks of the simulator. */
+/**
+ * A Persistence that is lost with its process: for nodes that keep nothing, for tests, and as the
+ * disks of the simulator.
+ */
 import { compareBytes } from "../base/compare-bytes.ts";
 import { RingletError } from "../base/errors.ts";
 import type { Change, Entry, Persistence, ScanLimits } from "./persistence.ts";

@@ -1,24 +1,30 @@
 /**
- * Where a node keeps what must outlive its process: ordered entries of bytes, changed in batches that are there whole or not at all.
- * Records, hints, stamp ceilings and logs lie in it side by side, each in its own area. Nothing is read back while a node serves but
- * what it does not hold in memory, so the interface is small enough for a file of LMDB, a Durable Object's storage and Deno KV.
+ * Where a node keeps what must outlive its process: ordered entries of bytes, changed in batches
+ * that are there whole or not at all. Records, hints, stamp ceilings and logs lie in it side by
+ * side, each in its own area. Nothing is read back while a node serves but what it does not hold in
+ * memory, so the interface is small enough for a file of LMDB, a Durable Object's storage and Deno
+ * KV.
  */
 
 export interface Persistence {
   /** The value of a key; undefined: there is none. */
   get(key: Uint8Array): Promise<Uint8Array | undefined>;
   /**
-   * Entries in the order of their keys (compareBytes()), from `from` on and below `to`: at most `limits.entries`, and
-   * no more after those that come to `limits.bytes`; so at least one where there is one. Their bytes stay as they are.
+   * Entries in the order of their keys (compareBytes()), from `from` on and below `to`: at most
+   * `limits.entries`, and no more after those that come to `limits.bytes`; so at least one where
+   * there is one. Their bytes stay as they are.
    */
   scan(from: Uint8Array, to: Uint8Array, limits?: ScanLimits): Promise<readonly Entry[]>;
   /**
-   * Makes changes, all of them or none, behind those of earlier calls. Resolves when they outlive the process; with `sync`, when they
-   * outlive a loss of power. The bytes must not change until then. Rejects with RingletError DISK_FULL or DISK_FAILED: then nothing
-   * of them was done.
+   * Makes changes, all of them or none, behind those of earlier calls. Resolves when they outlive
+   * the process; with `sync`, when they outlive a loss of power. The bytes must not change until
+   * then. Rejects with RingletError DISK_FULL or DISK_FAILED: then nothing of them was done.
    */
   write(changes: readonly Change[], sync: boolean): Promise<void>;
-  /** Resolves when all that has been written outlives a loss of power. Rejects with RingletError DISK_FAILED. */
+  /**
+   * Resolves when all that has been written outlives a loss of power. Rejects with RingletError
+   * DISK_FAILED.
+   */
   sync(): Promise<void>;
   /** Bytes that it takes where it is kept, about. */
   usedBytes(): Promise<number>;
@@ -53,7 +59,10 @@ export const AREA = {
   memberSums: 0x03,
   /** Libraries of functions in Lua. */
   functions: 0x04,
-  /** Who the members are and what they own, where that has changed since they were configured, and votes on it. */
+  /**
+   * Who the members are and what they own, where that has changed since they were configured, and
+   * votes on it.
+   */
   topology: 0x05,
   /** The table's records, and the journal of what has changed since they were written. */
   records: 0x10,

@@ -1,4 +1,5 @@
-// Records of the kernel's table as they are, tombstones and expired ones too, and the stamps of the table.
+// Records of the kernel's table as they are, tombstones and expired ones too, and the stamps of the
+// table.
 
 import { RECORD, TAG_BYTES } from "./kernel/kernel.ts";
 import { OLDEST, type Stamp, stampFrom } from "./replication/stamp.ts";
@@ -44,7 +45,10 @@ export function isTagged(store: Table, entry: Entry): boolean {
   return (flagsOf(store, entry) & (RECORD.tagged | RECORD.object)) === RECORD.tagged;
 }
 
-/** The bytes of a string's record with its tag behind them, as frames carry them: valid until the next write. */
+/**
+ * The bytes of a string's record with its tag behind them, as frames carry them: valid until the
+ * next write.
+ */
 export function bodyAt(store: Table, entry: Entry): Uint8Array<ArrayBuffer> {
   const value = valueAt(store, entry);
   if (!isTagged(store, entry)) return value;

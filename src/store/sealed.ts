@@ -1,11 +1,11 @@
 /**
- * Values of a Persistence with a checksum of their own, which holds their key, too: one that has changed is found, and one that lies under
- * another key.
+ * Values of a Persistence with a checksum of their own, which holds their key, too: one that has
+ * changed is found, and one that lies under another key.
  *
  *   the value   u32 MARK   u32 CRC-32 of the key and the value
  *
- * Who reads fields one after the other, as releases did that know of no checksum, passes over these eight bytes; what those have written has
- * none, and is taken as it is.
+ * Who reads fields one after the other, as releases did that know of no checksum, passes over these
+ * eight bytes; what those have written has none, and is taken as it is.
  */
 import { crc32 } from "../base/crc32.ts";
 import type { FieldWriter } from "../base/fields.ts";

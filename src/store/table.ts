@@ -1,4 +1,5 @@
-// What a database works with: the kernel's table, the objects of the host, and how entries and keys are named.
+// What a database works with: the kernel's table, the objects of the host, and how entries and keys
+// are named.
 
 import type { KernelExports } from "./kernel/kernel.ts";
 import type { TypesKernelExports } from "./kernel/kernel-types.ts";
@@ -7,10 +8,16 @@ import type { RecordLayout } from "./kernel/record-layout.ts";
 import type { ObjectRegistry } from "./objects/objects.ts";
 import type { Journal } from "./replication/journal.ts";
 
-/** Address of a live entry's record in linear memory; 0 for none. Valid until the next write of any kind. */
+/**
+ * Address of a live entry's record in linear memory; 0 for none. Valid until the next write of any
+ * kind.
+ */
 export type Entry = number;
 
-/** A key where it lies in linear memory: an argument of the command, or scratch (EmbeddedStore.place). */
+/**
+ * A key where it lies in linear memory: an argument of the command, or scratch
+ * (EmbeddedStore.place).
+ */
 export interface Key {
   readonly pointer: number;
   readonly length: number;
@@ -22,9 +29,15 @@ export interface Table {
   readonly memory: KernelMemory;
   readonly records: RecordLayout;
   readonly objects: ObjectRegistry;
-  /** The kernel's collections, of a node that is alone; undefined: hashes are objects of the host, and there are no others. */
+  /**
+   * The kernel's collections, of a node that is alone; undefined: hashes are objects of the host,
+   * and there are no others.
+   */
   readonly types: TypesKernelExports | undefined;
-  /** Whether it is one of several replicas: removals leave tombstones, and hashes are StampedHashObjects. */
+  /**
+   * Whether it is one of several replicas: removals leave tombstones, and hashes are
+   * StampedHashObjects.
+   */
   readonly replicated: boolean;
   /** Notes what is changed while it is active. */
   readonly journal: Journal;

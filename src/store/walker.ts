@@ -1,6 +1,9 @@
 /** Bits of a cursor that say where a walk goes on: a hash of the table, a place in a hash. */
 const PLACE = 2 ** 32;
-/** Names of walkers: cursors stay below 2^53, because many clients keep them as floating-point numbers. */
+/**
+ * Names of walkers: cursors stay below 2^53, because many clients keep them as floating-point
+ * numbers.
+ */
 const NAMES = 2 ** 21;
 /** Short names keep cursors below 10^14: Lua's `tostring` and `cjson` write only 14 digits. */
 const SHORT_NAMES = Math.floor(10 ** 14 / PLACE);
@@ -8,9 +11,10 @@ const SHORT_NAMES = Math.floor(10 ** 14 / PLACE);
 const MIN_RUNS = 100;
 
 /**
- * Who leads clients through keys or fields, some at a time (SCAN, HSCAN …). The order is the walker's own: another member of a ring
- * has another one, and so has the same node after a restart. So a cursor says whose it is, and one of somebody else begins anew: what
- * is there all the time may then be told twice, and is never left out.
+ * Who leads clients through keys or fields, some at a time (SCAN, HSCAN …). The order is the
+ * walker's own: another member of a ring has another one, and so has the same node after a restart.
+ * So a cursor says whose it is, and one of somebody else begins anew: what is there all the time
+ * may then be told twice, and is never left out.
  *
  *   cursor   0 to 31 the place   32 to 52 the name: 1 + the member + the number of members × what tells its runs apart
  */
@@ -22,8 +26,9 @@ export class Walker {
   readonly #isNameless: () => boolean;
 
   /**
-   * `run`: differs from run to run; `member`: of so many, by its number. `isNameless`: whether cursors are places alone, as with members of
-   * a release that takes a name for a place: they would begin each walk anew.
+   * `run`: differs from run to run; `member`: of so many, by its number. `isNameless`: whether
+   * cursors are places alone, as with members of a release that takes a name for a place: they
+   * would begin each walk anew.
    */
   constructor(run: number, member = 0, members = 1, isNameless = () => false) {
     const nameAmong = (runs: number) => 1 + member + members * (run % runs);

@@ -55,7 +55,10 @@ const SILENT_MS = 2;
 const BUSY_SILENT_MS = 6;
 /** The number of such waits after which deferred entries and commits are sent even under load. */
 const MOST_SILENCES = 4;
-/** The Raft limits for this host. Holding entries back is safe because the host calls sendDeferred(). */
+/**
+ * The Raft limits for this host. Holding entries back is safe because the host calls
+ * sendDeferred().
+ */
 export const LIMITS = { maxHeldBytes: 192 * 1024 };
 /** The default of LogHostParts.maxLogBytes for a member without a disk. */
 const MAX_LOG_BYTES = 64 * 1024 * 1024;

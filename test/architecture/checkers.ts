@@ -1,12 +1,15 @@
-// The simulator's checkers share no code with what they check: a mistake in a shared rule would make both wrong in the same way. They
-// state for themselves what a level promises and which commands look at nothing, and name no types of the engine either.
+// The simulator's checkers share no code with what they check: a mistake in a shared rule would
+// make both wrong in the same way. They state for themselves what a level promises and which
+// commands look at nothing, and name no types of the engine either.
 import { importedFile, isErased } from "./layers.ts";
 import { type Source, type Violation, violation } from "./source.ts";
 
 /** Where checkers are. */
 const CHECKERS = ["sim/checkers/", "sim/group/linearizable.ts"];
 
-/** What the files that checkers use may run, besides the simulator's own code: how bytes are text. */
+/**
+ * What the files that checkers use may run, besides the simulator's own code: how bytes are text.
+ */
 const SHARED: ReadonlySet<string> = new Set(["base/latin1.ts"]);
 
 /** Checks what checkers import, and what is run of that, however far behind it. */

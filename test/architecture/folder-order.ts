@@ -1,4 +1,5 @@
-// The order of the folders inside a layer: each imports from itself and from those before it, types too.
+// The order of the folders inside a layer: each imports from itself and from those before it, types
+// too.
 import { importedFile } from "./layers.ts";
 import { type Source, type Violation, violation } from "./source.ts";
 

@@ -1,9 +1,13 @@
-// What a neutral layer may use of the global scope: ECMAScript and the few web interfaces that every runtime has, and
-// of those nothing that reads a clock, draws a random number or arms a timer.
+// What a neutral layer may use of the global scope: ECMAScript and the few web interfaces that
+// every runtime has, and of those nothing that reads a clock, draws a random number or arms a
+// timer.
 import { isNeutral } from "./layers.ts";
 import { isSyntax, type ParsedSource, type Syntax, type Violation, violation } from "./source.ts";
 
-/** Values of the global scope that a neutral layer may name. Everything else is refused, known or not. */
+/**
+ * Values of the global scope that a neutral layer may name. Everything else is refused, known or
+ * not.
+ */
 const NEUTRAL_VALUES: ReadonlySet<string> = new Set([
   ...["Object", "Array", "String", "Number", "Boolean", "BigInt", "Symbol", "RegExp", "JSON"],
   ...["Map", "Set", "WeakMap", "WeakSet", "WeakRef", "FinalizationRegistry", "Promise", "Iterator"],
@@ -25,7 +29,9 @@ const NEUTRAL_MEMBERS: Readonly<Record<string, (member: string) => boolean>> = {
   AbortSignal: (member) => member === "any" || member === "abort",
 };
 
-/** Types that only one platform declares. Other types cost nothing at run time and are left alone. */
+/**
+ * Types that only one platform declares. Other types cost nothing at run time and are left alone.
+ */
 const PLATFORM_TYPES: ReadonlySet<string> = new Set([
   ...["Buffer", "NodeJS", "Deno", "Bun", "Window", "Document", "Navigator", "Console"],
   ...["HTMLElement", "Element", "WebSocket", "Worker", "Storage", "Performance", "Location"],
@@ -60,7 +66,10 @@ export function checkGlobals(source: ParsedSource): Violation[] {
   return found;
 }
 
-/** Checks one use of Math, Date or AbortSignal; anything but naming an allowed member is refused, an alias too. */
+/**
+ * Checks one use of Math, Date or AbortSignal; anything but naming an allowed member is refused, an
+ * alias too.
+ */
 function checkUse(source: ParsedSource, at: Syntax, name: string): string | undefined {
   const parent = source.parents.get(at)!;
   if (name === "Date" && parent.type === "NewExpression" && parent.callee === at) {

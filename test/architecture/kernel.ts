@@ -1,4 +1,5 @@
-// The order of assembly/: from memory to the commands, the ring and feed(), and no cycle of files but the one that is named here.
+// The order of assembly/: from memory to the commands, the ring and feed(), and no cycle of files
+// but the one that is named here.
 import type { FolderOrder } from "./folder-order.ts";
 import { importedFile } from "./layers.ts";
 import { parseImports, readSources, type Source } from "./source.ts";
@@ -52,8 +53,9 @@ export const KERNEL_ORDER: FolderOrder = {
 };
 
 /**
- * Files that may need each other. A decision about a slot may open another one: a write that was refused is sent again, a read repairs a
- * replica, and what follows a write waits for it. Those decide the first slot in turn, so the four are one recursive rule.
+ * Files that may need each other. A decision about a slot may open another one: a write that was
+ * refused is sent again, a read repairs a replica, and what follows a write waits for it. Those
+ * decide the first slot in turn, so the four are one recursive rule.
  */
 const ONE_RULE: ReadonlySet<string> = new Set([
   "kernel/ring/replica/answers.ts",
@@ -62,7 +64,10 @@ const ONE_RULE: ReadonlySet<string> = new Set([
   "kernel/ring/waiting/superseded-writes.ts",
 ]);
 
-/** All files below assembly/, as the rules on imports read them: decorators are left out, and imports have their ending. */
+/**
+ * All files below assembly/, as the rules on imports read them: decorators are left out, and
+ * imports have their ending.
+ */
 export function readAssembly(folder: string): Source[] {
   return [...readSources(folder, parseAssembly)];
 }

@@ -1,5 +1,5 @@
-// The layer table of ARCHITECTURE.md, and the rules on imports: a layer imports only from layers above it, neutral
-// layers import nothing of a platform, and no imports form a cycle.
+// The layer table of ARCHITECTURE.md, and the rules on imports: a layer imports only from layers
+// above it, neutral layers import nothing of a platform, and no imports form a cycle.
 import { posix } from "node:path";
 import { type Import, isSyntax, type Source, type Violation, violation } from "./source.ts";
 

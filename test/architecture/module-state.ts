@@ -1,5 +1,5 @@
-// No module keeps state: two nodes in one process must not meet. What a module declares outside of functions and
-// instances stays as it was when the module had been loaded.
+// No module keeps state: two nodes in one process must not meet. What a module declares outside of
+// functions and instances stays as it was when the module had been loaded.
 import { isSyntax, type ParsedSource, type Syntax, type Violation, violation } from "./source.ts";
 
 /** Collections that are made to be changed, unless their declared type says that nobody does. */

@@ -1,4 +1,5 @@
-// A source file as the architecture rules see it: its syntax tree, its imports, and where each line is.
+// A source file as the architecture rules see it: its syntax tree, its imports, and where each line
+// is.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { analyze, type ScopeManager } from "@typescript-eslint/scope-manager";
@@ -12,7 +13,10 @@ export interface Syntax {
   readonly [key: string]: unknown;
 }
 
-/** A module specifier and the place that names it: import, export … from, import(), or a type `import("…")`. */
+/**
+ * A module specifier and the place that names it: import, export … from, import(), or a type
+ * `import("…")`.
+ */
 export interface Import {
   /** undefined when it is not a literal, as in `import(name)`. */
   readonly specifier: string | undefined;
@@ -26,11 +30,16 @@ export interface Source {
   readonly imports: readonly Import[];
 }
 
-/** A source with its syntax tree. A tree is large: rules on one file look at it at once, and it is dropped before the next one is read. */
+/**
+ * A source with its syntax tree. A tree is large: rules on one file look at it at once, and it is
+ * dropped before the next one is read.
+ */
 export interface ParsedSource extends Source {
   /** Names, and what is in front of a member's name, each with the node that it is in. */
   readonly parents: ReadonlyMap<Syntax, Syntax>;
-  /** The nodes that rules look for by their type, and declarations of what another module brings. */
+  /**
+   * The nodes that rules look for by their type, and declarations of what another module brings.
+   */
   readonly marked: readonly Syntax[];
   readonly scopes: ScopeManager;
   /** What stands outside of all others. */
@@ -49,10 +58,14 @@ const MARKED: ReadonlySet<string> = new Set([
   ...["TSModuleDeclaration", "MetaProperty", "PropertyDefinition"],
 ]);
 
-/** Parses one file. Throws on a syntax error: rules must never pass because a file could not be read. */
+/**
+ * Parses one file. Throws on a syntax error: rules must never pass because a file could not be
+ * read.
+ */
 export function parseSource(path: string, text: string): ParsedSource {
   const { program, imports, parents, marked } = parse(path, text);
-  // With no library declared, whatever the file does not declare itself is a reference "through" the global scope.
+  // With no library declared, whatever the file does not declare itself is a reference "through"
+  // the global scope.
   const scopes = analyze(program as never, { sourceType: "module", lib: [] });
   const statements = program.body as readonly Syntax[];
   return { path, text, imports, parents, marked, scopes, statements };
@@ -73,7 +86,8 @@ function parse(path: string, text: string) {
   walk(root, (node, parent) => {
     if (parent !== undefined && WITH_PARENT.has(node.type)) parents.set(node, parent);
     if (MARKED.has(node.type) || node.declare === true) marked.push(node);
-    // All that analyze() asks ranges of: names, and bodies of functions. With them, the parser tells a third more.
+    // All that analyze() asks ranges of: names, and bodies of functions. With them, the parser
+    // tells a third more.
     if (node.type === "Identifier") addRange(node);
     if (isSyntax(node.body)) addRange(node.body);
     const specifier = importedBy(node);

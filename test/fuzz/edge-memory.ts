@@ -1,6 +1,7 @@
 /**
- * An instance of codec.wasm whose memory never grows, with the input at its very end: one byte read too many is a trap. The same
- * input is also placed inside, between bytes that look like more of it, where one byte too many would change the answer.
+ * An instance of codec.wasm whose memory never grows, with the input at its very end: one byte read
+ * too many is a trap. The same input is also placed inside, between bytes that look like more of
+ * it, where one byte too many would change the answer.
  */
 import type { CodecMemoryExports } from "../../src/codec/instance.ts";
 import { loadModule } from "../../src/runtime/node/wasm-file.ts";
@@ -65,8 +66,9 @@ export class EdgeMemory<Exports> {
   }
 
   /**
-   * Calls `index` with the input at the end and inside, and throws a Mismatch unless it wrote the same both times, nothing at or
-   * behind `capacity` words, and nothing around the input. Word `usedAt` of what it writes says how many words it has written.
+   * Calls `index` with the input at the end and inside, and throws a Mismatch unless it wrote the
+   * same both times, nothing at or behind `capacity` words, and nothing around the input. Word
+   * `usedAt` of what it writes says how many words it has written.
    */
   compare(
     input: Uint8Array,

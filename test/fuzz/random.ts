@@ -1,4 +1,7 @@
-/** The random numbers of the fuzzer: xoshiro128** (Blackman and Vigna), in 32-bit operations only, seeded by splitmix32. */
+/**
+ * The random numbers of the fuzzer: xoshiro128** (Blackman and Vigna), in 32-bit operations only,
+ * seeded by splitmix32.
+ */
 export class Random {
   #a = 0;
   #b = 0;

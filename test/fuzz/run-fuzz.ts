@@ -3,7 +3,10 @@ import { FuzzBuffer } from "./fuzz-buffer.ts";
 import { Random } from "./random.ts";
 import { Coverage, type FuzzTarget, toHex } from "./target.ts";
 
-/** Most bytes that the codec's memory may have after inputs of up to 512 KiB: the input, and what an index of it takes. */
+/**
+ * Most bytes that the codec's memory may have after inputs of up to 512 KiB: the input, and what an
+ * index of it takes.
+ */
 export const FUZZ_MEMORY_BYTES = 8 * 1024 * 1024;
 
 /** Below so many inputs nothing is said about what was not covered. */
@@ -15,7 +18,10 @@ export interface FuzzResult {
   readonly inputs: number;
   readonly coverage: Coverage;
   readonly seconds: number;
-  /** What is wrong: mismatches with what repeats them, uncovered states and codes, memory. Empty when all is well. */
+  /**
+   * What is wrong: mismatches with what repeats them, uncovered states and codes, memory. Empty
+   * when all is well.
+   */
   readonly failures: readonly string[];
 }
 
@@ -68,7 +74,10 @@ export function runFuzz(target: FuzzTarget, inputs: number, seed: number): FuzzR
   };
 }
 
-/** The results as a table: parser, inputs, states covered of all, codes covered of all, inputs per second. */
+/**
+ * The results as a table: parser, inputs, states covered of all, codes covered of all, inputs per
+ * second.
+ */
 export function fuzzReport(results: readonly FuzzResult[]): string {
   const rows = [["parser", "inputs", "states", "error codes", "inputs/s"]];
   for (const { target, inputs, coverage, seconds } of results) {

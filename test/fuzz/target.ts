@@ -4,15 +4,18 @@ import type { Random } from "./random.ts";
 
 export interface FuzzTarget {
   readonly name: string;
-  /** States of the parser, kinds of messages, and outcomes: each must have been seen at the end of a run. */
+  /**
+   * States of the parser, kinds of messages, and outcomes: each must have been seen at the end of a
+   * run.
+   */
   readonly states: readonly string[];
   /** Codes of errors: each must have been seen too. */
   readonly codes: readonly string[];
   /** Writes an input. */
   generate(random: Random, out: FuzzBuffer): void;
   /**
-   * Compares the parser with the slow one on `input`, and throws a Mismatch. Whatever else it chooses (limits, cuts) it chooses by
-   * `variant`, so that input and variant repeat it.
+   * Compares the parser with the slow one on `input`, and throws a Mismatch. Whatever else it
+   * chooses (limits, cuts) it chooses by `variant`, so that input and variant repeat it.
    */
   check(input: Uint8Array, variant: number, coverage: Coverage): void;
   /** Bytes that the memory of the instance behind the typed face has now. */

@@ -1,4 +1,5 @@
-// examples/browser-presence in tabs of Chromium, of which one sleeps: its timers stop, and its connection dies without a word.
+// examples/browser-presence in tabs of Chromium, of which one sleeps: its timers stop, and its
+// connection dies without a word.
 import { createReadStream } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

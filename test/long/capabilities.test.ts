@@ -1,4 +1,5 @@
-// Programs on other runtimes, with the package as its users get it, agree with one on Node.js on what they can do.
+// Programs on other runtimes, with the package as its users get it, agree with one on Node.js on
+// what they can do.
 import { copyFileSync, cpSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";

@@ -1,6 +1,6 @@
 /**
- * Replicas that run random commands and hear of one another's effects in any order, late, and more than once: in the end all are
- * equal, down to what no client sees.
+ * Replicas that run random commands and hear of one another's effects in any order, late, and more
+ * than once: in the end all are equal, down to what no client sees.
  */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../src/base/latin1.ts";
@@ -13,7 +13,9 @@ import { START_MS } from "../unit/store/store-under-test.ts";
 const KEYS = ["a", "b", "c", "d"] as const;
 const FIELDS = ["f", "g", "h"] as const;
 
-/** A command that changes something, as often as not a hash. `ttlMs`: what keys are given to live. */
+/**
+ * A command that changes something, as often as not a hash. `ttlMs`: what keys are given to live.
+ */
 function anyWrite(random: RandomSource, ttlMs: number): Argument[] {
   const key = random.pick(KEYS);
   const field = random.pick(FIELDS);
@@ -92,7 +94,10 @@ class Cluster {
     }
   }
 
-  /** Gives some replica a frame, which may be any of those that wait for it, or one that it has been given before. */
+  /**
+   * Gives some replica a frame, which may be any of those that wait for it, or one that it has been
+   * given before.
+   */
   deliver(): void {
     const node = this.#random.below(this.replicas.length);
     const queue = this.#waiting[node]!;

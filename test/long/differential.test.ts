@@ -1,6 +1,7 @@
 /**
- * Random commands, the same to redis-server and to what answers like it: every reply must be equal to the byte, but where
- * order, chance or a clock decide, and so must be what the keys hold in the end. RINGLET_SEED replays a run, RINGLET_ROUNDS makes it longer.
+ * Random commands, the same to redis-server and to what answers like it: every reply must be equal
+ * to the byte, but where order, chance or a clock decide, and so must be what the keys hold in the
+ * end. RINGLET_SEED replays a run, RINGLET_ROUNDS makes it longer.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { breadth } from "../breadth.ts";

@@ -1,4 +1,7 @@
-/** Histories of groups under faults, as the simulator draws them: `npm run histories` runs many more. raft/rules.test.ts has the rules that chance finds seldom. */
+/**
+ * Histories of groups under faults, as the simulator draws them: `npm run histories` runs many
+ * more. raft/rules.test.ts has the rules that chance finds seldom.
+ */
 import { afterAll, describe, expect, it } from "vitest";
 import { runGroup } from "../../src/sim/group/group-run.ts";
 import { runGroupInMemory } from "../../src/sim/group/memory-run.ts";

@@ -1,4 +1,5 @@
-// The built package as its users get it: what is in it, and the same smoke test of it in every runtime that it names.
+// The built package as its users get it: what is in it, and the same smoke test of it in every
+// runtime that it names.
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -211,7 +212,8 @@ describe("the package", () => {
   it.each([
     ["the codec", "browser", 26_000, ['{ loadCodec } from "ringlet/codec"']],
     ["the codec", "workerd", 26_000, ['{ loadCodec } from "ringlet/codec"']],
-    // Without the ring, which a node that is alone does not need, and each with its own kernel only.
+    // Without the ring, which a node that is alone does not need, and each with its own kernel
+    // only.
     ["a node in a Durable Object", "workerd", 262_000, ['{ nodeObject } from "ringlet/workers"']],
     [
       "a member in a Durable Object",

@@ -1,6 +1,6 @@
 /**
- * Packages that are built on Redis, as programs use them, on a strict cluster whose members are killed. Their own clients connect, one to each
- * member.
+ * Packages that are built on Redis, as programs use them, on a strict cluster whose members are
+ * killed. Their own clients connect, one to each member.
  */
 import { once } from "node:events";
 import { existsSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Nodes on Deno and Bun, from the package as its users get it: in a ring with one on Node.js, and in the examples.
+// Nodes on Deno and Bun, from the package as its users get it: in a ring with one on Node.js, and
+// in the examples.
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, onTestFailed, onTestFinished } from "vitest";
 import {

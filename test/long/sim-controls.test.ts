@@ -1,4 +1,5 @@
-// Negative controls: checkers that find nothing prove nothing unless they find what is broken on purpose.
+// Negative controls: checkers that find nothing prove nothing unless they find what is broken on
+// purpose.
 import { describe, expect, it } from "vitest";
 import { type RunOptions, type RunReport, runSimulation } from "../../src/sim/run.ts";
 import { SABOTAGES, type Sabotage } from "../../src/sim/sabotage.ts";

@@ -1,4 +1,7 @@
-/** Many histories of strict databases under faults, and rules that are broken on purpose: some of the same histories must show each. */
+/**
+ * Many histories of strict databases under faults, and rules that are broken on purpose: some of
+ * the same histories must show each.
+ */
 import { afterAll, describe, expect, it } from "vitest";
 import { type Logger, SILENT } from "../../src/base/logger.ts";
 import { CrossDatabaseGuard } from "../../src/engine/cross-database-guard.ts";
@@ -182,7 +185,10 @@ describe("show that", () => {
   });
 });
 
-/** Whether a member that starts again votes for another one in the same term. Histories hardly ever show it: leases forbid most such votes, too. */
+/**
+ * Whether a member that starts again votes for another one in the same term. Histories hardly ever
+ * show it: leases forbid most such votes, too.
+ */
 async function votesTwice(Store: typeof StrictStore): Promise<boolean> {
   const disk = new SimDisk(new Random("votes"));
   const persistence = new MemoryPersistence();

@@ -1,4 +1,5 @@
-// The examples of docs/testing.md, by the runners that they are for. Each ends by itself: the node has left nothing behind.
+// The examples of docs/testing.md, by the runners that they are for. Each ends by itself: the node
+// has left nothing behind.
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,6 +1,8 @@
 /**
- * Random commands on all types (a million for breadth), the same to redis-server, or valkey-server, and to a node that is alone: every reply must be equal to the
- * byte, but where order or chance decide. The commands are always the same ones; RINGLET_SEED takes others, RINGLET_ROUNDS more of them.
+ * Random commands on all types (a million for breadth), the same to redis-server, or valkey-server,
+ * and to a node that is alone: every reply must be equal to the byte, but where order or chance
+ * decide. The commands are always the same ones; RINGLET_SEED takes others, RINGLET_ROUNDS more of
+ * them.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { breadth } from "../breadth.ts";

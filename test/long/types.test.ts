@@ -1,4 +1,5 @@
-// A strict program of a new project compiles with the package's types, without skipLibCheck and without types of Node.js.
+// A strict program of a new project compiles with the package's types, without skipLibCheck and
+// without types of Node.js.
 import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,14 +1,17 @@
 /**
  * Derives the tables of assembly/codec/aes-tables.ts from the definition of AES.
  *
- * A byte is seen as an element of GF(16)[z] / (z² + z + 1/a), where GF(16) = GF(2)[t] / (t⁴ + t + 1): x = a·i·z + k. The kernel
- * keeps i in the high nibble and k in the low one. With j = i + k and 1/0 = ∞, 1/∞ = 0,
+ * A byte is seen as an element of GF(16)[z] / (z² + z + 1/a), where GF(16) = GF(2)[t] / (t⁴ + t +
+ * 1): x = a·i·z + k. The kernel keeps i in the high nibble and k in the low one. With j = i + k and
+ * 1/0 = ∞, 1/∞ = 0,
  *
  *   p = 1 / (1/(1/i + a/k) + j) = (k + a·i) / N        q = 1 / (1/(1/j + a/k) + i) = (k + a·j) / N        N = k² + a·i·k + a·i²
  *
- * where N is the norm of x, so that 1/x = (p + (p + q)/a)·z + p is linear in p and q: inversion in GF(256) takes only tables of 16
- * entries, and every linear map that follows it can be folded into the last two of them, one for p and one for q. It holds for
- * a ≠ 1 with an irreducible z² + z + 1/a; this takes the smallest such a, and the smallest root of the AES polynomial as the image of x.
+ * where N is the norm of x, so that 1/x = (p + (p + q)/a)·z + p is linear in p and q: inversion in
+ * GF(256) takes only tables of 16 entries, and every linear map that follows it can be folded into
+ * the last two of them, one for p and one for q. It holds for a ≠ 1 with an irreducible z² + z +
+ * 1/a; this takes the smallest such a, and the smallest root of the AES polynomial as the image of
+ * x.
  */
 
 const INFINITY = 0x80;

@@ -1,4 +1,7 @@
-/** AES-128 as FIPS 197 writes it, over the S-box computed from its definition: the slow twin of the kernel's. */
+/**
+ * AES-128 as FIPS 197 writes it, over the S-box computed from its definition: the slow twin of the
+ * kernel's.
+ */
 import { sbox } from "./aes-tables.ts";
 
 const SBOX = Array.from({ length: 256 }, (_, byte) => sbox(byte));

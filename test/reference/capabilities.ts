@@ -1,4 +1,7 @@
-/** A second reader of CAP version 1, over a cursor that throws the code: slow, and in the order of the specification. */
+/**
+ * A second reader of CAP version 1, over a cursor that throws the code: slow, and in the order of
+ * the specification.
+ */
 
 export type SlowEntry = { name: string; values: number[][] };
 

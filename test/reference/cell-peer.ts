@@ -1,6 +1,7 @@
 /**
- * A program that has a replicated cell of text over one TCP connection, and knows of the protocol only bytes: it sends commands in RESP,
- * takes pushes of RESP 3, and does by itself what was done to the cell. It shares no code with src/.
+ * A program that has a replicated cell of text over one TCP connection, and knows of the protocol
+ * only bytes: it sends commands in RESP, takes pushes of RESP 3, and does by itself what was done
+ * to the cell. It shares no code with src/.
  */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";

@@ -1,4 +1,7 @@
-/** What the slow parsers share: bytes as text, and how a parser says that the input ends too early or is wrong. */
+/**
+ * What the slow parsers share: bytes as text, and how a parser says that the input ends too early
+ * or is wrong.
+ */
 
 /** Thrown where the input ends before the message does: it must have `needed` bytes at least. */
 export class Incomplete {
@@ -27,7 +30,10 @@ export interface SlowStream<Message> {
   readonly wanted: number;
 }
 
-/** Calls `read` for one message after the other. It returns the message and its end, throws Incomplete, or throws a code. */
+/**
+ * Calls `read` for one message after the other. It returns the message and its end, throws
+ * Incomplete, or throws a code.
+ */
 export function readAll<Message>(
   length: number,
   read: (at: number) => readonly [message: Message, end: number],

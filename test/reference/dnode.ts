@@ -1,4 +1,7 @@
-/** dnode frames read slowly: a regular expression for the header, and the other slow parsers for the payload's end. */
+/**
+ * dnode frames read slowly: a regular expression for the header, and the other slow parsers for the
+ * payload's end.
+ */
 import { Incomplete, latin1, type SlowStream } from "./cut.ts";
 import { readMemcachedReplies, readMemcachedRequests } from "./memcached.ts";
 import { readReplies } from "./resp-reply.ts";
@@ -154,7 +157,9 @@ function readFrame(
 /** Longest text up to the data, in bytes, or more. */
 const MAX_HEAD = 160;
 
-/** Whether all there is from `magic` on may be the beginning of the fields up to the data's length. */
+/**
+ * Whether all there is from `magic` on may be the beginning of the fields up to the data's length.
+ */
 function isCutHead(text: string, magic: number): boolean {
   if (text.length - magic > MAX_HEAD) return false;
   const fields = text.slice(magic + MAGIC.length).split(" ");
@@ -178,7 +183,9 @@ function statedLength(payload: Uint8Array, stated: number, max: number): number 
   return stated;
 }
 
-/** Where the request or reply in the payload ends. Nothing behind the longest payload is looked at. */
+/**
+ * Where the request or reply in the payload ends. Nothing behind the longest payload is looked at.
+ */
 function payloadLength(
   payload: Uint8Array,
   kind: "redis" | "memcached",

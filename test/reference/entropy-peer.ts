@@ -1,6 +1,6 @@
 /**
- * A program of another engine on the entropy channel: a sender and a receiver with nothing but node:net and node:crypto, which know the
- * format and none of our code.
+ * A program of another engine on the entropy channel: a sender and a receiver with nothing but
+ * node:net and node:crypto, which know the format and none of our code.
  */
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import { connect, createServer, type Socket } from "node:net";

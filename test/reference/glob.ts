@@ -1,6 +1,6 @@
 /**
- * Redis's glob patterns, by the book and slowly: a star tries every length. The check of src/store/commands/glob.ts. Bytes are
- * characters.
+ * Redis's glob patterns, by the book and slowly: a star tries every length. The check of
+ * src/store/commands/glob.ts. Bytes are characters.
  */
 export function matchesGlobSlowly(pattern: string, text: string): boolean {
   // Nothing but these fits an empty text: Redis does not look at a pattern then.

@@ -1,11 +1,17 @@
-/** MurmurHash3 x86_128 and x64_128 over BigInt, written from the published algorithm: the slow twins of the kernel's. */
+/**
+ * MurmurHash3 x86_128 and x64_128 over BigInt, written from the published algorithm: the slow twins
+ * of the kernel's.
+ */
 
 const u32 = (x: bigint) => x & 0xffffffffn;
 const u64 = (x: bigint) => x & 0xffffffffffffffffn;
 const rotl32 = (x: bigint, n: bigint) => u32((x << n) | (x >> (32n - n)));
 const rotl64 = (x: bigint, n: bigint) => u64((x << n) | (x >> (64n - n)));
 
-/** Little-endian words of `size` bytes; the last block is filled up with zero bytes, as the algorithm's tail amounts to. */
+/**
+ * Little-endian words of `size` bytes; the last block is filled up with zero bytes, as the
+ * algorithm's tail amounts to.
+ */
 function words(key: Uint8Array, size: number): bigint[][] {
   const perBlock = 16 / size;
   const blocks: bigint[][] = [];

@@ -1,5 +1,5 @@
-// A strict reader of OpenMetrics 1.0 text, after the specification's ABNF and its rules on families: it accepts nothing
-// that a scraper could stumble over, and throws with the line.
+// A strict reader of OpenMetrics 1.0 text, after the specification's ABNF and its rules on
+// families: it accepts nothing that a scraper could stumble over, and throws with the line.
 
 export interface ParsedFamily {
   readonly type: string;
@@ -97,7 +97,10 @@ function checkFamily(
   return { type, unit, help: unescaped(facts.get("HELP") ?? ""), samples };
 }
 
-/** Each set of labels must have ascending buckets up to +Inf that never fall, a count that is the last of them, and a sum. */
+/**
+ * Each set of labels must have ascending buckets up to +Inf that never fall, a count that is the
+ * last of them, and a sum.
+ */
 function checkHistogram(name: string, samples: readonly ParsedSample[]): void {
   const metrics = new Map<string, ParsedSample[]>();
   for (const sample of samples) {

@@ -1,4 +1,7 @@
-/** The slow parser of the data frames between nodes (assembly/kernel/ring/links/frames.ts), which says why bytes are no frame. */
+/**
+ * The slow parser of the data frames between nodes (assembly/kernel/ring/links/frames.ts), which
+ * says why bytes are no frame.
+ */
 import { Incomplete, latin1, readAll, type SlowStream } from "./cut.ts";
 
 export const WRITE = 0x10;

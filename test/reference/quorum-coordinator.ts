@@ -1,6 +1,7 @@
 /**
- * The rules of consistency, as a pure machine for one request on one key: answers of replicas in, decisions out. The kernel's
- * path follows the same rules over outboxes and slots, and a differential test holds the two equal.
+ * The rules of consistency, as a pure machine for one request on one key: answers of replicas in,
+ * decisions out. The kernel's path follows the same rules over outboxes and slots, and a
+ * differential test holds the two equal.
  */
 
 import { type ConsistencyLevel, neededReplicas } from "../../src/ring/quorum/levels.ts";
@@ -15,7 +16,9 @@ export interface Replica {
 }
 
 export interface CoordinatedRequest {
-  /** "effect": the outcome of a command that depends on what was there, run on this node at DC_ONE. */
+  /**
+   * "effect": the outcome of a command that depends on what was there, run on this node at DC_ONE.
+   */
   readonly kind: "read" | "blind" | "effect";
   readonly level: ConsistencyLevel;
   /** The replicas by datacenter, the coordinator's own first, each in the key's fixed order. */
@@ -23,15 +26,18 @@ export interface CoordinatedRequest {
   /** The coordinator, where it is one of the replicas. */
   readonly self: number | undefined;
   /**
-   * The coordinator has lost its memory, and may have acknowledged writes that it does not know of any more: at levels above DC_ONE
-   * it is no replica that holds this one as the newest.
+   * The coordinator has lost its memory, and may have acknowledged writes that it does not know of
+   * any more: at levels above DC_ONE it is no replica that holds this one as the newest.
    */
   readonly hasForgotten?: boolean;
   /** Of a write: its own. Of a read: of the record that the coordinator holds, OLDEST for none. */
   readonly stamp: Stamp;
 }
 
-/** What a replica says to a read or a write. A write here is a client's or a repair; `stamp` is the one that it carried. */
+/**
+ * What a replica says to a read or a write. A write here is a client's or a repair; `stamp` is the
+ * one that it carried.
+ */
 export type ReplicaAnswer =
   | { readonly to: "read"; readonly says: "equal" | "older" }
   | { readonly to: "read"; readonly says: "newer"; readonly stamp: Stamp }
@@ -49,7 +55,9 @@ export type ReplicaAnswer =
 export type Decision =
   /** Ask a replica whether it holds something newer than `stamp`. */
   | { readonly do: "read"; readonly from: number; readonly stamp: Stamp }
-  /** Send a replica the record with this stamp; `spread`: it passes it on to its whole datacenter. */
+  /**
+   * Send a replica the record with this stamp; `spread`: it passes it on to its whole datacenter.
+   */
   | {
       readonly do: "write";
       readonly to: number;
@@ -60,7 +68,9 @@ export type Decision =
   | { readonly do: "adopt"; readonly stamp: Stamp }
   /** Mint a stamp newer than `after`, and go on with restamped(). */
   | { readonly do: "restamp"; readonly after: Stamp }
-  /** Answer the client: of a read, with the record that has this stamp (OLDEST: nothing is there). */
+  /**
+   * Answer the client: of a read, with the record that has this stamp (OLDEST: nothing is there).
+   */
   | { readonly do: "reply"; readonly stamp: Stamp }
   /** Answer the error; `unknown`: the write may have been done. */
   | {
@@ -80,16 +90,20 @@ interface Group {
 /**
  * One request on one key.
  *
- * - N is what the topology names; who is up only decides whom we ask. Too few up: the request fails before anything is sent.
- * - A fence is the replica's own: it refuses reads while it has one. What the coordinator knows of it may be old, so it only
- *   decides who is asked first where one answer is enough.
- * - An acknowledgement says "I hold exactly this stamp". A replica that holds something newer says so, and is never counted.
- * - A replica that has lost its memory applies what comes, but acknowledges no write at or below the newest that it may have
- *   acknowledged before; to such a write it says "stale", or "failed" while it has not been told which that is.
- * - Blind writes are stamped again and sent anew when they are stale. What depends on the old value (an effect) is not: above
- *   DC_ONE it is no request of this kind, since the newest of a quorum is read before its command runs (executor.ts).
- * - A read answers the newest of all that it has heard, and repairs who holds less. At the safe levels the answer waits until a
- *   quorum holds it.
+ * - N is what the topology names; who is up only decides whom we ask. Too few up: the request fails
+ *   before anything is sent.
+ * - A fence is the replica's own: it refuses reads while it has one. What the coordinator knows of
+ *   it may be old, so it only decides who is asked first where one answer is enough.
+ * - An acknowledgement says "I hold exactly this stamp". A replica that holds something newer says
+ *   so, and is never counted.
+ * - A replica that has lost its memory applies what comes, but acknowledges no write at or below
+ *   the newest that it may have acknowledged before; to such a write it says "stale", or "failed"
+ *   while it has not been told which that is.
+ * - Blind writes are stamped again and sent anew when they are stale. What depends on the old value
+ *   (an effect) is not: above DC_ONE it is no request of this kind, since the newest of a quorum is
+ *   read before its command runs (executor.ts).
+ * - A read answers the newest of all that it has heard, and repairs who holds less. At the safe
+ *   levels the answer waits until a quorum holds it.
  */
 export class Coordination {
   readonly #request: CoordinatedRequest;
@@ -123,7 +137,10 @@ export class Coordination {
     this.#isSafe = level === "DC_SAFE_QUORUM" || level === "DC_EACH_SAFE_QUORUM";
   }
 
-  /** Whether the client has its answer. What a replica says later is still repaired, where the coordinator holds the record. */
+  /**
+   * Whether the client has its answer. What a replica says later is still repaired, where the
+   * coordinator holds the record.
+   */
   get isOver(): boolean {
     return this.#isOver;
   }
@@ -277,7 +294,8 @@ export class Coordination {
       this.#holders.add(self);
       decisions.push({ do: "adopt", stamp });
     }
-    // A replica passes on what is new to it to all others; who is none, to those that have said that they have less.
+    // A replica passes on what is new to it to all others; who is none, to those that have said
+    // that they have less.
     const behind = self === undefined ? [...this.#heard] : this.#everybodyUp();
     return [...decisions, ...this.#repair(behind.filter((id) => id !== from && id !== self))];
   }
@@ -302,7 +320,8 @@ export class Coordination {
       case "effect":
         return this.#decide();
       case "read":
-        // Something was written after the read began: who holds that cannot fall behind what is to be answered.
+        // Something was written after the read began: who holds that cannot fall behind what is to
+        // be answered.
         this.#holders.add(from);
         return this.#decide();
     }

@@ -1,6 +1,7 @@
 /**
- * A slow replica: what a node with one link answers to the frames that come over it, and what it holds afterwards. It states the
- * rules of assembly/kernel/ring/: the newest of (stamp, node) wins, whatever comes first.
+ * A slow replica: what a node with one link answers to the frames that come over it, and what it
+ * holds afterwards. It states the rules of assembly/kernel/ring/: the newest of (stamp, node) wins,
+ * whatever comes first.
  */
 import {
   ACKS,

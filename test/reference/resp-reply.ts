@@ -1,4 +1,6 @@
-/** RESP replies read slowly, by recursive descent, from redis-specifications' RESP2.md and RESP3.md. */
+/**
+ * RESP replies read slowly, by recursive descent, from redis-specifications' RESP2.md and RESP3.md.
+ */
 import type { RespEntry, RespValue } from "../../src/codec/resp-value.ts";
 import { Incomplete, latin1, readAll, type SlowStream } from "./cut.ts";
 

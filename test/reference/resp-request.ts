@@ -5,7 +5,9 @@ const MAX_LINE = 65536;
 const MAX_ARGUMENTS = 1024 * 1024;
 const MAX_BULK = 512 * 1024 * 1024;
 
-/** The commands of `bytes`, the empty ones included. Arguments are text of one character per byte. */
+/**
+ * The commands of `bytes`, the empty ones included. Arguments are text of one character per byte.
+ */
 export function readRequests(
   bytes: Uint8Array,
   unauthenticated = false,

@@ -1,6 +1,9 @@
 import { createClient } from "ringlet/web";
 
-/** What `ringlet/web` must do in every runtime, with a node whose web door is at `url`. Returns how many checks have passed. */
+/**
+ * What `ringlet/web` must do in every runtime, with a node whose web door is at `url`. Returns how
+ * many checks have passed.
+ */
 export async function smoke(url) {
   let checks = 0;
   const check = (is, expected) => {

@@ -1,6 +1,9 @@
 import { createNode } from "ringlet";
 
-/** What an edge node of `ringlet` must do in every runtime, with a member whose web door is at `connect`. Returns how many checks have passed. */
+/**
+ * What an edge node of `ringlet` must do in every runtime, with a member whose web door is at
+ * `connect`. Returns how many checks have passed.
+ */
 export async function smoke(connect) {
   let checks = 0;
   const check = (is, expected) => {

@@ -1,6 +1,9 @@
 // What a node does wherever it runs. It is copied beside an installed package.
 
-/** Checks createNode() of an entry point, alone and as three members at these ports. Returns how many checks have passed. */
+/**
+ * Checks createNode() of an entry point, alone and as three members at these ports. Returns how
+ * many checks have passed.
+ */
 export async function smoke(entry, ports) {
   const { createNode } = await import(entry);
   const host = "127.0.0.1";

@@ -1,5 +1,5 @@
-// Runs a bundled worker in workerd and prints what it answers. Arguments: the folder of miniflare's installation, the worker's
-// script, and the modules beside it that it imports.
+// Runs a bundled worker in workerd and prints what it answers. Arguments: the folder of miniflare's
+// installation, the worker's script, and the modules beside it that it imports.
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, join } from "node:path";

@@ -1,4 +1,7 @@
-/** Histories of groups over as many seeds as were asked for: RINGLET_HISTORIES (10,000 if not set) from RINGLET_HISTORIES_SEED (1) on. */
+/**
+ * Histories of groups over as many seeds as were asked for: RINGLET_HISTORIES (10,000 if not set)
+ * from RINGLET_HISTORIES_SEED (1) on.
+ */
 import { expect, it } from "vitest";
 import { runSeeds } from "./seeds.ts";
 

@@ -6,7 +6,10 @@ import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
-/** Exit codes of the processes that shared `runs` seeds from `seed` on. What they print goes to this process's output. */
+/**
+ * Exit codes of the processes that shared `runs` seeds from `seed` on. What they print goes to this
+ * process's output.
+ */
 export function runSeeds(
   program: string,
   { seed, runs }: { readonly seed: number; readonly runs: number },

@@ -1,6 +1,7 @@
 /**
- * The simulator over as many seeds as were asked for: RINGLET_SIM_RUNS (10,000 if not set) from RINGLET_SIM_SEED (1) on. It is the
- * program of `npm run sim`, which prints seed and commit of what fails.
+ * The simulator over as many seeds as were asked for: RINGLET_SIM_RUNS (10,000 if not set) from
+ * RINGLET_SIM_SEED (1) on. It is the program of `npm run sim`, which prints seed and commit of what
+ * fails.
  */
 import { expect, it } from "vitest";
 import { runSeeds } from "./seeds.ts";

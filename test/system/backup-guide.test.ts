@@ -6,7 +6,9 @@ import { until } from "./until.ts";
 
 const commandsOf = (heading: string) => blocksOf("docs/backup.md", heading)[0]!.text;
 
-/** Starts the nodes of a section and waits until they are ready. Returns a function that stops them. */
+/**
+ * Starts the nodes of a section and waits until they are ready. Returns a function that stops them.
+ */
 async function start(shell: PageShell, heading: string, size: number) {
   const output = await shell.start(`${commandsOf(heading)}jobs -p > pids; wait; echo all exited`);
   for (let n = 1; n <= size; n++) {

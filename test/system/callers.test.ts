@@ -1,4 +1,7 @@
-/** Many callers of one client, over real connections: whatever some of them ask for, each is told what is theirs. */
+/**
+ * Many callers of one client, over real connections: whatever some of them ask for, each is told
+ * what is theirs.
+ */
 import fc from "fast-check";
 import { Redis } from "ioredis";
 import {

@@ -1,4 +1,7 @@
-/** A cell on three nodes over TCP, as its users describe it, and beside a program that knows only its bytes. */
+/**
+ * A cell on three nodes over TCP, as its users describe it, and beside a program that knows only
+ * its bytes.
+ */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { type CellWriter, defineCell, utf8 } from "../../src/collections/collections.ts";
 import type { Node } from "../../src/runtime/node/create-node.ts";

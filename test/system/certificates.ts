@@ -1,4 +1,5 @@
-// Certificates for tests, made anew by openssl in a directory that goes with the test. No key is kept anywhere.
+// Certificates for tests, made anew by openssl in a directory that goes with the test. No key is
+// kept anywhere.
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

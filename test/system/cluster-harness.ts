@@ -1,4 +1,5 @@
-// Starts clusters of `ringlet serve` processes, and kills, pauses and restarts members of them. Every process ends with its test.
+// Starts clusters of `ringlet serve` processes, and kills, pauses and restarts members of them.
+// Every process ends with its test.
 import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:net";
@@ -54,7 +55,10 @@ export interface ClusterOptions {
   readonly secretOf?: (index: number) => string | undefined;
   /** What a member is told of the others, in place of where they stand. */
   readonly seedOf?: (seed: string) => string;
-  /** Do not end the members with the test that started them: for `beforeAll`, whose `afterAll` must stop() the cluster. */
+  /**
+   * Do not end the members with the test that started them: for `beforeAll`, whose `afterAll` must
+   * stop() the cluster.
+   */
   readonly keep?: boolean;
 }
 
@@ -118,8 +122,8 @@ export class Cluster {
   }
 
   /**
-   * Waits until all racks hold the same: keys, values, expiries and stamps of every database. `racks`: the members of each; by
-   * default every member is one of its own.
+   * Waits until all racks hold the same: keys, values, expiries and stamps of every database.
+   * `racks`: the members of each; by default every member is one of its own.
    */
   async equal(racks = this.members.map((member) => [member])): Promise<void> {
     let digests: string[] = [];
@@ -238,7 +242,10 @@ export class ClusterMember {
     await until(has, () => `the log of a member lacks ${text}:\n${this.log}`);
   }
 
-  /** Sends commands on a connection of their own, and returns the replies as they came, one character per byte. */
+  /**
+   * Sends commands on a connection of their own, and returns the replies as they came, one
+   * character per byte.
+   */
   async send(...commands: (readonly Argument[])[]): Promise<string[]> {
     const client = await RawClient.connect({ host: HOST, port: this.port, noDelay: true });
     try {
@@ -248,7 +255,10 @@ export class ClusterMember {
     }
   }
 
-  /** The same at level DC_ONE, where a member that is a replica of all keys answers for itself alone. */
+  /**
+   * The same at level DC_ONE, where a member that is a replica of all keys answers for itself
+   * alone.
+   */
   async sendAtOne(...commands: (readonly Argument[])[]): Promise<string[]> {
     const [ok, ...replies] = await this.send(
       ["RINGLET", "CONSISTENCY", "DC_ONE", "DC_ONE"],
@@ -287,8 +297,9 @@ async function digestOf(members: readonly ClusterMember[]): Promise<string> {
 }
 
 /**
- * Ports that nobody listens on, below those that operating systems hand out by themselves: a member that is restarted must find
- * its own free. Nobody else is given them, be it in this file or in one that runs beside it.
+ * Ports that nobody listens on, below those that operating systems hand out by themselves: a member
+ * that is restarted must find its own free. Nobody else is given them, be it in this file or in one
+ * that runs beside it.
  */
 export async function freePorts(count: number): Promise<number[]> {
   const held: ReturnType<typeof createServer>[] = [];

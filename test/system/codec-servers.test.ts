@@ -1,4 +1,7 @@
-/** The codec against the servers whose protocols it speaks: what redis-server and memcached send, and what they answer to bad input. */
+/**
+ * The codec against the servers whose protocols it speaks: what redis-server and memcached send,
+ * and what they answer to bad input.
+ */
 import { spawn } from "node:child_process";
 import { connect } from "node:net";
 import { expect, it, type TestContext } from "vitest";

@@ -1,4 +1,7 @@
-/** The contract of collections over TCP: random changes from all nodes at once, one of which starts again with nothing. */
+/**
+ * The contract of collections over TCP: random changes from all nodes at once, one of which starts
+ * again with nothing.
+ */
 import { expect, it, onTestFinished } from "vitest";
 import { Random } from "../fuzz/random.ts";
 import { type AnyCollection, CONTRACTS } from "../unit/collections/contract.ts";

@@ -1,4 +1,5 @@
-// `ringlet serve --conf-file`: starting from a file, what is said of one that cannot be, and reading it again on SIGHUP.
+// `ringlet serve --conf-file`: starting from a file, what is said of one that cannot be, and
+// reading it again on SIGHUP.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -37,7 +38,10 @@ function logOf(node: RunningNode): Record<string, unknown>[] {
     .map((line) => JSON.parse(line));
 }
 
-/** Has a node read its file again, and waits until its log says that it has, or why not, for so many reasons. */
+/**
+ * Has a node read its file again, and waits until its log says that it has, or why not, for so many
+ * reasons.
+ */
 async function reload(node: RunningNode, reasons = 1): Promise<Record<string, unknown>[]> {
   const before = logOf(node).length;
   node.process.kill("SIGHUP");
@@ -220,7 +224,8 @@ describe("SIGHUP", () => {
       "DC_QUORUM",
     );
 
-    // What waits for a restart is said again; what is as it was is not. A key that is gone has its default again.
+    // What waits for a restart is said again; what is as it was is not. A key that is gone has its
+    // default again.
     write(path, ...NEEDED, "rack: r2", "tokens: 1", "timeout: 3000", "maxmemory: 1mb");
     expect((await reload(node)).map(({ key, changes }) => key ?? changes)).toEqual([
       "maxclients",

@@ -1,4 +1,5 @@
-// createNode() as a program in plain JavaScript calls it: what an option says holds, and one that there is not starts nothing.
+// createNode() as a program in plain JavaScript calls it: what an option says holds, and one that
+// there is not starts nothing.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

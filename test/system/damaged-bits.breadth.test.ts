@@ -1,5 +1,6 @@
-// One bit that has changed in any file of a data directory, in real processes: a node that is alone refuses it with its place or answers
-// right, a member of three answers what the others have, and none ends without a word.
+// One bit that has changed in any file of a data directory, in real processes: a node that is alone
+// refuses it with its place or answers right, a member of three answers what the others have, and
+// none ends without a word.
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

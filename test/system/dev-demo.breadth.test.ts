@@ -1,4 +1,5 @@
-// The demonstration of repair that `ringlet dev` has: it takes a minute, most of which are the waits of its own.
+// The demonstration of repair that `ringlet dev` has: it takes a minute, most of which are the
+// waits of its own.
 import { expect, it, onTestFinished } from "vitest";
 import { startRinglet } from "./harness.ts";
 

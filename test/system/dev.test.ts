@@ -1,4 +1,5 @@
-// `ringlet dev`, `ringlet ring` and `ringlet status` as users meet them: three real nodes, killed and started again.
+// `ringlet dev`, `ringlet ring` and `ringlet status` as users meet them: three real nodes, killed
+// and started again.
 import { type ChildProcess, spawn } from "node:child_process";
 import { createServer } from "node:http";
 import { type AddressInfo, createServer as createTcpServer } from "node:net";

@@ -1,4 +1,5 @@
-// A node that keeps its data: processes that are killed under load, and directories that it must not touch.
+// A node that keeps its data: processes that are killed under load, and directories that it must
+// not touch.
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";

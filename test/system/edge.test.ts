@@ -1,4 +1,6 @@
-/** Edge nodes of real members, over WebSockets that are cut, fall silent, or lead to another member. */
+/**
+ * Edge nodes of real members, over WebSockets that are cut, fall silent, or lead to another member.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { WebSocket } from "ws";

@@ -1,4 +1,5 @@
-// The pages of Dynomite over a real socket: a state holds for every client at once, levels for the log, factors for waits.
+// The pages of Dynomite over a real socket: a state holds for every client at once, levels for the
+// log, factors for waits.
 import { connect } from "node:net";
 import { hostname } from "node:os";
 import { Redis } from "ioredis";

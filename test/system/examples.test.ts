@@ -81,7 +81,10 @@ it("examples/job-scheduler.mjs does all jobs, though the leader is stopped half-
   expect(lines.at(-1)).toBe("all 30 jobs are done");
 });
 
-/** The first of three ports in a row that nobody listens on, below those that operating systems hand out by themselves. */
+/**
+ * The first of three ports in a row that nobody listens on, below those that operating systems hand
+ * out by themselves.
+ */
 async function threePorts(): Promise<number> {
   for (;;) {
     const first = 10_000 + Math.floor(Math.random() * 2000);

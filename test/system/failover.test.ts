@@ -1,4 +1,5 @@
-// The programs of docs/failures.md: clients with several addresses go on when the member that they are connected to is killed.
+// The programs of docs/failures.md: clients with several addresses go on when the member that they
+// are connected to is killed.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";

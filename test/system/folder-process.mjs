@@ -1,4 +1,5 @@
-// A process with a node that keeps its data and a collection: damaged-bits.test.ts tells it what to do, since what breaks may end it.
+// A process with a node that keeps its data and a collection: damaged-bits.test.ts tells it what to
+// do, since what breaks may end it.
 import { defineMap } from "../../dist/collections/collections.js";
 import { createNode } from "../../dist/runtime/node/exports.js";
 
@@ -6,7 +7,9 @@ const HOST = "127.0.0.1";
 let node;
 let map;
 
-/** `ports`: of three members, of which this is the one at `index`; none for a node that is alone. */
+/**
+ * `ports`: of three members, of which this is the one at `index`; none for a node that is alone.
+ */
 async function start({ dataFolder, ports, index }) {
   const log = { debug() {}, info() {}, warn() {}, error: (reason) => process.send({ reason }) };
   const cluster = ports && {

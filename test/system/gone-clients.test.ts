@@ -7,7 +7,10 @@ import { RawClient } from "./differential/raw-client.ts";
 import { startNodes } from "./strict/targets.ts";
 import { until } from "./until.ts";
 
-/** Both begin to wait when the end of the connection is known: the code of the command is still loaded, or the log has to run it. */
+/**
+ * Both begin to wait when the end of the connection is known: the code of the command is still
+ * loaded, or the log has to run it.
+ */
 const SENT = ["BLPOP jobs 0\r\n", "SET a 1\r\nBLPOP jobs 0\r\n"];
 
 describe.each([

@@ -1,4 +1,7 @@
-/** Nodes beside programs of another engine that speaks gossip JSON: values go both ways, and each side answers the other. */
+/**
+ * Nodes beside programs of another engine that speaks gossip JSON: values go both ways, and each
+ * side answers the other.
+ */
 import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
 import { createServer } from "node:net";

@@ -1,6 +1,6 @@
 /**
- * The cluster-wide map of real processes, written to by a program of gossip JSON over a socket: what it is answered, what it cannot do
- * to a node, and that all members come to hold the same.
+ * The cluster-wide map of real processes, written to by a program of gossip JSON over a socket:
+ * what it is answered, what it cannot do to a node, and that all members come to hold the same.
  */
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -59,7 +59,8 @@ it("agrees on what programs of several nodes write, and goes on without one of t
   await Promise.all(machines.slice(0, 2).map((machine) => count(machine, ROUNDS)));
   expect(await newest(machines[0]!)).toBe(5 * ROUNDS);
 
-  // The beginning of the log goes, and who comes back with nothing needs a whole state, of several parts.
+  // The beginning of the log goes, and who comes back with nothing needs a whole state, of several
+  // parts.
   const LONG = 1200;
   for (let i = 0; i < LONG; i++) {
     const entry = [Uint8Array.of(2, i >> 8, i), new Uint8Array(1000)] as const;

@@ -1,4 +1,5 @@
-// Starts what system tests talk to: the command `ringlet`, and nodes of it on free ports. Every process ends with its test.
+// Starts what system tests talk to: the command `ringlet`, and nodes of it on free ports. Every
+// process ends with its test.
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { onTestFailed, onTestFinished } from "vitest";
@@ -90,9 +91,15 @@ export interface RunningNode extends RingletProcess {
 }
 
 export interface NodeOptions extends RunOptions {
-  /** Flags of `ringlet serve`. It listens on a free port of 127.0.0.1 unless these or `env` say otherwise. */
+  /**
+   * Flags of `ringlet serve`. It listens on a free port of 127.0.0.1 unless these or `env` say
+   * otherwise.
+   */
   readonly flags?: readonly string[];
-  /** Do not end the node with the test that started it: for `beforeAll`, whose `afterAll` must then stop it. */
+  /**
+   * Do not end the node with the test that started it: for `beforeAll`, whose `afterAll` must then
+   * stop it.
+   */
   readonly keep?: boolean;
 }
 

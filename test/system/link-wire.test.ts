@@ -1,4 +1,7 @@
-/** The same link code over TCP and over the simulated network: one script, the same frames on the wire. */
+/**
+ * The same link code over TCP and over the simulated network: one script, the same frames on the
+ * wire.
+ */
 import { describe, expect, it } from "vitest";
 import { SILENT } from "../../src/base/logger.ts";
 import type { Runtime } from "../../src/base/runtime.ts";
@@ -141,7 +144,10 @@ function frame(type: number, length: number): Uint8Array {
   return bytes;
 }
 
-/** What two nodes say to each other: the first dials, both send frames in turns, and one says goodbye. */
+/**
+ * What two nodes say to each other: the first dials, both send frames in turns, and one says
+ * goodbye.
+ */
 async function perform(stage: Stage, secret: string | undefined) {
   const [a, b] = [new Peer(stage, 0, secret), new Peer(stage, 1, secret)];
   const { port } = await b.hub.listen(stage.address);

@@ -1,4 +1,7 @@
-/** Links over TCP on this machine: the streams of node:net, its cryptography, and what other programs do to them. */
+/**
+ * Links over TCP on this machine: the streams of node:net, its cryptography, and what other
+ * programs do to them.
+ */
 import { spawn } from "node:child_process";
 import { createServer, connect as dialPlain, type Server, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
@@ -34,7 +37,10 @@ class Linked implements LinkEvents {
   readonly requests = new LinkRequests(nodeRuntime);
   readonly warnings: string[] = [];
   readonly ends: string[] = [];
-  /** Frames of the kernel's types that came: their lengths, and whether each was filled as full() fills them. */
+  /**
+   * Frames of the kernel's types that came: their lengths, and whether each was filled as full()
+   * fills them.
+   */
   readonly frames: { readonly length: number; readonly isWhole: boolean }[] = [];
   address: PeerAddress = { host: HOST, port: 0 };
   readonly #link: number;
@@ -385,7 +391,8 @@ test("a dial says what went wrong by its code", async () => {
 });
 
 test("a dial that is not answered in time fails", async () => {
-  // A process that listens and accepts nothing: when its backlog is full, the next connection waits.
+  // A process that listens and accepts nothing: when its backlog is full, the next connection
+  // waits.
   const program = `
     const server = require("node:net").createServer();
     server.listen({ port: 0, host: "${HOST}", backlog: 1 }, () => {

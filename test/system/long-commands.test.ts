@@ -1,4 +1,5 @@
-// Commands over very much: others are answered while they run, and their own connection gets its replies in order.
+// Commands over very much: others are answered while they run, and their own connection gets its
+// replies in order.
 import { createConnection } from "node:net";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
@@ -40,7 +41,9 @@ function hash(key: string, fields: number): string[][] {
   });
 }
 
-/** Sends commands in one go, and resolves to what came when "the end" did, one character per byte. */
+/**
+ * Sends commands in one go, and resolves to what came when "the end" did, one character per byte.
+ */
 function sendAll(commands: readonly string[][]): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = createConnection({ host: node.host, port: node.port });
@@ -57,7 +60,10 @@ function sendAll(commands: readonly string[][]): Promise<string> {
   });
 }
 
-/** How many commands of others the node ran between the first and the last of these, which come in one go. */
+/**
+ * How many commands of others the node ran between the first and the last of these, which come in
+ * one go.
+ */
 async function ranBetween(commands: readonly string[][]): Promise<number> {
   const other = createConnection({ host: node.host, port: node.port });
   onTestFinished(() => void other.destroy());

@@ -1,4 +1,7 @@
-/** Groups in memory whose members are killed one after the other, with real processes: what is said, and when a group begins anew. */
+/**
+ * Groups in memory whose members are killed one after the other, with real processes: what is said,
+ * and when a group begins anew.
+ */
 import { expect, it, onTestFinished } from "vitest";
 import { defineMap } from "../../src/collections/map.ts";
 import type { Node } from "../../src/runtime/node/create-node.ts";
@@ -126,7 +129,8 @@ it("never begins anew beside a member that has the log and no vote", async () =>
   const applied = async () =>
     Number(/^applied: (\d+)/m.exec(await members.ask(3, "status"))?.[1]) >= version;
   await until(applied);
-  // They come back when the leader is gone: it would give them its log before it notices that it leads nobody.
+  // They come back when the leader is gone: it would give them its log before it notices that it
+  // leads nobody.
   await members.kill(1, 2);
   await members.restartOwn();
   await Promise.all([members.startAgain(1), members.startAgain(2)]);

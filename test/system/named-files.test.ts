@@ -1,4 +1,5 @@
-// Files and directories that flags name and that cannot be used: one line that says why, exit code 2, and no stack.
+// Files and directories that flags name and that cannot be used: one line that says why, exit code
+// 2, and no stack.
 import { spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,5 @@
-// `npm start` as in the README: flags reach the node, and so do signals, whoever receives them first.
+// `npm start` as in the README: flags reach the node, and so do signals, whoever receives them
+// first.
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
@@ -13,7 +14,9 @@ interface Started {
   readonly output: () => string;
 }
 
-/** Runs `npm start -- --listen 127.0.0.1:0` in a process group of its own, until the node is ready. */
+/**
+ * Runs `npm start -- --listen 127.0.0.1:0` in a process group of its own, until the node is ready.
+ */
 async function npmStart(): Promise<Started> {
   const npm = spawn("npm", ["start", "--", "--listen", "127.0.0.1:0"], {
     cwd: ROOT,

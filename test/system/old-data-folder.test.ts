@@ -1,4 +1,5 @@
-// A directory as the release before the manifest and the checksums wrote it: it opens whole, and is checked from then on.
+// A directory as the release before the manifest and the checksums wrote it: it opens whole, and is
+// checked from then on.
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,4 +1,7 @@
-/** A node with one server behind it, which has all the data: while that refuses commands, no client should come here. */
+/**
+ * A node with one server behind it, which has all the data: while that refuses commands, no client
+ * should come here.
+ */
 import { createServer } from "node:net";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";

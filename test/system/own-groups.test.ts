@@ -1,4 +1,7 @@
-/** Groups of their own for collections: who is in them, who votes, who is let in, and that each goes on without the others. */
+/**
+ * Groups of their own for collections: who is in them, who votes, who is let in, and that each goes
+ * on without the others.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,5 @@
-// Runs the shell lines of a page as a reader would paste them: in an empty folder, with other ports, so that tests can run side by side.
+// Runs the shell lines of a page as a reader would paste them: in an empty folder, with other
+// ports, so that tests can run side by side.
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
@@ -80,14 +81,19 @@ export class PageShell {
     return Number((await this.#withOtherPorts(`:${onPage}`)).slice(1));
   }
 
-  /** Starts lines whose programs go on; they end with the test. Returns what they have printed so far. */
+  /**
+   * Starts lines whose programs go on; they end with the test. Returns what they have printed so
+   * far.
+   */
   async start(text: string): Promise<() => string> {
     const shell = this.#spawn(`${await this.#withOtherPorts(text)}\nwait\n`);
     onTestFinished(() => endGroup(shell));
     return outputOf(shell);
   }
 
-  /** Runs lines to their end, and returns what they have printed. Rejects where the last one fails. */
+  /**
+   * Runs lines to their end, and returns what they have printed. Rejects where the last one fails.
+   */
   async run(text: string): Promise<string> {
     const shell = this.#spawn(await this.#withOtherPorts(text));
     const output = outputOf(shell);
@@ -96,7 +102,10 @@ export class PageShell {
     return output();
   }
 
-  /** Runs each line that begins with "$ ", and returns all of it with what was printed in place of what the page says. */
+  /**
+   * Runs each line that begins with "$ ", and returns all of it with what was printed in place of
+   * what the page says.
+   */
   async session(text: string): Promise<string> {
     let session = "";
     for (const [line, command] of text.matchAll(/^\$ (.*)$/gm)) {
@@ -106,7 +115,10 @@ export class PageShell {
     return session;
   }
 
-  /** Runs a program of the page to its end; `before` and `after` stand around it. Node.js 20 has no WebSocket of its own. */
+  /**
+   * Runs a program of the page to its end; `before` and `after` stand around it. Node.js 20 has no
+   * WebSocket of its own.
+   */
   async program(text: string, before = "", after = ""): Promise<string> {
     const webSocket = `import { WebSocket as OfWs } from "ws";\nglobalThis.WebSocket ??= OfWs;\n`;
     const program = `${webSocket}${before}\n${text}\n${after}\n`;
@@ -168,7 +180,10 @@ async function freeTen(): Promise<string> {
   }
 }
 
-/** By a connection: a listener of its own could take the port from the program that is about to listen. */
+/**
+ * By a connection: a listener of its own could take the port from the program that is about to
+ * listen.
+ */
 function isAnswered(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(port, "127.0.0.1");

@@ -1,5 +1,5 @@
-// Programs of other makers that tests need. On a contributor's machine a missing one skips the test, with what to install;
-// in CI, where .ci/run installs them, it fails the test.
+// Programs of other makers that tests need. On a contributor's machine a missing one skips the
+// test, with what to install; in CI, where .ci/run installs them, it fails the test.
 import { accessSync, constants, existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -19,7 +19,9 @@ const PROGRAMS = {
 
 export type Program = keyof typeof PROGRAMS;
 
-/** Servers that Debian does not package, with their conda-forge packages. `.ci/run` installs them. */
+/**
+ * Servers that Debian does not package, with their conda-forge packages. `.ci/run` installs them.
+ */
 const SERVERS = {
   "redis-8.8": "redis-server=8.8.0",
   "valkey-9.1": "valkey-server=9.1.0",
@@ -33,14 +35,18 @@ export function findProgram(name: Program | "micromamba"): string | undefined {
   return folders.map((folder) => join(folder, name)).find(isExecutable);
 }
 
-/** The program's path; without it the test is skipped with the command that installs it, or fails in CI. */
+/**
+ * The program's path; without it the test is skipped with the command that installs it, or fails in
+ * CI.
+ */
 export function requireProgram(context: TestContext, name: Program): string {
   return requireFound(context, findProgram(name), `${name} is missing: ${PROGRAMS[name]}`);
 }
 
 /**
- * Returns the path of a server's `redis-server` program; `redis-cli` is in the same folder. A missing
- * server skips the test. In CI it fails the test, unless the machine has no micromamba to install it.
+ * Returns the path of a server's `redis-server` program; `redis-cli` is in the same folder. A
+ * missing server skips the test. In CI it fails the test, unless the machine has no micromamba to
+ * install it.
  */
 export function requireServer(context: TestContext, name: keyof typeof SERVERS): string {
   const program = join(ROOT, "build", name, "bin/redis-server");

@@ -1,5 +1,5 @@
-// What bad input gets, over real sockets: Redis's own texts, the end of that connection where the stream cannot be followed any
-// more, and nothing for any other client.
+// What bad input gets, over real sockets: Redis's own texts, the end of that connection where the
+// stream cannot be followed any more, and nothing for any other client.
 import { once } from "node:events";
 import { createConnection, type Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";

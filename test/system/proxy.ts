@@ -1,4 +1,5 @@
-// A proxy between a client and a node, which cuts connections, or loses what goes over them without either side noticing.
+// A proxy between a client and a node, which cuts connections, or loses what goes over them without
+// either side noticing.
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { onTestFinished } from "vitest";
 
@@ -60,7 +61,10 @@ export class CuttableProxy {
     this.#lead(target);
   }
 
-  /** What gets through the connections that there are; the rest is lost, and those that come are as they should be. */
+  /**
+   * What gets through the connections that there are; the rest is lost, and those that come are as
+   * they should be.
+   */
   pass(passing: Passing): void {
     for (const connection of this.#open) connection.passing = passing;
   }

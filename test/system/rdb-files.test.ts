@@ -1,4 +1,7 @@
-/** RDB files: what redis-server has saved goes into nodes of every kind, and what a node exports is loaded by redis-server. */
+/**
+ * RDB files: what redis-server has saved goes into nodes of every kind, and what a node exports is
+ * loaded by redis-server.
+ */
 import {
   copyFileSync,
   existsSync,

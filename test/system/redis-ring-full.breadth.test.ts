@@ -1,4 +1,5 @@
-// A ring whose redis-servers are at their maxmemory: what frees memory works, as in Redis, and nothing else does.
+// A ring whose redis-servers are at their maxmemory: what frees memory works, as in Redis, and
+// nothing else does.
 import type { Redis } from "ioredis";
 import { expect, it } from "vitest";
 import { becomeEqual, clientOf, type RedisRing, startRing } from "./redis-ring.ts";

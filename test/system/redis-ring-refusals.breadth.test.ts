@@ -1,4 +1,5 @@
-// A ring whose nodes have redis-servers behind them, one of which refuses what it is asked for a reason of its own.
+// A ring whose nodes have redis-servers behind them, one of which refuses what it is asked for a
+// reason of its own.
 import { execFile } from "node:child_process";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -10,7 +11,10 @@ import { freePort } from "./other-servers.ts";
 import { becomeEqual, clientOf, type RedisRing, startRing } from "./redis-ring.ts";
 import { until } from "./until.ts";
 
-/** A value that was there before. A server that loads hears clients only after 1024 bytes, so none is shorter. */
+/**
+ * A value that was there before. A server that loads hears clients only after 1024 bytes, so none
+ * is shorter.
+ */
 const OLD = "old ".repeat(300);
 
 const run = promisify(execFile);
@@ -195,7 +199,8 @@ it("says so, too, where the nodes connect anew while all servers load", async (c
   await becomeEqual(ring.servers);
   const servers = ring.servers.map((server) => clientOf(server));
   await Promise.all(servers.map((server) => REFUSALS.LOADING!(server)));
-  // A node that has lost its server uses it again when it has seen that no FLUSHALL was missed there.
+  // A node that has lost its server uses it again when it has seen that no FLUSHALL was missed
+  // there.
   await Promise.all(servers.map((server) => server.call("CLIENT", "KILL", "TYPE", "normal")));
   for (const member of ring.members) {
     const lines = ["is not responding.", "refuses commands"];

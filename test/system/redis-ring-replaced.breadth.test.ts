@@ -1,4 +1,5 @@
-// A ring of redis-servers where the address of one comes to lead to another server, which holds nothing: at a failover, after a move.
+// A ring of redis-servers where the address of one comes to lead to another server, which holds
+// nothing: at a failover, after a move.
 import type { Redis } from "ioredis";
 import { createClient } from "redis";
 import { expect, it, onTestFinished, type TestContext } from "vitest";

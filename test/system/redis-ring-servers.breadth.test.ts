@@ -1,4 +1,5 @@
-// What clients of a ring ask of the servers behind its nodes beside their keys: subscriptions, functions, protocol 3.
+// What clients of a ring ask of the servers behind its nodes beside their keys: subscriptions,
+// functions, protocol 3.
 import { connect } from "node:net";
 import type { Redis } from "ioredis";
 import { createClient } from "redis";

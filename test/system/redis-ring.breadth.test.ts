@@ -130,7 +130,8 @@ it("gives a write that did not come through the ring a stamp when it is found, a
   await becomeEqual(servers);
   await clientOf(servers[2]!).set("key", "past the ring");
   await clientOf(servers[1]!).set("new", "past the ring");
-  // Each node answers for its own server, and asks at least one other: the first that finds it tells all.
+  // Each node answers for its own server, and asks at least one other: the first that finds it
+  // tells all.
   await until(
     async () => {
       await Promise.all(members.map((member) => clientOf(member).mget("key", "new")));

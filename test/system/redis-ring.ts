@@ -22,7 +22,10 @@ export interface RedisRing {
   readonly servers: readonly RestartableServer[];
 }
 
-/** All levels are `level`. `serverFlags`: of each server, besides where it listens; `portOf`: where its node reaches it. */
+/**
+ * All levels are `level`. `serverFlags`: of each server, besides where it listens; `portOf`: where
+ * its node reaches it.
+ */
 export async function startRing(
   context: TestContext,
   level: string,

@@ -1,4 +1,7 @@
-/** A server of other makers that can be killed and started again at the same place, and a node before it. */
+/**
+ * A server of other makers that can be killed and started again at the same place, and a node
+ * before it.
+ */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -90,7 +93,10 @@ export class RestartableServer {
     await once(this.process, "exit");
   }
 
-  /** Stops the process where it stands, until it gets SIGCONT. memcached works in a thread that goes on until another one has seen the signal. */
+  /**
+   * Stops the process where it stands, until it gets SIGCONT. memcached works in a thread that goes
+   * on until another one has seen the signal.
+   */
   async pause(): Promise<void> {
     this.process.kill("SIGSTOP");
     const threads = ["-o", "state=", "-p", String(this.process.pid)];
@@ -110,7 +116,10 @@ export class RestartableServer {
   }
 }
 
-/** Starts a node by a configuration file of Dynomite before a server. `dataStore`: 0 for redis, 1 for memcached. */
+/**
+ * Starts a node by a configuration file of Dynomite before a server. `dataStore`: 0 for redis, 1
+ * for memcached.
+ */
 export async function startBefore(
   server: Pick<RestartableServer, "entry">,
   dataStore: 0 | 1,

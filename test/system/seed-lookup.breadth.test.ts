@@ -1,4 +1,5 @@
-// Asking for the members of a cluster: HTTP and DNS servers on loopback, by themselves and through `ringlet serve`.
+// Asking for the members of a cluster: HTTP and DNS servers on loopback, by themselves and through
+// `ringlet serve`.
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -36,7 +37,10 @@ async function dnsServer(
   return socket.address().port;
 }
 
-/** The answer to a query with one question (RFC 1035, section 4): header of 12 bytes, question, records. */
+/**
+ * The answer to a query with one question (RFC 1035, section 4): header of 12 bytes, question,
+ * records.
+ */
 function answerOf(
   query: Buffer,
   records: Readonly<Record<string, readonly (readonly string[])[]>>,

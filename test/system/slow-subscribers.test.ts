@@ -1,4 +1,7 @@
-/** Subscribers that do not read what they are told: the node lets them go at a limit, however they have come, and all others hear on. */
+/**
+ * Subscribers that do not read what they are told: the node lets them go at a limit, however they
+ * have come, and all others hear on.
+ */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";

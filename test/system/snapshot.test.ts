@@ -1,4 +1,5 @@
-// Snapshots as an operator makes them: `ringlet snapshot export` and `import` between real processes, and nodes that send their own.
+// Snapshots as an operator makes them: `ringlet snapshot export` and `import` between real
+// processes, and nodes that send their own.
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type Socket } from "node:net";

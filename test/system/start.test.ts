@@ -9,14 +9,16 @@ import { expect, it } from "vitest";
 const run = promisify(execFile);
 const LIBRARY = pathToFileURL(fileURLToPath(new URL("../../dist/lib/node.js", import.meta.url)));
 
-/** Characters of the WebAssembly modules that a standalone node needs, which the code has as base64. */
+/**
+ * Characters of the WebAssembly modules that a standalone node needs, which the code has as base64.
+ */
 const EMBEDDED_WASM = ["codec", "types"]
   .map((name) => readFileSync(new URL(`../${name}.wasm`, LIBRARY), "base64").length)
   .reduce((sum, length) => sum + length);
 
 /**
- * Letters of the modules, of this package and others, that are loaded when the node is ready; of this package after clients have come, and after
- * a command that is not there at first.
+ * Letters of the modules, of this package and others, that are loaded when the node is ready; of
+ * this package after clients have come, and after a command that is not there at first.
  */
 const PROGRAM = `
   import { Session } from "node:inspector";

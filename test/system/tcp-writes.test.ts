@@ -14,7 +14,10 @@ interface Accepted {
 }
 
 const accepted: Accepted[] = [];
-/** Sends back what comes. Behind a chunk that ends with a dot it closes, behind a star it says more, and behind a bang it breaks off. */
+/**
+ * Sends back what comes. Behind a chunk that ends with a dot it closes, behind a star it says more,
+ * and behind a bang it breaks off.
+ */
 function echo(stream: ByteStream): void {
   const client: Accepted = { stream, drained: 0, closed: [] };
   accepted.push(client);
@@ -121,7 +124,10 @@ test("replies to the pipelines of one turn are whole and in order, whatever foll
   for (const { socket } of clients) socket.destroy();
 });
 
-/** Reads beside the listener, on a core of its own where there is one, and tells how many bytes came, and how often others than expected. */
+/**
+ * Reads beside the listener, on a core of its own where there is one, and tells how many bytes
+ * came, and how often others than expected.
+ */
 const READER = `
 const { parentPort, workerData } = require("node:worker_threads");
 const expected = Buffer.alloc(65536, 7);

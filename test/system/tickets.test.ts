@@ -1,4 +1,7 @@
-/** Tickets before a real node: over TCP, HTTP and WebSockets, until they expire or their key is taken away. */
+/**
+ * Tickets before a real node: over TCP, HTTP and WebSockets, until they expire or their key is
+ * taken away.
+ */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// TLS at the doors of clients: redis-cli, ioredis, memcached's text protocol, and those who are not let in.
+// TLS at the doors of clients: redis-cli, ioredis, memcached's text protocol, and those who are not
+// let in.
 import { execFile } from "node:child_process";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { get } from "node:https";

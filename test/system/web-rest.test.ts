@@ -1,4 +1,7 @@
-/** The REST interface of the web door: commands as paths, numbers with all their digits, and JSON errors for all that is not run. */
+/**
+ * The REST interface of the web door: commands as paths, numbers with all their digits, and JSON
+ * errors for all that is not run.
+ */
 import { connect } from "node:net";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
@@ -31,7 +34,10 @@ async function ask(path: string, init: RequestInit = {}): Promise<[number, unkno
 const post = (path: string, body: BodyInit) => ask(path, { method: "POST", body });
 const bytes = async (key: string) => [...((await node.get(key)) ?? [])];
 
-/** Sends a request as it is written, which fetch() would tidy up, and reads the answer until the node closes. */
+/**
+ * Sends a request as it is written, which fetch() would tidy up, and reads the answer until the
+ * node closes.
+ */
 function sendRaw(request: string): Promise<{ status: number; body: unknown }> {
   return new Promise((resolve, reject) => {
     const socket = connect(node.webAddress!.port, "127.0.0.1");

@@ -1,4 +1,7 @@
-/** WebSockets whose other side does wrong: each hears why it is closed, the node counts it, and goes on. */
+/**
+ * WebSockets whose other side does wrong: each hears why it is closed, the node counts it, and goes
+ * on.
+ */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";

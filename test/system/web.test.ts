@@ -1,4 +1,7 @@
-/** The web door of real nodes: the client of Upstash over HTTP, RESP over a WebSocket, and what neither lets in. */
+/**
+ * The web door of real nodes: the client of Upstash over HTTP, RESP over a WebSocket, and what
+ * neither lets in.
+ */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { Redis } from "@upstash/redis";

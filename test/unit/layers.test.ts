@@ -1,4 +1,5 @@
-// Holds src/ to the layer rules of ARCHITECTURE.md, and shows with small bad sources that each rule bites.
+// Holds src/ to the layer rules of ARCHITECTURE.md, and shows with small bad sources that each rule
+// bites.
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 import { checkCheckers } from "../architecture/checkers.ts";

@@ -32,7 +32,8 @@ const TOOLS = ["runtimes", "bundlers", "bundlers-full"].map(
 describe.each(["package-lock.json", ...TOOLS])("%s", (file) => {
   const packages: Readonly<Record<string, LockedPackage>> = read(file).packages;
 
-  // npm leaves out what its registry does not serve at the time; `npm ci` then fails, or lacks the tool, elsewhere.
+  // npm leaves out what its registry does not serve at the time; `npm ci` then fails, or lacks the
+  // tool, elsewhere.
   it("has the packages of every platform", () => {
     for (const [path, { optionalDependencies = {} }] of Object.entries(packages)) {
       for (const name of Object.keys(optionalDependencies)) {

@@ -1,4 +1,5 @@
-// A checkout whose node_modules is a link to that of another one: setting it up must not delete the other's packages.
+// A checkout whose node_modules is a link to that of another one: setting it up must not delete the
+// other's packages.
 import { spawnSync } from "node:child_process";
 import {
   cpSync,
@@ -20,7 +21,10 @@ const PACKAGE = { name: "checkout", version: "1.0.0" };
 /** How long npm may take, should it be run. */
 const TIMEOUT_MS = 60_000;
 
-/** A checkout whose node_modules is a link to a folder that holds one package, of which npm has no record. */
+/**
+ * A checkout whose node_modules is a link to a folder that holds one package, of which npm has no
+ * record.
+ */
 function linkedCheckout(
   root: object = PACKAGE,
   others: object = {},

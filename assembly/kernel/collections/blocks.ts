@@ -1,11 +1,13 @@
-// Blocks of linear memory for what large collections consist of. A block never moves, so others may hold its address. Pages are cut
-// into blocks of one size; a page goes back when none of its blocks is taken.
+// Blocks of linear memory for what large collections consist of. A block never moves, so others may
+// hold its address. Pages are cut into blocks of one size; a page goes back when none of its blocks
+// is taken.
 //
 //   block   0 u32 bytes of all of it   4 u32 its age (readers.ts)   8 its owner's
 //   page    0 u32 next and 4 u32 previous page of its size with a free block   8 u32 first free block, each links the next at offset 4
 //          12 u32 free blocks   16 u32 place of the first that was never taken   32 blocks
 //
-// Sizes are multiples of 64 bytes up to 1 KiB; above, a page is cut into as many equal blocks as fit; above a page, a block is a run of pages.
+// Sizes are multiples of 64 bytes up to 1 KiB; above, a page is cut into as many equal blocks as
+// fit; above a page, a block is a run of pages.
 
 import { freePages, PAGE_BYTES, takePages } from "../memory/pages";
 import { age, isRead, keepBlock } from "./readers";

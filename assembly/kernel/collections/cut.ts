@@ -1,4 +1,5 @@
-// Takes a range of elements out of a tree at once, however many they are: they become a tree of their own. Only the nodes at both edges are divided.
+// Takes a range of elements out of a tree at once, however many they are: they become a tree of
+// their own. Only the nodes at both edges are divided.
 
 import { pagesLeft } from "../memory/pages";
 import { bytesInPlace, nameAt, nameLength, openElement } from "./element";
@@ -38,8 +39,9 @@ const rest: u32 = <u32>memory.data(12, 8);
 const LEAST_PAGES: u32 = 40;
 
 /**
- * Has the elements from the rank `low` on and below `high`, which are not all of the tree, be the one at `out`, whatever was there. Of names in the order
- * of hashes, the leaves at both edges must be in that order, too. False: there is no memory, and nothing was changed.
+ * Has the elements from the rank `low` on and below `high`, which are not all of the tree, be the
+ * one at `out`, whatever was there. Of names in the order of hashes, the leaves at both edges must
+ * be in that order, too. False: there is no memory, and nothing was changed.
  */
 export function takeRange(tree: u32, kind: u32, low: u32, high: u32, out: u32): bool {
   if (pagesLeft() < LEAST_PAGES) return false;
@@ -122,7 +124,10 @@ export function append(tree: u32, kind: u32, other: u32): void {
   store<u32>(tree, count + more, TREE_COUNT);
 }
 
-/** Puts a block beside the one where the way leads at `level`, with elements that nobody has counted. */
+/**
+ * Puts a block beside the one where the way leads at `level`, with elements that nobody has
+ * counted.
+ */
 function add(tree: u32, level: u32, key: u64, block: u32, elements: u32, behind: u32): void {
   for (let above: u32 = 0; above + 1 < level; above++) {
     setChildElements(nodeOf(above), placeOf(above), childElements(nodeOf(above), placeOf(above)) + elements);

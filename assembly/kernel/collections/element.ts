@@ -2,9 +2,10 @@
 //
 //   0 u8 bytes of the name   (1 u8 bytes of the value)   name, value, nothing up to a multiple of 4
 //
-// LONG for a length: a u32 with it stands behind both bytes. ELSEWHERE for the first: the element has a block of its own, whose address is the
-// u32 at 4; it begins at ELEMENT_IN_BLOCK there. EXPIRING for the first, there or here: an u48 at 2 says when the element goes by itself, in ms since
-// the epoch, and what is drawn above follows at 8.
+// LONG for a length: a u32 with it stands behind both bytes. ELSEWHERE for the first: the element
+// has a block of its own, whose address is the u32 at 4; it begins at ELEMENT_IN_BLOCK there.
+// EXPIRING for the first, there or here: an u48 at 2 says when the element goes by itself, in ms
+// since the epoch, and what is drawn above follows at 8.
 
 import { copyBytes, copyCalled, sameBytes } from "../memory/bytes";
 import { elementHash } from "../records/key-hash";
@@ -81,7 +82,10 @@ export function isItem(element: u32, name: u32, length: u32): bool {
   return first < LONG ? first == length && sameBytes(element + 1, name, length) : isNamed(element, false, name, length);
 }
 
-/** Whether an element cannot have a name of `length` bytes whose last one is `last`, as far as a look tells. */
+/**
+ * Whether an element cannot have a name of `length` bytes whose last one is `last`, as far as a
+ * look tells.
+ */
 // @ts-ignore: decorator
 @inline
 export function isOther(element: u32, pairs: bool, length: u32, last: u32): bool {
@@ -119,7 +123,8 @@ export function bytesInLeaf(first: u32, second: u32, pairs: bool): u32 {
   return bytes > MAX_INSIDE ? REFERENCE_BYTES : bytes;
 }
 
-// ---- A new element --------------------------------------------------------------------------------------------------
+// ---- A new element
+// --------------------------------------------------------------------------------------------------
 
 /** Bytes that the element of prepare() takes in a leaf. */
 export let newBytes: u32 = 0;

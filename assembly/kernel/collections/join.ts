@@ -4,7 +4,10 @@ import { giveBlock } from "./blocks";
 import { leafCount, LEAF_HEADER, leafLive, leafMove } from "./leaf";
 import { childAt, childCount, dropChild, LEAF_AT, MAX_LEAF, newLeaf, nodeOf, pass, pathLength, placeOf, setChild, setElements } from "./nodes";
 
-/** Joins the leaf at the end of the way with a neighbour, if both together fill less than three quarters of one; whether it has. */
+/**
+ * Joins the leaf at the end of the way with a neighbour, if both together fill less than three
+ * quarters of one; whether it has.
+ */
 export function joinLeaf(tree: u32, pairs: bool): bool {
   if (pathLength == 0) return false;
   const node = nodeOf(pathLength - 1);

@@ -15,7 +15,10 @@ export function hasValues(kind: u32): bool {
   return (kind & 1) != 0;
 }
 
-/** Whether a tree is in the order of its elements' names by their hashes; within a leaf they have none. */
+/**
+ * Whether a tree is in the order of its elements' names by their hashes; within a leaf they have
+ * none.
+ */
 // @ts-ignore: decorator
 @inline
 export function isHashed(kind: u32): bool {

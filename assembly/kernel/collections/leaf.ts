@@ -1,11 +1,13 @@
-// A leaf: elements in some order, packed. A small collection is one leaf in the record of its key; a large one is a tree of them.
+// A leaf: elements in some order, packed. A small collection is one leaf in the record of its key;
+// a large one is a tree of them.
 //
 //   0 u8 its owner's (shape.ts), but for HAS_LONG and WIDE   1 u8 elements   2 u8 from the first element to the end, 3 u8 what of that is dead, both
 //   in units of 4 bytes   4 a slot for each element: u8 how far it begins before the end, in the same units, and, in a WIDE leaf, u8 its tag
 //   … nothing … elements, the newest first, up to the end
 //
-// A tag is 8 bits of the hash of the element's name, so that eight elements are looked at together: trees need that, and larger ones of the small
-// collections. An element that is removed leaves its bytes dead until the leaf has no room otherwise.
+// A tag is 8 bits of the hash of the element's name, so that eight elements are looked at together:
+// trees need that, and larger ones of the small collections. An element that is removed leaves its
+// bytes dead until the leaf has no room otherwise.
 
 import { copyBytes, loadBytes, moveDown, moveUp, sameBytesOfEach } from "../memory/bytes";
 import { elementHash } from "../records/key-hash";
@@ -99,7 +101,10 @@ export function leafLikely(leaf: u32, end: u32, tag: u32): u32 {
   return 0;
 }
 
-/** Makes room for an element of `bytes` bytes at a place; its address, 0, with nothing changed, where the leaf is too small. */
+/**
+ * Makes room for an element of `bytes` bytes at a place; its address, 0, with nothing changed,
+ * where the leaf is too small.
+ */
 export function leafInsert(leaf: u32, end: u32, index: u32, bytes: u32, tag: u32, pairs: bool): u32 {
   const shift = slotShift(leaf);
   const count = leafCount(leaf);
@@ -134,7 +139,10 @@ export function leafRemove(leaf: u32, end: u32, index: u32, pairs: bool): void {
   else store<u8>(leaf, <u8>((deadBytes(leaf) + bytes) >> 2), 3);
 }
 
-/** Puts the elements from place `first` on and before `last` of one leaf behind those of another, which has the room. */
+/**
+ * Puts the elements from place `first` on and before `last` of one leaf behind those of another,
+ * which has the room.
+ */
 export function leafMove(to: u32, toEnd: u32, from: u32, fromEnd: u32, first: u32, last: u32, pairs: bool): void {
   store<u8>(to, <u8>(load<u8>(to) | (load<u8>(from) & HAS_LONG)));
   const shift = slotShift(to);
@@ -184,7 +192,10 @@ export function leafFree(leaf: u32, end: u32): void {
   for (let index: u32 = 0; index < leafCount(leaf); index++) freeElement(elementAt(leaf, end, index));
 }
 
-/** Of a copy of a leaf: gives its elements blocks of their own, too. False: there is no memory; those that have none are gone. */
+/**
+ * Of a copy of a leaf: gives its elements blocks of their own, too. False: there is no memory;
+ * those that have none are gone.
+ */
 export function leafOwn(leaf: u32, end: u32): bool {
   if (!(load<u8>(leaf) & HAS_LONG)) return true;
   for (let index: u32 = 0; index < leafCount(leaf); index++) {

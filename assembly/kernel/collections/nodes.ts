@@ -4,7 +4,8 @@
 //   node   0 u32 bytes   4 u32 age   8 u32 children   12 u32 height   16 per child: u64 key, u32 block, u32 elements
 //   leaf   0 u32 bytes   4 u32 age   8 u64 number of the first element (of lists)   16 the leaf (leaf.ts)
 //
-// A child has no element below its key, and none from the key of the next child on. The key of the first one does not count.
+// A child has no element below its key, and none from the key of the next child on. The key of the
+// first one does not count.
 
 import { loadBytes } from "../memory/bytes";
 import { leafCount, leafMove, WIDE } from "./leaf";
@@ -129,7 +130,10 @@ export function elementsBefore(): u32 {
   return sum;
 }
 
-/** Before the leaf at the end of the way changes: copies it, and the nodes above it, where somebody reads them. */
+/**
+ * Before the leaf at the end of the way changes: copies it, and the nodes above it, where somebody
+ * reads them.
+ */
 export function ownWay(tree: u32): void {
   if (mark == 0) return;
   for (let level: u32 = 0; level <= pathLength; level++) {
@@ -241,14 +245,17 @@ export function resizeLeaf(tree: u32, live: u32, pairs: bool): bool {
 }
 
 /**
- * Puts a leaf behind the one at the end of the way, or in front of it (`behind` 0). The way is lost. False: there is no memory, and
- * nothing was changed.
+ * Puts a leaf behind the one at the end of the way, or in front of it (`behind` 0). The way is
+ * lost. False: there is no memory, and nothing was changed.
  */
 export function addLeaf(tree: u32, key: u64, at: u32, behind: u32): bool {
   return addChild(tree, pathLength, key, at, leafCount(at + LEAF_AT), behind);
 }
 
-/** The same for a leaf that has one element, which was not counted yet; 0: it is the leaf at the end of the way that has one more. */
+/**
+ * The same for a leaf that has one element, which was not counted yet; 0: it is the leaf at the end
+ * of the way that has one more.
+ */
 export function addFilled(tree: u32, key: u64, at: u32, behind: u32): bool {
   countElements(tree, 1);
   if (at == 0) return true;
@@ -332,7 +339,10 @@ function elementsOf(node: u32): u32 {
   return sum;
 }
 
-/** Takes the leaf at the end of the way, which is empty, out of the tree, unless it is the last one. The way is lost. */
+/**
+ * Takes the leaf at the end of the way, which is empty, out of the tree, unless it is the last one.
+ * The way is lost.
+ */
 export function dropLeaf(tree: u32): void {
   if (load<u32>(tree, TREE_COUNT) == 0) {
     for (let level: u32 = 0; level < pathLength; level++) giveBlock(nodeOf(level));
@@ -371,7 +381,9 @@ export function dropTops(tree: u32): void {
   }
 }
 
-/** Gives a node where the way leads at `level` a block that fits the few children that it has left. */
+/**
+ * Gives a node where the way leads at `level` a block that fits the few children that it has left.
+ */
 function shrinkNode(tree: u32, level: u32, node: u32): void {
   const smaller = newNode(childCount(node) << 1, load<u32>(node, HEIGHT));
   if (smaller == 0) return;

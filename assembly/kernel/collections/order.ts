@@ -1,5 +1,6 @@
-// The order of what is sorted: by a key of 64 bits, then by name. Of a sorted set the key is the score; of a stream it is the first half of
-// the id, which is the name, 16 bytes, the highest first.
+// The order of what is sorted: by a key of 64 bits, then by name. Of a sorted set the key is the
+// score; of a stream it is the first half of the id, which is the name, 16 bytes, the highest
+// first.
 
 import { compareBytes, copyCalled } from "../memory/bytes";
 import { nameAt, nameLength, openEach, valueAt, valueLength } from "./element";
@@ -15,7 +16,10 @@ let soughtName: u32 = 0;
 let soughtLength: u32 = 0;
 let soughtEdge: i32 = 0;
 
-/** Sets what orderOf() compares with: a key with a name, or with `edge` (BEFORE, BEHIND) the place in front of or behind all names. */
+/**
+ * Sets what orderOf() compares with: a key with a name, or with `edge` (BEFORE, BEHIND) the place
+ * in front of or behind all names.
+ */
 export function sought(key: u64, name: u32, length: u32, edge: i32): void {
   soughtKey = key;
   soughtName = name;

@@ -1,5 +1,6 @@
-// Readers that go through a large collection in steps while others write to it: they see it as it was when they began. Its root has a mark then
-// (shape.ts). Blocks that are no younger than the mark may be read: whoever writes copies them first (ownWay() in nodes.ts), and those that are
+// Readers that go through a large collection in steps while others write to it: they see it as it
+// was when they began. Its root has a mark then (shape.ts). Blocks that are no younger than the
+// mark may be read: whoever writes copies them first (ownWay() in nodes.ts), and those that are
 // given back are kept until no reader is left.
 
 /** Most bytes that are kept, about. Beyond that, readers lose what they read, and begin anew. */
@@ -71,7 +72,10 @@ export function keepBlock(block: u32): void {
   if (keptBytes > MOST_KEPT) forgetReaders();
 }
 
-/** Keeps a tree with so many elements, which was removed, if its collection has a mark; whether it does. */
+/**
+ * Keeps a tree with so many elements, which was removed, if its collection has a mark; whether it
+ * does.
+ */
 export function keepTree(block: u32, height: u32, elements: u32, markOf: u32): bool {
   if (readers == 0 || markOf == 0 || block == 0) return false;
   store<u32>(block, trees, 4);

@@ -1,4 +1,5 @@
-// Collections that are gone: their blocks are freed some at a time, in the background or when a write needs their room.
+// Collections that are gone: their blocks are freed some at a time, in the background or when a
+// write needs their room.
 
 import { giveBlock } from "./blocks";
 import { leafFree } from "./leaf";

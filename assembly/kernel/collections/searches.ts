@@ -1,5 +1,6 @@
-// Searches in trees that are done together, step by step: one alone would wait for memory at each step, and for the step before. What they find is a
-// hint for those who go the same ways soon after (tree.ts).
+// Searches in trees that are done together, step by step: one alone would wait for memory at each
+// step, and for the step before. What they find is a hint for those who go the same ways soon after
+// (tree.ts).
 //
 //   search   0 u64 the key that it goes by, then u32 each of the fields below
 
@@ -18,7 +19,10 @@ export const WAY: u32 = 20;
 /** The tag of the element that is wanted in the leaf, or WHOLE. */
 export const TAG: u32 = 24;
 export const WHOLE: u32 = 0x100;
-/** In a node: where that would begin if the first child in question were its first. In the end: the element with the tag, 0 for none. */
+/**
+ * In a node: where that would begin if the first child in question were its first. In the end: the
+ * element with the tag, 0 for none.
+ */
 export const FOUND: u32 = 28;
 /** In a node: the steps that are left, a bit for each. */
 const STEPS: u32 = 32;
@@ -46,10 +50,14 @@ export function beginSearch(search: u32, tree: u32, key: u64, tag: u32): void {
   store<u32>(search, blockTurns, TURNS);
 }
 
-/** Brings the searches from `first` on and before `end` to their leaves, and loads what they want there. */
+/**
+ * Brings the searches from `first` on and before `end` to their leaves, and loads what they want
+ * there.
+ */
 export function searchTogether(first: u32, end: u32): void {
   for (let shift: u32 = 0; goDown(first, end, shift); ) shift += 8;
-  // A loop that only loads has all under way at once. Where nothing is searched, the address is a former one, or 0.
+  // A loop that only loads has all under way at once. Where nothing is searched, the address is a
+  // former one, or 0.
   let loaded: u32 = 0;
   for (let search = first; search < end; search += SEARCH_BYTES) {
     loaded ^= load<u32>(load<u32>(search, AT)) ^ load<u32>(load<u32>(search, AT), 64);
@@ -70,7 +78,10 @@ export function searchTogether(first: u32, end: u32): void {
   touched = loaded;
 }
 
-/** Has those that are at a node go to its child, whose place is noted `shift` bits up in their way; whether some are at a node still. */
+/**
+ * Has those that are at a node go to its child, whose place is noted `shift` bits up in their way;
+ * whether some are at a node still.
+ */
 function goDown(first: u32, end: u32, shift: u32): bool {
   let all: u32 = 0;
   for (let search = first; search < end; search += SEARCH_BYTES) {
@@ -105,8 +116,8 @@ function goDown(first: u32, end: u32, shift: u32): bool {
 }
 
 /**
- * A node as if it began `by` children later, if a key does not belong in front of them. That cannot be foreseen, so there is no branch for it, nor a
- * select, which becomes one.
+ * A node as if it began `by` children later, if a key does not belong in front of them. That cannot
+ * be foreseen, so there is no branch for it, nor a select, which becomes one.
  */
 // @ts-ignore: decorator
 @inline

@@ -1,4 +1,5 @@
-// What a collection is in the record of its key. A small one is a leaf (leaf.ts) that is the value; a large one has a root there:
+// What a collection is in the record of its key. A small one is a leaf (leaf.ts) that is the value;
+// a large one has a root there:
 //
 //    0 u8 kind, flags of the encoding << 4, and LARGE   4 u32 mark of its last reader (readers.ts)   8 tree of the elements   20 of a sorted set: tree from members to
 //   scores (nodes.ts)   32 of a sorted set: tree of members that are gone, and whose scores are still there (types/gone-members.ts)

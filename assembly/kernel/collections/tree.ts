@@ -1,4 +1,5 @@
-// A counted tree of leaves: finding, adding and removing elements by name, by order, or by rank. Its layout is in nodes.ts.
+// A counted tree of leaves: finding, adding and removing elements by name, by order, or by rank.
+// Its layout is in nodes.ts.
 
 import { blockTurns, giveBlock } from "./blocks";
 import { isPreparedElsewhere, nameAt, nameLength, newBytes, openElement } from "./element";
@@ -33,8 +34,9 @@ function childFor(node: u32, index: u32, key: u64): u32 {
 }
 
 /**
- * What was searched for the command that runs (searches.ts): its name, and two scores. The leaf of the name is sure as long as blockTurns is
- * that of the search. The ways are likely ones. There is no search at address 0, where nothing is ever written.
+ * What was searched for the command that runs (searches.ts): its name, and two scores. The leaf of
+ * the name is sure as long as blockTurns is that of the search. The ways are likely ones. There is
+ * no search at address 0, where nothing is ever written.
  */
 let byName: u32 = 0;
 let byScore: u32 = 0;
@@ -46,7 +48,10 @@ export function knowSearches(name: u32, scores: u32): void {
   byScore = scores;
 }
 
-/** As seekHash(), but only to look at the leaf of a name, or to change bytes in it: the way there may be unknown. */
+/**
+ * As seekHash(), but only to look at the leaf of a name, or to change bytes in it: the way there
+ * may be unknown.
+ */
 // @ts-ignore: decorator
 @inline
 export function seekToLook(tree: u32, hash: u64): void {
@@ -79,7 +84,10 @@ export function seekHash(tree: u32, hash: u64): void {
   wayTurns = blockTurns;
 }
 
-/** Goes to where sought() belongs: `place` is that of the first element in the leaf that is not before it. */
+/**
+ * Goes to where sought() belongs: `place` is that of the first element in the leaf that is not
+ * before it.
+ */
 export function seek(tree: u32, kind: u32): void {
   seekLeaf(tree, kind);
   if (load<u32>(byScore, AT) != block) loadBlock(block);
@@ -114,7 +122,10 @@ export function leafPlace(leaf: u32, end: u32, kind: u32): u32 {
   return first;
 }
 
-/** Where several children begin with the key that is sought: the last one that does not begin behind it, or the child in front of them. */
+/**
+ * Where several children begin with the key that is sought: the last one that does not begin behind
+ * it, or the child in front of them.
+ */
 function childAmongEqual(node: u32, index: u32, height: u32, kind: u32): u32 {
   let first = index;
   while (first > 1 && childKey(node, first - 1) == soughtKey) first--;
@@ -166,11 +177,12 @@ export function seekEnd(tree: u32, last: bool): void {
   place = last ? leafCount(leaf) : 0;
 }
 
-// ---- Adding ---------------------------------------------------------------------------------------------------------
+// ---- Adding
+// ---------------------------------------------------------------------------------------------------------
 
 /**
- * Makes room for the element of prepare() at a place of the leaf that was sought, and counts it: its address. 0: the tree was changed to make
- * room, and the place must be sought again. NO_MEMORY.
+ * Makes room for the element of prepare() at a place of the leaf that was sought, and counts it:
+ * its address. 0: the tree was changed to make room, and the place must be sought again. NO_MEMORY.
  */
 export function placeIn(tree: u32, kind: u32, index: u32, tag: u32): u32 {
   const pairs = hasValues(kind);
@@ -228,7 +240,10 @@ function divide(tree: u32, kind: u32): bool {
 
 const hashes: u32 = <u32>memory.data(256 * 8, 8);
 
-/** Puts the elements of the leaf that was sought into the order of their hashes, which nobody else needs: it can be divided between any two then. */
+/**
+ * Puts the elements of the leaf that was sought into the order of their hashes, which nobody else
+ * needs: it can be divided between any two then.
+ */
 export function orderLeaf(tree: u32, kind: u32): void {
   ownWay(tree);
   for (let index: u32 = 0; index < leafCount(leaf); index++) {
@@ -253,9 +268,10 @@ export function placeOfHash(hash: u64): u32 {
 }
 
 /**
- * Divides the leaf between two hashes, at two fifths of those that belong to it, or as near to that as it has elements on both sides. Hashes are even, so that
- * leaves would all be full and be divided at the same time if they were halved: their blocks would change from size to size together, and leave
- * pages nearly empty.
+ * Divides the leaf between two hashes, at two fifths of those that belong to it, or as near to that
+ * as it has elements on both sides. Hashes are even, so that leaves would all be full and be
+ * divided at the same time if they were halved: their blocks would change from size to size
+ * together, and leave pages nearly empty.
  */
 function divideByHash(tree: u32, kind: u32): bool {
   const pairs = hasValues(kind);
@@ -305,7 +321,8 @@ function fitted(at: u32, pairs: bool): u32 {
   return smaller;
 }
 
-// ---- Removing -------------------------------------------------------------------------------------------------------
+// ---- Removing
+// -------------------------------------------------------------------------------------------------------
 
 /** Removes the element at a place of the leaf that was sought. The way is lost. */
 export function removeAt(tree: u32, kind: u32, index: u32): void {
@@ -336,14 +353,19 @@ export function removeSeveral(tree: u32, kind: u32, index: u32, count: u32): voi
   dropLeaf(tree);
 }
 
-/** The same of one, and leaves the leaf, which may be empty then, as it is: another element comes at once. */
+/**
+ * The same of one, and leaves the leaf, which may be empty then, as it is: another element comes at
+ * once.
+ */
 export function takeOut(tree: u32, kind: u32, index: u32): void {
   ownWay(tree);
   leafRemove(leaf, leafEnd, index, hasValues(kind));
   countElements(tree, -1);
 }
 
-/** An empty tree becomes one with a leaf that has room for `live` bytes; false: there is no memory. */
+/**
+ * An empty tree becomes one with a leaf that has room for `live` bytes; false: there is no memory.
+ */
 export function plant(tree: u32, live: u32): bool {
   const first = newLeaf(live);
   store<u32>(tree, first);

@@ -74,7 +74,10 @@ function incrementBy(argv: u32, hash: u32, by: i64): i32 {
   return DONE;
 }
 
-/** Changes a counter in its place, by the digits of the reply; false, with nothing done, where it gets more digits or fewer, or is no plain one. */
+/**
+ * Changes a counter in its place, by the digits of the reply; false, with nothing done, where it
+ * gets more digits or fewer, or is no plain one.
+ */
 // @ts-ignore: decorator
 @inline
 function countOn(record: u32, digits: u32, length: u32, value: i64, by: i64): bool {

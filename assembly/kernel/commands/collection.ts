@@ -1,4 +1,5 @@
-// What the commands of all collections share: opening what is at their key, room for what they write, and replies of any length.
+// What the commands of all collections share: opening what is at their key, room for what they
+// write, and replies of any length.
 
 import { bytesInLeaf } from "../collections/element";
 import { hasValues } from "../collections/kinds";
@@ -86,7 +87,10 @@ export function refuseArity(argv: u32): i32 {
   return DONE;
 }
 
-/** Makes room for what the arguments from `first` on add to a collection; false: the error is written. */
+/**
+ * Makes room for what the arguments from `first` on add to a collection; false: the error is
+ * written.
+ */
 export function roomToAdd(argv: u32, argc: u32, first: u32): bool {
   let bytes: u64 = 0;
   let isWell = true;
@@ -101,7 +105,10 @@ export function roomToAdd(argv: u32, argc: u32, first: u32): bool {
   return false;
 }
 
-/** Makes a collection at the key, which has none, with room for the elements from argv[2] on. False: there is no memory. */
+/**
+ * Makes a collection at the key, which has none, with room for the elements from argv[2] on. False:
+ * there is no memory.
+ */
 export function createFor(argv: u32, argc: u32, kind: u32): bool {
   const pairs = hasValues(kind);
   let bytes: u32 = 0;
@@ -118,7 +125,8 @@ export function outOfMemory(): i32 {
   return refuse(noRoom());
 }
 
-// ---- Whole commands that several types have -------------------------------------------------------------------------
+// ---- Whole commands that several types have
+// -------------------------------------------------------------------------
 
 /** Replies how many elements the collection at argv[1] has. */
 export function replySize(argv: u32, hash: u32, kind: u32): i32 {
@@ -145,7 +153,8 @@ export function removeNames(argv: u32, argc: u32, hash: u32, kind: u32): i32 {
   return answer(removed);
 }
 
-// ---- Replies --------------------------------------------------------------------------------------------------------
+// ---- Replies
+// --------------------------------------------------------------------------------------------------------
 
 /** Replies a bulk string that may be longer than the output: DONE, or what feed() must do first. */
 export function replyValue(at: u32, length: u32): i32 {
@@ -179,8 +188,8 @@ export function replyItem(at: u32, length: u32): bool {
 }
 
 /**
- * A reply that began at `start` does not fit: takes it back. The command runs again with all of the output, or, if that is too small, by
- * the host, which has more.
+ * A reply that began at `start` does not fit: takes it back. The command runs again with all of the
+ * output, or, if that is too small, by the host, which has more.
  */
 export function tooLong(start: u32): i32 {
   const hadAll = outEnd - start >= OUTPUT_BYTES;

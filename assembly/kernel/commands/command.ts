@@ -1,4 +1,5 @@
-// What the kernel's commands share: their arguments, the words they understand, and what they answer to feed().
+// What the kernel's commands share: their arguments, the words they understand, and what they
+// answer to feed().
 
 import { accessClock } from "../clock";
 import { parseInteger } from "../number";
@@ -11,7 +12,9 @@ import { entryFind } from "../table/entries";
 export const DONE: i32 = 0;
 /** The host must run this command. */
 export const HOST: i32 = 1;
-/** The reply does not fit behind what is in the output: it must leave first, then the command runs. */
+/**
+ * The reply does not fit behind what is in the output: it must leave first, then the command runs.
+ */
 export const FULL: i32 = 2;
 /** The reply is one value that is larger than the output region; see largeValue. */
 export const LARGE: i32 = 3;
@@ -25,7 +28,10 @@ export function setLarge(pointer: u32, length: u32): void {
   largeLength = length;
 }
 
-/** Database of the connection, and whether its look-ups leave the access clock alone (CLIENT NO-TOUCH). */
+/**
+ * Database of the connection, and whether its look-ups leave the access clock alone (CLIENT
+ * NO-TOUCH).
+ */
 export let database: u32 = 0;
 export let noTouch: bool = false;
 /** Longest string value in bytes. */
@@ -98,7 +104,10 @@ export function answer(value: i64): i32 {
   return DONE;
 }
 
-/** Up to eight letters in lower case as one number, 0 for longer words; equal for equal words whatever their case. */
+/**
+ * Up to eight letters in lower case as one number, 0 for longer words; equal for equal words
+ * whatever their case.
+ */
 export function word(pointer: u32, length: u32): u64 {
   return wordOfEach(pointer, length);
 }

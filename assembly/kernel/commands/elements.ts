@@ -1,4 +1,5 @@
-// Replies that tell many elements of the open collection. Where they are too many for an output, the host tells them in steps.
+// Replies that tell many elements of the open collection. Where they are too many for an output,
+// the host tells them in steps.
 
 import { nameAt, nameLength, openEach, valueAt, valueLength } from "../collections/element";
 import { hasValues } from "../collections/kinds";
@@ -11,7 +12,8 @@ import { replyItem, tooLong } from "./collection";
 import { DONE } from "./command";
 import { replyEntry } from "./stream-entries";
 
-// What is told: names, values, scores; from the last element to the first; in RESP 3 each with its value as an array; RESP 3 (of tell()).
+// What is told: names, values, scores; from the last element to the first; in RESP 3 each with its
+// value as an array; RESP 3 (of tell()).
 export const NAMES: u32 = 1;
 export const VALUES: u32 = 2;
 export const SCORES: u32 = 4;
@@ -36,7 +38,10 @@ export function replyElements(start: u32, rank: u32, count: u32, what: u32): i32
   return putElements(rank, count, what) == count ? DONE : tooLong(start);
 }
 
-/** For the host, after a reply that was too long: 0 the rank of the first element, 1 how many, 2 what is told. */
+/**
+ * For the host, after a reply that was too long: 0 the rank of the first element, 1 how many, 2
+ * what is told.
+ */
 export function tellingOf(index: u32): u32 {
   return index == 0 ? first : index == 1 ? many : told;
 }
@@ -69,12 +74,15 @@ export function putElements(rank: u32, count: u32, what: u32): u32 {
   return count;
 }
 
-/** Elements up to this length have a head of at most 5 bytes, and are copied without a branch for most lengths. */
+/**
+ * Elements up to this length have a head of at most 5 bytes, and are copied without a branch for
+ * most lengths.
+ */
 const MOST_SHORT: u32 = 32;
 
 /**
- * Goes on through elements without values that are short, and replies each as a bulk string: up to `most`, as long as they lie in the same leaf and there
- * is room. How many.
+ * Goes on through elements without values that are short, and replies each as a bulk string: up to
+ * `most`, as long as they lie in the same leaf and there is room. How many.
  */
 function replyShort(most: u32): u32 {
   const leaf = walkLeaf;

@@ -110,7 +110,10 @@ export function commandLrem(argv: u32, argc: u32, hash: u32): i32 {
   return answer(removed);
 }
 
-/** The rank of the next element like this among `most` of the open list, from a rank on; -1: there is none. */
+/**
+ * The rank of the next element like this among `most` of the open list, from a rank on; -1: there
+ * is none.
+ */
 export function findFrom(rank: u32, isBackwards: bool, most: u32, at: u32, length: u32): i32 {
   const left = min(most, isBackwards ? rank + 1 : size() - rank);
   walkFrom(rank);

@@ -91,7 +91,9 @@ export function commandLlen(argv: u32, argc: u32, hash: u32): i32 {
   return replySize(argv, hash, LIST);
 }
 
-/** The rank that argv[index] means in the open list; -1: there is none, -2: the error is written. */
+/**
+ * The rank that argv[index] means in the open list; -1: there is none, -2: the error is written.
+ */
 function readRank(argv: u32, index: u32): i64 {
   if (!readInteger(argv, index)) {
     replyError(NOT_AN_INTEGER);
@@ -128,7 +130,10 @@ export function commandLset(argv: u32, argc: u32, hash: u32): i32 {
   return DONE;
 }
 
-/** Elements from `first` on, `count` of them, that two numbers mean; readRange() has read the numbers. */
+/**
+ * Elements from `first` on, `count` of them, that two numbers mean; readRange() has read the
+ * numbers.
+ */
 let first: u32 = 0;
 let count: u32 = 0;
 let from: i64 = 0;

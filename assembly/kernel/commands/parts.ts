@@ -86,7 +86,10 @@ export function commandSetrange(argv: u32, argc: u32, hash: u32): i32 {
   return answer(recordValueLength(written));
 }
 
-/** Makes the string of a record, which may be 0, at least `length` bytes long, to be changed in place. 0: there is no memory. */
+/**
+ * Makes the string of a record, which may be 0, at least `length` bytes long, to be changed in
+ * place. 0: there is no memory.
+ */
 function extend(argv: u32, hash: u32, record: u32, length: u32): u32 {
   const before: u32 = record == 0 ? 0 : recordValueLength(record);
   const keyLength = argumentLength(argv, 1);

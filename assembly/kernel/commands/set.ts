@@ -66,7 +66,10 @@ function write(argv: u32, key: u32, hash: u32, value: u32, expiry: u64): bool {
   return true;
 }
 
-/** Writes argv[2] under argv[1] where it only overwrites an older value; false, with nothing done, when write() must look closer. */
+/**
+ * Writes argv[2] under argv[1] where it only overwrites an older value; false, with nothing done,
+ * when write() must look closer.
+ */
 // @ts-ignore: decorator
 @inline
 function overwrite(argv: u32): bool {
@@ -176,8 +179,9 @@ export function isBlindSet(argv: u32, argc: u32): bool {
 }
 
 /**
- * Reads the expiry of a blind SET, or of SETEX (`unit` 1000) or PSETEX (1) (`unit` 0: SET), for a write that is not applied
- * here: ms since the epoch, 0 for none, in `expiryRead`. False when it has written the error.
+ * Reads the expiry of a blind SET, or of SETEX (`unit` 1000) or PSETEX (1) (`unit` 0: SET), for a
+ * write that is not applied here: ms since the epoch, 0 for none, in `expiryRead`. False when it
+ * has written the error.
  */
 export function readBlindExpiry(argv: u32, argc: u32, unit: i64): bool {
   if (unit != 0) return readExpiry(argv, 2, unit, false);

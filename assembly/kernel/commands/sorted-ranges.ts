@@ -1,4 +1,5 @@
-// Ranges of sorted sets by rank, score and member. Each of them comes to ranks: from `low` on and below `high`.
+// Ranges of sorted sets by rank, score and member. Each of them comes to ranks: from `low` on and
+// below `high`.
 
 import { nameAt, nameLength, openElement, valueAt, valueLength } from "../collections/element";
 import { SORTED_SET } from "../collections/kinds";
@@ -31,10 +32,11 @@ function isWithScores(argv: u32, index: u32): bool {
   return (load<u16>(argument(argv, index), 8) | 0x2020) == 0x7365;
 }
 
-// ---- Bounds ---------------------------------------------------------------------------------------------------------
+// ---- Bounds
+// ---------------------------------------------------------------------------------------------------------
 
-// What readBounds() has read of a lower and an upper bound: of ranks the numbers; of scores the keys and their edges; of members where the
-// names are, and their edges.
+// What readBounds() has read of a lower and an upper bound: of ranks the numbers; of scores the
+// keys and their edges; of members where the names are, and their edges.
 let lowNumber: i64 = 0;
 let highNumber: i64 = 0;
 let lowKey: u64 = 0;
@@ -49,7 +51,10 @@ let highLength: u32 = 0;
 const FIRST_OF_ALL: i32 = 2;
 const LAST_OF_ALL: i32 = 3;
 
-/** Reads the bounds argv[low] and argv[high]; -1 when they are read, else the outcome of the command. */
+/**
+ * Reads the bounds argv[low] and argv[high]; -1 when they are read, else the outcome of the
+ * command.
+ */
 function readBounds(argv: u32, low: u32, high: u32, by: u32): i32 {
   if (by == BY_RANK) {
     if (!readInteger(argv, low)) return refuse(NOT_AN_INTEGER);
@@ -89,7 +94,9 @@ function readScoreBound(at: u32, length: u32): i32 {
 
 const NO_EDGE: i32 = 9;
 
-/** The edge that a bound of members means for sought(): 0 in front of the name, BEHIND behind it. */
+/**
+ * The edge that a bound of members means for sought(): 0 in front of the name, BEHIND behind it.
+ */
 function nameEdge(at: u32, length: u32, isHigh: bool): i32 {
   const first = length == 0 ? 0 : <u32>load<u8>(at);
   if (length == 1 && first == 45) return FIRST_OF_ALL;
@@ -99,7 +106,8 @@ function nameEdge(at: u32, length: u32, isHigh: bool): i32 {
   return NO_EDGE;
 }
 
-// ---- Ranks ----------------------------------------------------------------------------------------------------------
+// ---- Ranks
+// ----------------------------------------------------------------------------------------------------------
 
 let low: u32 = 0;
 let high: u32 = 0;
@@ -146,7 +154,8 @@ function rankOfName(name: u32, length: u32, edge: i32): u32 {
   return first;
 }
 
-// ---- Commands -------------------------------------------------------------------------------------------------------
+// ---- Commands
+// -------------------------------------------------------------------------------------------------------
 
 export function commandZrange(argv: u32, argc: u32, hash: u32): i32 {
   return range(argv, argc, hash, 0, false);

@@ -42,7 +42,10 @@ let isNear: bool = false;
 let trimMost: u64 = 0;
 export let makesNone: bool = false;
 
-/** Reads the options from argv[2] on; the place behind them, 0: the error is written. `isAdding`: an id follows. */
+/**
+ * Reads the options from argv[2] on; the place behind them, 0: the error is written. `isAdding`: an
+ * id follows.
+ */
 export function readOptions(argv: u32, argc: u32, isAdding: bool): u32 {
   trimBy = KEEP_ALL;
   isNear = false;
@@ -98,7 +101,10 @@ export function readOptions(argv: u32, argc: u32, isAdding: bool): u32 {
 /** Nodes that are removed at most where no limit is given. */
 const NEAR_NODES: u64 = 100;
 
-/** Bytes that a node of Redis's has at most. Where that is what ends it, fewer entries go together here: no more stay than there. */
+/**
+ * Bytes that a node of Redis's has at most. Where that is what ends it, fewer entries go together
+ * here: no more stay than there.
+ */
 const NODE_BYTES: u64 = 4096;
 const LONG_BYTES: u64 = 512;
 
@@ -108,7 +114,10 @@ function nodeEntries(): u64 {
   return most == 0 ? 100 : most;
 }
 
-/** Bytes of the last entry, as beginRemoving() has found it, and about what a node of Redis's has beside them. */
+/**
+ * Bytes of the last entry, as beginRemoving() has found it, and about what a node of Redis's has
+ * beside them.
+ */
 let lastBytes: u64 = 0;
 
 /** What the facts of the stream become. */

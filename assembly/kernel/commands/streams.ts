@@ -1,4 +1,5 @@
-// Streams: XADD, XLEN, XDEL, XTRIM, XRANGE, XREVRANGE. Reading several, and groups, are the host's (src/store/commands/stream/).
+// Streams: XADD, XLEN, XDEL, XTRIM, XRANGE, XREVRANGE. Reading several, and groups, are the host's
+// (src/store/commands/stream/).
 
 import { now } from "../clock";
 import { giveBlock, takeBlock } from "../collections/blocks";

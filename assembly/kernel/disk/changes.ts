@@ -1,13 +1,15 @@
-// What has changed in the table since the host took it last, as frames, for a disk and for those who follow changes. A change is noted when its record is written, and
-// becomes a frame when the next one is noted or the host comes: by then its value is filled in, and a value that changes many times in
-// a row is told once.
+// What has changed in the table since the host took it last, as frames, for a disk and for those
+// who follow changes. A change is noted when its record is written, and becomes a frame when the
+// next one is noted or the host comes: by then its value is filled in, and a value that changes
+// many times in a row is told once.
 //
 //   region   room for the header of an entry (entry.ts) · frames
 //
-// Frames are WRITE and FLOOR as between nodes. In `aux` of a WRITE stands AUX_LEFT_OUT where the host puts the value in, behind all
-// others, AUX_PART where it tells what has changed in a hash of a node that is alone, AUX_GONE where the record has been removed
-// without a tombstone, AUX_EVICTED where that was for room, and AUX_FORGOTTEN where it was a tombstone. What is removed has the flag of
-// tombstones, and an expiry only if that is why.
+// Frames are WRITE and FLOOR as between nodes. In `aux` of a WRITE stands AUX_LEFT_OUT where the
+// host puts the value in, behind all others, AUX_PART where it tells what has changed in a hash of
+// a node that is alone, AUX_GONE where the record has been removed without a tombstone, AUX_EVICTED
+// where that was for room, and AUX_FORGOTTEN where it was a tombstone. What is removed has the flag
+// of tombstones, and an expiry only if that is why.
 
 import { FRAME_FLOOR, FRAME_TOMBSTONE, FRAME_WRITE, FLOOR_BYTES, putHeader } from "../ring/links/frames";
 import { frameBytes, putHeld, putWrite, writeBytes } from "../ring/links/record-frames";
@@ -18,7 +20,10 @@ import { close, elementsInit, isStaging, markWhole, tellCollection } from "./ele
 import { forgetFrames, frames, framesLength, hasGap, regionClose, regionInit, regionOpen, takeFrame, takeLost } from "./region";
 import { ceilingInit, ceilingWritten, ENTRY_HEADER_BYTES, entrySeal, needsCeiling } from "./entry";
 
-/** In `aux` of a WRITE: the record with this stamp, or an older one, has been removed and nothing is known of the key. */
+/**
+ * In `aux` of a WRITE: the record with this stamp, or an older one, has been removed and nothing is
+ * known of the key.
+ */
 export const AUX_GONE: u32 = 2;
 /** The same of a tombstone: for those who read the key nothing has changed. */
 export const AUX_FORGOTTEN: u32 = 4;
@@ -57,7 +62,10 @@ export function changesEnd(): void {
   changesInit();
 }
 
-/** Notes that a record was written or changed; its value may still be filled in, until the next call. */
+/**
+ * Notes that a record was written or changed; its value may still be filled in, until the next
+ * call.
+ */
 // @ts-ignore: decorator
 @inline
 export function noteWritten(record: u32): void {
@@ -67,7 +75,10 @@ export function noteWritten(record: u32): void {
   if (before != 0) tell(before);
 }
 
-/** Notes that a record, which was written just now, holds a large collection of which nothing was told. */
+/**
+ * Notes that a record, which was written just now, holds a large collection of which nothing was
+ * told.
+ */
 export function noteWhole(record: u32): void {
   if (!changesOn) return;
   noteWritten(record);
@@ -140,14 +151,21 @@ function tell(record: u32): void {
   if (leftOut == NONE) leftOut = at - frames();
 }
 
-// ---- What the host calls --------------------------------------------------------------------------------------------
+// ---- What the host calls
+// --------------------------------------------------------------------------------------------
 
-/** Whether there is something to write: a change (also one that there was no memory for), or a stamp above the ceiling that is kept. */
+/**
+ * Whether there is something to write: a change (also one that there was no memory for), or a stamp
+ * above the ceiling that is kept.
+ */
 export function changesWait(): bool {
   return pending != 0 || framesLength != 0 || hasGap || needsCeiling();
 }
 
-/** Makes frames of all that has changed, and returns how many bytes they take; changesFrames() is where they are. */
+/**
+ * Makes frames of all that has changed, and returns how many bytes they take; changesFrames() is
+ * where they are.
+ */
 export function changesGather(): u32 {
   tellPending();
   return framesLength;
@@ -157,7 +175,10 @@ export function changesFrames(): u32 {
   return frames();
 }
 
-/** Where among the frames the first one is whose value the host must put in, behind all others; -1: there is none. */
+/**
+ * Where among the frames the first one is whose value the host must put in, behind all others; -1:
+ * there is none.
+ */
 export function changesLeftOut(): u32 {
   return leftOut;
 }
@@ -167,7 +188,10 @@ export function changesFilled(): void {
   leftOut = NONE;
 }
 
-/** Changes that there was no memory for, since this was asked last: the disk lacks them until the whole table is written. */
+/**
+ * Changes that there was no memory for, since this was asked last: the disk lacks them until the
+ * whole table is written.
+ */
 export function changesLost(): u32 {
   return takeLost();
 }
@@ -177,7 +201,10 @@ export function changesRoom(bytes: u32): u32 {
   return takeFrame(bytes);
 }
 
-/** Makes an entry of the frames, to be written from changesFrames() less ENTRY_HEADER_BYTES on; its length. See entrySeal(). */
+/**
+ * Makes an entry of the frames, to be written from changesFrames() less ENTRY_HEADER_BYTES on; its
+ * length. See entrySeal().
+ */
 export function changesSeal(synced: f64): u32 {
   return entrySeal(frames() - ENTRY_HEADER_BYTES, framesLength, synced);
 }

@@ -1,4 +1,5 @@
-// Collections as frames, for a disk and for those who follow changes: a WRITE with the flag of objects, whose value is elements.
+// Collections as frames, for a disk and for those who follow changes: a WRITE with the flag of
+// objects, whose value is elements.
 //
 //   0 u8 kind   1 u8 flags of the encoding   2 u8 1: it is a large one, whose elements have numbers if it is a list   3 u8 0   4 what follows, each with its first byte:
 //     SET    u32 bytes of the name, u32 bytes of the value, name, value: the element of this name (of a sorted set, the value is a score, f64)
@@ -6,8 +7,9 @@
 //     GONE   u32 bytes of the name, name: there is no such element
 //     RUN    u64 from, u64 to, u32 elements, per element u32 bytes and itself: of a list, what has the numbers from `from` on and below `to`
 //
-// In `aux` stands AUX_WHOLE where nothing else is in the collection, and AUX_CHANGED where that is what has changed. Each of them may be taken in
-// twice. A small collection is told whole, as it is when it is told; of a large one what has changed is told at once.
+// In `aux` stands AUX_WHOLE where nothing else is in the collection, and AUX_CHANGED where that is
+// what has changed. Each of them may be taken in twice. A small collection is told whole, as it is
+// when it is told; of a large one what has changed is told at once.
 
 import { FRAME_OBJECT, FRAME_WRITE, KEY_HEADER_BYTES } from "../ring/links/frames";
 import { putHeld, writeBytes } from "../ring/links/record-frames";
@@ -37,7 +39,10 @@ const MIDDLE: u64 = 1 << 63;
 
 /** The record that is told next is a large collection of which nothing was told yet. */
 let isWhole: bool = false;
-/** Where among the gathered frames the one begins that tells what has changed in it; NONE: there is none. */
+/**
+ * Where among the gathered frames the one begins that tells what has changed in it; NONE: there is
+ * none.
+ */
 const NONE: u32 = 0xffffffff;
 let openAt: u32 = NONE;
 /** There was no memory for a part of it. */
@@ -59,7 +64,9 @@ export function markWhole(): void {
   isWhole = true;
 }
 
-/** Tells that an element of a large collection, whose record is the one that is told next, was set. */
+/**
+ * Tells that an element of a large collection, whose record is the one that is told next, was set.
+ */
 export function tellElement(record: u32, kind: u32, name: u32, length: u32, value: u32, bytes: u32, expiry: u64): void {
   if (!begin(record)) return;
   const at = room(setBytes(kind, length, bytes, expiry));
@@ -76,7 +83,10 @@ export function tellGone(record: u32, name: u32, length: u32): void {
   memory.copy(at + 5, name, length);
 }
 
-/** Tells what has the numbers from `from` on and below `to` in a large list: `count` elements of a leaf from `index` on. */
+/**
+ * Tells what has the numbers from `from` on and below `to` in a large list: `count` elements of a
+ * leaf from `index` on.
+ */
 export function tellRun(record: u32, from: u64, to: u64, leaf: u32, end: u32, index: u32, count: u32): void {
   if (!begin(record)) return;
   const at = room(runBytes(leaf, end, index, count));
@@ -144,7 +154,8 @@ export function close(record: u32): void {
   elementsInit();
 }
 
-// ---- A whole collection ---------------------------------------------------------------------------------------------
+// ---- A whole collection
+// ---------------------------------------------------------------------------------------------
 
 /** Bytes of the frame that tells a whole collection. */
 export function wholeBytes(record: u32): u32 {

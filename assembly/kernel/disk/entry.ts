@@ -1,4 +1,5 @@
-// Entries of the files that keep a table: frames, and a header that tells whether all of them are there.
+// Entries of the files that keep a table: frames, and a header that tells whether all of them are
+// there.
 //
 //    0 u32 MARK          4 u32 length of all of it, a multiple of 8
 //    8 u64 checksum      of everything from 16 on
@@ -13,7 +14,10 @@ export const ENTRY_HEADER_BYTES: u32 = 32;
 /** "RENT" */
 export const ENTRY_MARK: u32 = 0x544e4552;
 
-/** How far above the newest stamp a ceiling is, as a stamp: 1 s, so that one is written about as often while nothing else is. */
+/**
+ * How far above the newest stamp a ceiling is, as a stamp: 1 s, so that one is written about as
+ * often while nothing else is.
+ */
 const CEILING_AHEAD: u64 = 1000 << 16;
 
 /** The ceiling of the entry that was written last. */
@@ -23,7 +27,10 @@ export function ceilingInit(): void {
   ceiling = 0;
 }
 
-/** Whether a stamp may have been minted that no entry covers. A node that is alone shows its stamps to nobody. */
+/**
+ * Whether a stamp may have been minted that no entry covers. A node that is alone shows its stamps
+ * to nobody.
+ */
 export function needsCeiling(): bool {
   return lastStamp > ceiling && keepsTombstones();
 }
@@ -33,7 +40,10 @@ export function ceilingWritten(entry: u32): void {
   ceiling = load<u64>(entry, 24);
 }
 
-/** Writes the header in front of `length` bytes of frames at `entry` + ENTRY_HEADER_BYTES, and zeros behind; returns the entry's length. */
+/**
+ * Writes the header in front of `length` bytes of frames at `entry` + ENTRY_HEADER_BYTES, and zeros
+ * behind; returns the entry's length.
+ */
 export function entrySeal(entry: u32, length: u32, synced: f64): u32 {
   const bytes = (ENTRY_HEADER_BYTES + length + 7) & ~7;
   // Up to 7 bytes: pages may be written a little beyond what is used of them.
@@ -47,8 +57,8 @@ export function entrySeal(entry: u32, length: u32, synced: f64): u32 {
 }
 
 /**
- * The length of the entry at `entry`, of which `available` bytes are there; 0: there is none, or not all of it. Stamps are minted above
- * its ceiling from then on.
+ * The length of the entry at `entry`, of which `available` bytes are there; 0: there is none, or
+ * not all of it. Stamps are minted above its ceiling from then on.
  */
 export function entryLength(entry: u32, available: u32): u32 {
   if (available < ENTRY_HEADER_BYTES || load<u32>(entry) != ENTRY_MARK) return 0;
@@ -60,8 +70,9 @@ export function entryLength(entry: u32, available: u32): u32 {
 }
 
 /**
- * 64 bits of `length` bytes, a multiple of 8, that differ when any of them does: four sums that are multiplied and rotated with each
- * word, so that the machine works at all of them at once. Finds what was torn, and keeps nobody out.
+ * 64 bits of `length` bytes, a multiple of 8, that differ when any of them does: four sums that are
+ * multiplied and rotated with each word, so that the machine works at all of them at once. Finds
+ * what was torn, and keeps nobody out.
  */
 function checksum(pointer: u32, length: u32): u64 {
   let a: u64 = FACTOR ^ length;

@@ -1,4 +1,5 @@
-// Where the frames of what has changed are gathered (changes.ts): a region with room for the header of an entry (entry.ts) in front of them.
+// Where the frames of what has changed are gathered (changes.ts): a region with room for the header
+// of an entry (entry.ts) in front of them.
 
 import { freePages, liftCeiling, PAGE_BYTES, reservePages, takePages } from "../memory/pages";
 import { ENTRY_HEADER_BYTES } from "./entry";
@@ -36,7 +37,10 @@ export function frames(): u32 {
   return region + ENTRY_HEADER_BYTES;
 }
 
-/** Room for a frame, or for more of the last one; 0 at the ceiling: then a change is lost for the disk, which takeLost() tells. */
+/**
+ * Room for a frame, or for more of the last one; 0 at the ceiling: then a change is lost for the
+ * disk, which takeLost() tells.
+ */
 export function takeFrame(bytes: u32): u32 {
   const end = <u64>ENTRY_HEADER_BYTES + framesLength + bytes;
   if (end > <u64>pages << 16 && (end > 0xffff0000 || !enlarge(<u32>((end + PAGE_BYTES - 1) >> 16) + (pages >> 1)))) {
@@ -74,7 +78,10 @@ export function forgetFrames(): void {
   pages = USUAL_PAGES;
 }
 
-/** A region of up to twice the reserve may lie beyond the ceiling. For more changes than that, the host writes the whole table. */
+/**
+ * A region of up to twice the reserve may lie beyond the ceiling. For more changes than that, the
+ * host writes the whole table.
+ */
 function takeRegion(count: u32): u32 {
   if (count > max(reservePages() << 1, USUAL_PAGES)) return takePages(count, 1);
   const wasLifted = liftCeiling(1);

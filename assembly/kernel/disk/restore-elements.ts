@@ -72,7 +72,8 @@ export function takeElements(frame: u32, hash: u32): i32 {
   if (mark != 0) forgetReaders();
   if (isSameStamp && held != 0) before = size();
   if (held == 0 && !(ofKind == STREAM ? createStream(bytes) : create(ofKind, 0, bytes))) return TAKEN_NO_MEMORY;
-  // A large hash stays large however few fields are left, so that they have the same order as at the source.
+  // A large hash stays large however few fields are left, so that they have the same order as at
+  // the source.
   if ((ofKind == LIST || ofKind == HASH) && isNumbered && !isLarge && !enlarge()) return TAKEN_NO_MEMORY;
   isNoting = load<u8>(value, 1) == UNKNOWN_ENCODING;
   const outcome = takeAll(value + 4, value + bytes);
@@ -149,7 +150,10 @@ function pushAll(run: u32): bool {
   return true;
 }
 
-/** Flags of an encoding that is found out here: the frame was made of what earlier releases, or rings, say of a hash. */
+/**
+ * Flags of an encoding that is found out here: the frame was made of what earlier releases, or
+ * rings, say of a hash.
+ */
 const UNKNOWN_ENCODING: u32 = 0x7f;
 let isNoting: bool = false;
 

@@ -1,5 +1,6 @@
-// Frames from a disk back into the table, by stamp: they may come twice and in any order, but for what AUX_GONE says, which comes
-// behind what it removes. A table without tombstones takes a tombstone for the removal of what is not newer.
+// Frames from a disk back into the table, by stamp: they may come twice and in any order, but for
+// what AUX_GONE says, which comes behind what it removes. A table without tombstones takes a
+// tombstone for the removal of what is not newer.
 
 import { lookUpTogether } from "../batch";
 import { now, observeStamp } from "../clock";
@@ -56,7 +57,10 @@ let status: u32 = 0;
 /** Records that were restored. */
 let records: f64 = 0;
 
-/** Takes in frames from `at` on and below `end`; returns where it has stopped, and restoreStatus() tells why. */
+/**
+ * Takes in frames from `at` on and below `end`; returns where it has stopped, and restoreStatus()
+ * tells why.
+ */
 export function restoreFrames(at: u32, end: u32): u32 {
   status = RESTORE_DONE;
   let ahead = at;
@@ -79,7 +83,9 @@ export function restoreFrames(at: u32, end: u32): u32 {
   return at;
 }
 
-/** Looks up the keys of the next frames, all of them at once; returns where the last of them ends. */
+/**
+ * Looks up the keys of the next frames, all of them at once; returns where the last of them ends.
+ */
 function lookAhead(at: u32, end: u32): u32 {
   let count: u32 = 0;
   while (count < LOOK_AHEAD && end - at >= KEY_HEADER_BYTES) {

@@ -85,7 +85,10 @@ export function sameBytesOfEach(a: u32, b: u32, length: u32): bool {
   return length == 0 || load<u64>(a) << shift == load<u64>(b) << shift;
 }
 
-/** Less than 0 if the first byte string comes before the second, 0 if they are equal, else more. Reads up to 7 bytes behind them. */
+/**
+ * Less than 0 if the first byte string comes before the second, 0 if they are equal, else more.
+ * Reads up to 7 bytes behind them.
+ */
 export function compareBytes(a: u32, aLength: u32, b: u32, bLength: u32): i32 {
   const shared = min(aLength, bLength);
   for (let i: u32 = 0; i < shared; i += 8) {

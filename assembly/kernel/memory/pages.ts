@@ -1,20 +1,23 @@
-// Pages of linear memory: the only place that grows it. A page is 64 KiB; runs of pages are handed out first-fit, lowest first,
-// so that freed runs are used again before the memory grows.
+// Pages of linear memory: the only place that grows it. A page is 64 KiB; runs of pages are handed
+// out first-fit, lowest first, so that freed runs are used again before the memory grows.
 //
 //   0 ............ __heap_base .................................................. limit
 //   static tables  | pages (first whole page behind the heap base)                | one spare page, never handed out
 //
-// pageMap holds one byte per page: 0 free, 1 taken. Code may read up to 64 KiB behind a region; it never traps.
+// pageMap holds one byte per page: 0 free, 1 taken. Code may read up to 64 KiB behind a region; it
+// never traps.
 //
-// Writes stop at the ceiling, less the reserve of a node with a disk. Persistence uses that reserve. Where the reserve is too small,
-// persistence lifts the ceiling (liftCeiling()), because the alternative is to lose data that was acknowledged.
+// Writes stop at the ceiling, less the reserve of a node with a disk. Persistence uses that
+// reserve. Where the reserve is too small, persistence lifts the ceiling (liftCeiling()), because
+// the alternative is to lose data that was acknowledged.
 
 export const PAGE_BYTES: u32 = 65536;
 /** Pages that wasm32 can address, less a margin so that no address computation wraps. */
 export const MAX_PAGES: u32 = 65520;
 /**
- * Fewest pages by which the memory grows: growing detaches the host's views and may start its garbage collector. A small one doubles, since
- * V8 collects garbage for 32 MB at once, which a node at its start need not wait for.
+ * Fewest pages by which the memory grows: growing detaches the host's views and may start its
+ * garbage collector. A small one doubles, since V8 collects garbage for 32 MB at once, which a node
+ * at its start need not wait for.
  */
 const GROW_PAGES: u32 = 512;
 const FIRST_GROW_PAGES: u32 = 64;
@@ -22,7 +25,10 @@ const FIRST_GROW_PAGES: u32 = 64;
 /** The reserve for a disk: an eighth of the ceiling, and at most 256 MiB. */
 const RESERVE_SHIFT: u32 = 3;
 const MAX_RESERVE_PAGES: u32 = 4096;
-/** Pages that a node needs beside its data to start and to serve clients: contexts, links and buffers. */
+/**
+ * Pages that a node needs beside its data to start and to serve clients: contexts, links and
+ * buffers.
+ */
 const WORKING_PAGES: u32 = 128;
 
 const pageMap: usize = memory.data(65536, 16);
@@ -32,7 +38,10 @@ let ceilingPages: u32 = MAX_PAGES;
 let loadedPages: u32 = 0;
 let hasReserve: bool = false;
 let isLifted: bool = false;
-/** Derived by updateLimits(): takePages() stays below the first, and writes are refused at the second. */
+/**
+ * Derived by updateLimits(): takePages() stays below the first, and writes are refused at the
+ * second.
+ */
 let limitPages: u32 = MAX_PAGES;
 let writeLimitPages: u32 = MAX_PAGES;
 let firstPage: u32 = 0;
@@ -79,7 +88,10 @@ export function liftCeiling(lifted: u32): u32 {
   return previous ? 1 : 0;
 }
 
-/** After loading data with the ceiling lifted: leaves room to work in, however much the data takes. Writes still stop at the ceiling. */
+/**
+ * After loading data with the ceiling lifted: leaves room to work in, however much the data takes.
+ * Writes still stop at the ceiling.
+ */
 export function keepWorkingRoom(): void {
   let end = min(<u32>memory.size(), MAX_PAGES);
   while (end > firstPage && load<u8>(pageMap + end - 1) == 0) end--;
@@ -104,8 +116,8 @@ export function pagesOverall(): u32 {
 }
 
 /**
- * Takes `count` pages in a row, the first at a multiple of `align` pages, and returns their address, 0 at the ceiling. The
- * content is not cleared.
+ * Takes `count` pages in a row, the first at a multiple of `align` pages, and returns their
+ * address, 0 at the ceiling. The content is not cleared.
  */
 export function takePages(count: u32, align: u32): u32 {
   const page = findPages(count, align);
@@ -120,9 +132,13 @@ export function hasPages(count: u32, align: u32): bool {
 /** Eight pages that are taken, as the map has them. */
 const EIGHT_TAKEN: u64 = 0x0101010101010101;
 
-/** The first of `count` free pages in a row below the ceiling, at a multiple of `align`; 0 when there are none. */
+/**
+ * The first of `count` free pages in a row below the ceiling, at a multiple of `align`; 0 when
+ * there are none.
+ */
 function findPages(count: u32, align: u32): u32 {
-  // Without this, each search would pass all that is taken behind the page that was once the first free one.
+  // Without this, each search would pass all that is taken behind the page that was once the first
+  // free one.
   while (load<u64>(pageMap + hint) == EIGHT_TAKEN) hint += 8;
   let page = (hint + align - 1) / align * align;
   while (page + count <= limitPages) {

@@ -1,9 +1,12 @@
-// The arena: records, appended to segments of 1 MiB. A record that grows out of its place is written anew at the head; its old
-// place is dead until its segment is compacted. Compaction takes the emptiest segment, moves what lives in it to the head, and
-// gives the segment back, a few records at a time, paid for by the bytes that writes append. Records above MAX_SMALL_BYTES
-// have a run of pages each. On a node that is alone, a record takes the place of a dead one of its size first (places.ts).
+// The arena: records, appended to segments of 1 MiB. A record that grows out of its place is
+// written anew at the head; its old place is dead until its segment is compacted. Compaction takes
+// the emptiest segment, moves what lives in it to the head, and gives the segment back, a few
+// records at a time, paid for by the bytes that writes append. Records above MAX_SMALL_BYTES have a
+// run of pages each. On a node that is alone, a record takes the place of a dead one of its size
+// first (places.ts).
 //
-// A record may move only in compact() (compaction.ts), which the kernel calls between two commands; within a command every address holds.
+// A record may move only in compact() (compaction.ts), which the kernel calls between two commands;
+// within a command every address holds.
 
 import { freePages, hasPages, PAGE_BYTES, takePages } from "../memory/pages";
 import { RING } from "../features";
@@ -15,7 +18,10 @@ const SEGMENT_PAGES: u32 = 16;
 export const SEGMENT_BYTES: u32 = SEGMENT_PAGES << 16;
 /** Larger records take pages of their own. */
 const MAX_SMALL_BYTES: u32 = 256 * 1024;
-/** Bytes that the head must have left beside what is asked for: what a command writes is not always known to the byte. */
+/**
+ * Bytes that the head must have left beside what is asked for: what a command writes is not always
+ * known to the byte.
+ */
 const HEAD_MARGIN_BYTES: u32 = 4096;
 
 /** Bytes of live records per segment of 1 MiB, by address; used up to segmentUsed. */
@@ -25,7 +31,10 @@ export const segmentUsed: usize = memory.data(4096 * 4, 16);
 /** Address of the segment that is appended to, 0 for none, and where its next record goes. */
 export let head: u32 = 0;
 let headNext: u32 = 0;
-/** A free segment that only compaction may open, 0 for none: without it, full memory could not be compacted. */
+/**
+ * A free segment that only compaction may open, 0 for none: without it, full memory could not be
+ * compacted.
+ */
 let reserve: u32 = 0;
 /** The segment in compaction, 0 for none. */
 export let victim: u32 = 0;
@@ -59,13 +68,19 @@ export function arenaInit(): void {
   if (!RING) placesInit();
 }
 
-/** Takes `size` bytes (a multiple of 8) for a record and returns their address, 0 at the ceiling. Sets the record's size. */
+/**
+ * Takes `size` bytes (a multiple of 8) for a record and returns their address, 0 at the ceiling.
+ * Sets the record's size.
+ */
 export function arenaTake(size: u32): u32 {
   if (size > MAX_SMALL_BYTES) return takeLarge(size);
   return takeSmall(size, false);
 }
 
-/** Whether a record of `bytes` bytes will find its place, or nearly always several that take so many together. */
+/**
+ * Whether a record of `bytes` bytes will find its place, or nearly always several that take so many
+ * together.
+ */
 // @ts-ignore: decorator
 @inline
 export function arenaHasRoom(bytes: u32): bool {
@@ -124,7 +139,9 @@ function sealHead(): void {
   head = 0;
 }
 
-/** Gives back a head without a live record, which may divide the free pages; false if there is none. */
+/**
+ * Gives back a head without a live record, which may divide the free pages; false if there is none.
+ */
 export function freeEmptyHead(): bool {
   if (head == 0 || load<u32>(segmentLive + (head >> 20 << 2)) != 0) return false;
   sealHead();
@@ -172,7 +189,8 @@ export function arenaFree(record: u32): void {
   if (left == 0 && segment != head) closeSegment(segment);
 }
 
-// ---- For compaction -------------------------------------------------------------------------------------------------
+// ---- For compaction
+// -------------------------------------------------------------------------------------------------
 
 /** Compaction has answered what was appended. */
 // @ts-ignore: decorator

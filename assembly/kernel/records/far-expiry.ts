@@ -1,10 +1,12 @@
-// Expiries far ahead. An entry has 48 bits for its expiry. Up to the year 3084 they are ms since the epoch; then they count larger and larger steps, and
-// reach as far as 64 bits of ms do. They are in the order of the times: who only compares them need not know.
+// Expiries far ahead. An entry has 48 bits for its expiry. Up to the year 3084 they are ms since
+// the epoch; then they count larger and larger steps, and reach as far as 64 bits of ms do. They
+// are in the order of the times: who only compares them need not know.
 //
 //   ms from    2^45   2^50   2^52   2^53 + 2^42
 //   step, ms   16     32     128    262144
 //
-// Locks are often set for ever with the largest safe integer, 2^53 - 1, as their time to live. Until the year 2109, that ends before the last column.
+// Locks are often set for ever with the largest safe integer, 2^53 - 1, as their time to live.
+// Until the year 2109, that ends before the last column.
 
 const NEAR: u64 = 1 << 45;
 const FAR: u64 = 1 << 50;

@@ -1,7 +1,8 @@
-// The hash of the table, 32 bits: the upper 18 are those of SipHash-1-3 (Aumasson, Bernstein 2012) with a 128-bit secret, so that a
-// client cannot choose keys that collide; the lower 14 are those of the key's digest, the *leaf*, which is the same on every node.
-// So the index alone says which entries belong to a leaf of the digests that replicas compare (digests.ts). Keys of one leaf, which
-// anybody can choose, lie in 2^18 places all over the index.
+// The hash of the table, 32 bits: the upper 18 are those of SipHash-1-3 (Aumasson, Bernstein 2012)
+// with a 128-bit secret, so that a client cannot choose keys that collide; the lower 14 are those
+// of the key's digest, the *leaf*, which is the same on every node. So the index alone says which
+// entries belong to a leaf of the digests that replicas compare (digests.ts). Keys of one leaf,
+// which anybody can choose, lie in 2^18 places all over the index.
 //
 // A node that is alone has nobody to compare with: all 32 bits are SipHash's, spread unevenly.
 
@@ -28,8 +29,9 @@ export function keyHash(pointer: u32, length: u32): u32 {
 }
 
 /**
- * Spreads numbers of 32 bits, in their order, so that they lie nearly twice as close at one end as at the other. Segments of the index are full
- * one after the other then: with even hashes all of them split at about the same time, and the index is half empty behind that.
+ * Spreads numbers of 32 bits, in their order, so that they lie nearly twice as close at one end as
+ * at the other. Segments of the index are full one after the other then: with even hashes all of
+ * them split at about the same time, and the index is half empty behind that.
  */
 // @ts-ignore: decorator
 @inline
@@ -42,7 +44,10 @@ export function uneven(word: u32): u32 {
 let knownName: u32 = 0;
 let knownHash: u64 = 0;
 
-/** Has elementHash() know the hash of what lies at `name`, which stays there until this is called anew. */
+/**
+ * Has elementHash() know the hash of what lies at `name`, which stays there until this is called
+ * anew.
+ */
 // @ts-ignore: decorator
 @inline
 export function knowHash(name: u32, hash: u64): void {
@@ -50,7 +55,10 @@ export function knowHash(name: u32, hash: u64): void {
   knownHash = hash;
 }
 
-/** The hash of an element of a collection: all 64 bits of SipHash-1-3. Reads up to 7 bytes behind it. */
+/**
+ * The hash of an element of a collection: all 64 bits of SipHash-1-3. Reads up to 7 bytes behind
+ * it.
+ */
 export function elementHash(pointer: u32, length: u32): u64 {
   return pointer == knownName ? knownHash : siphash(pointer, length);
 }

@@ -11,7 +11,8 @@
 //    EXPIRES   4 and 8 as PLAIN   16 u64 expiry and node, as in a ring   24 key, value
 //    LONG      4 size / 8   8 u64 stamp   16 u64 expiry and node   24 u32 key length   28 u32 value length   32 key, value, tag
 //
-// The stamp is that of the write that made the value. None is newer than the newest one, which tells the upper 8 bits of those that have 56.
+// The stamp is that of the write that made the value. None is newer than the newest one, which
+// tells the upper 8 bits of those that have 56.
 //
 // The index knows the hash, and compaction finds it out anew.
 
@@ -29,7 +30,10 @@ const HEADERS: u32 = 0x2018100d;
 const KEY: u32 = 16;
 const UNUSED: u32 = 25;
 const DEAD: u32 = 1 << 29;
-/** Longest key and value of a record that is not LONG. A value may grow into what is unused behind it. */
+/**
+ * Longest key and value of a record that is not LONG. A value may grow into what is unused behind
+ * it.
+ */
 const MOST_KEY: u32 = (1 << (UNUSED - KEY)) - 1;
 const MOST_VALUE: u32 = 0xff00;
 /** Most bytes that such a record can have unused. */
@@ -44,7 +48,10 @@ const MOST_TINY: u32 = 48;
 const TINY_WASTE: u32 = 15;
 const STAMP_MASK: u64 = (1 << 56) - 1;
 
-/** The form of a record with `unused` bytes behind its value; `expires`: it has an expiry, or the node of another. */
+/**
+ * The form of a record with `unused` bytes behind its value; `expires`: it has an expiry, or the
+ * node of another.
+ */
 export function formOf(keyLength: u32, valueLength: u32, expires: bool, unused: u32, isTagged: bool): u32 {
   const isShort = keyLength <= MOST_KEY && valueLength <= MOST_VALUE && unused < MOST_UNUSED && !isTagged;
   if (!isShort) return LONG;
@@ -178,7 +185,10 @@ function setShort(record: u32, form: u32, keyLength: u32, valueLength: u32): voi
   store<u32>(record, word | ((loneSize(record) - sizeIn(word)) >> 3 << (isTiny ? TINY_UNUSED : UNUSED)), 4);
 }
 
-/** Most bytes that a value may leave unused in the place of the present one, if `most` are good elsewhere. */
+/**
+ * Most bytes that a value may leave unused in the place of the present one, if `most` are good
+ * elsewhere.
+ */
 // @ts-ignore: decorator
 @inline
 export function loneWaste(record: u32, most: u32): u32 {

@@ -1,7 +1,9 @@
-// Places of records that have gone, by their size: the next record of that size takes one. What grows a little with each write leaves one behind each
-// time, and the next to grow takes it, so that little is dead.
+// Places of records that have gone, by their size: the next record of that size takes one. What
+// grows a little with each write leaves one behind each time, and the next to grow takes it, so
+// that little is dead.
 //
-// Until the command ends, what is gone can still be read. So its place waits in the first row, until settlePlaces().
+// Until the command ends, what is gone can still be read. So its place waits in the first row,
+// until settlePlaces().
 //
 //   row   u32 places   then each of them, the newest last
 

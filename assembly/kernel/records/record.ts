@@ -1,4 +1,5 @@
-// One record: an entry of the table, in the arena. Records lie at multiples of 8. In the kernel of rings:
+// One record: an entry of the table, in the arena. Records lie at multiples of 8. In the kernel of
+// rings:
 //
 //    0 u32 hash            of the key
 //    4 u32 size            bytes this record takes (a multiple of 8); bit 0: the record is dead
@@ -10,7 +11,8 @@
 //   36 key, then value, then the tag of a value that has one (FLAG_TAGGED); of a host object: f64, the bytes it takes on the host,
 //      and u64, the digest of its state (digests.ts)
 //
-// On a node that is alone, lone-record.ts says what they look like. Here is what all others ask of either.
+// On a node that is alone, lone-record.ts says what they look like. Here is what all others ask of
+// either.
 
 import { RING } from "../features";
 import {
@@ -37,15 +39,19 @@ export const OBJECT_BODY_BYTES: u32 = 16;
 
 /** The value is an object of the host; its handle stands where the length would. */
 export const FLAG_OBJECT: u32 = 0x10;
-/** The entry is a tombstone: a deleted key with the stamp of the deletion. On a node that is alone: see STAGING in table.ts. */
+/**
+ * The entry is a tombstone: a deleted key with the stamp of the deletion. On a node that is alone:
+ * see STAGING in table.ts.
+ */
 export const FLAG_TOMBSTONE: u32 = 0x20;
 /** The value has been changed in place (OBJECT ENCODING answers "raw"). */
 export const FLAG_RAW: u32 = 0x40;
 /** Of an object: the entry is gone and waits for the host to let go of it. */
 export const FLAG_RELEASED: u32 = 0x80;
 /**
- * Of a string: TAG_BYTES behind the value are the client's flags of the memcached protocol. They are no part of what commands read,
- * and go with the value wherever it is copied to; whoever writes a new value writes it without them.
+ * Of a string: TAG_BYTES behind the value are the client's flags of the memcached protocol. They
+ * are no part of what commands read, and go with the value wherever it is copied to; whoever writes
+ * a new value writes it without them.
  */
 export const FLAG_TAGGED: u32 = 0x80;
 export const TAG_BYTES: u32 = 4;
@@ -169,7 +175,10 @@ export function recordAccess(record: u32): u32 {
 export function recordSetAccess(record: u32, clock: u32, flags: u32): void {
   store<u32>(record, (clock << 8) | flags, ACCESS);
 }
-/** Sets the clock of the last access; writes only where it has changed, to leave the cache line clean. */
+/**
+ * Sets the clock of the last access; writes only where it has changed, to leave the cache line
+ * clean.
+ */
 // @ts-ignore: decorator
 @inline
 export function recordTouch(record: u32, clock: u32): void {

@@ -1,4 +1,5 @@
-// What removals leave in the table: tombstones where it is replicated, nothing on a node that is alone.
+// What removals leave in the table: tombstones where it is replicated, nothing on a node that is
+// alone.
 
 import { RING } from "../features";
 

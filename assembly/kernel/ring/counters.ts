@@ -12,11 +12,17 @@ export const BYTES_OUT: u32 = 33;
 /** Requests acknowledged to peers, and by peers (each of a run counts). */
 export const ACKS_SENT: u32 = 34;
 export const ACKS_RECEIVED: u32 = 35;
-/** Records of peers that were applied, that were held already, and that were refused because they are older. */
+/**
+ * Records of peers that were applied, that were held already, and that were refused because they
+ * are older.
+ */
 export const APPLIED_RECORDS: u32 = 36;
 export const EQUAL_RECORDS: u32 = 37;
 export const STALE_RECORDS: u32 = 38;
-/** Frames refused: too far ahead, no memory, not a replica, fenced: a read, or a write that is held now (and see REFUSED_BEHIND). */
+/**
+ * Frames refused: too far ahead, no memory, not a replica, fenced: a read, or a write that is held
+ * now (and see REFUSED_BEHIND).
+ */
 export const REFUSED_AHEAD: u32 = 39;
 export const REFUSED_MEMORY: u32 = 40;
 export const REFUSED_FOREIGN: u32 = 41;
@@ -33,7 +39,10 @@ export const BROKEN_FRAMES: u32 = 46;
 export const HOST_FRAMES: u32 = 47;
 /** Requests that failed because their link went down. */
 export const LOST_REQUESTS: u32 = 48;
-/** Slots opened, those that were decided without what they needed, and those of them that were too old. */
+/**
+ * Slots opened, those that were decided without what they needed, and those of them that were too
+ * old.
+ */
 export const SLOTS_OPENED: u32 = 49;
 export const SLOTS_FAILED: u32 = 50;
 export const SLOTS_EXPIRED: u32 = 51;
@@ -47,10 +56,16 @@ export const REPLIES_CHANGED: u32 = 54;
 export const WRITES_RESTAMPED: u32 = 55;
 /** Requests handed to the host to run them again. */
 export const REQUESTS_RETRIED: u32 = 56;
-/** Commands with keys of clients of the ring that the kernel coordinated, and those that it left to the host. */
+/**
+ * Commands with keys of clients of the ring that the kernel coordinated, and those that it left to
+ * the host.
+ */
 export const COMMANDS_COORDINATED: u32 = 57;
 export const COMMANDS_LEFT: u32 = 58;
-/** Records that were not sent to a member because its link took no requests, or, where hints are kept, was gone. */
+/**
+ * Records that were not sent to a member because its link took no requests, or, where hints are
+ * kept, was gone.
+ */
 export const UNSENT_RECORDS: u32 = 59;
 /** Requests of peers refused because the answers would have come too late. */
 export const REFUSED_BEHIND: u32 = 60;

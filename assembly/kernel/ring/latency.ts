@@ -1,5 +1,5 @@
-// How long requests of clients waited for other nodes: a histogram for each level, of reads and of writes. Replies that do not
-// wait, or only for the end of the turn, are in the first cell.
+// How long requests of clients waited for other nodes: a histogram for each level, of reads and of
+// writes. Replies that do not wait, or only for the end of the turn, are in the first cell.
 //
 //   20 × u64 for each of (level · 2 + (1 for writes)): 19 counts (0: up to 64 µs, each next one up to twice as much, the last
 //   one all that took longer), and the sum in µs
@@ -16,7 +16,9 @@ export function latencyInit(): void {
   memory.fill(histograms, 0, HISTOGRAMS * HISTOGRAM_BYTES);
 }
 
-/** Counts `times` requests that waited `units` of 1/64 ms each; `kind`: level · 2 + (1 for writes). */
+/**
+ * Counts `times` requests that waited `units` of 1/64 ms each; `kind`: level · 2 + (1 for writes).
+ */
 export function countLatency(kind: u32, units: u32, times: u32): void {
   const microseconds = (<u64>units * 125) >> 3;
   const cell: u32 = microseconds <= 64 ? 0 : <u32>min(LAST_COUNT, 58 - <u32>clz(microseconds - 1));

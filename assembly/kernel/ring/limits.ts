@@ -7,7 +7,10 @@ export const SELF_COORDINATING: u32 = 1;
 /** This node lacks its last store epoch: it takes writes and answers no read. */
 export const SELF_FENCED: u32 = 2;
 
-/** This node coordinates what concerns replicas that are Dynomite nodes alone, and leaves everything else to the host. */
+/**
+ * This node coordinates what concerns replicas that are Dynomite nodes alone, and leaves everything
+ * else to the host.
+ */
 export const SELF_WITH_DNODE: u32 = 4;
 
 /** Instead of a stamp: what the others would tell is not known yet. */
@@ -24,13 +27,17 @@ export let clock: u32 = 0;
 /** SELF_ flags. */
 export let selfFlags: u32 = 0;
 /**
- * The newest stamp that this node may have acknowledged before it lost its memory; 0: it has lost none. An acknowledgement says that
- * nothing newer was acknowledged before, so it gives none for a write at or below this.
+ * The newest stamp that this node may have acknowledged before it lost its memory; 0: it has lost
+ * none. An acknowledgement says that nothing newer was acknowledged before, so it gives none for a
+ * write at or below this.
  */
 export let forgotten: u64 = 0;
 /** Age at which a slot fails, in ms. */
 export let requestTimeoutMs: u32 = 5000;
-/** How long a read waits for the one replica that it was sent to before the host asks others beside it, in 1/64 ms. */
+/**
+ * How long a read waits for the one replica that it was sent to before the host asks others beside
+ * it, in 1/64 ms.
+ */
 export let patience: u32 = 5000 << 2;
 /** How far a stamp may be ahead of this node's clock, in ms. */
 export let maxStampAheadMs: u32 = 10_000;
@@ -69,13 +76,18 @@ export function ringSetSelf(flags: u32): void {
   selfFlags = flags;
 }
 
-/** Sets the newest stamp that this node may have forgotten, NOT_TOLD or 0; what it mints is newer. */
+/**
+ * Sets the newest stamp that this node may have forgotten, NOT_TOLD or 0; what it mints is newer.
+ */
 export function ringSetForgotten(stamp: u64): void {
   forgotten = stamp;
   if (stamp != NOT_TOLD) observeStamp(stamp);
 }
 
-/** Whether this node may have acknowledged anything before it lost its memory: its own share of a write counts for nothing. */
+/**
+ * Whether this node may have acknowledged anything before it lost its memory: its own share of a
+ * write counts for nothing.
+ */
 // @ts-ignore: decorator
 @inline
 export function mayHaveForgotten(): bool {
@@ -101,8 +113,9 @@ export function ringSetMaxFrame(bytes: u32): void {
 }
 
 /**
- * Whether a stamp is so far ahead of this node's clock that it must not be taken over. The clock is the hybrid one: where the clocks
- * of the members were ahead and have been set back, the stamps that they have seen stay, and the next ones follow those.
+ * Whether a stamp is so far ahead of this node's clock that it must not be taken over. The clock is
+ * the hybrid one: where the clocks of the members were ahead and have been set back, the stamps
+ * that they have seen stay, and the next ones follow those.
  */
 // @ts-ignore: decorator
 @inline

@@ -1,4 +1,5 @@
-// What the host does with links and records by itself: requests of its own, answers that it owes, records that it applies.
+// What the host does with links and records by itself: requests of its own, answers that it owes,
+// records that it applies.
 
 import { lastStamp, mintStamp, observeStamp } from "../clock";
 import { keyHash } from "../records/key-hash";
@@ -25,9 +26,10 @@ const ANSWER_FAIL: u32 = 2;
 const ANSWER_SENT: u32 = 3;
 
 /**
- * Appends a data request of the host, a whole frame, to the outbox of a link; `slot` (or NO_SLOT) waits for its answer. With
- * `length` 0 nothing is appended: the host sends a frame that is too large for an outbox itself, right behind the flushed outbox.
- * False: the link is not up, or takes no requests, or its outbox lacks room, or the bytes are no request; nothing was done.
+ * Appends a data request of the host, a whole frame, to the outbox of a link; `slot` (or NO_SLOT)
+ * waits for its answer. With `length` 0 nothing is appended: the host sends a frame that is too
+ * large for an outbox itself, right behind the flushed outbox. False: the link is not up, or takes
+ * no requests, or its outbox lacks room, or the bytes are no request; nothing was done.
  */
 export function linkRequest(link: u32, frame: u32, length: u32, slot: u32): bool {
   if (!(slot == NO_SLOT ? hasRoom(link) : linkTakesAwaited(link))) return false;
@@ -44,9 +46,10 @@ function hasRoom(link: u32): bool {
 }
 
 /**
- * Answers the request that peerFeed() has handed to the host. `kind`: 0 an acknowledgement, 1 the frame of `length` bytes at
- * `frame`, 2 FAIL with the code `frame`, 3 nothing: the host has sent the answer itself, behind the flushed outbox. False: the
- * outbox lacks room, or no answer is owed, or the bytes are no answer; nothing was done.
+ * Answers the request that peerFeed() has handed to the host. `kind`: 0 an acknowledgement, 1 the
+ * frame of `length` bytes at `frame`, 2 FAIL with the code `frame`, 3 nothing: the host has sent
+ * the answer itself, behind the flushed outbox. False: the outbox lacks room, or no answer is owed,
+ * or the bytes are no answer; nothing was done.
  */
 export function peerAnswer(link: u32, kind: u32, frame: u32, length: u32): bool {
   if (!linkIsOpen(link) || load<u32>(linkAddress(link), LINK_OWED) == 0) return false;
@@ -78,8 +81,8 @@ function isFrame(frame: u32, length: u32, first: u32, last: u32): bool {
 }
 
 /**
- * Applies a record by stamp, as a WRITE of a peer: `expiryAndNode` as in a record, `flags` FRAME_ flags. Returns an APPLY_; its
- * stamp is observed unless it is too far ahead.
+ * Applies a record by stamp, as a WRITE of a peer: `expiryAndNode` as in a record, `flags` FRAME_
+ * flags. Returns an APPLY_; its stamp is observed unless it is too far ahead.
  */
 export function hostApply(
   database: u32,

@@ -49,8 +49,8 @@ export function ringReserve(bytes: u32): u32 {
 }
 
 /**
- * Turns the ring on with the tables that were written to what ringReserve() returned, or replaces them; gives those before back.
- * False, with nothing changed, when there is no memory.
+ * Turns the ring on with the tables that were written to what ringReserve() returned, or replaces
+ * them; gives those before back. False, with nothing changed, when there is no memory.
  */
 export function ringInstall(address: u32): bool {
   if (!slotsReady()) return false;

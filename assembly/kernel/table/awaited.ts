@@ -1,5 +1,6 @@
-// Keys that clients wait at (BLPOP, XREAD …): which of them have been written or removed, for the host to look at between two commands. The host knows
-// the clients. Here is only how many of their keys share some bits of the hash, so that a write of any other key is done with one look.
+// Keys that clients wait at (BLPOP, XREAD …): which of them have been written or removed, for the
+// host to look at between two commands. The host knows the clients. Here is only how many of their
+// keys share some bits of the hash, so that a write of any other key is done with one look.
 
 import { observe, WAITS } from "./observers";
 
@@ -60,7 +61,9 @@ export function readyKeys(): u32 {
   return <u32>ready;
 }
 
-/** How many they are, more than READY_ROOM: any may have been. From now on they are counted anew. */
+/**
+ * How many they are, more than READY_ROOM: any may have been. From now on they are counted anew.
+ */
 export function takeReady(): u32 {
   const count = readyCount;
   readyCount = 0;

@@ -1,4 +1,5 @@
-// Compaction of the arena: moves what lives in the emptiest segment to the head, and tells those who know its records by their address.
+// Compaction of the arena: moves what lives in the emptiest segment to the head, and tells those
+// who know its records by their address.
 
 import {
   answerAppended,
@@ -21,7 +22,9 @@ import { releasedMoved } from "./host-objects";
 import { settlePlaces } from "../records/places";
 import { FLAG_OBJECT, FLAG_RELEASED, recordFlags, recordIsDead, recordSize } from "../records/record";
 
-/** Compaction begins when the segments exceed the live bytes by a quarter and by this many bytes. */
+/**
+ * Compaction begins when the segments exceed the live bytes by a quarter and by this many bytes.
+ */
 const SLACK_BYTES: u64 = 4 << 20;
 /** Bytes of a victim that compaction passes per byte that writes append. */
 const COMPACT_RATIO: u32 = 3;
@@ -73,7 +76,9 @@ export function compact(budget: u32): bool {
   return true;
 }
 
-/** Compacts at the ceiling: whole segments until one is free. Returns whether it gained a segment. */
+/**
+ * Compacts at the ceiling: whole segments until one is free. Returns whether it gained a segment.
+ */
 export function compactNow(): bool {
   const before = segments;
   if (victim == 0 && !chooseVictim()) return false;
@@ -85,7 +90,10 @@ export function compactNow(): bool {
   return false;
 }
 
-/** Picks the sealed segment with the fewest live bytes; false when none would gain an eighth of a segment. */
+/**
+ * Picks the sealed segment with the fewest live bytes; false when none would gain an eighth of a
+ * segment.
+ */
 function chooseVictim(): bool {
   let best: u32 = 0;
   let bestLive: u32 = SEGMENT_BYTES - (SEGMENT_BYTES >> 3);

@@ -1,6 +1,7 @@
-// Indexes that a flush has taken away from their databases, with all that is in them: nobody finds, walks or counts it any more, and
-// it is freed a few thousand entries at a time, when there is time or when room is needed. Each has an index number behind those of
-// the databases; only compaction still looks records up in them, since it moves those too.
+// Indexes that a flush has taken away from their databases, with all that is in them: nobody finds,
+// walks or counts it any more, and it is freed a few thousand entries at a time, when there is time
+// or when room is needed. Each has an index number behind those of the databases; only compaction
+// still looks records up in them, since it moves those too.
 
 import { hasReleasedTrees, releaseSome } from "../collections/release";
 import { RING } from "../features";
@@ -54,7 +55,8 @@ export function detachOlder(database: u32, stamp: u64, node: u32): void {
     freeSlice(index);
     return;
   }
-  // At the ceiling there are no pages for another index: back, and everything that is older goes at once.
+  // At the ceiling there are no pages for another index: back, and everything that is older goes at
+  // once.
   bringBack(database, index);
   count--;
   dropOlder(database, stamp, node);
@@ -71,7 +73,10 @@ function takeAway(database: u32): u32 {
   return index;
 }
 
-/** Moves what is newer than a stamp from a detached index into that of the database; false where there is no room for it. */
+/**
+ * Moves what is newer than a stamp from a detached index into that of the database; false where
+ * there is no room for it.
+ */
 function bringNewer(index: u32, database: u32, stamp: u64, node: u32): bool {
   let hash: u32 = 0;
   do {
@@ -161,7 +166,10 @@ function freeSlice(index: u32): void {
   store<u32>(entryOf(index), hash, 4);
 }
 
-/** Puts the new address of a record that has moved into its slot, in whichever index of its database that is. */
+/**
+ * Puts the new address of a record that has moved into its slot, in whichever index of its database
+ * that is.
+ */
 export function recordMoved(from: u32, to: u32): void {
   noteMovedRecord(from, to);
   const database = recordDatabase(to);

@@ -1,19 +1,23 @@
-// Digests of what this node holds, for comparing it with other replicas: once counted they are kept up to date with every write, so
-// that equal replicas find that out without looking at an entry.
+// Digests of what this node holds, for comparing it with other replicas: once counted they are kept
+// up to date with every write, so that equal replicas find that out without looking at an entry.
 //
-// Every record has an *element*: a word that says what it holds (of a string or a tombstone: stamp and node, since one stamp has one
-// value; of a host object: the digest of its state) times a factor that says which key that is. What expires becomes a tombstone
-// with the same stamp, and counts as before. An element is counted in the leaf that the lower bits of the key's hash name:
+// Every record has an *element*: a word that says what it holds (of a string or a tombstone: stamp
+// and node, since one stamp has one value; of a host object: the digest of its state) times a
+// factor that says which key that is. What expires becomes a tombstone with the same stamp, and
+// counts as before. An element is counted in the leaf that the lower bits of the key's hash name:
 //
 //   per database   ranges × 2^`leafBits` leaves × u64: the sum of the elements modulo 2^64
 //
-// A *range* is all that the same members are replicas of; which one a key belongs to, the tables of the ring say.
+// A *range* is all that the same members are replicas of; which one a key belongs to, the tables of
+// the ring say.
 //
-// The leaves of a database are there from the first look on (digestsBuild()), and what was in it before is counted bit by bit, in the
-// order of hashes: an entry counts when its hash is below `counted`.
+// The leaves of a database are there from the first look on (digestsBuild()), and what was in it
+// before is counted bit by bit, in the order of hashes: an entry counts when its hash is below
+// `counted`.
 //
-// A write that is counted costs more than one that is not. So when as many have come since the last look as it takes to count the whole
-// table, the digests rest: writes cost nothing more, and the next look counts anew. Whatever the load is, the work is at most twice the least.
+// A write that is counted costs more than one that is not. So when as many have come since the last
+// look as it takes to count the whole table, the digests rest: writes cost nothing more, and the
+// next look counts anew. Whatever the load is, the work is at most twice the least.
 
 import { RING } from "../features";
 import { keyDigest } from "../records/key-digest";
@@ -41,7 +45,9 @@ const ALL: u64 = 1 << 32;
 /** Home slots that one step of a walk covers, and most entries that it notes. */
 const STEP_HOMES: u32 = 16;
 const MAX_NOTED: u32 = 8192;
-/** Steps that one digestsList() takes at most: 16 segments of the index, well under a millisecond. */
+/**
+ * Steps that one digestsList() takes at most: 16 segments of the index, well under a millisecond.
+ */
 const LIST_STEPS: u32 = 8192;
 
 /** Fewest writes that are counted after a look before the digests rest. */
@@ -86,7 +92,8 @@ function setCounted(database: u32, hash: u64): void {
 }
 
 /**
- * Prepares digests of so many ranges, 0: none, with 2^`bits` leaves each, 14 bits at most. digestsBuild() begins to count.
+ * Prepares digests of so many ranges, 0: none, with 2^`bits` leaves each, 14 bits at most.
+ * digestsBuild() begins to count.
  */
 export function digestsOpen(count: u32, bits: u32): void {
   for (let database: u32 = 0; database < DATABASES; database++) {
@@ -104,7 +111,8 @@ function leafPages(): u32 {
   return ((ranges << leafBits << 3) + PAGE_BYTES - 1) >> 16;
 }
 
-// ---- Counting -------------------------------------------------------------------------------------------------------
+// ---- Counting
+// -------------------------------------------------------------------------------------------------------
 
 /** What a stamp counts for; 0 for none. */
 // @ts-ignore: decorator
@@ -121,7 +129,10 @@ function recordWord(record: u32): u64 {
   return stampWord(recordStamp(record), recordNode(record));
 }
 
-/** Tells the keys of all databases apart; odd, so that two words that differ never count for the same. */
+/**
+ * Tells the keys of all databases apart; odd, so that two words that differ never count for the
+ * same.
+ */
 // @ts-ignore: decorator
 @inline
 function factorOf(record: u32): u64 {
@@ -152,8 +163,9 @@ function count(record: u32, difference: u64): void {
 }
 
 /**
- * Gives a record the stamp of the write that has made it: with this the write is done. Before, the record has the stamp and node of
- * the one that was there (also in a new place), or 0 and 0 where there was none.
+ * Gives a record the stamp of the write that has made it: with this the write is done. Before, the
+ * record has the stamp and node of the one that was there (also in a new place), or 0 and 0 where
+ * there was none.
  */
 // @ts-ignore: decorator
 @inline
@@ -174,7 +186,10 @@ export function noteStamp(record: u32, stamp: u64, node: u32): void {
   count(record, stampWord(stamp, node) - stampWord(recordStamp(record), recordNode(record)));
 }
 
-/** Gives the record of an object the digest of its state; 0: what it holds is not known yet, and does not count. */
+/**
+ * Gives the record of an object the digest of its state; 0: what it holds is not known yet, and
+ * does not count.
+ */
 export function recordDigestWith(record: u32, digest: u64): void {
   if (RING && digestsOn) count(record, digest - recordObjectDigest(record));
   recordSetObjectDigest(record, digest);
@@ -185,7 +200,10 @@ export function countGone(record: u32): void {
   if (RING && digestsOn) count(record, 0 - recordWord(record));
 }
 
-/** Counts a record that was in a table that was taken away, and has come into the one that took its place. */
+/**
+ * Counts a record that was in a table that was taken away, and has come into the one that took its
+ * place.
+ */
 export function countCome(record: u32): void {
   if (RING && digestsOn) count(record, recordWord(record));
 }
@@ -203,14 +221,18 @@ export function noteUnknown(database: u32): void {
   setCounted(database, 0);
 }
 
-// ---- Counting what is there -----------------------------------------------------------------------------------------
+// ---- Counting what is there
+// -----------------------------------------------------------------------------------------
 
 /** What digestsBuild() answers. */
 const NOT_ALL: i32 = 0;
 const ALL_COUNTED: i32 = 1;
 const NO_MEMORY: i32 = -1;
 
-/** Brings the digests up to date for a look at them: counts entries that are not counted, of about `slots` slots. */
+/**
+ * Brings the digests up to date for a look at them: counts entries that are not counted, of about
+ * `slots` slots.
+ */
 export function digestsBuild(slots: u32): i32 {
   if (!digestsOn) {
     for (let database: u32 = 0; database < DATABASES; database++) noteUnknown(database);
@@ -257,11 +279,13 @@ function countStep(database: u32): void {
   for (let i: u32 = 0; i < walkCount; i++) countCome(load<u32>(noted + (i << 2)));
 }
 
-// ---- What the digests say -------------------------------------------------------------------------------------------
+// ---- What the digests say
+// -------------------------------------------------------------------------------------------
 
 /**
- * Writes the sums of a range over all databases to `out`: 2^`bits` × u64, of leaves whose lower `bits` bits are the same together;
- * `bits`: at most those of the leaves. Returns the sum of them all.
+ * Writes the sums of a range over all databases to `out`: 2^`bits` × u64, of leaves whose lower
+ * `bits` bits are the same together; `bits`: at most those of the leaves. Returns the sum of them
+ * all.
  */
 export function digestsRead(range: u32, bits: u32, out: u32): u64 {
   let root: u64 = 0;
@@ -283,9 +307,10 @@ export function digestsRead(range: u32, bits: u32, out: u32): u64 {
 }
 
 /**
- * Writes the element and the stamp, both u64, of entries of a range to `out`, until less than 8,192 of `room` entries are left or a
- * bounded part of the index was passed: of those in the leaves at `leaves` (see walkLeaves()). Returns the cursor to go on from, 0 at
- * the end; the first is 0. digestsListed() says how many.
+ * Writes the element and the stamp, both u64, of entries of a range to `out`, until less than 8,192
+ * of `room` entries are left or a bounded part of the index was passed: of those in the leaves at
+ * `leaves` (see walkLeaves()). Returns the cursor to go on from, 0 at the end; the first is 0.
+ * digestsListed() says how many.
  */
 export function digestsList(
   database: u32,

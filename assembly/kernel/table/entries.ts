@@ -1,6 +1,8 @@
-// Entries: what the commands do to the table. Looking up with expiry, writing in place or anew, removing, and tombstones.
+// Entries: what the commands do to the table. Looking up with expiry, writing in place or anew,
+// removing, and tombstones.
 //
-// Addresses of records and slots hold until the next call of entryWrite(), entryRemove() or a look-up that may expire.
+// Addresses of records and slots hold until the next call of entryWrite(), entryRemove() or a
+// look-up that may expire.
 
 import { accessClock, expiredUpTo, mintStamp, nodeIndex, noteChange } from "../clock";
 import { noteGone } from "../disk/changes";
@@ -73,7 +75,9 @@ export function entriesInit(): void {
   lookupsInit();
 }
 
-/** The live record of a key, or 0; expires it if its time has come. Leaves its slot in `foundSlot`. */
+/**
+ * The live record of a key, or 0; expires it if its time has come. Leaves its slot in `foundSlot`.
+ */
 export function entryFind(database: u32, hash: u32, key: u32, length: u32): u32 {
   const slot = tableFindHinted(database, hash, key, length);
   if (slot == 0) return 0;
@@ -88,11 +92,13 @@ export function entryFind(database: u32, hash: u32, key: u32, length: u32): u32 
 }
 
 /**
- * Makes the entry of a key anew, or overwrites it in place where it fits: `valueLength` bytes for the caller to fill (for a
- * host object the handle), `flags` (FLAG_OBJECT, FLAG_RAW, FLAG_TAGGED), `expiry` in ms since the epoch or 0, and a stamp minted now.
- * The old value's bytes stay readable until the next call. `slack`: bytes to keep free behind the value. `stamp`: instead of a new one, for a value
- * that only needs other room, and is changed afterwards. Stamps count writes, and when a value needs room depends on how it has come here, which
- * differs among replicas. Returns the record, 0 at the ceiling, with nothing changed.
+ * Makes the entry of a key anew, or overwrites it in place where it fits: `valueLength` bytes for
+ * the caller to fill (for a host object the handle), `flags` (FLAG_OBJECT, FLAG_RAW, FLAG_TAGGED),
+ * `expiry` in ms since the epoch or 0, and a stamp minted now. The old value's bytes stay readable
+ * until the next call. `slack`: bytes to keep free behind the value. `stamp`: instead of a new one,
+ * for a value that only needs other room, and is changed afterwards. Stamps count writes, and when
+ * a value needs room depends on how it has come here, which differs among replicas. Returns the
+ * record, 0 at the ceiling, with nothing changed.
  */
 export function entryWrite(
   database: u32,
@@ -114,9 +120,10 @@ export function entryWrite(
 }
 
 /**
- * Gives the key whose slot is `slot` (0: it has none) a record for `valueLength` bytes with `flags`, and the slot `marks`; see
- * entryWrite(). The caller fills in the value, and stamp, expiry and node with recordStampWith(); `expires`: one of the last two is not 0.
- * Returns the record, 0 at the ceiling, with nothing changed.
+ * Gives the key whose slot is `slot` (0: it has none) a record for `valueLength` bytes with
+ * `flags`, and the slot `marks`; see entryWrite(). The caller fills in the value, and stamp, expiry
+ * and node with recordStampWith(); `expires`: one of the last two is not 0. Returns the record, 0
+ * at the ceiling, with nothing changed.
  */
 // @ts-ignore: decorator
 @inline
@@ -179,9 +186,10 @@ export function entryPutCalled(
 }
 
 /**
- * Overwrites the value of a key whose record is most likely in `slot`, where that changes nothing but value, stamp and access: of a
- * string that does not expire, by one that fits. The caller fills in stamp, expiry (none) and node, and has made sure of the room.
- * Returns the record; 0, with nothing changed, when entryPut() must look closer.
+ * Overwrites the value of a key whose record is most likely in `slot`, where that changes nothing
+ * but value, stamp and access: of a string that does not expire, by one that fits. The caller fills
+ * in stamp, expiry (none) and node, and has made sure of the room. Returns the record; 0, with
+ * nothing changed, when entryPut() must look closer.
  */
 // @ts-ignore: decorator
 @inline
@@ -203,7 +211,10 @@ export function entryOverwrite(
   return record;
 }
 
-/** Whether a record may take a value that needs `needed` bytes in all, without leaving too many unused. */
+/**
+ * Whether a record may take a value that needs `needed` bytes in all, without leaving too many
+ * unused.
+ */
 // @ts-ignore: decorator
 @inline
 function fitsInPlace(record: u32, needed: u32, slack: u32): bool {
@@ -228,7 +239,10 @@ export function entryChanged(record: u32): void {
   recordSetStamp(record, stamp, nodeIndex);
 }
 
-/** Sets the expiry (ms since the epoch, 0: none) of the record in a slot, with a new stamp. False: there is no memory for it. */
+/**
+ * Sets the expiry (ms since the epoch, 0: none) of the record in a slot, with a new stamp. False:
+ * there is no memory for it.
+ */
 export function entrySetExpiry(database: u32, slot: u32, expiry: u64): bool {
   const record = RING || expiry == 0 ? slotRecord(slot) : expiryPlace(database, slot);
   if (!RING && record == 0) return false;
@@ -238,7 +252,9 @@ export function entrySetExpiry(database: u32, slot: u32, expiry: u64): bool {
   return true;
 }
 
-/** Removes the live entry in a slot, leaving a tombstone with a new stamp where tombstones are kept. */
+/**
+ * Removes the live entry in a slot, leaving a tombstone with a new stamp where tombstones are kept.
+ */
 export function entryRemove(database: u32, slot: u32): void {
   if (keepsTombstones()) {
     entryBury(database, slot, mintStamp(), <u64>nodeIndex);
@@ -248,7 +264,9 @@ export function entryRemove(database: u32, slot: u32): void {
   drop(database, slot);
 }
 
-/** Writes a tombstone for a key that has no entry, where tombstones are kept. False at the ceiling. */
+/**
+ * Writes a tombstone for a key that has no entry, where tombstones are kept. False at the ceiling.
+ */
 export function entryBuryMissing(database: u32, hash: u32, key: u32, length: u32): bool {
   if (!keepsTombstones()) return true;
   const slot = tableFind(database, hash, key, length);
@@ -266,7 +284,9 @@ export function entryBuryMissing(database: u32, hash: u32, key: u32, length: u32
 let isEvicting: bool = false;
 export let evictedEntries: u64 = 0;
 
-/** Until it is called with 0, what is removed without a tombstone is counted and told as evicted. */
+/**
+ * Until it is called with 0, what is removed without a tombstone is counted and told as evicted.
+ */
 export function setEvicting(evicting: u32): void {
   isEvicting = evicting != 0;
 }
@@ -286,8 +306,8 @@ export function drop(database: u32, slot: u32): void {
 }
 
 /**
- * Expires the live entry in a slot if its time has come; whether it has. While expiry is held it stays, unseen. Of a hash that stays, the fields go
- * whose time has come.
+ * Expires the live entry in a slot if its time has come; whether it has. While expiry is held it
+ * stays, unseen. Of a hash that stays, the fields go whose time has come.
  */
 export function entryExpire(database: u32, slot: u32): bool {
   if (!(slotMarks(slot) & MARK_VOLATILE) || recordExpiry(slotRecord(slot)) > expiredUpTo) {
@@ -309,7 +329,8 @@ export function holdExpiry(held: u32): void {
 
 function expire(database: u32, slot: u32): void {
   expiredEntries++;
-  // The tombstone of an expiry has the stamp of the write that set it: every replica comes to the same one.
+  // The tombstone of an expiry has the stamp of the write that set it: every replica comes to the
+  // same one.
   const record = slotRecord(slot);
   if (!keepsTombstones()) drop(database, slot);
   else if (recordFlags(record) & FLAG_OBJECT) hideObject(database, slot);
@@ -317,8 +338,8 @@ function expire(database: u32, slot: u32): void {
 }
 
 /**
- * Puts a tombstone with a stamp and the node that minted it in the place of the entry in a slot. The expiry in `expiryAndNode` is that
- * of a value that has expired, 0 of one that was removed.
+ * Puts a tombstone with a stamp and the node that minted it in the place of the entry in a slot.
+ * The expiry in `expiryAndNode` is that of a value that has expired, 0 of one that was removed.
  */
 export function entryBury(database: u32, slot: u32, stamp: u64, expiryAndNode: u64): void {
   if (!RING) {
@@ -341,7 +362,8 @@ export function entryBury(database: u32, slot: u32, stamp: u64, expiryAndNode: u
       discard(record);
       record = next;
     } else if (recordFlags(record) & FLAG_OBJECT) {
-      // At the ceiling an object's record cannot become a tombstone: its handle has still to reach the host.
+      // At the ceiling an object's record cannot become a tombstone: its handle has still to reach
+      // the host.
       drop(database, slot);
       noteBuried();
       return;

@@ -1,5 +1,5 @@
-// Has two databases of a node that is alone change places with all that is in them (SWAPDB): the indexes change hands, and each record learns where it
-// is now.
+// Has two databases of a node that is alone change places with all that is in them (SWAPDB): the
+// indexes change hands, and each record learns where it is now.
 
 import { lastStamp, mintStamp } from "../clock";
 import { isLargeAt } from "../collections/shape";

@@ -1,7 +1,8 @@
-// Fields of hashes that go by themselves. Each has its expiry in front of it (collections/element.ts), and the second tree of the hash, which is a
-// large one then, has them in the order in which they go: like a sorted set, with the expiry as the score. Whoever looks a key up has those removed
-// first whose time has come (entryExpire()), so that nobody else must know of them. That mints no stamp: members of strict databases come to it at
-// different moments.
+// Fields of hashes that go by themselves. Each has its expiry in front of it
+// (collections/element.ts), and the second tree of the hash, which is a large one then, has them in
+// the order in which they go: like a sorted set, with the expiry as the score. Whoever looks a key
+// up has those removed first whose time has come (entryExpire()), so that nobody else must know of
+// them. That mints no stamp: members of strict databases come to it at different moments.
 
 import { giveBlock } from "../collections/blocks";
 import { nameAt, nameLength, openElement, valueAt, valueLength } from "../collections/element";
@@ -41,7 +42,10 @@ export function markFields(record: u32): void {
   slotSet(database, slot, record, slotMarks(slot) | MARK_FIELDS);
 }
 
-/** Whether a record has nothing but fields whose time had come at a moment, and nobody has looked it up since. */
+/**
+ * Whether a record has nothing but fields whose time had come at a moment, and nobody has looked it
+ * up since.
+ */
 export function isOver(record: u32, time: u64): bool {
   if (!hasOrder(record)) return false;
   const root = recordValue(record);
@@ -51,7 +55,10 @@ export function isOver(record: u32, time: u64): bool {
   return readScore(valueAt, valueLength) <= <f64>time;
 }
 
-/** Removes the fields whose time has come from the hash of the record in a slot that is marked; whether none is left. */
+/**
+ * Removes the fields whose time has come from the hash of the record in a slot that is marked;
+ * whether none is left.
+ */
 export function expireFields(database: u32, slot: u32, record: u32): bool {
   const root = recordValue(record);
   const order = root + SCORES_AT;

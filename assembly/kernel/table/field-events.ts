@@ -1,4 +1,5 @@
-// A queue of the hashes whose fields have expired, from which the host sends keyspace notifications.
+// A queue of the hashes whose fields have expired, from which the host sends keyspace
+// notifications.
 //
 //   event   0 u32 bytes of the key   4 u8 database   5 u8 1 if no field is left   6 the key
 
@@ -54,7 +55,9 @@ export function fieldEventsLength(): u32 {
   return length;
 }
 
-/** Empties the queue and returns its address. The host must copy the events before its next call. */
+/**
+ * Empties the queue and returns its address. The host must copy the events before its next call.
+ */
 export function fieldEventsTake(): u32 {
   if (pages != 0) freePages(queue, pages);
   pages = 0;

@@ -1,6 +1,7 @@
-// Floors: one stamp per database (FLUSHALL, FLUSHDB in a ring). What is at or below it is gone, and what comes later at or below
-// it, from a repair or a peer that was away, is refused. Setting one takes what it covers out of the table at once, and has it freed
-// later, so nothing that looks entries up, walks or counts needs to know of floors.
+// Floors: one stamp per database (FLUSHALL, FLUSHDB in a ring). What is at or below it is gone, and
+// what comes later at or below it, from a repair or a peer that was away, is refused. Setting one
+// takes what it covers out of the table at once, and has it freed later, so nothing that looks
+// entries up, walks or counts needs to know of floors.
 //
 //   per database   0 u64 stamp   8 u64 node
 
@@ -41,8 +42,8 @@ export function floorNodeOf(database: u32): u32 {
 }
 
 /**
- * Raises the floor of a database, and removes every entry and tombstone at or below it. A lower one changes nothing. Takes note of
- * the stamp: later ones are larger.
+ * Raises the floor of a database, and removes every entry and tombstone at or below it. A lower one
+ * changes nothing. Takes note of the stamp: later ones are larger.
  */
 export function setFloor(database: u32, stamp: u64, node: u32): void {
   if (database >= DATABASES || !isNewer(stamp, node, floorStamp(database), floorNode(database))) return;

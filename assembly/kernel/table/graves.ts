@@ -1,10 +1,12 @@
-// Tombstones that have done their work. Per range of keys (digests.ts) the host says up to which stamp all replicas have been proven to
-// hold the same (src/ring/anti-entropy/): what was deleted or has expired up to there may go. Replicas come to the same: what counts is
-// stamp and expiry, not when somebody looked.
+// Tombstones that have done their work. Per range of keys (digests.ts) the host says up to which
+// stamp all replicas have been proven to hold the same (src/ring/anti-entropy/): what was deleted
+// or has expired up to there may go. Replicas come to the same: what counts is stamp and expiry,
+// not when somebody looked.
 //
-// A record that was long on its way could bring a key back whose tombstone is gone. So the newest stamp among those that went, the range's
-// *grave*, stays: a record at or below it, of a key that is not there, is refused as older than what was held. Records that another
-// replica holds are exempt (trustRecords()): they were there when everything was proven equal.
+// A record that was long on its way could bring a key back whose tombstone is gone. So the newest
+// stamp among those that went, the range's *grave*, stays: a record at or below it, of a key that
+// is not there, is refused as older than what was held. Records that another replica holds are
+// exempt (trustRecords()): they were there when everything was proven equal.
 //
 //   per range, 24 bytes   0 u64 horizon: up to which stamp tombstones may go   8 u64 grave
 //                        16 u64 when the last deletion came here late, in ms since the epoch
@@ -54,7 +56,10 @@ function tablePages(): u32 {
   return (ranges * RANGE_BYTES + PAGE_BYTES - 1) >> 16;
 }
 
-/** Keeps track of so many ranges, about which nothing is known yet. False at the ceiling: nothing is collected then. */
+/**
+ * Keeps track of so many ranges, about which nothing is known yet. False at the ceiling: nothing is
+ * collected then.
+ */
 export function gravesOpen(count: u32, late: u32): bool {
   if (table != 0) freePages(table, tablePages());
   table = 0;
@@ -118,8 +123,8 @@ export function noteDeath(key: u32, length: u32, stamp: u64): void {
 }
 
 /**
- * Drops what is dead up to the horizon of its range, in `slots` slots of a database from `hash` on; returns the hash to go on from, 0 at
- * the end.
+ * Drops what is dead up to the horizon of its range, in `slots` slots of a database from `hash` on;
+ * returns the hash to go on from, 0 at the end.
  */
 export function collectTombstones(database: u32, hash: u32, slots: u32): u32 {
   if (tableTombstones(database) == 0 && tableVolatile(database) == 0) return 0;

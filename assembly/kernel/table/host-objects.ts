@@ -1,4 +1,5 @@
-// Objects of the host behind entries: what they take, and those that are gone and wait for the host to let go of them.
+// Objects of the host behind entries: what they take, and those that are gone and wait for the host
+// to let go of them.
 
 import { arenaFree } from "../records/arena";
 import { FLAG_RELEASED, recordFlags, recordSetFlags, recordValue, recordValueLength } from "../records/record";
@@ -6,7 +7,10 @@ import { FLAG_RELEASED, recordFlags, recordSetFlags, recordValue, recordValueLen
 /** Bytes that the host objects of live entries take, as the host counts them. */
 export let hostBytes: f64 = 0;
 
-/** Records of host objects that wait for the host: the first one; each links the next at offset 8, the one before at 12. */
+/**
+ * Records of host objects that wait for the host: the first one; each links the next at offset 8,
+ * the one before at 12.
+ */
 let releasedHead: u32 = 0;
 
 export function hostObjectsInit(): void {

@@ -1,8 +1,10 @@
-// A listing: the keys of a database as they were when it began, told a part at a time while others write (KEYS). It goes through the index in
-// the order of hashes. A key that is removed before the listing has come to it is told ahead. One that is made then has a mark in its slot
-// that it is not to be told; the listing takes the marks away as it comes by. There is one listing at a time.
+// A listing: the keys of a database as they were when it began, told a part at a time while others
+// write (KEYS). It goes through the index in the order of hashes. A key that is removed before the
+// listing has come to it is told ahead. One that is made then has a mark in its slot that it is not
+// to be told; the listing takes the marks away as it comes by. There is one listing at a time.
 //
-// The host calls listingBegin(), then listingNext() until that says LISTING_END: marks must not stay. Keys come as bulk strings of RESP.
+// The host calls listingBegin(), then listingNext() until that says LISTING_END: marks must not
+// stay. Keys come as bulk strings of RESP.
 
 import { copyCalled } from "../memory/bytes";
 import { freePages, PAGE_BYTES, takePages } from "../memory/pages";
@@ -28,13 +30,16 @@ import { hashAfter, touchRecords, walkArea } from "./table-walk";
 
 /** What has been asked for is done: others may come in before the next call. */
 export const LISTING_MORE: i32 = 0;
-/** The room is full: the next call must come before anything is written. Without bytes: of one key that is too long, there is the record. */
+/**
+ * The room is full: the next call must come before anything is written. Without bytes: of one key
+ * that is too long, there is the record.
+ */
 export const LISTING_FULL: i32 = 1;
 /** All keys have been told. */
 export const LISTING_END: i32 = 2;
 /**
- * So much was removed that not all could be told ahead: the listing has begun anew. What was told counts no more, and it must come to its end
- * before anything is written.
+ * So much was removed that not all could be told ahead: the listing has begun anew. What was told
+ * counts no more, and it must come to its end before anything is written.
  */
 export const LISTING_ANEW: i32 = 3;
 
@@ -109,7 +114,8 @@ function end(): void {
 }
 
 /**
- * Tells on, until it has looked at about `most` entries. Returns a LISTING_, and leaves in `room` bytes at `out`:
+ * Tells on, until it has looked at about `most` entries. Returns a LISTING_, and leaves in `room`
+ * bytes at `out`:
  *
  *   0 u32 bytes of keys   4 u32 how many have been told so far   8 u32 the record of the last one   12 keys
  */
@@ -154,7 +160,10 @@ function done(out: u32, end: u32, status: i32): i32 {
   return status;
 }
 
-/** Gathers the keys to tell whose homes are the next ones; how many entries it has looked at, and a few for the homes. */
+/**
+ * Gathers the keys to tell whose homes are the next ones; how many entries it has looked at, and a
+ * few for the homes.
+ */
 function nextGroup(): u32 {
   groupNext = 0;
   groupCount = 0;
@@ -220,9 +229,12 @@ function putBulk(out: u32, record: u32): u32 {
   return at + 2;
 }
 
-// ---- What others do meanwhile ---------------------------------------------------------------------------------------
+// ---- What others do meanwhile
+// ---------------------------------------------------------------------------------------
 
-/** The mark of a slot whose key is made: a listing that has still to come to it does not tell it. */
+/**
+ * The mark of a slot whose key is made: a listing that has still to come to it does not tell it.
+ */
 export function listingMark(owner: u32, hash: u32): u32 {
   return owner == index && hash >= next && !isThrough ? MARK_TOLD : 0;
 }

@@ -71,7 +71,10 @@ function begin(form: u32, key: u32, keyLength: u32, valueLength: u32, room: u32)
   return record;
 }
 
-/** The record in a slot with a place for an expiry, where it has gone if it had none; 0 at the ceiling. */
+/**
+ * The record in a slot with a place for an expiry, where it has gone if it had none; 0 at the
+ * ceiling.
+ */
 export function expiryPlace(database: u32, slot: u32): u32 {
   const old = slotRecord(slot);
   if (hasExpiryPlace(old)) return old;
@@ -88,7 +91,10 @@ export function expiryPlace(database: u32, slot: u32): u32 {
   return record;
 }
 
-/** A record that no command has written, with a key and a value of `valueLength` bytes; 0 at the ceiling. */
+/**
+ * A record that no command has written, with a key and a value of `valueLength` bytes; 0 at the
+ * ceiling.
+ */
 export function loneRecord(database: u32, key: u32, keyLength: u32, valueLength: u32): u32 {
   const record = begin(formOf(keyLength, valueLength, false, 0, false), key, keyLength, valueLength, valueLength);
   if (record != 0) recordSetAccess(record, 0, database);

@@ -1,4 +1,5 @@
-// Who has to hear of keys that come and go: one test for all of them where entries are made and removed.
+// Who has to hear of keys that come and go: one test for all of them where entries are made and
+// removed.
 
 import { recordKey, recordKeyLength, recordValue } from "../records/record";
 import { slotRecord, tableFind, WATCHED } from "./table";

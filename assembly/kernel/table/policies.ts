@@ -53,7 +53,10 @@ function scoreOf(record: u32, policy: u32): u64 {
   return <u64>((accessClock - recordAccess(record)) & 0xffffff);
 }
 
-/** A database that has something to evict, each with the same chance per entry; DATABASES when none has. */
+/**
+ * A database that has something to evict, each with the same chance per entry; DATABASES when none
+ * has.
+ */
 function pickDatabase(onlyVolatile: bool): u32 {
   let total: u64 = 0;
   for (let database: u32 = 0; database < DATABASES; database++) total += evictable(database, onlyVolatile);

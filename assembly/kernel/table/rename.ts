@@ -28,8 +28,8 @@ import { observers, WAITS } from "./observers";
 import { slotRecord, tableFind } from "./table";
 
 /**
- * Moves the live entry in a slot to another key, perhaps of another database, with its value and expiry and a new stamp; what
- * was there is gone. False at the ceiling, with nothing changed.
+ * Moves the live entry in a slot to another key, perhaps of another database, with its value and
+ * expiry and a new stamp; what was there is gone. False at the ceiling, with nothing changed.
  */
 export function entryRename(database: u32, slot: u32, toDatabase: u32, hash: u32, key: u32, length: u32): bool {
   const from = slotRecord(slot);
@@ -49,7 +49,8 @@ export function entryRename(database: u32, slot: u32, toDatabase: u32, hash: u32
     }
   }
   if (!RING && observers & WAITS) noteReady(database, recordHash(from));
-  // The object has moved: the entry that is removed has none, so that the host does not let go of it.
+  // The object has moved: the entry that is removed has none, so that the host does not let go of
+  // it.
   recordSetFlags(from, recordFlags(from) & ~FLAG_OBJECT);
   if (RING) recordSetValueLength(from, 0);
   entryRemove(database, tableFind(database, recordHash(from), recordKey(from), recordKeyLength(from)));

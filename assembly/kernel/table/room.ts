@@ -1,5 +1,6 @@
-// Room for a write: the memory limit and what to do at it. `maxmemory` bounds what the data takes (live records, index, host
-// objects); the ceiling bounds the pages of linear memory. At the limit entries are evicted by sampling, or the write is refused.
+// Room for a write: the memory limit and what to do at it. `maxmemory` bounds what the data takes
+// (live records, index, host objects); the ceiling bounds the pages of linear memory. At the limit
+// entries are evicted by sampling, or the write is refused.
 
 import { arenaHasRoom, freeEmptyHead, largePages, liveBytes, SEGMENT_BYTES, segments } from "../records/arena";
 import { blockBytes, blockPages } from "../collections/blocks";
@@ -14,7 +15,10 @@ import { recordDatabase } from "../records/record";
 import { leastLiked, POLICY_REFUSE } from "./policies";
 import { CHARGED_SLOT_BYTES, chargedTableBytes, slotRecord, tablePages } from "./table";
 
-/** Pages that a write may need beside its record: a segment of the arena, two of the index, and a directory. */
+/**
+ * Pages that a write may need beside its record: a segment of the arena, two of the index, and a
+ * directory.
+ */
 const MARGIN_PAGES: u32 = 16 + 4 + 32;
 
 /** Bytes that may be evicted for a run of free pages, per byte of the run. */
@@ -28,7 +32,10 @@ let isShared: bool = false;
 let isOfLimit: bool = false;
 let maxMemory: u64 = 0;
 let policy: u32 = POLICY_REFUSE;
-/** While writes come in that count together: what the data may take after them where that is more than the limit; else 0. */
+/**
+ * While writes come in that count together: what the data may take after them where that is more
+ * than the limit; else 0.
+ */
 let heldLimit: u64 = 0;
 
 export function roomInit(): void {
@@ -45,7 +52,10 @@ export function setMaxMemory(bytes: f64, newPolicy: u32): void {
   policy = newPolicy;
 }
 
-/** Sets the ceiling anew; `shared`: 1 where that is what others leave of memory that they have together with this kernel. */
+/**
+ * Sets the ceiling anew; `shared`: 1 where that is what others leave of memory that they have
+ * together with this kernel.
+ */
 export function setCeiling(bytes: u32, shared: u32): void {
   setLimitBytes(bytes);
   isShared = shared != 0;
@@ -74,8 +84,9 @@ export function heldBytes(): f64 {
 }
 
 /**
- * Makes sure that a record of `bytes` bytes, or several that take so many together, can be written: evicts or compacts where
- * that helps. False: the write must be refused. May move records and remove entries, so it comes before any look-up.
+ * Makes sure that a record of `bytes` bytes, or several that take so many together, can be written:
+ * evicts or compacts where that helps. False: the write must be refused. May move records and
+ * remove entries, so it comes before any look-up.
  */
 export function makeRoom(bytes: u32): bool {
   return hasRoom(bytes) || makeRoomSlowly(bytes);
@@ -95,16 +106,17 @@ function isBelowLimit(bytes: u32): bool {
 }
 
 /**
- * Until it is called with less than 0, lets in what makes the data grow by no more than `bytes` from now on, at the limit, too: what some of a
- * row of writes free, others may take.
+ * Until it is called with less than 0, lets in what makes the data grow by no more than `bytes`
+ * from now on, at the limit, too: what some of a row of writes free, others may take.
  */
 export function holdRoom(bytes: f64): void {
   heldLimit = bytes < 0 ? 0 : usedBytes() + <u64>bytes;
 }
 
 /**
- * The same as makeRoom() for a record of `bytes` bytes that makes the data grow by `growth` at most: one that adds nothing is written at the limit,
- * too, and one that a row of writes makes room for (see holdRoom()).
+ * The same as makeRoom() for a record of `bytes` bytes that makes the data grow by `growth` at
+ * most: one that adds nothing is written at the limit, too, and one that a row of writes makes room
+ * for (see holdRoom()).
  */
 export function makeRoomInPlace(bytes: u32, growth: u32): bool {
   if (makeRoom(bytes)) return true;
@@ -134,7 +146,10 @@ function makeRoomSlowly(bytes: u32): bool {
   return clear(bytes);
 }
 
-/** Compacts, and evicts, until there are free pages in a row for `bytes` bytes, unless far too much would have to go. */
+/**
+ * Compacts, and evicts, until there are free pages in a row for `bytes` bytes, unless far too much
+ * would have to go.
+ */
 function clear(bytes: u32): bool {
   const before = liveBytes;
   const most = <u64>max(bytes, SEGMENT_BYTES) * MAX_EVICTED_RATIO;
@@ -150,7 +165,10 @@ function reclaim(): bool {
   return freeDetached() || compactNow() || (!RING && freeKept()) || freeEmptyHead();
 }
 
-/** Frees and compacts until the pages in use take at most `bytes`, and returns whether they do. Evicts nothing. May move records. */
+/**
+ * Frees and compacts until the pages in use take at most `bytes`, and returns whether they do.
+ * Evicts nothing. May move records.
+ */
 export function shrinkTo(bytes: f64): bool {
   while (<f64>takenPages * 65536 > bytes) {
     if (!reclaim()) return false;
@@ -158,14 +176,20 @@ export function shrinkTo(bytes: f64): bool {
   return true;
 }
 
-/** Takes `count` pages that the host fills for a while; room for them is made as for a write. 0 where there is none. */
+/**
+ * Takes `count` pages that the host fills for a while; room for them is made as for a write. 0
+ * where there is none.
+ */
 export function takePagesForHost(count: u32): u32 {
   const address = takePages(count, 1);
   if (address != 0 || count >= pagesOverall()) return address;
   return clear(count << 16) ? takePages(count, 1) : 0;
 }
 
-/** Evicts up to `most` entries while the data takes more than the limit; whether there may be more to evict. */
+/**
+ * Evicts up to `most` entries while the data takes more than the limit; whether there may be more
+ * to evict.
+ */
 export function evictSome(most: u32): bool {
   if (maxMemory == 0 || policy == POLICY_REFUSE || expiryHeld) return false;
   for (; most != 0; most--) {

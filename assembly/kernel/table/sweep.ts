@@ -1,4 +1,5 @@
-// The sweep through all entries that expire: those whose time has come go, and of the others it knows the mean.
+// The sweep through all entries that expire: those whose time has come go, and of the others it
+// knows the mean.
 
 import { now } from "../clock";
 import { entryExpire, expiryHeld } from "./entries";
@@ -23,7 +24,10 @@ export function sweepInit(): void {
   count = 0;
 }
 
-/** Looks at up to `slots` slots for entries whose time has come, from where it stopped last; returns how many it expired. */
+/**
+ * Looks at up to `slots` slots for entries whose time has come, from where it stopped last; returns
+ * how many it expired.
+ */
 export function expireSome(slots: u32): u32 {
   if (expiryHeld) return 0;
   let expired: u32 = 0;
@@ -66,7 +70,10 @@ function nextDatabase(): void {
   sweepDatabase = (sweepDatabase + 1) & (DATABASES - 1);
 }
 
-/** When the entries of a database that expire do so in the mean, in ms since the epoch, as the last sweep found; 0: not known. */
+/**
+ * When the entries of a database that expire do so in the mean, in ms since the epoch, as the last
+ * sweep found; 0: not known.
+ */
 export function meanExpiry(database: u32): f64 {
   return tableVolatile(database) == 0 ? 0 : load<f64>(means + (database << 3));
 }

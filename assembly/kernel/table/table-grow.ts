@@ -1,4 +1,5 @@
-// The index of the table (table.ts) as it grows and goes: inserting, segments that split, directories that double, whole indexes.
+// The index of the table (table.ts) as it grows and goes: inserting, segments that split,
+// directories that double, whole indexes.
 
 import { RING } from "../features";
 import { PAGE_BYTES } from "../memory/pages";
@@ -25,14 +26,18 @@ import {
 } from "./table";
 
 /**
- * A segment splits when more slots than this are taken: beyond four fifths, probing gets long. On a node that is alone only some of the segments
- * are that full at a time (uneven() in key-hash.ts), so that they may be fuller.
+ * A segment splits when more slots than this are taken: beyond four fifths, probing gets long. On a
+ * node that is alone only some of the segments are that full at a time (uneven() in key-hash.ts),
+ * so that they may be fuller.
  */
 const MAX_TAKEN: u32 = RING ? (SLOTS * 4) / 5 : (SLOTS * 7) / 8;
 /** Bits of the hash that a directory can use: the rest must hold a home slot. */
 const MAX_DEPTH: u32 = 32 - SLOT_BITS;
 
-/** Makes the room for one more key of this hash; false at the ceiling. May move slots, so it comes before tableFind(). */
+/**
+ * Makes the room for one more key of this hash; false at the ceiling. May move slots, so it comes
+ * before tableFind().
+ */
 export function tableReserve(database: u32, hash: u32): bool {
   let entry = segmentEntry(database, hash);
   if (entry == 0) {
@@ -46,12 +51,18 @@ export function tableReserve(database: u32, hash: u32): bool {
   return true;
 }
 
-/** Has the segment of a hash split though it is not full: see makeRoomFor() of the host. False at the ceiling. */
+/**
+ * Has the segment of a hash split though it is not full: see makeRoomFor() of the host. False at
+ * the ceiling.
+ */
 export function tableDeepen(database: u32, hash: u32): bool {
   return tableReserve(database, hash) && split(database, hash);
 }
 
-/** Inserts a record whose key is not there. tableReserve() must have returned true since the last insertion. */
+/**
+ * Inserts a record whose key is not there. tableReserve() must have returned true since the last
+ * insertion.
+ */
 export function tableInsert(database: u32, hash: u32, record: u32, marks: u32): void {
   const entry = segmentEntry(database, hash);
   const added = observers == 0 ? 0 : noteInserted(database, hash, record);
@@ -59,7 +70,10 @@ export function tableInsert(database: u32, hash: u32, record: u32, marks: u32): 
   countEntry(database, marks, 1);
 }
 
-/** Tells the observers of a record that is inserted; returns the marks that its slot is to have beside its own. */
+/**
+ * Tells the observers of a record that is inserted; returns the marks that its slot is to have
+ * beside its own.
+ */
 function noteInserted(database: u32, hash: u32, record: u32): u32 {
   if (observers & WATCHES && database < DATABASES) noteMade(database, hash, record);
   return observers & LISTS ? listingMark(database, hash) : 0;
@@ -169,7 +183,10 @@ export function tableHandOver(from: u32, to: u32): void {
   memory.fill(indexAt(from), 0, DATABASE_BYTES);
 }
 
-/** Exchanges nothing but the index of a database for an empty one; the records in it must have been freed. */
+/**
+ * Exchanges nothing but the index of a database for an empty one; the records in it must have been
+ * freed.
+ */
 export function tableDrop(database: u32): void {
   const directory = directoryOf(database);
   if (directory == 0) return;

@@ -1,4 +1,5 @@
-// Ways through the index of the table (table.ts): in the order of hashes, slot by slot, to the next of a kind, by chance.
+// Ways through the index of the table (table.ts): in the order of hashes, slot by slot, to the next
+// of a kind, by chance.
 
 import { RING } from "../features";
 import { PAGE_BYTES, takePages } from "../memory/pages";
@@ -42,8 +43,8 @@ export function walkArea(): u32 {
 }
 
 /**
- * Has tableWalk() pass over entries of other leaves than those whose bit is set at `leaves`, 2^`bits` bits, without a look at their
- * records. 0: none.
+ * Has tableWalk() pass over entries of other leaves than those whose bit is set at `leaves`,
+ * 2^`bits` bits, without a look at their records. 0: none.
  */
 export function walkLeaves(leaves: u32, bits: u32): void {
   chosenLeaves = leaves;
@@ -58,9 +59,11 @@ function isChosen(hash: u32): bool {
 }
 
 /**
- * One step of a walk through a database in the order of hashes: notes in `out` (u32 records) every entry whose home is one of
- * the next 16 from `cursor` on, tombstones included, and returns the cursor to go on from, 0 at the end. The first cursor
- * is 0. `out` is a page, half of which holds all 8,192 entries of a segment. Where records do not know their hashes, these are in the other half.
+ * One step of a walk through a database in the order of hashes: notes in `out` (u32 records) every
+ * entry whose home is one of the next 16 from `cursor` on, tombstones included, and returns the
+ * cursor to go on from, 0 at the end. The first cursor is 0. `out` is a page, half of which holds
+ * all 8,192 entries of a segment. Where records do not know their hashes, these are in the other
+ * half.
  */
 export function tableWalk(database: u32, cursor: u32, out: u32): u32 {
   walkCount = 0;
@@ -91,7 +94,10 @@ export function tableWalk(database: u32, cursor: u32, out: u32): u32 {
   return hashAfter(cursor, depth, first + WALK_HOMES);
 }
 
-/** The hash whose home is `home` in the segment of `hash`; the next segment's first one over its end, 0 over the last. */
+/**
+ * The hash whose home is `home` in the segment of `hash`; the next segment's first one over its
+ * end, 0 over the last.
+ */
 export function hashAfter(hash: u32, depth: u32, home: u32): u32 {
   const prefix: u32 = depth == 0 ? 0 : hash >>> (32 - depth) << (32 - depth);
   const next = <u64>prefix + (<u64>home << (32 - SLOT_BITS - depth));
@@ -102,8 +108,9 @@ export function hashAfter(hash: u32, depth: u32, home: u32): u32 {
 let touched: u32 = 0;
 
 /**
- * Loads the records that `count` words at `first`, `stride` bytes apart, point to (marks and 0 may be among them), so that their cache
- * misses overlap: who then goes through them one by one meets hardly any.
+ * Loads the records that `count` words at `first`, `stride` bytes apart, point to (marks and 0 may
+ * be among them), so that their cache misses overlap: who then goes through them one by one meets
+ * hardly any.
  */
 export function touchRecords(first: u32, count: u32, stride: u32): void {
   const end = first + count * stride;
@@ -120,7 +127,10 @@ export function touchRecords(first: u32, count: u32, stride: u32): void {
 /** Slots that one step of a sweep covers. */
 export const SWEEP_SLOTS: u32 = 512;
 
-/** Address of the first of SWEEP_SLOTS slots that lie in a row from the home of `hash` on; 0 without an index. */
+/**
+ * Address of the first of SWEEP_SLOTS slots that lie in a row from the home of `hash` on; 0 without
+ * an index.
+ */
 export function tableSweep(database: u32, hash: u32): u32 {
   const entry = segmentEntry(database, hash);
   if (entry == 0) return 0;
@@ -128,15 +138,18 @@ export function tableSweep(database: u32, hash: u32): u32 {
   return (entry & ~(PAGE_BYTES - 1)) + (first << 3);
 }
 
-/** The hash from which the step after tableSweep(database, hash) goes on; 0 when the database is through. */
+/**
+ * The hash from which the step after tableSweep(database, hash) goes on; 0 when the database is
+ * through.
+ */
 export function tableSweepNext(database: u32, hash: u32): u32 {
   const depth = segmentEntry(database, hash) & DEPTH_MASK;
   return hashAfter(hash, depth, (homeSlot(hash, depth) & ~(SWEEP_SLOTS - 1)) + SWEEP_SLOTS);
 }
 
 /**
- * The first entry from the home of `hash` on, through all segments and around, whose marks under `mask` are `marks`: its slot,
- * or 0 when there is none.
+ * The first entry from the home of `hash` on, through all segments and around, whose marks under
+ * `mask` are `marks`: its slot, or 0 when there is none.
  */
 export function tableNext(database: u32, hash: u32, mask: u32, marks: u32): u32 {
   if (tableEntries(database) == 0) return 0;
@@ -164,12 +177,16 @@ function nextInSegment(entry: u32, hash: u32, mask: u32, marks: u32): u32 {
   return 0;
 }
 
-/** A slot, every one with the same chance; 0 when it is empty, or when the draw must be repeated. `dice`: 64 random bits. */
+/**
+ * A slot, every one with the same chance; 0 when it is empty, or when the draw must be repeated.
+ * `dice`: 64 random bits.
+ */
 export function tableDraw(database: u32, dice: u64): u32 {
   const entry = segmentEntry(database, <u32>dice);
   if (entry == 0) return 0;
   const depth = entry & DEPTH_MASK;
-  // A segment that has not split as often as others is met more often: by so much its draws are not counted.
+  // A segment that has not split as often as others is met more often: by so much its draws are not
+  // counted.
   const surplus = depthOf(database) - depth;
   if (surplus != 0 && <u32>(dice >> 32) >> (32 - surplus) != 0) return 0;
   const slot = (entry & ~(PAGE_BYTES - 1)) + (homeSlot(<u32>dice, depth) << 3);

@@ -1,15 +1,18 @@
-// The index of the table: extendible hashing, one index per database. The upper bits of a key's hash choose a segment through
-// the directory, the next 13 bits its home slot in the segment, and linear probing goes on from there. A segment that is full
-// splits into two by the next bit, so nothing ever waits for a rehash of everything: the longest step moves one segment.
+// The index of the table: extendible hashing, one index per database. The upper bits of a key's
+// hash choose a segment through the directory, the next 13 bits its home slot in the segment, and
+// linear probing goes on from there. A segment that is full splits into two by the next bit, so
+// nothing ever waits for a rehash of everything: the longest step moves one segment.
 //
 //   hash   | d bits: segment | 13 bits: home slot | rest |
 //   slot   u32 hash, u32 record | marks            (8 bytes; record 0: empty; records lie at multiples of 8)
 //   directory  2^depth × u32: segment (a page of 64 KiB) | its own depth d
 //
-// Slots lie in the order of their hashes but for the probing, so SCAN's cursor is simply the hash to go on from: it stays
-// right however many segments split in between, and every key is seen exactly once.
+// Slots lie in the order of their hashes but for the probing, so SCAN's cursor is simply the hash
+// to go on from: it stays right however many segments split in between, and every key is seen
+// exactly once.
 //
-// Here are the layout and looking up, taking out and replacing; table-grow.ts inserts, table-walk.ts goes through.
+// Here are the layout and looking up, taking out and replacing; table-grow.ts inserts,
+// table-walk.ts goes through.
 
 import { sameBytes } from "../memory/bytes";
 import { RING } from "../features";
@@ -18,13 +21,19 @@ import { isLoneKey } from "../records/lone-record";
 import { recordDatabase, recordHash, recordKey, recordKeyLength } from "../records/record";
 
 export const DATABASES: u32 = 16;
-/** Indexes beside those of the databases, with the numbers behind theirs: see detached.ts. A power of 2. */
+/**
+ * Indexes beside those of the databases, with the numbers behind theirs: see detached.ts. A power
+ * of 2.
+ */
 export const DETACHED: u32 = 64;
-/** Behind those, one for each database with the missing keys of it that are watched: see watched.ts. */
+/**
+ * Behind those, one for each database with the missing keys of it that are watched: see watched.ts.
+ */
 export const WATCHED: u32 = DATABASES + DETACHED;
 /**
- * Behind those, of a node that is alone, one for what nobody sees yet, or any more: what the host makes or tells in steps. The number is such that
- * records in it have FLAG_TOMBSTONE, which no other record there has.
+ * Behind those, of a node that is alone, one for what nobody sees yet, or any more: what the host
+ * makes or tells in steps. The number is such that records in it have FLAG_TOMBSTONE, which no
+ * other record there has.
  */
 export const STAGING: u32 = WATCHED + DATABASES;
 /** And one that is taken only while two databases change places. */
@@ -36,17 +45,24 @@ export const DEPTH_MASK: u32 = 0x1f;
 
 /** Mark in a slot: the entry expires. */
 export const MARK_VOLATILE: u32 = 1;
-/** Another one says of a replicated table that the entry is a tombstone, and of that of a node that is alone, which has none, that fields of the hash expire. */
+/**
+ * Another one says of a replicated table that the entry is a tombstone, and of that of a node that
+ * is alone, which has none, that fields of the hash expire.
+ */
 const MARK_OTHER: u32 = 2;
 export const MARK_TOMBSTONE: u32 = RING ? MARK_OTHER : 0;
 export const MARK_FIELDS: u32 = RING ? 0 : MARK_OTHER;
-/** Mark in a slot: the listing that is under way has told the entry, or is not to tell it (listing.ts). */
+/**
+ * Mark in a slot: the listing that is under way has told the entry, or is not to tell it
+ * (listing.ts).
+ */
 export const MARK_TOLD: u32 = 4;
 /** All of them, and those that say what an entry is. */
 export const MARKS: u32 = 7;
 const KIND_MARKS: u32 = MARK_VOLATILE | MARK_OTHER;
 
-// Per database, 32 bytes: directory, depth, entries, those with MARK_OTHER, volatile entries, segments.
+// Per database, 32 bytes: directory, depth, entries, those with MARK_OTHER, volatile entries,
+// segments.
 export const DATABASE_BYTES: u32 = 32;
 const databases: usize = memory.data((16 + 64 + 16 + 2) * 32, 16);
 
@@ -57,7 +73,10 @@ export const takenSlots: usize = memory.data(65536 * 2, 16);
 export let tablePages: u32 = 0;
 /** Entries and tombstones of all databases. */
 let allEntries: u32 = 0;
-/** What an entry counts for in the index: a slot at the mean fill of the segments. Pages would come in jumps. */
+/**
+ * What an entry counts for in the index: a slot at the mean fill of the segments. Pages would come
+ * in jumps.
+ */
 export const CHARGED_SLOT_BYTES: u32 = 16;
 
 /** Bytes of the index that count against maxmemory. */
@@ -114,7 +133,8 @@ export function tableInit(): void {
   noteMoved();
 }
 
-// ---- Looking up ---------------------------------------------------------------------------------------------------
+// ---- Looking up
+// ---------------------------------------------------------------------------------------------------
 
 /** Directory entry of the segment that holds `hash`; 0 when the database has no index yet. */
 // @ts-ignore: decorator
@@ -137,7 +157,10 @@ export let tableLayout: u32 = 0;
 /** The slot that most likely holds the key of the command that runs; 0: unknown. */
 let likely: u32 = 0;
 
-/** Has tableFindHinted() try a slot first that tableProbeFrom() returned, until one is given anew. 0: none. */
+/**
+ * Has tableFindHinted() try a slot first that tableProbeFrom() returned, until one is given anew.
+ * 0: none.
+ */
 // @ts-ignore: decorator
 @inline
 export function tableHint(slot: u32): void {
@@ -171,7 +194,8 @@ export function tableHome(database: u32, hash: u32): u32 {
 // @ts-ignore: decorator
 @inline
 export function tableProbeFrom(home: u32, hash: u32): u32 {
-  // Eight slots at once, without a branch for each. What lies behind an empty slot cannot have this hash.
+  // Eight slots at once, without a branch for each. What lies behind an empty slot cannot have this
+  // hash.
   if ((home & (PAGE_BYTES - 1)) <= PAGE_BYTES - 64) {
     const wanted = i32x4.splat(hash);
     const low = v128.shuffle<i32>(v128.load(home), v128.load(home, 16), 0, 2, 4, 6);
@@ -259,7 +283,10 @@ export function slotMarks(slot: u32): u32 {
   return load<u32>(slot, 4) & KIND_MARKS;
 }
 
-/** Puts `record` with `marks` into a slot that tableFind() or tableInsert() returned, and keeps the counts. */
+/**
+ * Puts `record` with `marks` into a slot that tableFind() or tableInsert() returned, and keeps the
+ * counts.
+ */
 export function slotSet(database: u32, slot: u32, record: u32, marks: u32): void {
   const before = slotMarks(slot);
   if (before != marks) {
@@ -303,7 +330,8 @@ export function freeTablePages(address: u32, pages: u32): void {
   tablePages -= pages;
 }
 
-// ---- Removing and moving --------------------------------------------------------------------------------------------
+// ---- Removing and moving
+// --------------------------------------------------------------------------------------------
 
 /** Takes the entry out of its slot, and closes the gap that it leaves in the probing. */
 export function tableRemove(database: u32, slot: u32): void {
@@ -330,7 +358,10 @@ export function tableRemove(database: u32, slot: u32): void {
   store<u64>(segment + (gap << 3), 0);
 }
 
-/** Puts the new address of a record that has moved into its slot; false when it is not in this index. */
+/**
+ * Puts the new address of a record that has moved into its slot; false when it is not in this
+ * index.
+ */
 export function tableReplace(database: u32, from: u32, to: u32): bool {
   const hash = recordHash(to);
   const entry = segmentEntry(database, hash);

@@ -1,5 +1,6 @@
-// Missing keys that clients watch (WATCH), so that EXEC hears of one that was made in between, though it may be gone again. Each is a record
-// in an index of its own beside that of its database: nobody else finds or counts it, and compaction moves it like any other.
+// Missing keys that clients watch (WATCH), so that EXEC hears of one that was made in between,
+// though it may be gone again. Each is a record in an index of its own beside that of its database:
+// nobody else finds or counts it, and compaction moves it like any other.
 //
 //   value   0 u32 how many watch the key   4 u32 how often it has been made since the first of them does
 
@@ -23,8 +24,8 @@ export function watchedInit(): void {
 }
 
 /**
- * Has one more watch a missing key (`by` 1), one less (-1), or as many as before (0). Returns how often it has been made since the first of
- * them does, -1 at the ceiling.
+ * Has one more watch a missing key (`by` 1), one less (-1), or as many as before (0). Returns how
+ * often it has been made since the first of them does, -1 at the ceiling.
  */
 export function hostWatch(database: u32, key: u32, length: u32, by: i32): i32 {
   const hash = keyHash(key, length);

@@ -1,4 +1,5 @@
-// The collection that a command works with: one is open at a time. Its record moves when it grows, which is noted here.
+// The collection that a command works with: one is open at a time. Its record moves when it grows,
+// which is noted here.
 
 import { isNamed, isOther, newBytes, preparedHash, putPrepared } from "../collections/element";
 import { hasValues, LIST } from "../collections/kinds";
@@ -16,10 +17,16 @@ import { entryChanged, entryFind, entryRemove, entryWrite, foundSlot } from "../
 
 /** The number of the first element when a list becomes large: others come on both sides. */
 const MIDDLE: u64 = 1 << 63;
-/** Small collections that take more bytes are WIDE leaves: in others a name is soon compared with all. */
+/**
+ * Small collections that take more bytes are WIDE leaves: in others a name is soon compared with
+ * all.
+ */
 const MOST_NARROW: u32 = 256;
 
-/** The record of the collection that is open, 0 for none; its value, and where that ends; what it is. */
+/**
+ * The record of the collection that is open, 0 for none; its value, and where that ends; what it
+ * is.
+ */
 export let record: u32 = 0;
 export let root: u32 = 0;
 export let rootEnd: u32 = 0;
@@ -85,7 +92,10 @@ export function setFlags(value: u32): void {
   setFlagsAt(root, value);
 }
 
-/** Makes an empty collection at the key, which has none, with room for `count` elements of `bytes` bytes in all. False: there is no memory. */
+/**
+ * Makes an empty collection at the key, which has none, with room for `count` elements of `bytes`
+ * bytes in all. False: there is no memory.
+ */
 export function create(ofKind: u32, count: u32, bytes: u32): bool {
   const live = LEAF_HEADER + count + bytes;
   const isWide = live > MOST_NARROW;
@@ -96,7 +106,10 @@ export function create(ofKind: u32, count: u32, bytes: u32): bool {
   return true;
 }
 
-/** Gives the key a new record with a value of `wanted` bytes or a few more, but no more than a leaf can have; `isNew`: it had none. */
+/**
+ * Gives the key a new record with a value of `wanted` bytes or a few more, but no more than a leaf
+ * can have; `isNew`: it had none.
+ */
 function write(wanted: u32, expiry: u64, isNew: bool): bool {
   const bytes = min(wanted, MAX_LEAF);
   const head = headerOf(formOf(keyLength, bytes, expiry != 0, 0, false)) + keyLength;
@@ -113,8 +126,10 @@ function write(wanted: u32, expiry: u64, isNew: bool): bool {
 }
 
 /**
- * Makes a small collection larger, so that the element of prepare() fits; it may be a large one then. False: there is no memory. What has lost elements may
- * lose more, and gets a quarter more than it needs. Else there is room until the number of elements is even, and from 16 on a multiple of 4.
+ * Makes a small collection larger, so that the element of prepare() fits; it may be a large one
+ * then. False: there is no memory. What has lost elements may lose more, and gets a quarter more
+ * than it needs. Else there is room until the number of elements is even, and from 16 on a multiple
+ * of 4.
  */
 export function grow(): bool {
   const slot: u32 = 1 << slotShift(root);
@@ -143,7 +158,10 @@ function resize(bytes: u32): bool {
   return true;
 }
 
-/** Gives a collection that was made with room for more no more than it needs, if it is a small one. Without memory it stays as it is. */
+/**
+ * Gives a collection that was made with room for more no more than it needs, if it is a small one.
+ * Without memory it stays as it is.
+ */
 export function fit(): void {
   if (isLarge) return;
   const live = leafLive(root);
@@ -184,7 +202,10 @@ function releaseEmpty(block: u32): void {
   releaseTree(block, 0);
 }
 
-/** Puts the element of prepare() into a small collection, at a place. False: it is a large one now, or, if it is not, there is no memory. */
+/**
+ * Puts the element of prepare() into a small collection, at a place. False: it is a large one now,
+ * or, if it is not, there is no memory.
+ */
 export function putSmall(index: u32): bool {
   while (!isLarge) {
     // Nobody looks for an element of a list by its tag.
@@ -199,7 +220,10 @@ export function putSmall(index: u32): bool {
   return false;
 }
 
-/** The place of the element with a name in a small collection, -1 for none; what openElement() reads of it is known. */
+/**
+ * The place of the element with a name in a small collection, -1 for none; what openElement() reads
+ * of it is known.
+ */
 export function findSmall(name: u32, length: u32): i32 {
   const pairs = hasValues(kind);
   if (slotShift(root) != 0) return leafFind(root, rootEnd, <u32>elementHash(name, length) & 0xff, name, length, pairs);

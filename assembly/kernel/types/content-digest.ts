@@ -113,7 +113,10 @@ function sortByHash(area: u32, end: u32): void {
   }
 }
 
-/** Visits the offsets `from` to `to` of a key. Returns the offset at which the work was used up, or END. */
+/**
+ * Visits the offsets `from` to `to` of a key. Returns the offset at which the work was used up, or
+ * END.
+ */
 // @ts-ignore: decorator
 @inline
 function visitKey(record: u32, hash: u32, from: u32, to: u32, since: u64): u32 {

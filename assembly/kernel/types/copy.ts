@@ -35,7 +35,10 @@ function blockBytes(block: u32, height: u32): u64 {
   return bytes;
 }
 
-/** Copies the collection of a key to another one, whatever is there, with its expiry: 1, 0 when there is none, -1 without memory for it. */
+/**
+ * Copies the collection of a key to another one, whatever is there, with its expiry: 1, 0 when
+ * there is none, -1 without memory for it.
+ */
 export function collectionCopy(database: u32, key: u32, length: u32, toDatabase: u32, toKey: u32, toLength: u32): i32 {
   const hash = keyHash(key, length);
   let from = entryFind(database, hash, key, length);
@@ -103,7 +106,8 @@ function copyBlock(block: u32, height: u32): u32 {
   return copy;
 }
 
-// ---- In steps, of a long collection that the host holds and has opened --------------------------------------------------
+// ---- In steps, of a long collection that the host holds and has opened
+// --------------------------------------------------
 
 // @ts-ignore: decorator
 @inline
@@ -112,8 +116,8 @@ function treeOf(number: u32): u32 {
 }
 
 /**
- * Copies the nodes of its tree, 0, or of that of its scores, 1, without the leaves: the top; 0: there is no memory. Of a hash, 1 is the order in which
- * its fields expire, and copied whole.
+ * Copies the nodes of its tree, 0, or of that of its scores, 1, without the leaves: the top; 0:
+ * there is no memory. Of a hash, 1 is the order in which its fields expire, and copied whole.
  */
 export function copyNodes(number: u32): u32 {
   const tree = treeOf(number);
@@ -145,7 +149,10 @@ function addTo(node: u32, child: u32): void {
   setChildCount(node, index + 1);
 }
 
-/** Adds copies of up to `most` leaves, from the one on that begins with a rank: the rank behind them; 0: there is no memory. */
+/**
+ * Adds copies of up to `most` leaves, from the one on that begins with a rank: the rank behind
+ * them; 0: there is no memory.
+ */
 export function copyLeaves(number: u32, top: u32, rank: u32, most: u32): u32 {
   seekRank(treeOf(number), rank);
   let next = rank;
@@ -159,7 +166,10 @@ export function copyLeaves(number: u32, top: u32, rank: u32, most: u32): u32 {
   return next;
 }
 
-/** Gives a key the copies, and what else the source has: as collectionCopy(), for which there must be room. */
+/**
+ * Gives a key the copies, and what else the source has: as collectionCopy(), for which there must
+ * be room.
+ */
 export function copyEnd(database: u32, key: u32, length: u32, toDatabase: u32, toKey: u32, toLength: u32, tree: u32, scores: u32): i32 {
   const from = entryFind(database, keyHash(key, length), key, length);
   return from == 0 ? 0 : place(from, toDatabase, toKey, toLength, tree, scores);

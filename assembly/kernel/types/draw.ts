@@ -1,5 +1,6 @@
-// Drawing an element of a set. Which one it is depends on the draw and the members alone, not on where they lie: replicas that have come to
-// the same members in different ways remove the same one.
+// Drawing an element of a set. Which one it is depends on the draw and the members alone, not on
+// where they lie: replicas that have come to the same members in different ways remove the same
+// one.
 
 import { nameAt, nameLength, openElement } from "../collections/element";
 import { elementAt, leafCount } from "../collections/leaf";
@@ -9,7 +10,10 @@ import { elementHash } from "../records/key-hash";
 import { isLarge, size, tree } from "./collection";
 import { walkFrom, walkOn } from "./walk";
 
-/** Up to so many members each has the same chance; of more, one with a longer gap before its hash has a better one. */
+/**
+ * Up to so many members each has the same chance; of more, one with a longer gap before its hash
+ * has a better one.
+ */
 const FEW: u32 = 64;
 
 let best: u32 = 0;

@@ -14,7 +14,10 @@ export function fieldExpiry(name: u32, length: u32): f64 {
 /** Where the content of a short field is kept while it is written anew. */
 const kept: u32 = <u32>memory.data(512, 8);
 
-/** Has a field, which is there, go at a time in ms since the epoch, or never, 0. False: there is no memory. */
+/**
+ * Has a field, which is there, go at a time in ms since the epoch, or never, 0. False: there is no
+ * memory.
+ */
 export function fieldExpire(name: u32, length: u32, expiry: f64): bool {
   if (!isLarge) {
     if (expiry == 0) return true;

@@ -1,5 +1,6 @@
-// Members of large sorted sets that were removed many at a time. Their scores are forgotten in the background: until then the root has a tree of these
-// members, and who finds a score looks whether its member is still there (findMember()).
+// Members of large sorted sets that were removed many at a time. Their scores are forgotten in the
+// background: until then the root has a tree of these members, and who finds a score looks whether
+// its member is still there (findMember()).
 
 import { giveBlock } from "../collections/blocks";
 import { append } from "../collections/cut";
@@ -18,7 +19,10 @@ import { findMember } from "./sorted";
 /** Leaves of members that one step forgets: well under a millisecond. */
 const STEP_LEAVES: u32 = 16;
 
-/** Sorted sets that have some: u32 database, u32 hash of the key. Where there are more, they keep these scores until more goes. */
+/**
+ * Sorted sets that have some: u32 database, u32 hash of the key. Where there are more, they keep
+ * these scores until more goes.
+ */
 const MOST_WAITING: u32 = 64;
 const waiting: usize = memory.data(64 * 8, 8);
 let count: u32 = 0;
@@ -27,7 +31,10 @@ export function goneInit(): void {
   count = 0;
 }
 
-/** Has the scores of members be forgotten that were taken out of the open sorted set; the tree of these goes with them. */
+/**
+ * Has the scores of members be forgotten that were taken out of the open sorted set; the tree of
+ * these goes with them.
+ */
 export function forgetLater(gone: u32): void {
   if (load<u32>(root, GONE_AT) != 0) append(root + GONE_AT, SORTED_SET, gone);
   else memory.copy(root + GONE_AT, gone, TREE_BYTES);
@@ -42,7 +49,10 @@ export function noteGoneMembers(held: u32): void {
   count++;
 }
 
-/** Forgets some of them, of whatever sorted set; whether there were any. Another collection is open then. */
+/**
+ * Forgets some of them, of whatever sorted set; whether there were any. Another collection is open
+ * then.
+ */
 export function forgetSome(): bool {
   if (count == 0) return false;
   const entry = waiting + ((count - 1) << 3);

@@ -1,4 +1,5 @@
-// Collections for the commands of the host: it opens one, and has its elements written out, some at a time.
+// Collections for the commands of the host: it opens one, and has its elements written out, some at
+// a time.
 //
 //   element   u32 bytes of the name, u32 bytes of the value, name, value (of a sorted set the score, f64), nothing up to a multiple of 4
 
@@ -27,7 +28,10 @@ let out: u32 = 0;
 let outEnd: u32 = 0;
 let needed: u32 = 0;
 
-/** Opens what is at a key: its kind (kinds.ts), 15 for a string, 0 for nothing. It is open until the next command or call for another key. */
+/**
+ * Opens what is at a key: its kind (kinds.ts), 15 for a string, 0 for nothing. It is open until the
+ * next command or call for another key.
+ */
 export function collectionOpen(database: u32, key: u32, length: u32): u32 {
   const hash = keyHash(key, length);
   const found = entryFind(database, hash, key, length);
@@ -41,7 +45,10 @@ export function collectionSize(): u32 {
   return size();
 }
 
-/** Writes up to `count` elements from a rank on to `to`, as far as `room` goes; how many. `inOrder`: an intset is read in ascending order. */
+/**
+ * Writes up to `count` elements from a rank on to `to`, as far as `room` goes; how many. `inOrder`:
+ * an intset is read in ascending order.
+ */
 export function collectionRead(rank: u32, count: u32, to: u32, room: u32, inOrder: bool): u32 {
   begin(to, room);
   const last = min(count, size() - min(rank, size()));
@@ -65,8 +72,9 @@ export function collectionNeeds(): u32 {
 }
 
 /**
- * One step of a walk through a hash or a set in the order of hashes: writes the elements of a leaf from `cursor` on, and returns the cursor to go on
- * from, 0 at the end. What is there all the time is told, however it changes meanwhile. The number of elements is in collectionStepped().
+ * One step of a walk through a hash or a set in the order of hashes: writes the elements of a leaf
+ * from `cursor` on, and returns the cursor to go on from, 0 at the end. What is there all the time
+ * is told, however it changes meanwhile. The number of elements is in collectionStepped().
  */
 export function collectionStep(cursor: u32, to: u32, room: u32): u32 {
   begin(to, room);
@@ -99,8 +107,8 @@ export function collectionStepped(): u32 {
 }
 
 /**
- * Has the collection that is open stay as it is for a reader in steps, who keeps a copy of its root, until collectionRelease(). The address of the
- * root; 0: that cannot be.
+ * Has the collection that is open stay as it is for a reader in steps, who keeps a copy of its
+ * root, until collectionRelease(). The address of the root; 0: that cannot be.
  */
 export function collectionHold(): u32 {
   if (!isLarge && load<u8>(root) & HAS_LONG) return 0;
@@ -118,7 +126,10 @@ export function collectionLosses(): u32 {
   return losses;
 }
 
-/** Opens a copy of a root once more, to read it; 0: what it leads to is lost. `after`: the losses when it was held. */
+/**
+ * Opens a copy of a root once more, to read it; 0: what it leads to is lost. `after`: the losses
+ * when it was held.
+ */
 export function collectionReopen(at: u32, bytes: u32, after: u32): u32 {
   if (after != losses) return 0;
   openRoot(at, bytes);

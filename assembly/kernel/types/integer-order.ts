@@ -88,7 +88,9 @@ function sortFirst(count: u32): bool {
   return true;
 }
 
-/** Copies ranks to another array, ordered by one digit. Ranks with equal digits keep their order. */
+/**
+ * Copies ranks to another array, ordered by one digit. Ranks with equal digits keep their order.
+ */
 function sortByDigit(from: u32, to: u32, count: u32, lowest: i64, shift: u32, mask: u32): void {
   memory.fill(buckets, 0, (mask + 1) << 1);
   for (let rank: u32 = 0; rank < count; rank++) {

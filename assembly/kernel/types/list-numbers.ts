@@ -15,8 +15,8 @@ function firstNumber(): u64 {
 }
 
 /**
- * Has the open list, which is large, hold just these elements at the numbers from `from` on and below `to`: `count` of them lie at `at`, each
- * behind its length. False: there is no memory.
+ * Has the open list, which is large, hold just these elements at the numbers from `from` on and
+ * below `to`: `count` of them lie at `at`, each behind its length. False: there is no memory.
  */
 export function putNumbers(from: u64, to: u64, count: u32, at: u32): bool {
   if (!clear(from, to)) return false;
@@ -29,7 +29,10 @@ export function putNumbers(from: u64, to: u64, count: u32, at: u32): bool {
   return true;
 }
 
-/** Goes to the last leaf that does not begin behind a number, or to the first. Most of what is told is at the end. */
+/**
+ * Goes to the last leaf that does not begin behind a number, or to the first. Most of what is told
+ * is at the end.
+ */
 function seekNumber(number: u64): void {
   seekEnd(tree, true);
   if (firstNumber() <= number) return;

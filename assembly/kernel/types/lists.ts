@@ -1,6 +1,7 @@
-// Lists: elements by rank. In a large one each element has a number that stays while others come and go at the ends, so that what has changed
-// can be told twice: that of the first element of a leaf stands in its block, and those behind it follow without a gap. Between leaves some are
-// left free. Where the middle of a list changes, the numbers of a leaf change, and all of it is told.
+// Lists: elements by rank. In a large one each element has a number that stays while others come
+// and go at the ends, so that what has changed can be told twice: that of the first element of a
+// leaf stands in its block, and those behind it follow without a gap. Between leaves some are left
+// free. Where the middle of a list changes, the numbers of a leaf change, and all of it is told.
 
 import { nameAt, nameLength, openElement, prepare, putPrepared, unprepare } from "../collections/element";
 import { LIST } from "../collections/kinds";
@@ -130,7 +131,10 @@ export function insertElement(rank: u32, at: u32, length: u32): bool {
   return false;
 }
 
-/** The leaf of a rank has one element more: leaves whose numbers are in its way get others. All that has other numbers is told. */
+/**
+ * The leaf of a rank has one element more: leaves whose numbers are in its way get others. All that
+ * has other numbers is told.
+ */
 function makeWay(rank: u32): void {
   const first = rank - place;
   seekRank(tree, first);

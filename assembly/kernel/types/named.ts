@@ -18,7 +18,10 @@ export const PUT_OVER: i32 = 0;
 export const PUT_NEW: i32 = 1;
 export const PUT_NOTHING: i32 = -1;
 
-/** The element of a tree with a name; 0 for none. Its place is in `foundIndex`, but the way there may be unknown. */
+/**
+ * The element of a tree with a name; 0 for none. Its place is in `foundIndex`, but the way there
+ * may be unknown.
+ */
 export function findIn(tree: u32, kind: u32, name: u32, length: u32): u32 {
   foundHash = nameHash(kind, name, length);
   seekToLook(tree, foundHash);
@@ -29,7 +32,10 @@ export function findIn(tree: u32, kind: u32, name: u32, length: u32): u32 {
 let foundIndex: i32 = 0;
 let foundHash: u64 = 0;
 
-/** The element of the open collection, a hash or a set, with a name; 0 for none. What openElement() reads of it is known. */
+/**
+ * The element of the open collection, a hash or a set, with a name; 0 for none. What openElement()
+ * reads of it is known.
+ */
 export function find(name: u32, length: u32): u32 {
   if (isLarge) return findIn(tree, kind, name, length);
   foundIndex = findSmall(name, length);
@@ -64,7 +70,10 @@ function removeFound(tree: u32, kind: u32): void {
   removeAt(tree, kind, foundIndex);
 }
 
-/** Writes a value of the same length over the one that was found; false where it has another one, or where somebody may read it. */
+/**
+ * Writes a value of the same length over the one that was found; false where it has another one, or
+ * where somebody may read it.
+ */
 export function overwrite(value: u32, length: u32): bool {
   if (valueLength != length || mark != 0) return false;
   copyBytes(valueAt, value, length);
@@ -89,8 +98,8 @@ function putExpiring(name: u32, length: u32, value: u32, second: u32): i32 {
 }
 
 /**
- * Gives a name of the open collection its element: PUT_OVER, PUT_NEW, or PUT_NOTHING where there is no memory. What is set with
- * setNewExpiry() before, in a large hash, is for this element.
+ * Gives a name of the open collection its element: PUT_OVER, PUT_NEW, or PUT_NOTHING where there is
+ * no memory. What is set with setNewExpiry() before, in a large hash, is for this element.
  */
 export function put(name: u32, length: u32, value: u32, second: u32): i32 {
   if (isLarge) {

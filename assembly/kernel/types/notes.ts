@@ -1,4 +1,5 @@
-// Notes what has changed in the open collection by element, if it is a large one: a small one is told whole.
+// Notes what has changed in the open collection by element, if it is a large one: a small one is
+// told whole.
 
 import { changesOn, noteWritten } from "../disk/changes";
 import { tellElement, tellGone, tellRun } from "../disk/elements";

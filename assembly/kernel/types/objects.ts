@@ -1,6 +1,7 @@
-// Records of host objects in a replicated table. An object that has no element left, or has expired, still knows stamps that
-// what comes from other nodes must be compared with. So its record stays: a tombstone that keeps its handle (FLAG_OBJECT and
-// FLAG_TOMBSTONE), which no reader sees. One that has expired keeps its expiry until the host has trimmed it.
+// Records of host objects in a replicated table. An object that has no element left, or has
+// expired, still knows stamps that what comes from other nodes must be compared with. So its record
+// stays: a tombstone that keeps its handle (FLAG_OBJECT and FLAG_TOMBSTONE), which no reader sees.
+// One that has expired keeps its expiry until the host has trimmed it.
 
 import { nodeIndex, now, observeStamp } from "../clock";
 import { recordDigestWith, recordStampWith } from "../table/digests";
@@ -50,9 +51,10 @@ export function hostPeek(database: u32, key: u32, length: u32): u32 {
 }
 
 /**
- * Gives a key the record of the object `handle`, which takes `bytes` bytes on the host, or changes that record where it is the
- * key's already. `flags`: FLAG_TOMBSTONE or 0; stamp and `expiryAndNode` as in a record; `digest`: of the object's state. Returns the
- * record, 0 at the ceiling, with nothing changed.
+ * Gives a key the record of the object `handle`, which takes `bytes` bytes on the host, or changes
+ * that record where it is the key's already. `flags`: FLAG_TOMBSTONE or 0; stamp and
+ * `expiryAndNode` as in a record; `digest`: of the object's state. Returns the record, 0 at the
+ * ceiling, with nothing changed.
  */
 export function hostInstall(
   database: u32,
@@ -90,8 +92,8 @@ export function hostInstall(
 }
 
 /**
- * The record of an object that has expired and that the host has not trimmed yet (its expiry is not 0), among the next `slots`
- * slots; 0 for none.
+ * The record of an object that has expired and that the host has not trimmed yet (its expiry is not
+ * 0), among the next `slots` slots; 0 for none.
  */
 export function hostUntrimmed(slots: u32): u32 {
   for (let looked: u32 = 0; looked < slots; looked += SWEEP_SLOTS) {
@@ -123,7 +125,10 @@ function beginSweep(): bool {
   return sweeping;
 }
 
-/** Goes to the first database from `database` on that has tombstones; behind the last one the round ends. */
+/**
+ * Goes to the first database from `database` on that has tombstones; behind the last one the round
+ * ends.
+ */
 function nextDatabase(database: u32): void {
   sweepHash = 0;
   sweepDatabase = database;
@@ -136,7 +141,10 @@ export function hostObjectDigest(record: u32, digest: u64): void {
   recordDigestWith(record, digest);
 }
 
-/** Takes note of a stamp of another node: later ones are larger. False: it is too far ahead and was not taken over. */
+/**
+ * Takes note of a stamp of another node: later ones are larger. False: it is too far ahead and was
+ * not taken over.
+ */
 export function hostObserve(stamp: u64): bool {
   if (isTooFarAhead(stamp)) return false;
   observeStamp(stamp);

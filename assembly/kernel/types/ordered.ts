@@ -1,11 +1,15 @@
-// Elements in an order of their own (collections/order.ts): members by their scores, entries of streams by their ids.
+// Elements in an order of their own (collections/order.ts): members by their scores, entries of
+// streams by their ids.
 
 import { preparedHash, putPrepared, unprepare } from "../collections/element";
 import { SORTED_SET } from "../collections/kinds";
 import { leafPlace, NO_MEMORY, place, placeIn, seek, seekEnd } from "../collections/tree";
 import { isLarge, kind, putSmall, root, rootEnd, tree } from "./collection";
 
-/** Puts the element of prepare() into the open collection, where sought() says; `atEnd`: that is behind all. False: there is no memory. */
+/**
+ * Puts the element of prepare() into the open collection, where sought() says; `atEnd`: that is
+ * behind all. False: there is no memory.
+ */
 export function putOrdered(atEnd: bool): bool {
   if (!isLarge) {
     if (putSmall(leafPlace(root, rootEnd, kind))) return true;

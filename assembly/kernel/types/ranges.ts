@@ -23,7 +23,10 @@ import { noteGoneElement, noteRun } from "./notes";
 export const FEW: u32 = 500;
 const taken: u32 = <u32>memory.data(12, 8);
 
-/** Removes `count` elements from a rank on; false: they are few, or all, or there is no memory, and nothing was done. */
+/**
+ * Removes `count` elements from a rank on; false: they are few, or all, or there is no memory, and
+ * nothing was done.
+ */
 export function removeMany(rank: u32, count: u32): bool {
   if (!isLarge || count < FEW || count == size() || !takeRange(tree, kind, rank, rank + count, taken)) return false;
   noteTaken(taken);
@@ -51,8 +54,9 @@ function noteTaken(gone: u32): void {
 }
 
 /**
- * Moves `count` elements from a rank on of the open collection, which is a large one and has more, to a key aside, where nothing is: the host tells
- * them from there. Of a set these are random ones. False: there is no memory.
+ * Moves `count` elements from a rank on of the open collection, which is a large one and has more,
+ * to a key aside, where nothing is: the host tells them from there. Of a set these are random ones.
+ * False: there is no memory.
  */
 export function collectionTakeOut(rank: u32, count: u32, key: u32, length: u32): bool {
   const to = entryWrite(STAGING, keyHash(key, length), key, length, ROOT_BYTES, FLAG_OBJECT, 0, 0);
@@ -74,8 +78,8 @@ export function collectionTakeOut(rank: u32, count: u32, key: u32, length: u32):
 }
 
 /**
- * Takes those members of the open set whose hashes follow a random one, around the end. So they depend on the draw and the members alone, as those of
- * drawElement() do.
+ * Takes those members of the open set whose hashes follow a random one, around the end. So they
+ * depend on the draw and the members alone, as those of drawElement() do.
  */
 function drawRange(count: u32, out: u32): bool {
   const draw = random();

@@ -1,5 +1,5 @@
-// The tree of a large sorted set that leads from members to scores. It has short members whole; of a longer one it has 128 bits that two
-// members do not share.
+// The tree of a large sorted set that leads from members to scores. It has short members whole; of
+// a longer one it has 128 bits that two members do not share.
 
 import { keyDigest } from "../records/key-digest";
 import { elementHash } from "../records/key-hash";

@@ -1,4 +1,5 @@
-// Sorted sets: members in the order of their scores. A large one has a second tree, from members to scores (scores.ts).
+// Sorted sets: members in the order of their scores. A large one has a second tree, from members to
+// scores (scores.ts).
 
 import { nameAt, nameLength, openElement, prepare, valueAt, valueLength } from "../collections/element";
 import { SORTED_SET } from "../collections/kinds";
@@ -29,7 +30,10 @@ export function findMember(member: u32, length: u32): bool {
   return true;
 }
 
-/** Whether a member whose score was found is there: it may have gone with many others (gone-members.ts). */
+/**
+ * Whether a member whose score was found is there: it may have gone with many others
+ * (gone-members.ts).
+ */
 function isStill(member: u32, length: u32): bool {
   return seekMember(member, length, readScore(valueAt, valueLength)) >= 0 && findScore(member, length);
 }
@@ -41,7 +45,10 @@ export function rankOf(member: u32, length: u32, score: f64): u32 {
   return elementsBefore() + index;
 }
 
-/** Goes to the leaf of a large sorted set where a member with this score belongs: its place there, -1 where it is not. */
+/**
+ * Goes to the leaf of a large sorted set where a member with this score belongs: its place there,
+ * -1 where it is not.
+ */
 function seekMember(member: u32, length: u32, score: f64): i32 {
   sought(scoreKey(score), member, length, 0);
   seekLeaf(tree, SORTED_SET);

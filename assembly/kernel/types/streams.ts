@@ -1,12 +1,15 @@
-// Streams: entries in the order of their ids. The name of an element is its id, 16 bytes, the highest first; its value is how many items there are,
-// and each of them, fields and values by turns, behind its length (see putLength()).
+// Streams: entries in the order of their ids. The name of an element is its id, 16 bytes, the
+// highest first; its value is how many items there are, and each of them, fields and values by
+// turns, behind its length (see putLength()).
 //
-// In front of all lies an element with the id 0-0, which no entry can have. It holds what a stream knows of itself:
+// In front of all lies an element with the id 0-0, which no entry can have. It holds what a stream
+// knows of itself:
 //
 //   0 u64, 8 u64  the last id, where that is above the last entry's      16 u64, 24 u64  the highest id that was deleted
 //  32 i64         entries that were added and are gone                   40 u32  number of the next group   44 u32  0
 //
-// Between it and the entries are its groups, with names that begin with that id and go on: src/store/commands/stream/groups.ts draws them.
+// Between it and the entries are its groups, with names that begin with that id and go on:
+// src/store/commands/stream/groups.ts draws them.
 
 import { nameAt, nameLength, openElement, prepare, valueAt } from "../collections/element";
 import { STREAM } from "../collections/kinds";
@@ -35,7 +38,9 @@ export function createStream(live: u32): bool {
   return create(STREAM, 2, live + FACT_BYTES + ID_BYTES + 4) && putEntry(none, ID_BYTES, none + ID_BYTES, FACT_BYTES);
 }
 
-/** Where the facts of the open stream are, to be read until something is sought, added or removed. */
+/**
+ * Where the facts of the open stream are, to be read until something is sought, added or removed.
+ */
 export function factsAt(): u32 {
   openElement(elementOf(0), true);
   return valueAt;
@@ -100,7 +105,9 @@ function placeOfName(name: u32, length: u32): void {
   }
 }
 
-/** Whether the open stream has an element with this name. What openElement() reads is known then. */
+/**
+ * Whether the open stream has an element with this name. What openElement() reads is known then.
+ */
 export function findEntry(name: u32, length: u32): bool {
   placeOfName(name, length);
   return index < leafCount(at) && orderOf(elementAt(at, end, index), STREAM) == 0;
@@ -118,7 +125,9 @@ export function putEntry(name: u32, length: u32, value: u32, bytes: u32): bool {
   return addEntry(name, length, value, bytes, false);
 }
 
-/** Adds an element whose name sought() knows, and nobody has; `atEnd`: it comes behind all others. */
+/**
+ * Adds an element whose name sought() knows, and nobody has; `atEnd`: it comes behind all others.
+ */
 export function addEntry(name: u32, length: u32, value: u32, bytes: u32, atEnd: bool): bool {
   if (!prepare(name, length, value, bytes, true) || !putOrdered(atEnd)) return false;
   noteElement(name, length, value, bytes);

@@ -5,7 +5,10 @@ import { eachAt, leafCount } from "../collections/leaf";
 import { leaf, leafEnd, nextLeaf } from "../collections/nodes";
 import { place, seekRank } from "../collections/tree";
 
-/** The leaf that the next element is in, unless all of it is through, where that ends, and the place of the element. */
+/**
+ * The leaf that the next element is in, unless all of it is through, where that ends, and the place
+ * of the element.
+ */
 export let at: u32 = 0;
 export let end: u32 = 0;
 export let index: i32 = 0;

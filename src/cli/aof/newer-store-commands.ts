@@ -89,7 +89,9 @@ function withScoresOfOne(source: Source): Source {
 /** Members that are tested against a polygon in one step. */
 const STEP_MEMBERS = 500;
 
-/** GEOSEARCHSTORE destination source BYPOLYGON num-vertices longitude latitude [...] [ASC | DESC] */
+/**
+ * GEOSEARCHSTORE destination source BYPOLYGON num-vertices longitude latitude [...] [ASC | DESC]
+ */
 function runGeosearchstore(call: Call): void {
   const { args, store } = call;
   if (args.word(3) !== "bypolygon") {

@@ -109,7 +109,9 @@ interface Weight {
   readonly isRing: boolean;
 }
 
-/** Adds up how the node's memory grows during the import. A key that is replaced frees its memory. */
+/**
+ * Adds up how the node's memory grows during the import. A key that is replaced frees its memory.
+ */
 class Growth {
   /** The peak growth so far, in bytes. */
   peak = 0;

@@ -38,7 +38,9 @@ export interface CheckedFile {
 
 /** Maximum bytes of commands in flight. */
 const AHEAD_BYTES = 1024 * 1024;
-/** The bytes that may follow an RDB file: padding, or the marker that ends a transfer to a replica. */
+/**
+ * The bytes that may follow an RDB file: padding, or the marker that ends a transfer to a replica.
+ */
 const PADDING = /^([\0\s]*|[0-9a-f]{40})$/;
 const MAX_PADDING_BYTES = 1024 * 1024;
 

@@ -80,7 +80,9 @@ export class RdbFile {
   }
 }
 
-/** Opens a file, and unpacks it if it is a gzip file. Throws RdbError and errors of the file system. */
+/**
+ * Opens a file, and unpacks it if it is a gzip file. Throws RdbError and errors of the file system.
+ */
 export async function openUnpacked(path: string): Promise<RdbFile> {
   const file = new RdbFile(path);
   const packed = PACKED.find(([begin]) => file.head.startsWith(begin));

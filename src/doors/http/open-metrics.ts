@@ -1,4 +1,5 @@
-// Writes a metric registry as OpenMetrics 1.0 text (https://github.com/OpenObservability/OpenMetrics, section 3).
+// Writes a metric registry as OpenMetrics 1.0 text
+// (https://github.com/OpenObservability/OpenMetrics, section 3).
 
 import { LATENCY_BOUNDS_SECONDS } from "../../base/histogram.ts";
 import type { HistogramSample, MetricFamily, MetricRegistry, Sample } from "../../base/metrics.ts";

@@ -24,8 +24,8 @@ export async function reportOrderedReadiness(source: StatsSource): Promise<Respo
 }
 
 /**
- * Returns the reason why the node is not ready, or undefined if it is ready. With `ignoresMembers`, reasons
- * that depend on other members are ignored.
+ * Returns the reason why the node is not ready, or undefined if it is ready. With `ignoresMembers`,
+ * reasons that depend on other members are ignored.
  */
 export async function whyNotReady(
   source: StatsSource,

@@ -32,7 +32,9 @@ export class DisconnectProbe {
     this.#parts = parts;
   }
 
-  /** Resolves to the response: `answered` itself, unless a probe has to start the response first. */
+  /**
+   * Resolves to the response: `answered` itself, unless a probe has to start the response first.
+   */
   respond(answered: Promise<WebAnswer>): Promise<WebAnswer> {
     return new Promise((resolve, reject) => {
       this.#respondEarly = resolve;

@@ -1,7 +1,8 @@
 /**
  * Writes a message as a server-sent event. Readers differ in how they handle line breaks:
- * EventSource joins all `data` lines of an event, while @upstash/redis treats every line that starts
- * with "data: " as a message of its own. EventSource sends GET, and @upstash/redis sends POST.
+ * EventSource joins all `data` lines of an event, while @upstash/redis treats every line that
+ * starts with "data: " as a message of its own. EventSource sends GET, and @upstash/redis sends
+ * POST.
  */
 
 /** `fields`: the type, the pattern if any, the channel, and last the message or count. */
@@ -26,7 +27,9 @@ export const singleLineEvent: EventFormat = (fields) => {
   return `data: ${names},${asSingleLine(fields.at(-1)!)}\n\n`;
 };
 
-/** Returns one line that @upstash/redis, which parses JSON, reads as the same value as `message`. */
+/**
+ * Returns one line that @upstash/redis, which parses JSON, reads as the same value as `message`.
+ */
 function asSingleLine(message: string): string {
   if (message.search(LINE_BREAK) === -1) return message;
   try {

@@ -42,8 +42,9 @@ export class ServerRequests implements ReplySink {
   /** True if MULTI failed. All commands up to EXEC are then rejected. */
   isTransactionRefused = false;
   /**
-   * `#isExclusive` is true while a command that may make the backend close the connection is in flight
-   * by itself. `#isCutOff` is true if its reply says that the backend is closing the connection.
+   * `#isExclusive` is true while a command that may make the backend close the connection is in
+   * flight by itself. `#isCutOff` is true if its reply says that the backend is closing the
+   * connection.
    */
   #isExclusive = false;
   #isCutOff = false;

@@ -1,4 +1,6 @@
-/** Which of the keys that a member holds it tells about, where all keys of the ring are asked for. */
+/**
+ * Which of the keys that a member holds it tells about, where all keys of the ring are asked for.
+ */
 
 import type { Member, ReplicaSet } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";

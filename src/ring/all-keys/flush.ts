@@ -1,8 +1,10 @@
-// FLUSHALL and FLUSHDB: every member is told a floor, a stamp at and below which everything is dead.
+// FLUSHALL and FLUSHDB: every member is told a floor, a stamp at and below which everything is
+// dead.
 //
-// The floor must be newer than every write that was acknowledged before: the clock of this node may be behind that of another
-// coordinator, and what a quorum acknowledged, each quorum has seen. So a quorum of every range is asked for its newest stamp before
-// the floor is minted, and nothing is dead before. What is written meanwhile is on either side of it.
+// The floor must be newer than every write that was acknowledged before: the clock of this node may
+// be behind that of another coordinator, and what a quorum acknowledged, each quorum has seen. So a
+// quorum of every range is asked for its newest stamp before the floor is minted, and nothing is
+// dead before. What is written meanwhile is on either side of it.
 //
 //   REQUEST_KIND.newestStamp   empty   answer: u64
 
@@ -20,7 +22,10 @@ import { REQUEST_KIND } from "../ring-api.ts";
 
 /** The servers that hold the keys of the members, where those do not themselves. */
 export interface FlushedServers {
-  /** Has the server behind this node let go of what is below the floors that it knows. Rejects with RingletError. */
+  /**
+   * Has the server behind this node let go of what is below the floors that it knows. Rejects with
+   * RingletError.
+   */
   reach(): Promise<void>;
   /** Tells another member of floors: whether its server has let go. */
   tell(member: Member, frames: readonly Uint8Array[], leftMs: number): Promise<boolean>;
@@ -40,8 +45,9 @@ export class Flush {
   }
 
   /**
-   * Has `flush`, a flush of this node's own databases, hold at every member that is up. `deadline`: in ms of Runtime.monotonic(). Throws QuorumFailure where a range has too few
-   * replicas that have told their newest stamp (nothing is gone then), or that have the floor.
+   * Has `flush`, a flush of this node's own databases, hold at every member that is up. `deadline`:
+   * in ms of Runtime.monotonic(). Throws QuorumFailure where a range has too few replicas that have
+   * told their newest stamp (nothing is gone then), or that have the floor.
    */
   async run(
     level: ConsistencyLevel,
@@ -82,7 +88,10 @@ export class Flush {
     return this.#context.port.forgotten === NOT_TOLD;
   }
 
-  /** Takes note of a member's newest stamp, so that what is minted is newer; false: it has not told one that can be believed. */
+  /**
+   * Takes note of a member's newest stamp, so that what is minted is newer; false: it has not told
+   * one that can be believed.
+   */
   async #learnFrom(member: Member, deadline: number): Promise<boolean> {
     const { port, runtime, store } = this.#context;
     const left = Math.max(1, deadline - runtime.monotonic());
@@ -107,8 +116,9 @@ export class Flush {
   }
 
   /**
-   * Asks those of `members` that are up, all at once, until so many of every range have done what they were asked as the level needs:
-   * who is slow is not waited for then. `own`: this node has; `told`: they were told to let go of something.
+   * Asks those of `members` that are up, all at once, until so many of every range have done what
+   * they were asked as the level needs: who is slow is not waited for then. `own`: this node has;
+   * `told`: they were told to let go of something.
    */
   async #haveEnough(
     level: ConsistencyLevel,

@@ -77,7 +77,10 @@ export async function tell(
   }
 }
 
-/** The keys of this node's own table. Where a request goes over many of them, others come in between. */
+/**
+ * The keys of this node's own table. Where a request goes over many of them, others come in
+ * between.
+ */
 export class EmbeddedKeys implements KeyTeller {
   readonly #store: EmbeddedStore;
   readonly #slicer: Slicer;
@@ -116,7 +119,10 @@ export class EmbeddedKeys implements KeyTeller {
     return { next, keys };
   }
 
-  /** Has `look` look at all entries from a cursor on, in some steps at most, or until it wants no more. Returns where to go on. */
+  /**
+   * Has `look` look at all entries from a cursor on, in some steps at most, or until it wants no
+   * more. Returns where to go on.
+   */
   async #goThrough(
     database: Database,
     { cursor, steps }: { readonly cursor: number; readonly steps: number },

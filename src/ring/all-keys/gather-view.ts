@@ -1,12 +1,14 @@
-// Who of the members tells about which keys when all keys are asked for: one replica of each range, so that no key is told twice.
+// Who of the members tells about which keys when all keys are asked for: one replica of each range,
+// so that no key is told twice.
 
 import type { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { rangeUnreachable } from "../commands/ring-error.ts";
 import type { Member, ReplicaSet, Topology } from "../placement/topology.ts";
 
 /**
- * One view of who answers, taken when a command begins. Every member that is asked gets it, so that all agree on who tells what:
- * for each range the replica in the rack that was chosen, if it answers, else the first of the fixed order that does.
+ * One view of who answers, taken when a command begins. Every member that is asked gets it, so that
+ * all agree on who tells what: for each range the replica in the rack that was chosen, if it
+ * answers, else the first of the fixed order that does.
  */
 export class GatherView {
   /** The members of the datacenter that answer reads. */
@@ -38,7 +40,9 @@ export class GatherView {
     return answering.find(({ rack }) => rack === this.rack) ?? answering[0];
   }
 
-  /** All who tell something, by index. Throws RANGE_UNREACHABLE where nobody tells about some keys. */
+  /**
+   * All who tell something, by index. Throws RANGE_UNREACHABLE where nobody tells about some keys.
+   */
   tellers(sets: readonly ReplicaSet[]): Member[] {
     const tellers = new Set<Member>();
     for (const set of sets) {

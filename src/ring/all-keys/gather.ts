@@ -96,8 +96,9 @@ export class Gather {
   }
 
   /**
-   * SCAN: one member after the other. Where somebody else tells the keys of a member since the walk came to it, these are told anew: some
-   * keys may be told twice, and none that is there all the time is missed.
+   * SCAN: one member after the other. Where somebody else tells the keys of a member since the walk
+   * came to it, these are told anew: some keys may be told twice, and none that is there all the
+   * time is missed.
    */
   async scan(
     { database, protocol, share }: GatherOptions,
@@ -223,8 +224,8 @@ export class Gather {
   }
 
   /**
-   * Who is not known to answer may do so, and Dynomite nodes tell what their servers hold: they are asked where nobody else can
-   * tell.
+   * Who is not known to answer may do so, and Dynomite nodes tell what their servers hold: they are
+   * asked where nobody else can tell.
    */
   #mayTell(member: Member, database: number): boolean {
     const { port } = this.#context;

@@ -8,7 +8,9 @@ import { errorReply } from "../commands/reply-parts.ts";
 import type { Flush } from "./flush.ts";
 import type { Gather, GatherOptions } from "./gather.ts";
 
-/** Runs one of them; `here` runs it on this node alone. `deadline`: in ms of Runtime.monotonic(). */
+/**
+ * Runs one of them; `here` runs it on this node alone. `deadline`: in ms of Runtime.monotonic().
+ */
 export async function runOverAll(
   { gather, flush }: { readonly gather: Gather; readonly flush: Flush },
   { name }: KeyspaceCommand,

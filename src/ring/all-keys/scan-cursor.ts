@@ -1,6 +1,7 @@
 /**
- * The cursor of SCAN in a ring, below 2^53 whatever the size of the ring, because many clients keep it as a floating-point number:
- * whose keys are told, how far whoever tells them is, and marks of what must not have changed.
+ * The cursor of SCAN in a ring, below 2^53 whatever the size of the ring, because many clients keep
+ * it as a floating-point number: whose keys are told, how far whoever tells them is, and marks of
+ * what must not have changed.
  *
  *   ((topology × members + member) × marks + mark) × 2^25 + place
  *
@@ -37,9 +38,10 @@ const LOW = 2 ** 24;
 const ZERO_BITS = 8;
 
 /**
- * Whether a cursor of 32 bits can be kept: one whose upper 8 bits are 0, or whose lower 8 bits are. Tables of this engine tell no
- * others, since they go through hashes from the upper bits down; a Redis server, which goes from the lower bits up, every
- * now and then where its table has more than 2^24 places.
+ * Whether a cursor of 32 bits can be kept: one whose upper 8 bits are 0, or whose lower 8 bits are.
+ * Tables of this engine tell no others, since they go through hashes from the upper bits down; a
+ * Redis server, which goes from the lower bits up, every now and then where its table has more than
+ * 2^24 places.
  */
 export function isShort(local: number): boolean {
   return local < LOW || (local & ((1 << ZERO_BITS) - 1)) === 0;

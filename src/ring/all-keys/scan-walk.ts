@@ -1,7 +1,7 @@
 /**
- * The way of SCAN through a ring: the members of one rack, which hold every key once, one after the other. It is the same from whichever
- * member a client goes on. While one of them cannot tell, those do that hold its keys in other racks; nobody else's keys are told again
- * for that.
+ * The way of SCAN through a ring: the members of one rack, which hold every key once, one after the
+ * other. It is the same from whichever member a client goes on. While one of them cannot tell,
+ * those do that hold its keys in other racks; nobody else's keys are told again for that.
  */
 import { rangeUnreachable } from "../commands/ring-error.ts";
 import { digestOf } from "../placement/digest.ts";
@@ -31,7 +31,10 @@ export class ScanWalk {
     this.#tellers = tellers;
   }
 
-  /** Where a walk begins: in the rack of this node, or in another one where all tell. Throws RANGE_UNREACHABLE where it could not end. */
+  /**
+   * Where a walk begins: in the rack of this node, or in another one where all tell. Throws
+   * RANGE_UNREACHABLE where it could not end.
+   */
   first(): ScanStop {
     for (const { local } of this.#port.sets) {
       if (!local.some(this.#tellers.perhaps)) throw rangeUnreachable(local);
@@ -44,7 +47,10 @@ export class ScanWalk {
     return this.#stopsOf(rack.members[0]!)[0]!;
   }
 
-  /** Where a walk goes on that has come to a member, and whether to go on there or to begin with its keys anew. */
+  /**
+   * Where a walk goes on that has come to a member, and whether to go on there or to begin with its
+   * keys anew.
+   */
   resume(
     index: number,
     isMarked: (stop: ScanStop) => boolean,
@@ -65,7 +71,10 @@ export class ScanWalk {
     return following && this.#stopsOf(following)[0];
   }
 
-  /** Differs where somebody else tells, where they tell other keys, and where they go through them in another order. */
+  /**
+   * Differs where somebody else tells, where they tell other keys, and where they go through them
+   * in another order.
+   */
   markOf({ teller, member, view }: ScanStop, marks: number): number {
     const others = teller === member ? [] : [...view.readable].map(({ id }) => id);
     const digest = digestOf([[teller.id, this.#port.holdingOf(teller)], others]);

@@ -1,4 +1,5 @@
-// The keys of a Redis server, by its own commands: of the one behind this node, or behind a Dynomite node.
+// The keys of a Redis server, by its own commands: of the one behind this node, or behind a
+// Dynomite node.
 
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";

@@ -1,11 +1,13 @@
 /**
- * Keeps the replicas of this node's ranges equal: compares each range with every other replica once in a while, and when it is asked to.
- * Of two members the one with the lower index asks.
+ * Keeps the replicas of this node's ranges equal: compares each range with every other replica once
+ * in a while, and when it is asked to. Of two members the one with the lower index asks.
  *
- * The member that asks all others of a range also finds out when tombstones have done their work. What is older than `settleMs` has come
- * wherever it was sent; so when a comparison that began at some time finds nothing old that differs, both held the same up to
- * `settleMs` before that. Up to where that is so of all replicas, by node and store epoch, is the range's *horizon*: nobody holds
- * anything that a tombstone below it would have to keep down, and everybody lets go of it. The others follow when they are compared.
+ * The member that asks all others of a range also finds out when tombstones have done their work.
+ * What is older than `settleMs` has come wherever it was sent; so when a comparison that began at
+ * some time finds nothing old that differs, both held the same up to `settleMs` before that. Up to
+ * where that is so of all replicas, by node and store epoch, is the range's *horizon*: nobody holds
+ * anything that a tombstone below it would have to keep down, and everybody lets go of it. The
+ * others follow when they are compared.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -53,7 +55,10 @@ export interface RepairOutcome {
 /** What is known of a range. */
 export interface RangeReport {
   readonly range: Range;
-  /** When it was last proven equal on all replicas, in ms since the epoch; undefined: since this node began, never. */
+  /**
+   * When it was last proven equal on all replicas, in ms since the epoch; undefined: since this
+   * node began, never.
+   */
   readonly equalAt: number | undefined;
 }
 
@@ -74,16 +79,27 @@ interface Proof {
   readonly at: number;
 }
 
-/** How long one request of a comparison may take, in ms: as long as the link lives, the answer comes. */
+/**
+ * How long one request of a comparison may take, in ms: as long as the link lives, the answer
+ * comes.
+ */
 const PATIENT_MS = 600_000;
 /** After a link has opened, or something was repaired, a comparison comes so soon, in ms. */
 const SOON_MS = 1000;
-/** How long a comparison waits at most for what a member has missed, and how often it looks, in ms: it would find what is on its way. */
+/**
+ * How long a comparison waits at most for what a member has missed, and how often it looks, in ms:
+ * it would find what is on its way.
+ */
 const BEHIND_MS = 10_000;
 const LOOK_MS = 100;
-/** After counting what the table holds, no comparison is begun for so many times as long as that took. */
+/**
+ * After counting what the table holds, no comparison is begun for so many times as long as that
+ * took.
+ */
 const COUNTING_REST = 20;
-/** Times that repair() goes through all members at most: what one lacks may come from a later one. */
+/**
+ * Times that repair() goes through all members at most: what one lacks may come from a later one.
+ */
 const MAX_PASSES = 4;
 
 export class AntiEntropy {
@@ -114,7 +130,10 @@ export class AntiEntropy {
     parts.ring.onRequest(REQUEST_KIND.compare, ({ link, body }) => this.#answer(link, body));
   }
 
-  /** This node is a replica of other ranges from now on. What has gone of any of the former ones may have been of each. */
+  /**
+   * This node is a replica of other ranges from now on. What has gone of any of the former ones may
+   * have been of each.
+   */
   setRanges(ranges: readonly Range[], makeRecords: () => TableRecords): void {
     const { kernel } = this.#parts.store;
     let newest = 0n;
@@ -163,8 +182,8 @@ export class AntiEntropy {
   }
 
   /**
-   * Compares all ranges of this node with all other replicas, until nobody lacks anything; what became of each. Those that cannot be
-   * reached are told too.
+   * Compares all ranges of this node with all other replicas, until nobody lacks anything; what
+   * became of each. Those that cannot be reached are told too.
    */
   async repair(): Promise<RepairOutcome[]> {
     const total = new Map<Member, RepairOutcome>();
@@ -181,7 +200,8 @@ export class AntiEntropy {
           repairedThere: outcome.repairedThere + (before?.repairedThere ?? 0),
         });
       }
-      // What has come from one, those that were asked before may lack; of a hash that both had changed, one may have a part.
+      // What has come from one, those that were asked before may lack; of a hash that both had
+      // changed, one may have a part.
       if (!hasRepaired) break;
     }
     return [...total.values()];
@@ -199,7 +219,10 @@ export class AntiEntropy {
     });
   }
 
-  /** The newest stamp of what has gone of each range, by its name: others must know of it before old records reach them. */
+  /**
+   * The newest stamp of what has gone of each range, by its name: others must know of it before old
+   * records reach them.
+   */
   get graves(): Record<string, string> {
     const { store } = this.#parts;
     const graves: Record<string, string> = {};
@@ -229,7 +252,10 @@ export class AntiEntropy {
     return this.#records.collected;
   }
 
-  /** Where another member may hold something of the ranges that move which this node lacks; undefined: that cannot be told. */
+  /**
+   * Where another member may hold something of the ranges that move which this node lacks;
+   * undefined: that cannot be told.
+   */
   leavesApart(member: Member): Promise<LeafSet | undefined> {
     const moving = this.#rangesWith(member, true);
     return leavesApart(this.#records, moving, (request) => this.#ask(member, request));
@@ -363,7 +389,10 @@ export class AntiEntropy {
     this.#proofs.set(index, proofs);
   }
 
-  /** The last proof that a member holds the same of a range, while it has the store that it had then. */
+  /**
+   * The last proof that a member holds the same of a range, while it has the store that it had
+   * then.
+   */
   #proofOf({ number }: Range, { index }: Member): Proof | undefined {
     const proof = this.#proofs.get(index)?.get(number);
     return proof?.epoch === this.#parts.peers.of(index)?.state?.epoch ? proof : undefined;

@@ -1,6 +1,6 @@
 /**
- * Comparing what this node holds with another replica, and making both equal: one side of it asks (Comparison), the other answers
- * (answerCompare()). Neither knows a socket or a clock.
+ * Comparing what this node holds with another replica, and making both equal: one side of it asks
+ * (Comparison), the other answers (answerCompare()). Neither knows a socket or a clock.
  *
  *   1  the sums of all ranges; of those that differ the answer has a sketch of the leaves, which tells the leaves that differ
  *   2  a sketch of the entries in those leaves, which tells the entries that only one side has
@@ -39,7 +39,10 @@ export interface ComparisonParts {
 /** What has become of a range. */
 export interface RangeOutcome {
   readonly range: Range;
-  /** Both held the same when the comparison began, but for what had a stamp of `settledBefore` or later. */
+  /**
+   * Both held the same when the comparison began, but for what had a stamp of `settledBefore` or
+   * later.
+   */
   readonly wasEqual: boolean;
   /** The other side has said so, and needs not be told. */
   readonly isKnown: boolean;
@@ -49,7 +52,10 @@ export interface RangeOutcome {
 }
 
 const NOTHING_DIFFERS = { wasEqual: true, isKnown: true, repairedHere: 0, repairedThere: 0 };
-/** Symbols of the sketch of leaves that comes with the first answer, for all ranges together: enough for about 130 leaves. */
+/**
+ * Symbols of the sketch of leaves that comes with the first answer, for all ranges together: enough
+ * for about 130 leaves.
+ */
 const FIRST_SYMBOLS = 384;
 const LEAST_SYMBOLS = 32;
 /** Leaves whose entries are compared at a time, at most. */
@@ -65,8 +71,8 @@ export class Comparison {
   }
 
   /**
-   * Compares ranges and makes them equal; without those that the other side does not know. Rejects with the RingletError of what went
-   * wrong: what has been repaired before stays so.
+   * Compares ranges and makes them equal; without those that the other side does not know. Rejects
+   * with the RingletError of what went wrong: what has been repaired before stays so.
    */
   async run(ranges: readonly Range[]): Promise<RangeOutcome[]> {
     const later = new Map<Range, bigint>();
@@ -79,7 +85,10 @@ export class Comparison {
     return [...outcomes, ...(await this.#run([...later.keys()], true, later))];
   }
 
-  /** `later` gets the ranges that are to be compared once more, when this side has followed the other to a horizon. */
+  /**
+   * `later` gets the ranges that are to be compared once more, when this side has followed the
+   * other to a horizon.
+   */
   async #run(
     ranges: readonly Range[],
     asItIs: boolean,
@@ -121,7 +130,10 @@ export class Comparison {
     return outcomes;
   }
 
-  /** The leaves of a range that differ, by number; nothing is made equal. Rejects as run() does, and where the other side does not know the range. */
+  /**
+   * The leaves of a range that differ, by number; nothing is made equal. Rejects as run() does, and
+   * where the other side does not know the range.
+   */
   async differing({ name, number }: Range): Promise<number[]> {
     const { records } = this.#parts;
     const bits = this.#bits;
@@ -135,7 +147,8 @@ export class Comparison {
   async #repair(range: Range, sums: RangeSums, first: Uint8Array): Promise<RangeOutcome> {
     const waiting = await this.#differingLeaves(range, sums, first);
     const total = { ...NOTHING_DIFFERS, isKnown: false };
-    // How many symbols a leaf is thought to need: what the last ones needed, and more where that was too little.
+    // How many symbols a leaf is thought to need: what the last ones needed, and more where that
+    // was too little.
     let perLeaf = 4;
     while (waiting.length > 0) {
       const size = Math.max(1, Math.min(MAX_BATCH, Math.floor(MAX_SYMBOLS / perLeaf)));
@@ -199,7 +212,10 @@ export class Comparison {
     return sketchOfEntries(own, symbols).difference(answer);
   }
 
-  /** Gives each side the records that it lacks. `difference` undefined: all in the leaves may be lacking. */
+  /**
+   * Gives each side the records that it lacks. `difference` undefined: all in the leaves may be
+   * lacking.
+   */
   async #exchange(
     { name }: Range,
     leaves: LeafSet,
@@ -235,7 +251,10 @@ export class Comparison {
     return { wasEqual: oldest >= settledBefore, repairedHere, repairedThere };
   }
 
-  /** `agoMs`: since run() was called. Tells the other side in which ranges nothing differed but what was on its way. */
+  /**
+   * `agoMs`: since run() was called. Tells the other side in which ranges nothing differed but what
+   * was on its way.
+   */
   async tellProven(ranges: readonly Range[], agoMs: number): Promise<void> {
     if (ranges.length === 0) return;
     await this.#ask({ kind: "proven", agoMs, names: ranges.map(({ name }) => name) });
@@ -247,8 +266,9 @@ export class Comparison {
 }
 
 /**
- * Answers a request of another replica's Comparison; `proven` hears of ranges in which both held the same, and
- * how many ms ago. Throws RingletError: BAD_REQUEST, UNKNOWN_RANGE, and those of ReplicaRecords.
+ * Answers a request of another replica's Comparison; `proven` hears of ranges in which both held
+ * the same, and how many ms ago. Throws RingletError: BAD_REQUEST, UNKNOWN_RANGE, and those of
+ * ReplicaRecords.
  */
 export async function answerCompare(
   records: ReplicaRecords,
@@ -330,7 +350,8 @@ async function answerRecords(
   request: RecordsRequest,
 ): Promise<Uint8Array> {
   const { from, leaves, elements, frames } = request;
-  // Before a hash that both have changed is merged: it is another element then, which nobody has asked for.
+  // Before a hash that both have changed is merged: it is another element then, which nobody has
+  // asked for.
   const page = from === undefined ? NO_PAGE : await records.read(leaves, elements, from);
   const applied = records.apply(frames);
   return encodeRecordsAnswer({ ...page, applied });
@@ -345,9 +366,13 @@ function knowsLeaves({ leafBits }: ReplicaRecords, bits: number): boolean {
   return bits > 0 && bits <= leafBits;
 }
 
-// ---- Sketches -------------------------------------------------------------------------------------------------------
+// ---- Sketches
+// -------------------------------------------------------------------------------------------------------
 
-/** Bits of an element's upper half that say the leaf; the others are of its sum, as the lower half is. */
+/**
+ * Bits of an element's upper half that say the leaf; the others are of its sum, as the lower half
+ * is.
+ */
 const LEAF_SHIFT = 18;
 
 function sketchOfLeaves({ leaves }: RangeSums, bits: number, symbols: number): Sketch {
@@ -380,7 +405,8 @@ function wordOf({ low, high }: Element): bigint {
   return (BigInt(high >>> 0) << 32n) | BigInt(low >>> 0);
 }
 
-// ---- Pages ----------------------------------------------------------------------------------------------------------
+// ---- Pages
+// ----------------------------------------------------------------------------------------------------------
 
 const BEGINNING: Place = { database: 0, cursor: 0 };
 const NO_PAGE = { frames: new Uint8Array(0), next: undefined };

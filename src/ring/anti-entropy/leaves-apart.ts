@@ -1,6 +1,7 @@
 /**
- * Where two members hold different things of some ranges. Whoever has copied a range from one replica needs no more than that of the next one:
- * in the leaves that are equal, it holds all that the other one does.
+ * Where two members hold different things of some ranges. Whoever has copied a range from one
+ * replica needs no more than that of the next one: in the leaves that are equal, it holds all that
+ * the other one does.
  */
 import { RingletError } from "../../base/errors.ts";
 import { type LeafSet, leafSet } from "../placement/leaf-set.ts";

@@ -1,6 +1,6 @@
 /**
- * What replicas say to each other when they compare ranges: bodies of REQUEST_KIND.compare and their answers. Little-endian; a range is
- * named as ranges.ts says.
+ * What replicas say to each other when they compare ranges: bodies of REQUEST_KIND.compare and
+ * their answers. Little-endian; a range is named as ranges.ts says.
  *
  *   SUMS      0 u8 1   1 u8 bits   2 u16 ranges   4 u32 1: "again" is no answer, else 0
  *             then of each 0 u32 name   4 u32 0   8 u64 sum of all leaves   16 u64 horizon (replica-records.ts)
@@ -28,7 +28,10 @@ export const VERDICT = {
   differs: 1,
   /** The one that is asked is no replica of it. */
   unknown: 2,
-  /** To be asked again: the one that is asked has collected tombstones up to a later horizon, or had to count first what it holds. */
+  /**
+   * To be asked again: the one that is asked has collected tombstones up to a later horizon, or had
+   * to count first what it holds.
+   */
   again: 3,
 } as const;
 

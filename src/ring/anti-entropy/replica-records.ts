@@ -1,4 +1,7 @@
-/** What the comparison of ranges needs of a replica: what its digests say, which entries it holds, and their records. */
+/**
+ * What the comparison of ranges needs of a replica: what its digests say, which entries it holds,
+ * and their records.
+ */
 import type { LeafSet } from "../placement/leaf-set.ts";
 
 /** Sums of the leaves of a range, the lower and the upper half of each, and of all of them. */
@@ -32,8 +35,8 @@ export interface ReplicaRecords {
   /** Bits that say in which leaf a key counts. */
   readonly leafBits: number;
   /**
-   * Brings the digests up to date. Resolves to whether they were: false when others had their turns meanwhile. Rejects with RingletError
-   * where there is no memory.
+   * Brings the digests up to date. Resolves to whether they were: false when others had their turns
+   * meanwhile. Rejects with RingletError where there is no memory.
    */
   count(): Promise<boolean>;
   /** What the digests of a range say, in 2^`bits` leaves, right after count(). */
@@ -41,14 +44,23 @@ export interface ReplicaRecords {
   /** Up to which stamp what is dead in a range has gone, or may go (anti-entropy.ts). */
   horizon(range: number): bigint;
   /**
-   * Another replica has let go of what is dead up to these horizons: this one does the same, where that is not lower than its own, and
-   * where no deletion has come so late that others may lack it.
+   * Another replica has let go of what is dead up to these horizons: this one does the same, where
+   * that is not lower than its own, and where no deletion has come so late that others may lack it.
    */
   follow(horizons: ReadonlyMap<number, bigint>): Promise<void>;
-  /** Of each entry of a range in some leaves four words: its element, the lower half first, and its stamp. */
+  /**
+   * Of each entry of a range in some leaves four words: its element, the lower half first, and its
+   * stamp.
+   */
   list(range: number, leaves: LeafSet): Promise<Int32Array>;
-  /** A page of the records in some leaves, as WRITE frames, tombstones too: those with one of `elements`, ascending, or all. */
+  /**
+   * A page of the records in some leaves, as WRITE frames, tombstones too: those with one of
+   * `elements`, ascending, or all.
+   */
   read(leaves: LeafSet, elements: BigUint64Array | undefined, from: Place): Promise<RecordsPage>;
-  /** Applies frames by stamp; what was new here. Throws RingletError where there is no room, or a frame is none. */
+  /**
+   * Applies frames by stamp; what was new here. Throws RingletError where there is no room, or a
+   * frame is none.
+   */
   apply(frames: Uint8Array): AppliedRecords;
 }

@@ -1,12 +1,14 @@
 /**
- * A sketch of a set of 64-bit numbers: who has two of them, of sets that are nearly the same, can tell which numbers are in one set
- * alone, and a sketch needs about 1.4 symbols for each of those, however large the sets are. It is a rateless invertible Bloom lookup
- * table (Yang, Gilad, Alizadeh: Practical Rateless Set Reconciliation, SIGCOMM 2024): the symbols of a shorter sketch are the first
- * ones of a longer, so that more can be asked for when they were too few.
+ * A sketch of a set of 64-bit numbers: who has two of them, of sets that are nearly the same, can
+ * tell which numbers are in one set alone, and a sketch needs about 1.4 symbols for each of those,
+ * however large the sets are. It is a rateless invertible Bloom lookup table (Yang, Gilad,
+ * Alizadeh: Practical Rateless Set Reconciliation, SIGCOMM 2024): the symbols of a shorter sketch
+ * are the first ones of a longer, so that more can be asked for when they were too few.
  *
  *   symbol, 14 bytes   0 u64 the numbers in it, xored   8 u32 their checks, xored   12 u16 how many, modulo 2^16
  *
- * A number is in the symbol 0, and in later ones ever more rarely: in the i-th with a chance of about 1 / (1 + i / 2).
+ * A number is in the symbol 0, and in later ones ever more rarely: in the i-th with a chance of
+ * about 1 / (1 + i / 2).
  */
 
 export const SYMBOL_BYTES = 14;
@@ -60,8 +62,8 @@ export class Sketch {
   }
 
   /**
-   * What this set and another one differ in, from the first symbols of the other's sketch, at most as many as this one has. undefined:
-   * those are too few to tell. This sketch can be used no more.
+   * What this set and another one differ in, from the first symbols of the other's sketch, at most
+   * as many as this one has. undefined: those are too few to tell. This sketch can be used no more.
    */
   difference(symbols: Uint8Array): Difference | undefined {
     const length = Math.floor(symbols.length / SYMBOL_BYTES);

@@ -43,7 +43,10 @@ const ENTRY_BYTES = 16;
 const BUILD_SLOTS = 32_768;
 /** Slots that are looked through for tombstones at a time. */
 const COLLECT_SLOTS = 65_536;
-/** Of the time that a write has to come everywhere: a deletion that takes longer than this part of it is late. */
+/**
+ * Of the time that a write has to come everywhere: a deletion that takes longer than this part of
+ * it is late.
+ */
 const LATE_SHARE = 0.5;
 /** The part of it by which clocks may differ. */
 const CLOCK_SHARE = 0.25;
@@ -128,7 +131,8 @@ export class TableRecords implements ReplicaRecords {
     let isBehind = false;
     for (const [range, horizon] of horizons) {
       if (horizon <= this.horizon(range)) continue;
-      // What came so late that replicas which were compared before may lack it must be there in the next comparisons.
+      // What came so late that replicas which were compared before may lack it must be there in the
+      // next comparisons.
       const comparedMs = Number(horizon >> 16n) + settleMs;
       if (kernel.lateAt(range) >= comparedMs - settleMs * CLOCK_SHARE) continue;
       kernel.settleRange(range, horizon);

@@ -1,6 +1,6 @@
 /**
- * Does what CatchUp says, and tells it what happens: peers that come and go, what they say that this node lacks, stamps that it had
- * to refuse, copies that are complete.
+ * Does what CatchUp says, and tells it what happens: peers that come and go, what they say that
+ * this node lacks, stamps that it had to refuse, copies that are complete.
  */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -31,7 +31,10 @@ export interface CatchingUpParts {
   readonly isOff: boolean;
   /** Whether what is copied can be kept now; by default always. */
   readonly takesRecords?: () => boolean;
-  /** The oldest stamp that this node may lack of what it holds from its last process; undefined: it may lack anything. */
+  /**
+   * The oldest stamp that this node may lack of what it holds from its last process; undefined: it
+   * may lack anything.
+   */
   readonly hintsSince: bigint | undefined;
   /** Records with at least this stamp were new here and came from another datacenter. */
   brought(oldest: bigint): void;
@@ -40,13 +43,16 @@ export interface CatchingUpParts {
 }
 
 /**
- * How long what catches a node up may take, a page of a range copy, in ms: as long as the link lives it comes, however much waits
- * before it, and asking again would only add to that.
+ * How long what catches a node up may take, a page of a range copy, in ms: as long as the link
+ * lives it comes, however much waits before it, and asking again would only add to that.
  */
 export const PATIENT_MS = 600_000;
 /** How often what was refused for its stamp is asked for again, in ms. */
 export const REFUSED_RETRY_MS = 5000;
-/** How much longer than a dial and the longest wait before it others may take to be back, when one is, in ms. */
+/**
+ * How much longer than a dial and the longest wait before it others may take to be back, when one
+ * is, in ms.
+ */
 const REUNION_SLACK_MS = 1000;
 
 export class CatchingUp {
@@ -56,7 +62,10 @@ export class CatchingUp {
   /** The records that are copied, page by page. */
   readonly pages: RecordPages;
   #startedWith: readonly string[] = [];
-  /** The oldest stamp that was refused for being ahead and is not copied again yet, refusals of the kernel so far, and when to try. */
+  /**
+   * The oldest stamp that was refused for being ahead and is not copied again yet, refusals of the
+   * kernel so far, and when to try.
+   */
   #refused: bigint | undefined;
   #refusedCount = 0;
   #refusedRetryAt = 0;
@@ -67,11 +76,14 @@ export class CatchingUp {
   /** When a session opened last, in ms of Runtime.monotonic(). */
   #openedAt = Number.NEGATIVE_INFINITY;
   /**
-   * Peers whose session has opened and that have not said yet what they have kept for this node, with a stamp before all that was under way
-   * when the session before was over.
+   * Peers whose session has opened and that have not said yet what they have kept for this node,
+   * with a stamp before all that was under way when the session before was over.
    */
   readonly #greeted = new Map<number, bigint>();
-  /** Peers whose last session was over before they had said that: in the next one they speak of that one alone. */
+  /**
+   * Peers whose last session was over before they had said that: in the next one they speak of that
+   * one alone.
+   */
   readonly #unheard = new Set<number>();
   #lossSaid: Loss | undefined;
   #wasFenced = true;
@@ -140,7 +152,10 @@ export class CatchingUp {
     return this.#catchUp.busy;
   }
 
-  /** Whether what this node has missed is on its way to it: in copies, or because others keep it as hints. */
+  /**
+   * Whether what this node has missed is on its way to it: in copies, or because others keep it as
+   * hints.
+   */
   get isBehind(): boolean {
     return this.isBusy || this.#parts.peers.open.some(({ state }) => state?.missed !== undefined);
   }
@@ -154,7 +169,10 @@ export class CatchingUp {
     );
   }
 
-  /** Epochs of the members, this node's own among them, with which it began when most replicas held no state. */
+  /**
+   * Epochs of the members, this node's own among them, with which it began when most replicas held
+   * no state.
+   */
   get startedWith(): readonly string[] {
     return this.#startedWith;
   }
@@ -209,17 +227,19 @@ export class CatchingUp {
   }
 
   /**
-   * A session with a peer has opened, with what its hello says; `before`: what it said last in the session before, undefined for the
-   * first.
+   * A session with a peer has opened, with what its hello says; `before`: what it said last in the
+   * session before, undefined for the first.
    */
   opened({ member }: Peer, state: NodeState, before: NodeState | undefined): void {
     const { self } = this.#parts.ring.topology;
-    // What another datacenter drops this node never acknowledged there, and its own may lack it too: a copy is all it needs.
+    // What another datacenter drops this node never acknowledged there, and its own may lack it
+    // too: a copy is all it needs.
     if (state.dropped.includes(self.index) && member.datacenter === self.datacenter) {
       this.#fence(`${memberName(member)} had to drop writes for this node`);
     }
     this.#openedAt = this.#parts.runtime.monotonic();
-    // What it wrote before it was linked with this node, others may have got after they had served a copy to this node.
+    // What it wrote before it was linked with this node, others may have got after they had served
+    // a copy to this node.
     const since = before === undefined ? this.#sinceStart(state) : this.#upTo(before);
     this.#catchUp.peerLost(member.index, since);
     const wasUnheard = this.#unheard.delete(member.index);
@@ -228,7 +248,10 @@ export class CatchingUp {
     else this.#greeted.set(member.index, heardUpTo);
   }
 
-  /** A peer says for the first time in a session what it has kept for this node: the rest is copied, from all replicas. */
+  /**
+   * A peer says for the first time in a session what it has kept for this node: the rest is copied,
+   * from all replicas.
+   */
   #found(link: number, { kept }: NodeState): void {
     const unsent = this.#greeted.get(link)!;
     this.#greeted.delete(link);
@@ -265,7 +288,9 @@ export class CatchingUp {
     this.#refused = oldestOf(this.#refused, stamp);
   }
 
-  /** What was refused because a clock is wrong is copied again and again until that is set right. */
+  /**
+   * What was refused because a clock is wrong is copied again and again until that is set right.
+   */
   considerRefused(): void {
     const { store, runtime } = this.#parts;
     const count = store.kernel.ringCounter(RING_COUNTER.refusedAhead);
@@ -351,12 +376,17 @@ export class CatchingUp {
     return [ring.epoch, ...others];
   }
 
-  /** Up to which stamp this node surely has all that a peer, which said this last, has sent to it or was to send. */
+  /**
+   * Up to which stamp this node surely has all that a peer, which said this last, has sent to it or
+   * was to send.
+   */
   #upTo({ stamp, missed }: NodeState): bigint {
     return oldestOf(this.#before(stamp), missed)!;
   }
 
-  /** A stamp that is surely older than all of what a peer wrote for this node since this node began. */
+  /**
+   * A stamp that is surely older than all of what a peer wrote for this node since this node began.
+   */
   #sinceStart({ stamp }: NodeState): bigint {
     const age = this.#parts.runtime.monotonic() - this.#startedAt;
     const theirs = this.#before(stamp - (BigInt(Math.ceil(age)) << 16n));

@@ -1,17 +1,20 @@
 /**
- * Decides what a node copies from the other replicas of its ranges, and when it may answer reads. A pure machine: it is told what
- * happens, and says what to copy; the ring's driver does it.
+ * Decides what a node copies from the other replicas of its ranges, and when it may answer reads. A
+ * pure machine: it is told what happens, and says what to copy; the ring's driver does it.
  *
- * Two things are caught up with. A node that lacks its last store epoch is *fenced* and copies everything: from a quorum of the
- * other replicas of each range, or, where most replicas of a range hold no state either, from those that can be reached. A node
- * that may have missed writes of a peer, because their link was cut, is *behind*: it copies what is newer than the last that it
- * surely received from that peer, from every other replica, of each as soon as that can be reached, and answers reads all the while:
- * what it missed it never acknowledged. Where the peer comes back and has kept what it could not send (hints), only what was under way when
- * the link was lost is copied. In the same way one that answers reads again copies the rest from those that the quorum
+ * Two things are caught up with. A node that lacks its last store epoch is *fenced* and copies
+ * everything: from a quorum of the other replicas of each range, or, where most replicas of a range
+ * hold no state either, from those that can be reached. A node that may have missed writes of a
+ * peer, because their link was cut, is *behind*: it copies what is newer than the last that it
+ * surely received from that peer, from every other replica, of each as soon as that can be reached,
+ * and answers reads all the while: what it missed it never acknowledged. Where the peer comes back
+ * and has kept what it could not send (hints), only what was under way when the link was lost is
+ * copied. In the same way one that answers reads again copies the rest from those that the quorum
  * did not need.
  *
- * A node that has lost its memory may have acknowledged writes that it does not know any more. Up to which stamp, the others tell when
- * they are reached: those that a quorum acknowledged with it, one of any such majority has seen.
+ * A node that has lost its memory may have acknowledged writes that it does not know any more. Up
+ * to which stamp, the others tell when they are reached: those that a quorum acknowledged with it,
+ * one of any such majority has seen.
  */
 import { LATEST_STAMP } from "../../store/kernel/kernel-ring.ts";
 import { type Member, type ReplicaSet, takersOf } from "../placement/topology.ts";
@@ -23,12 +26,16 @@ export type { PeerState } from "./peer-state.ts";
 import { type StampRange, spanOf } from "../stamps/stamp-range.ts";
 
 /**
- * What is known where a range began when most of its replicas had no state, though another node remembers that they had: "kept": one holds
- * all that it has acknowledged, so only what never reached it can be missing; "gone": none that has been reached does.
+ * What is known where a range began when most of its replicas had no state, though another node
+ * remembers that they had: "kept": one holds all that it has acknowledged, so only what never
+ * reached it can be missing; "gone": none that has been reached does.
  */
 export type Loss = "kept" | "gone";
 
-/** One copy to make: every record with these stamps that this node is a replica of, and of hashes any that has such a field. */
+/**
+ * One copy to make: every record with these stamps that this node is a replica of, and of hashes
+ * any that has such a field.
+ */
 export interface Copy extends StampRange {
   readonly from: Member;
 }
@@ -48,9 +55,15 @@ interface Running {
 export interface CatchUpOptions {
   /** Whether the node lacks its last store epoch. */
   readonly fenced: boolean;
-  /** Copies at a time from the own datacenter, and as many from others, as it is when one could begin. */
+  /**
+   * Copies at a time from the own datacenter, and as many from others, as it is when one could
+   * begin.
+   */
   readonly parallel: () => number;
-  /** Whether peers that are lost may be back in a moment, with what they have kept for this node: it waits for them before it copies. */
+  /**
+   * Whether peers that are lost may be back in a moment, with what they have kept for this node: it
+   * waits for them before it copies.
+   */
   readonly awaitsPeers?: () => boolean;
 }
 
@@ -65,15 +78,23 @@ export class CatchUp {
   /** Nodes of Dynomite: they have nothing that could be copied. */
   readonly #ofC = new Set<number>();
   readonly #running = new Map<number, Running>();
-  /** Those from which everything has been copied, by whether they held then what they have acknowledged. */
+  /**
+   * Those from which everything has been copied, by whether they held then what they have
+   * acknowledged.
+   */
   readonly #copied = new Map<number, boolean>();
-  /** The stamps of each partner's records that have still to be copied, also of those that are down. */
+  /**
+   * The stamps of each partner's records that have still to be copied, also of those that are down.
+   */
   readonly #owed = new Map<number, StampRange>();
   /** Peers that are gone, replicas or not, since they were here last. */
   readonly #losses = new Map<number, Missed>();
   /** What those that have been reached told first, when they had their memory if they ever did. */
   readonly #told = new Map<number, PeerState>();
-  /** Those that knew this node with a store epoch that it has lost: each says so once, since it knows the present one from then on. */
+  /**
+   * Those that knew this node with a store epoch that it has lost: each says so once, since it
+   * knows the present one from then on.
+   */
   readonly #rememberLoss = new Set<number>();
   /** Whether it lost its memory, and has not got it back. */
   #hasForgotten: boolean;
@@ -95,7 +116,10 @@ export class CatchUp {
     this.#unfenceIfComplete();
   }
 
-  /** This node is a replica of other ranges from now on. What it copies for its fence, it copies again. */
+  /**
+   * This node is a replica of other ranges from now on. What it copies for its fence, it copies
+   * again.
+   */
   setSets(sets: readonly ReplicaSet[]): void {
     this.#share(sets);
     if (!this.#fenced) return;
@@ -104,7 +128,10 @@ export class CatchUp {
     this.#unfenceIfComplete();
   }
 
-  /** It catches up with all that takes the same writes, and is fenced for the ranges that it is read for. */
+  /**
+   * It catches up with all that takes the same writes, and is fenced for the ranges that it is read
+   * for.
+   */
   #share(sets: readonly ReplicaSet[]): void {
     const self = this.#self;
     this.#sets = sets.filter((set) => set.local.includes(self));
@@ -117,19 +144,25 @@ export class CatchUp {
     this.#partners = [...partners].sort((a, b) => a.index - b.index);
   }
 
-  /** Whether it lost its memory and has not got it back: not where it is fenced for what others had to drop. */
+  /**
+   * Whether it lost its memory and has not got it back: not where it is fenced for what others had
+   * to drop.
+   */
   get isForgetful(): boolean {
     return this.#hasForgotten;
   }
 
-  /** Whether this node lacks its last store epoch: it takes writes, answers no read and counts in no R. */
+  /**
+   * Whether this node lacks its last store epoch: it takes writes, answers no read and counts in no
+   * R.
+   */
   get fenced(): boolean {
     return this.#fenced;
   }
 
   /**
-   * The newest stamp that this node may have acknowledged and forgotten: 0n where it has forgotten nothing, undefined while too few
-   * of the others have told what they have seen.
+   * The newest stamp that this node may have acknowledged and forgotten: 0n where it has forgotten
+   * nothing, undefined while too few of the others have told what they have seen.
    */
   get forgotten(): bigint | undefined {
     if (!this.#hasForgotten) return 0n;
@@ -202,8 +235,8 @@ export class CatchUp {
   }
 
   /**
-   * A peer that was lost is back; mayLack() says what it has not kept for this node. Since which stamp what it has written may not have
-   * come here.
+   * A peer that was lost is back; mayLack() says what it has not kept for this node. Since which
+   * stamp what it has written may not have come here.
    */
   peerFound(link: number): bigint | undefined {
     const since = this.#losses.get(link)?.since;
@@ -211,13 +244,19 @@ export class CatchUp {
     return since;
   }
 
-  /** The other datacenters had time enough to be found: a range that most replicas hold nothing of starts without them. */
+  /**
+   * The other datacenters had time enough to be found: a range that most replicas hold nothing of
+   * starts without them.
+   */
   stopWaiting(): void {
     this.#isPatient = false;
     this.#unfenceIfComplete();
   }
 
-  /** This node has lost its memory, while it goes on: what copies under way have brought may be lost with it. */
+  /**
+   * This node has lost its memory, while it goes on: what copies under way have brought may be lost
+   * with it.
+   */
   lose(): void {
     this.#hasForgotten = true;
     this.#loss = undefined;
@@ -239,7 +278,10 @@ export class CatchUp {
     this.#unfenceIfComplete();
   }
 
-  /** This node may lack writes with stamps from `since` to `until`; with `datacenter`: members of it hold them. */
+  /**
+   * This node may lack writes with stamps from `since` to `until`; with `datacenter`: members of it
+   * hold them.
+   */
   mayLack(since: bigint, datacenter?: string, until: bigint = LATEST_STAMP): void {
     if (until < since) return;
     for (const partner of this.#partners) {
@@ -249,7 +291,10 @@ export class CatchUp {
     }
   }
 
-  /** This node may lack what a peer has written with at least this stamp: the other replicas may have it. */
+  /**
+   * This node may lack what a peer has written with at least this stamp: the other replicas may
+   * have it.
+   */
   mayLackOf(link: number, since: bigint): void {
     for (const { index } of this.#partners) this.#owe(index, this.#writtenBy(link, since));
   }
@@ -278,7 +323,9 @@ export class CatchUp {
     return this.#up.get(link)?.forgetful === false;
   }
 
-  /** A copy is complete. `isWhole`: whether the peer held what it has acknowledged when it began. */
+  /**
+   * A copy is complete. `isWhole`: whether the peer held what it has acknowledged when it began.
+   */
   copied(link: number, isWhole: boolean): void {
     const { owed, losses = [] } = this.#running.get(link) ?? {};
     this.#running.delete(link);
@@ -295,7 +342,10 @@ export class CatchUp {
     if (owed !== undefined) this.#owe(link, owed);
   }
 
-  /** Copies under way from the own datacenter, or from all others: the far ones must not hold up those that end the fence. */
+  /**
+   * Copies under way from the own datacenter, or from all others: the far ones must not hold up
+   * those that end the fence.
+   */
   #runningLike({ datacenter }: Member): number {
     const isOwn = (member: Member): boolean => member.datacenter === this.#self.datacenter;
     const isLike = (member: Member): boolean =>
@@ -304,7 +354,10 @@ export class CatchUp {
       .length;
   }
 
-  /** What a peer sends to this node from a stamp on. Where there are other datacenters, it passes on what comes from there, too. */
+  /**
+   * What a peer sends to this node from a stamp on. Where there are other datacenters, it passes on
+   * what comes from there, too.
+   */
   #writtenBy(link: number, since: bigint): StampRange {
     const isAlone = this.#partners.every(({ datacenter }) => datacenter === this.#self.datacenter);
     return { since, until: LATEST_STAMP, by: isAlone ? link : undefined };
@@ -325,7 +378,10 @@ export class CatchUp {
     return [...this.#losses.values()].filter(({ copiedFrom }) => !copiedFrom.has(link));
   }
 
-  /** Whether everything was copied from a peer; one that has got its memory back since may hold more now. */
+  /**
+   * Whether everything was copied from a peer; one that has got its memory back since may hold more
+   * now.
+   */
   #copiedAsItIs({ index }: Member): boolean {
     const wasWhole = this.#copied.get(index);
     return wasWhole === true || (wasWhole === false && this.#up.get(index)?.forgetful === true);
@@ -352,7 +408,10 @@ export class CatchUp {
     this.#loss = loss ?? this.#loss;
   }
 
-  /** Whether all was copied from a replica that held what it had acknowledged before this node began. */
+  /**
+   * Whether all was copied from a replica that held what it had acknowledged before this node
+   * began.
+   */
   #hasKept({ index }: Member): boolean {
     return this.#copied.get(index) === true && this.#up.get(index)?.startedWithUs !== true;
   }
@@ -361,7 +420,10 @@ export class CatchUp {
     return local.filter((member) => member !== this.#self);
   }
 
-  /** Whether those have told that any quorum of a range met, or the range starts from what can be reached, and they have told. */
+  /**
+   * Whether those have told that any quorum of a range met, or the range starts from what can be
+   * reached, and they have told.
+   */
   #isTold(set: ReplicaSet): boolean {
     const others = this.#othersOf(set);
     const whole = others.filter(({ index }) => this.#told.get(index)?.forgetful === false).length;
@@ -369,7 +431,10 @@ export class CatchUp {
     return isHeard || this.#mayStart(set, others);
   }
 
-  /** Whether most replicas of a range hold no state, or began with this node, and what can be reached has been copied. */
+  /**
+   * Whether most replicas of a range hold no state, or began with this node, and what can be
+   * reached has been copied.
+   */
   #startsFromReachable(set: ReplicaSet, others: readonly Member[]): boolean {
     if (!this.#mayStart(set, others)) return false;
     const reachable = [...others, ...set.remote.flat()].filter(({ index }) => this.#up.has(index));

@@ -1,6 +1,7 @@
 /**
- * Range copy: asks other replicas for the records that CatchUp wants, page by page, and serves such pages. A page is a row of WRITE
- * and FLOOR frames, applied by stamp, so that it does no harm to copy twice or while clients write.
+ * Range copy: asks other replicas for the records that CatchUp wants, page by page, and serves such
+ * pages. A page is a row of WRITE and FLOOR frames, applied by stamp, so that it does no harm to
+ * copy twice or while clients write.
  *
  *   request    0 u8 database   1 u8 1: only what the asker takes beside the replicas   2 u16 1 + index of the member whose stamps are wanted, 0: of all   4 u32 cursor
  *              8 u64 oldest stamp that is wanted   16 u64 latest one
@@ -19,11 +20,15 @@ import type { CatchUp, Copy } from "./catch-up.ts";
 export interface RecordPages {
   /** A page for the member `link`; `body` has the length of a request. */
   serve(link: number, body: Uint8Array): Uint8Array | Promise<Uint8Array>;
-  /** Applies frames by stamp, in the order in which they come; what became of each. Throws, or rejects, where there is no room. */
+  /**
+   * Applies frames by stamp, in the order in which they come; what became of each. Throws, or
+   * rejects, where there is no room.
+   */
   apply(frames: readonly Uint8Array[]): readonly Applied[] | Promise<readonly Applied[]>;
   /**
-   * Applies a row of frames from a replica of this datacenter, where nobody asks what became of each; how many there are. Throws, too,
-   * RingletError BAD_PAGE. Left out where they are applied one by one.
+   * Applies a row of frames from a replica of this datacenter, where nobody asks what became of
+   * each; how many there are. Throws, too, RingletError BAD_PAGE. Left out where they are applied
+   * one by one.
    */
   applyRow?(row: Uint8Array): number;
 }
@@ -43,7 +48,10 @@ export interface CopiesParts {
   changed(): void;
 }
 
-/** Bytes of a request, and of what is in front of the frames of a page. Of ranges that move, a set of leaves may follow a request. */
+/**
+ * Bytes of a request, and of what is in front of the frames of a page. Of ranges that move, a set
+ * of leaves may follow a request.
+ */
 export const PAGE_FORMAT = { request: 24, header: 8 } as const;
 
 export class Copies {

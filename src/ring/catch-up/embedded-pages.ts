@@ -22,7 +22,9 @@ export interface EmbeddedPagesParts {
   refused(stamp: bigint): void;
 }
 
-/** Bytes of a page for a member that takes over keys, while there are clients: half a millisecond. */
+/**
+ * Bytes of a page for a member that takes over keys, while there are clients: half a millisecond.
+ */
 const BUSY_PAGE_BYTES = 64 * 1024;
 /** What moves when clients use the cluster, at this node or at another one. */
 const TRAFFIC = [
@@ -131,7 +133,10 @@ export class EmbeddedPages implements RecordPages {
     return concat([header, ...parts]);
   }
 
-  /** Whether clients have used the cluster since the last call, as far as this node has a part in it. */
+  /**
+   * Whether clients have used the cluster since the last call, as far as this node has a part in
+   * it.
+   */
   #isUsed(): boolean {
     const { kernel } = this.#parts.store;
     const before = this.#traffic;

@@ -1,9 +1,11 @@
 /**
- * Finds out which members have lost their memory, from what they say and from what others know of them. What such a member has
- * acknowledged counts no more where a request still waits for others: it may have copied from those before they got it.
+ * Finds out which members have lost their memory, from what they say and from what others know of
+ * them. What such a member has acknowledged counts no more where a request still waits for others:
+ * it may have copied from those before they got it.
  *
- * Whoever serves a copy to a member has a session with it first, and tells everybody of its new epoch before it acknowledges anything
- * else. So a coordinator hears of that epoch, over the same link, before any acknowledgement of a write that the copy has missed.
+ * Whoever serves a copy to a member has a session with it first, and tells everybody of its new
+ * epoch before it acknowledges anything else. So a coordinator hears of that epoch, over the same
+ * link, before any acknowledgement of a write that the copy has missed.
  */
 import type { Runtime } from "../../base/runtime.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
@@ -41,7 +43,10 @@ export class EndedEpochs {
     this.#lostAt.set(member.index, this.#parts.runtime.monotonic());
   }
 
-  /** A peer says how it is. Returns whether its epoch is news, which others must hear before they hear anything else. */
+  /**
+   * A peer says how it is. Returns whether its epoch is news, which others must hear before they
+   * hear anything else.
+   */
   heard({ member }: Peer, { epoch, known }: NodeState): boolean {
     const { self, members } = this.#parts.ring.topology;
     for (const { index } of members) {

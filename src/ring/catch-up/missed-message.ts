@@ -1,5 +1,6 @@
 /**
- * The body of a request REQUEST_KIND.missed, by which a node tells a peer what it could not send to it:
+ * The body of a request REQUEST_KIND.missed, by which a node tells a peer what it could not send to
+ * it:
  *
  *   0   u64 oldest and 8 u64 latest stamp of records that the peer may lack (little-endian)
  */

@@ -1,5 +1,6 @@
 /**
- * The request for a page of ranges that move to the node that asks (REQUEST_KIND.copy), and what is in front of the page:
+ * The request for a page of ranges that move to the node that asks (REQUEST_KIND.copy), and what is
+ * in front of the page:
  *
  *   request   as copies.ts has it, with 1 u8 1   then, where only some leaves are wanted, 24 u8 bits   25 the leaves (leaf-set.ts)
  *   page      0 u8 database to go on in   1 u8 PAGE_FLAG   2 u16 0   4 u32 cursor to go on from
@@ -14,7 +15,10 @@ import { PAGE_FORMAT } from "./copies.ts";
 /** busy: clients use the cluster. */
 export const PAGE_FLAG = { busy: 1 } as const;
 
-/** Asks for the page that follows on `page`; undefined: for the first. `leaves` undefined: all of them are wanted. */
+/**
+ * Asks for the page that follows on `page`; undefined: for the first. `leaves` undefined: all of
+ * them are wanted.
+ */
 export function movingRequest(
   page: Uint8Array | undefined,
   isLocal: boolean,

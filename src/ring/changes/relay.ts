@@ -1,6 +1,7 @@
 /**
- * Brings changes of keys that this member does not hold into its own log, from members that do, while clients here follow such keys.
- * Each range has one member that tells of it, of this rack where one answers; when it is gone another one does, and the log has a gap.
+ * Brings changes of keys that this member does not hold into its own log, from members that do,
+ * while clients here follow such keys. Each range has one member that tells of it, of this rack
+ * where one answers; when it is gone another one does, and the log has a gap.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
@@ -74,8 +75,8 @@ export class ChangeRelay {
   }
 
   /**
-   * Has changes of these keys brought here; undefined: this member holds all of them. Resolves when none can be missed any more. Rejects with
-   * RingletError RANGE_UNREACHABLE.
+   * Has changes of these keys brought here; undefined: this member holds all of them. Resolves when
+   * none can be missed any more. Rejects with RingletError RANGE_UNREACHABLE.
    */
   cover(followed: FollowedKeys): Promise<Cover> | undefined {
     return this.#setsOf(followed).length === 0 ? undefined : this.#cover(followed);

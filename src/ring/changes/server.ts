@@ -1,4 +1,7 @@
-/** Tells other members what changes here of keys that their clients follow and they do not hold: they ask again and again. */
+/**
+ * Tells other members what changes here of keys that their clients follow and they do not hold:
+ * they ask again and again.
+ */
 import type { Runtime } from "../../base/runtime.ts";
 import { concat } from "../../codec/concat.ts";
 import { ChangeReader } from "../../store/changes/reader.ts";
@@ -27,7 +30,10 @@ export class ChangeServer {
     parts.port.onRequest(REQUEST_KIND.changes, ({ link, body }) => this.#serve(link, body));
   }
 
-  /** Answers when there is something to tell, or nothing for QUIET_MS. Rejects with MALFORMED_REQUEST and OutOfMemory. */
+  /**
+   * Answers when there is something to tell, or nothing for QUIET_MS. Rejects with
+   * MALFORMED_REQUEST and OutOfMemory.
+   */
   async #serve(link: number, body: Uint8Array): Promise<Uint8Array> {
     const { streams, runtime } = this.#parts;
     const { from, followed } = decodeChangesRequest(body);

@@ -7,8 +7,8 @@ import type { Command } from "../../store/commands/command.ts";
 type Seen = { readonly command: Pick<Command, "ring"> };
 
 /**
- * Whether a write replaces what is there without looking at it: any replica may run it. HSET and its kind do look: at the type of
- * the key, and for their reply at the fields.
+ * Whether a write replaces what is there without looking at it: any replica may run it. HSET and
+ * its kind do look: at the type of the key, and for their reply at the fields.
  */
 export function isBlind({ command: { ring } }: Seen, args: readonly Uint8Array[]): boolean {
   if (ring?.leaves !== "replaced" || ring.looks === true) return false;

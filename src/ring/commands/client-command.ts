@@ -20,7 +20,10 @@ export interface ClientCommand {
   /** With the name; copies, since they outlive the call. */
   readonly args: readonly Uint8Array[];
   readonly client: ClientOptions;
-  /** Resolves when the earlier commands of the client have their replies: it sees what they wrote, and comes after it. */
+  /**
+   * Resolves when the earlier commands of the client have their replies: it sees what they wrote,
+   * and comes after it.
+   */
   readonly after?: Promise<void> | undefined;
   /** Returns the keys that DBSIZE, KEYS, SCAN and RANDOMKEY cover; undefined: all keys. */
   readonly share?: (() => KeyFilter | undefined) | undefined;

@@ -1,4 +1,5 @@
-// Which replicas a command's keys have, and into which parts a command can be split where they have different ones.
+// Which replicas a command's keys have, and into which parts a command can be split where they have
+// different ones.
 
 import { latin1 } from "../../base/latin1.ts";
 import type { Command, KeyRange, RingFacts } from "../../store/commands/command.ts";
@@ -28,7 +29,10 @@ export function keyIndexes(
   return rangeOf(keys, args.length);
 }
 
-/** The fields that a command looks at in the hash at its only key; undefined: it may look at all of them. */
+/**
+ * The fields that a command looks at in the hash at its only key; undefined: it may look at all of
+ * them.
+ */
 export function elementsOf(
   { elements }: Pick<Command, "elements">,
   args: readonly Uint8Array[],
@@ -49,8 +53,9 @@ function rangeOf({ first, last, step }: KeyRange, length: number): number[] {
 export type Merge = NonNullable<RingFacts["merge"]>;
 
 /**
- * The parts of a command by replica set, in the order of their first keys. One part: all keys have the same replicas. The order in
- * which a set names its replicas does not count: whoever holds one of the keys holds the others.
+ * The parts of a command by replica set, in the order of their first keys. One part: all keys have
+ * the same replicas. The order in which a set names its replicas does not count: whoever holds one
+ * of the keys holds the others.
  */
 export function partsOf(
   command: Pick<Command, "keys" | "findKeys">,
@@ -82,7 +87,9 @@ export function partsOf(
   }));
 }
 
-/** The replicas of all keys, where each member that holds one holds all; undefined: no member does. */
+/**
+ * The replicas of all keys, where each member that holds one holds all; undefined: no member does.
+ */
 export function ownersOfAll({ sets }: { readonly sets: readonly ReplicaSet[] }) {
   const [first] = sets;
   return sets.every((set) => isSameSet(set, first!)) ? first : undefined;

@@ -14,14 +14,18 @@ export function ifNotHere<T>(
   };
 }
 
-/** Whether the server behind this node refuses commands, and that behind another replica does not, as far as is known. */
+/**
+ * Whether the server behind this node refuses commands, and that behind another replica does not,
+ * as far as is known.
+ */
 export function isOutdone(port: RingPort, { local }: ReplicaSet): boolean {
   if (port.troubleOf?.(port.topology.self) === undefined) return false;
   return local.some((member) => port.isReadable(member) && port.troubleOf!(member) === undefined);
 }
 
 /**
- * Whether commands are answered with -LOADING: this node has not found most of the others yet, or the servers that hold some keys all load.
+ * Whether commands are answered with -LOADING: this node has not found most of the others yet, or
+ * the servers that hold some keys all load.
  */
 export function isLoading(port: RingPort): boolean {
   if (port.refusal?.startsWith(LOADING) === true) return true;

@@ -114,7 +114,10 @@ export class EmbeddedCopy implements OwnCopy {
     return keys.map(({ database, key }) => versionToWatch(store, database, store.place(key)));
   }
 
-  /** Runs something that may write, nothing of another client in between: all that it changes has one stamp. */
+  /**
+   * Runs something that may write, nothing of another client in between: all that it changes has
+   * one stamp.
+   */
   runOnce<T>(work: () => T): Run<T> {
     const { store } = this.#parts;
     this.#updateClock();

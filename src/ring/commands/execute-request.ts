@@ -4,7 +4,8 @@
 //   kinds 2 and 3: u64 counter, text epoch of the asker, text epoch that the executor is to have; the asker is known by its link
 //   kinds 1 and 2: the arguments       kind 3: the watched keys (key, version, database), the commands (database, arguments)
 //   kind 4: the keys
-// The answer: of kinds 1 and 2 the reply in RESP; of 3 a byte (1: run) and the replies; of 4 the versions.
+// The answer: of kinds 1 and 2 the reply in RESP; of 3 a byte (1: run) and the replies; of 4 the
+// versions.
 
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";

@@ -13,7 +13,10 @@ import type { RingContext } from "./ring-context.ts";
 import { notHere, outcomeUnknown } from "./ring-error.ts";
 import { encodeReplies, joinSets, runTransaction, versionsFor } from "./transactions.ts";
 
-/** Runs commands whose keys are all of one replica set, of which this node is a member. Rejects with RingletError. */
+/**
+ * Runs commands whose keys are all of one replica set, of which this node is a member. Rejects with
+ * RingletError.
+ */
 export interface CommandRunner {
   read(command: ReplicaCommand): Promise<Uint8Array>;
   write(command: ReplicaCommand): Promise<Uint8Array>;
@@ -43,7 +46,10 @@ export class ExecuteServer {
     );
   }
 
-  /** `link`: number of the asking member. Throws NOT_HERE where nothing was done, and what running it throws. */
+  /**
+   * `link`: number of the asking member. Throws NOT_HERE where nothing was done, and what running
+   * it throws.
+   */
   #serve(link: number, request: ExecuteRequest, deadline: number): Promise<Uint8Array> {
     switch (request.kind) {
       case "read":

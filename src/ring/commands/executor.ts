@@ -1,5 +1,5 @@
-// Runs commands on this node as a replica of their keys: reads at their level, writes once, with what they changed sent to the
-// other replicas.
+// Runs commands on this node as a replica of their keys: reads at their level, writes once, with
+// what they changed sent to the other replicas.
 
 import { RingletError } from "../../base/errors.ts";
 import { troubleIn } from "../../store/backend/server-trouble.ts";
@@ -35,7 +35,10 @@ import type { OwnCopy, PlacedKey, ReplicaCommand, Run } from "./own-copy.ts";
 import type { RingContext } from "./ring-context.ts";
 import { outcomeUnknown, refusedByServer, saidByServer } from "./ring-error.ts";
 
-/** The replicas that an operation is about, how many of them, and until when, in ms of Runtime.monotonic(). */
+/**
+ * The replicas that an operation is about, how many of them, and until when, in ms of
+ * Runtime.monotonic().
+ */
 export interface Reach {
   readonly set: ReplicaSet;
   readonly level: ConsistencyLevel;
@@ -55,9 +58,10 @@ export class Executor {
   }
 
   /**
-   * Answers a read: from this node's own copy at DC_ONE, else with the newest of a quorum; at the safe levels a quorum holds what
-   * the reply was made of. Where a replica has something newer by then, it is read again: what is not held by a quorum may yet be
-   * written anew, and must not have been seen. Throws QuorumFailure.
+   * Answers a read: from this node's own copy at DC_ONE, else with the newest of a quorum; at the
+   * safe levels a quorum holds what the reply was made of. Where a replica has something newer by
+   * then, it is read again: what is not held by a quorum may yet be written anew, and must not have
+   * been seen. Throws QuorumFailure.
    */
   async read(command: ReplicaCommand): Promise<Uint8Array> {
     const keys = placedKeys(command);
@@ -76,7 +80,10 @@ export class Executor {
     }
   }
 
-  /** Has the newest of a quorum in this node's table, for each key; at the safe levels a quorum holds it. Throws QuorumFailure. */
+  /**
+   * Has the newest of a quorum in this node's table, for each key; at the safe levels a quorum
+   * holds it. Throws QuorumFailure.
+   */
   async readNewest(keys: readonly PlacedKey[], reach: Reach): Promise<void> {
     await this.#askNewest(keys, reach);
     if (isSafe(reach.level)) requireAll(await this.#hold(keys, reach), false);
@@ -90,9 +97,9 @@ export class Executor {
   }
 
   /**
-   * Runs a write once. Where its outcome depends on what is there, the newest is read from a quorum before, so that what turns
-   * out to be newer than its stamp was written while it ran: such a write comes after this one, and may replace it.
-   * Throws QuorumFailure.
+   * Runs a write once. Where its outcome depends on what is there, the newest is read from a quorum
+   * before, so that what turns out to be newer than its stamp was written while it ran: such a
+   * write comes after this one, and may replace it. Throws QuorumFailure.
    */
   async write(command: ReplicaCommand): Promise<Uint8Array> {
     const { found, args, set, options } = command;
@@ -124,7 +131,10 @@ export class Executor {
     return result;
   }
 
-  /** Throws NOT_HERE where this node's own table has refused a write for want of memory, or of a disk: another replica may have both. */
+  /**
+   * Throws NOT_HERE where this node's own table has refused a write for want of memory, or of a
+   * disk: another replica may have both.
+   */
   #requireDone(reply: Uint8Array): void {
     const { own, embedded } = this.#context;
     const says = own === embedded ? troubleIn(reply) : undefined;
@@ -132,10 +142,11 @@ export class Executor {
   }
 
   /**
-   * Replicates what something has changed, and waits until the level has it. A replica that holds something newer has not
-   * acknowledged: the newest of a quorum is read, which may replace what was written, and what this node has then goes out: a
-   * quorum holds something at least as new. With `again`, which changes the same anew with a newer stamp, that goes out
-   * instead. Throws QuorumFailure.
+   * Replicates what something has changed, and waits until the level has it. A replica that holds
+   * something newer has not acknowledged: the newest of a quorum is read, which may replace what
+   * was written, and what this node has then goes out: a quorum holds something at least as new.
+   * With `again`, which changes the same anew with a newer stamp, that goes out instead. Throws
+   * QuorumFailure.
    */
   async settle(
     effects: readonly Effect[],
@@ -196,7 +207,10 @@ export class Executor {
     return this.#replicate(effects, reach);
   }
 
-  /** Sends effects to the other replicas; resolves when those that the level needs have answered, or cannot any more. */
+  /**
+   * Sends effects to the other replicas; resolves when those that the level needs have answered, or
+   * cannot any more.
+   */
   #replicate(effects: readonly Effect[], reach: Reach): Promise<readonly QuorumReport[]> {
     const { deadline } = reach;
     const frames = framesOf(effects, false);
@@ -208,7 +222,10 @@ export class Executor {
     );
   }
 
-  /** Whether a member can be one of those that a write needs: this node only knows of itself what it may have forgotten. */
+  /**
+   * Whether a member can be one of those that a write needs: this node only knows of itself what it
+   * may have forgotten.
+   */
   #mayAcknowledge(member: Member, level: ConsistencyLevel): boolean {
     const { port } = this.#context;
     const mustKnow = member === port.topology.self && level !== "DC_ONE";
@@ -241,7 +258,10 @@ export class Executor {
     );
   }
 
-  /** Sends what this node holds now: resolves when those that the level needs hold it, or something newer. */
+  /**
+   * Sends what this node holds now: resolves when those that the level needs hold it, or something
+   * newer.
+   */
   #hold(
     keys: readonly PlacedKey[],
     reach: Reach,
@@ -259,7 +279,10 @@ export class Executor {
     );
   }
 
-  /** The same reach where the keys lie now: their range may have begun to move, or have moved, since the command came. */
+  /**
+   * The same reach where the keys lie now: their range may have begun to move, or have moved, since
+   * the command came.
+   */
   #now(reach: Reach, placed: readonly { readonly key?: Uint8Array }[]): Reach {
     const { port } = this.#context;
     const key = port.version === undefined ? undefined : placed.find((each) => each.key)?.key;
@@ -269,8 +292,8 @@ export class Executor {
   }
 
   /**
-   * Has `ask` ask the replicas of each datacenter that the level counts, and those beside them where it `writes`; `share`: what this node counts
-   * for among its own.
+   * Has `ask` ask the replicas of each datacenter that the level counts, and those beside them
+   * where it `writes`; `share`: what this node counts for among its own.
    */
   async #ask(
     { set, level }: Reach,

@@ -1,4 +1,5 @@
-// Has another node run a command: the nearest replica that answers for a read, the executor of its keys for a write.
+// Has another node run a command: the nearest replica that answers for a read, the executor of its
+// keys for a write.
 
 import { RingletError } from "../../base/errors.ts";
 import type { Timer } from "../../base/runtime.ts";
@@ -35,10 +36,11 @@ export class Forwarding {
   }
 
   /**
-   * Asks the replicas, those that are known to answer reads and those of this node's rack first, until one has answered; one that
-   * keeps a read waiting may be stopped, so the next one is asked too. Throws QuorumFailure when none can, NO_ANSWER at the
-   * deadline, in ms of Runtime.monotonic(), and what the replica throws. `first`: who is asked before all others; `refusal`: why this
-   * node could not do it itself.
+   * Asks the replicas, those that are known to answer reads and those of this node's rack first,
+   * until one has answered; one that keeps a read waiting may be stopped, so the next one is asked
+   * too. Throws QuorumFailure when none can, NO_ANSWER at the deadline, in ms of
+   * Runtime.monotonic(), and what the replica throws. `first`: who is asked before all others;
+   * `refusal`: why this node could not do it itself.
    */
   read(
     request: ReadRequest,
@@ -92,7 +94,10 @@ export class Forwarding {
     });
   }
 
-  /** Why no replica has done it: what a server `says`, or that one loads, which a replica does not tell that cannot use it yet. */
+  /**
+   * Why no replica has done it: what a server `says`, or that one loads, which a replica does not
+   * tell that cannot use it yet.
+   */
   #nobodyAnswers(
     { options }: Pick<ExecuteRequest, "options">,
     set: ReplicaSet,
@@ -103,7 +108,10 @@ export class Forwarding {
     return new QuorumFailure(0, neededReplicas(options.level, n), n, false);
   }
 
-  /** Asks one replica to read. Throws NO_ANSWER at the deadline, and what request() and the replica throw. */
+  /**
+   * Asks one replica to read. Throws NO_ANSWER at the deadline, and what request() and the replica
+   * throw.
+   */
   async #ask(member: Member, body: Uint8Array, deadline: number): Promise<Uint8Array> {
     const { port, runtime, requestTimeoutMs } = this.#context;
     const leftMs = deadline - runtime.monotonic();
@@ -116,9 +124,10 @@ export class Forwarding {
   }
 
   /**
-   * Has the executor run a write, once: `here` when that is this node. Throws QuorumFailure when no replica is available,
-   * OUTCOME_UNKNOWN when it was sent and it cannot be found out by the deadline whether it was run, and what the executor throws. `keys`: all,
-   * where they are left out; `refusal`: why this node could not do it already.
+   * Has the executor run a write, once: `here` when that is this node. Throws QuorumFailure when no
+   * replica is available, OUTCOME_UNKNOWN when it was sent and it cannot be found out by the
+   * deadline whether it was run, and what the executor throws. `keys`: all, where they are left
+   * out; `refusal`: why this node could not do it already.
    */
   async write(
     request: UnnamedWrite,
@@ -167,8 +176,9 @@ export class Forwarding {
   }
 
   /**
-   * The replica that runs what depends on what is there: the first of the fixed order that answers reads and whose server refuses nothing, as
-   * far as this node knows; where it knows of none, the first that may. Undefined: all that can be reached are among `refused`.
+   * The replica that runs what depends on what is there: the first of the fixed order that answers
+   * reads and whose server refuses nothing, as far as this node knows; where it knows of none, the
+   * first that may. Undefined: all that can be reached are among `refused`.
    */
   #executorOf({ local }: ReplicaSet, refused: ReadonlySet<Member>): Member | undefined {
     const { port } = this.#context;
@@ -179,7 +189,10 @@ export class Forwarding {
     );
   }
 
-  /** Sends a write to its executor, and again to the same run of it when the link is lost in between. */
+  /**
+   * Sends a write to its executor, and again to the same run of it when the link is lost in
+   * between.
+   */
   async #send(executor: Member, request: WriteRequest, deadline: number): Promise<Uint8Array> {
     const { port, runtime, requestTimeoutMs } = this.#context;
     let { id } = request;
@@ -206,7 +219,10 @@ export class Forwarding {
     }
   }
 
-  /** Resolves when there is a link to the same run of a member again; throws OUTCOME_UNKNOWN when there will not be in time. */
+  /**
+   * Resolves when there is a link to the same run of a member again; throws OUTCOME_UNKNOWN when
+   * there will not be in time.
+   */
   async #linkBack(member: Member, run: string, deadline: number): Promise<void> {
     const { port, runtime } = this.#context;
     for (;;) {
@@ -242,7 +258,10 @@ const WAS_NOT_RUN: ReadonlySet<string> = new Set(["LINK_DOWN", "NOT_HERE"]);
 /** Of a read: codes of errors that say that this replica cannot answer now. */
 const MAY_BE_ASKED_ELSEWHERE: ReadonlySet<string> = new Set(["LINK_LOST", "LINK_BUSY"]);
 
-/** Whether a replica that was asked to read cannot answer now: nothing is changed by asking the next one. */
+/**
+ * Whether a replica that was asked to read cannot answer now: nothing is changed by asking the next
+ * one.
+ */
 function isSilent(error: unknown): error is RingletError {
   if (!(error instanceof RingletError)) return false;
   return WAS_NOT_RUN.has(error.code) || MAY_BE_ASKED_ELSEWHERE.has(error.code);

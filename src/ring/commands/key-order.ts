@@ -1,4 +1,5 @@
-// Runs works on keys one after the other where they have a key in common, in the order in which they came, and all others at once.
+// Runs works on keys one after the other where they have a key in common, in the order in which
+// they came, and all others at once.
 
 import { latin1 } from "../../base/latin1.ts";
 
@@ -6,7 +7,10 @@ export class KeyOrder {
   /** The last work on each key that is under way. */
   readonly #last = new Map<string, Promise<unknown>>();
 
-  /** Runs `work` when all that came before on some of its keys is over: at once, within this call, where nothing is. */
+  /**
+   * Runs `work` when all that came before on some of its keys is over: at once, within this call,
+   * where nothing is.
+   */
   run<T>(keys: readonly Uint8Array[], work: () => Promise<T>): Promise<T> {
     const names = keys.map((key) => latin1(key));
     const before = names.flatMap((name) => this.#last.get(name) ?? []);

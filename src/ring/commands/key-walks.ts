@@ -1,5 +1,5 @@
-// Walks through what is at one key (HSCAN and its kind): each replica goes through it in an order of its own, so who has begun a walk
-// goes on with it. Any other would begin it anew.
+// Walks through what is at one key (HSCAN and its kind): each replica goes through it in an order
+// of its own, so who has begun a walk goes on with it. Any other would begin it anew.
 
 import { latin1 } from "../../base/latin1.ts";
 import { Walker } from "../../store/walker.ts";
@@ -10,7 +10,10 @@ import type { ReplicaCommand } from "./own-copy.ts";
 /** Longest cursor that can be one of ours, in bytes. */
 const MAX_CURSOR_BYTES = 20;
 
-/** The other member that has begun the walk which a command goes on with; undefined where there is none that can go on. */
+/**
+ * The other member that has begun the walk which a command goes on with; undefined where there is
+ * none that can go on.
+ */
 export function walkerOf(
   { found, args, set }: ReplicaCommand,
   port: Pick<RingPort, "topology" | "isReadable">,

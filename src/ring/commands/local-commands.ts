@@ -1,4 +1,5 @@
-// Runs commands of the keyspace on this node's own table, for clients of any node: bytes in, the bytes of the reply out.
+// Runs commands of the keyspace on this node's own table, for clients of any node: bytes in, the
+// bytes of the reply out.
 
 import { latin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -57,7 +58,10 @@ export interface RunOptions {
 }
 
 const PAGE_BYTES = 65536;
-/** How much longer than the longest value a reply may be at least, and what a frame has room for beside a reply. */
+/**
+ * How much longer than the longest value a reply may be at least, and what a frame has room for
+ * beside a reply.
+ */
 const AROUND_VALUE_BYTES = 1024 * 1024;
 /** Bytes that a write needs beside its arguments: the header of a record. */
 const RECORD_BYTES = 64;
@@ -112,8 +116,8 @@ export class LocalCommands implements CommandTable {
   }
 
   /**
-   * Runs a command whose number of arguments is right; the reply is an error where it failed. The time must have been set. `reach`: what a
-   * script may work on.
+   * Runs a command whose number of arguments is right; the reply is an error where it failed. The
+   * time must have been set. `reach`: what a script may work on.
    */
   run(
     found: Pick<KeyspaceCommand, "name">,
@@ -124,7 +128,10 @@ export class LocalCommands implements CommandTable {
     return this.#run(found, args, options, reach);
   }
 
-  /** The same for a command that only reads. Where it goes over very much, others come in between, and the reply is as of now. */
+  /**
+   * The same for a command that only reads. Where it goes over very much, others come in between,
+   * and the reply is as of now.
+   */
   read(
     found: Pick<KeyspaceCommand, "name">,
     args: readonly Uint8Array[],

@@ -1,6 +1,7 @@
 /**
- * COPY and RENAME of a long hash in a ring: others come in between while the executor copies it, and the other replicas make the same copy of
- * what they hold. Who holds something else is sent the copy afterwards.
+ * COPY and RENAME of a long hash in a ring: others come in between while the executor copies it,
+ * and the other replicas make the same copy of what they hold. Who holds something else is sent the
+ * copy afterwards.
  *
  *   request   u8 1: the source is removed   u8 database   bytes key of the source   u8 database   bytes key of the target
  *             u64 digest of the source   u64 stamp and u16 node of the write

@@ -1,4 +1,7 @@
-/** What the executor works with: this node's own copy of the keys, and how it is kept equal to those of the other replicas. */
+/**
+ * What the executor works with: this node's own copy of the keys, and how it is kept equal to those
+ * of the other replicas.
+ */
 
 import type { QueuedCommand, WatchedKey } from "../../engine/transaction.ts";
 import type { Effect } from "../../store/replication/effect.ts";
@@ -41,7 +44,10 @@ export interface ReplicaTransaction {
   readonly set: ReplicaSet;
 }
 
-/** The replies to the commands of a transaction, each in RESP; undefined: a watched key has changed, and nothing was run. */
+/**
+ * The replies to the commands of a transaction, each in RESP; undefined: a watched key has changed,
+ * and nothing was run.
+ */
 export type TransactionReplies = readonly Uint8Array[] | undefined;
 
 /** What running something here has given: its result, and what it changed. */
@@ -67,7 +73,10 @@ export interface OwnCopy {
   read(command: ReplicaCommand): Uint8Array | Promise<Uint8Array>;
   /** Runs a command, nothing of another client in between: all that it changes has one stamp. */
   write(command: ReplicaCommand): Run<Uint8Array> | Promise<Run<Uint8Array>>;
-  /** Runs one that copies very much, while others come in between; undefined: it is no such command. Left out: there are none. */
+  /**
+   * Runs one that copies very much, while others come in between; undefined: it is no such command.
+   * Left out: there are none.
+   */
   moveLong?(command: ReplicaCommand): Promise<LongMove | undefined> | undefined;
   /** All that a transaction changes has one stamp. */
   transaction(
@@ -87,8 +96,8 @@ export interface OwnCopy {
     quorumOptions: Pick<QuorumOptions, "deadline">,
   ): Promise<QuorumOutcome>;
   /**
-   * Resolves when a member has answered to what it was told of some keys, or of all if none are named; undefined: it has. Left out: a request to
-   * the member never overtakes that.
+   * Resolves when a member has answered to what it was told of some keys, or of all if none are
+   * named; undefined: it has. Left out: a request to the member never overtakes that.
    */
   answered?(member: Member, keys?: readonly Uint8Array[]): Promise<unknown> | undefined;
 }

@@ -12,7 +12,10 @@ import type { ReplicaCommand } from "./own-copy.ts";
 import { notWithDnode } from "./ring-error.ts";
 
 export interface PartRunnerParts {
-  /** What runs commands on keys that this node is a replica of: the executor, unless a memcached server keeps items. */
+  /**
+   * What runs commands on keys that this node is a replica of: the executor, unless a memcached
+   * server keeps items.
+   */
   readonly runner: CommandRunner;
   readonly executor: Executor;
   readonly forwarding: Forwarding;

@@ -1,4 +1,5 @@
-// What a node remembers of the writes that others had it run: a write that is sent again is answered, not run again.
+// What a node remembers of the writes that others had it run: a write that is sent again is
+// answered, not run again.
 
 import { outcomeUnknown } from "./ring-error.ts";
 
@@ -31,8 +32,9 @@ export class RememberedWrites {
   }
 
   /**
-   * The result of a write: of `run`, or of the time when it was run. `asker`: the node and its run; its writes have ascending
-   * counters. Rejects as `run` does, or with OUTCOME_UNKNOWN for a write that was sent again and may have been forgotten.
+   * The result of a write: of `run`, or of the time when it was run. `asker`: the node and its run;
+   * its writes have ascending counters. Rejects as `run` does, or with OUTCOME_UNKNOWN for a write
+   * that was sent again and may have been forgotten.
    */
   once(
     asker: string,

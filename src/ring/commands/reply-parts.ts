@@ -1,4 +1,5 @@
-// Replies to the parts of a command that was split by owner, put together to the reply to the whole.
+// Replies to the parts of a command that was split by owner, put together to the reply to the
+// whole.
 
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -21,8 +22,9 @@ function isUnsure(reply: Uint8Array): boolean {
 }
 
 /**
- * The reply to a command from those to its parts, in RESP. Where some failed it is an error: the first that leaves open whether a part
- * was done, so that the client does not take all for undone, or else the first.
+ * The reply to a command from those to its parts, in RESP. Where some failed it is an error: the
+ * first that leaves open whether a part was done, so that the client does not take all for undone,
+ * or else the first.
  */
 export function mergeReplies(
   merge: Merge,
@@ -46,7 +48,10 @@ export function errorReply(text: string): Uint8Array {
   return TEXT.encode(`-${text.replace(/[\r\n]/g, " ")}\r\n`);
 }
 
-/** What is answered where the server behind this node has not done something: what it says itself, or else in Dynomite's words. */
+/**
+ * What is answered where the server behind this node has not done something: what it says itself,
+ * or else in Dynomite's words.
+ */
 export function storageRefused(error: unknown): Uint8Array {
   if (!(error instanceof RingletError)) throw error;
   if (error.code === "SERVER_TROUBLE") return errorReply(error.message);
@@ -73,7 +78,10 @@ function mergeItems(parts: readonly Part[], replies: readonly Uint8Array[]): Uin
   return concat([TEXT.encode(`*${items.length}\r\n`), ...items]);
 }
 
-/** The items of an array of bulk strings and nulls, each with its header; the last one may be an array. */
+/**
+ * The items of an array of bulk strings and nulls, each with its header; the last one may be an
+ * array.
+ */
 export function itemsOf(reply: Uint8Array): Uint8Array[] {
   const count = integerOf(reply);
   const items: Uint8Array[] = [];

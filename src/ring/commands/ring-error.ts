@@ -31,7 +31,10 @@ const SERVER_SAYS = "the node that was asked, or the server behind it, says: ";
 /** The same where its store, or the server behind it, has said why, its code word first. */
 export const refusedByServer = (says: string): RingletError => notHere(`${SERVER_SAYS}${says}`);
 
-/** What that has said, of such an error, which may have come from another node; undefined for any other. */
+/**
+ * What that has said, of such an error, which may have come from another node; undefined for any
+ * other.
+ */
 export function saidByServer({ message }: Error): string | undefined {
   const start = message.indexOf(SERVER_SAYS);
   if (start < 0) return undefined;

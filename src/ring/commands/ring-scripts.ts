@@ -1,4 +1,7 @@
-/** EVAL and its relatives in a ring: the executor of the keys that they name runs them, and what they have written is replicated as one. */
+/**
+ * EVAL and its relatives in a ring: the executor of the keys that they name runs them, and what
+ * they have written is replicated as one.
+ */
 import { CommandError } from "../../store/commands/command.ts";
 import { type CodeOf, withCode } from "../../store/commands/scripting/by-digest.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
@@ -48,7 +51,10 @@ export class RingScripts {
     return this.#parts.parts.run({ ...command, set, deadline });
   }
 
-  /** The owners of all keys, one of whom runs a script that names none. Throws CommandError where there are no such owners. */
+  /**
+   * The owners of all keys, one of whom runs a script that names none. Throws CommandError where
+   * there are no such owners.
+   */
   requireOwners(): ReplicaSet {
     const set = ownersOfAll(this.#context.port);
     if (set !== undefined) return set;

@@ -1,6 +1,7 @@
 /**
- * What a script of a ring may work on: keys that the member which runs it holds, and whose newest value that member has read. These are the keys
- * that the script is called with. At DC_ONE, which reads nothing before, it may use all that have the same owners.
+ * What a script of a ring may work on: keys that the member which runs it holds, and whose newest
+ * value that member has read. These are the keys that the script is called with. At DC_ONE, which
+ * reads nothing before, it may use all that have the same owners.
  */
 import { latin1 } from "../../base/latin1.ts";
 import type { Arguments } from "../../store/arguments.ts";

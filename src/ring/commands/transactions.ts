@@ -1,4 +1,5 @@
-// Transactions: the commands between MULTI and EXEC run at one executor, nothing in between, if no watched key has changed.
+// Transactions: the commands between MULTI and EXEC run at one executor, nothing in between, if no
+// watched key has changed.
 
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import type { QueuedCommand, WatchedKey } from "../../engine/transaction.ts";
@@ -14,7 +15,10 @@ import type { PlacedKey, TransactionReplies } from "./own-copy.ts";
 import type { RingContext } from "./ring-context.ts";
 import { crossOwnerTransaction, notHere } from "./ring-error.ts";
 
-/** The replica set of keys that must have one: `before`, that of those that are known already. Throws CROSS_OWNER. */
+/**
+ * The replica set of keys that must have one: `before`, that of those that are known already.
+ * Throws CROSS_OWNER.
+ */
 export function joinSets(
   before: ReplicaSet | undefined,
   keys: readonly Uint8Array[],
@@ -31,8 +35,8 @@ export function joinSets(
 }
 
 /**
- * Runs a transaction on this node, a replica of all of its keys. `deadline`: when it must have an answer, in ms of
- * Runtime.monotonic(). Throws QuorumFailure.
+ * Runs a transaction on this node, a replica of all of its keys. `deadline`: when it must have an
+ * answer, in ms of Runtime.monotonic(). Throws QuorumFailure.
  */
 export async function runTransaction(
   context: RingContext,
@@ -69,7 +73,10 @@ export async function runTransaction(
   return result;
 }
 
-/** Versions of watched keys as they go to other members: those of the last release know of a missing key only that it is missing. */
+/**
+ * Versions of watched keys as they go to other members: those of the last release know of a missing
+ * key only that it is missing.
+ */
 export function versionsFor(
   port: Pick<RingPort, "hasOlderMembers">,
   versions: readonly string[],

@@ -1,4 +1,5 @@
-// What may be sent to a Dynomite node: it closes the connection at a command that it does not know, or not in that form.
+// What may be sent to a Dynomite node: it closes the connection at a command that it does not know,
+// or not in that form.
 
 import { latin1 } from "../../base/latin1.ts";
 import type { CommandTable, KeyspaceCommand } from "../commands/local-commands.ts";
@@ -9,10 +10,16 @@ import { memberName } from "../placement/member.ts";
 /** What a buffer of Dynomite keeps for itself, and a key leaves free, in bytes. */
 const BUFFER_OVERHEAD_BYTES = 65;
 
-/** Longest key, in bytes, that Dynomite nodes take whose buffers have `mbufBytes`: a key must fit one of them. */
+/**
+ * Longest key, in bytes, that Dynomite nodes take whose buffers have `mbufBytes`: a key must fit
+ * one of them.
+ */
 export const maxDnodeKeyBytes = (mbufBytes: number): number => mbufBytes - BUFFER_OVERHEAD_BYTES;
 
-/** Throws RingletError VERSION_1_PEER for a command that `peer`, a Dynomite node, would close its connection at. */
+/**
+ * Throws RingletError VERSION_1_PEER for a command that `peer`, a Dynomite node, would close its
+ * connection at.
+ */
 export function requireTakenByDynomite(
   peer: Member,
   commands: CommandTable,

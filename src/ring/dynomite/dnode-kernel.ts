@@ -1,6 +1,6 @@
 /**
- * Version 1 connections in the clear, as far as the kernel does their work: it makes requests for Dynomite nodes and counts their
- * answers, and answers simple requests of peers, many at a time.
+ * Version 1 connections in the clear, as far as the kernel does their work: it makes requests for
+ * Dynomite nodes and counts their answers, and answers simple requests of peers, many at a time.
  */
 
 import type { Runtime } from "../../base/runtime.ts";

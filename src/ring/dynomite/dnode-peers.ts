@@ -1,5 +1,5 @@
-// Peers that speak framing version 1 alone, Dynomite nodes: what this node does for those that dial it, and what becomes of
-// members that it has dialled.
+// Peers that speak framing version 1 alone, Dynomite nodes: what this node does for those that dial
+// it, and what becomes of members that it has dialled.
 
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -27,13 +27,19 @@ import type { DnodeKernel } from "./dnode-kernel.ts";
 import type { Gossip } from "./gossip.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 
-/** Runs a command of a version 1 peer: the reply in RESP 2. `isForwarded`: the other racks here are to get what it writes. */
+/**
+ * Runs a command of a version 1 peer: the reply in RESP 2. `isForwarded`: the other racks here are
+ * to get what it writes.
+ */
 export type PeerCommandHandler = (
   args: readonly Uint8Array[],
   isForwarded: boolean,
 ) => Uint8Array | Promise<Uint8Array>;
 
-/** Runs a request of a version 1 peer in the memcached text protocol: the reply, nothing where the peer wants none. */
+/**
+ * Runs a request of a version 1 peer in the memcached text protocol: the reply, nothing where the
+ * peer wants none.
+ */
 export type PeerItemHandler = (
   request: Uint8Array,
   isForwarded: boolean,
@@ -43,14 +49,20 @@ export type PeerItemHandler = (
 export interface PeerRequestHandlers {
   onPeerCommand: PeerCommandHandler | undefined;
   onPeerItem: PeerItemHandler | undefined;
-  /** Has the server that has all the data run any of them, in the protocol of that; undefined: there is none. */
+  /**
+   * Has the server that has all the data run any of them, in the protocol of that; undefined: there
+   * is none.
+   */
   onPassedRequest: ((request: Uint8Array) => Promise<Uint8Array>) | undefined;
 }
 
 export interface DnodeParts {
   readonly codec: Codec;
   readonly settings: Settings;
-  /** The cluster secret; a peer of version 1 cannot prove that it knows it, and is served where there is one only if it encrypts. */
+  /**
+   * The cluster secret; a peer of version 1 cannot prove that it knows it, and is served where
+   * there is one only if it encrypts.
+   */
   readonly secret: string | undefined;
   /** What decrypts connections of such peers; undefined: those that are encrypted are closed. */
   readonly security: PeerSecurity | undefined;

@@ -1,5 +1,6 @@
-// Repair of replicas that a read has found to differ where a Dynomite node is among them. It has no stamps, so it is repaired
-// only to a value that a majority of the configured replicas holds, and only while it holds what it was seen to hold.
+// Repair of replicas that a read has found to differ where a Dynomite node is among them. It has no
+// stamps, so it is repaired only to a value that a majority of the configured replicas holds, and
+// only while it holds what it was seen to hold.
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { DynomiteFacts } from "../../store/commands/other-engines.ts";
@@ -16,13 +17,16 @@ export interface DnodeRepairParts {
   ask(member: Member, command: ReplicaCommand): Promise<Uint8Array>;
   /** Gives a Dynomite node a command. */
   send(member: Member, args: readonly Uint8Array[], deadline: number): Promise<Uint8Array>;
-  /** Runs a write in this node's own copy alone, no other write of its key in between, where `isStill` says so then. */
+  /**
+   * Runs a write in this node's own copy alone, no other write of its key in between, where
+   * `isStill` says so then.
+   */
   adopt(command: ReplicaCommand, isStill: () => Promise<boolean>): Promise<void>;
 }
 
 /**
- * How long after a read has found replicas to differ they are looked at again, in ms: what is on its way has arrived then. Only
- * those that hold the same as before are repaired.
+ * How long after a read has found replicas to differ they are looked at again, in ms: what is on
+ * its way has arrived then. Only those that hold the same as before are repaired.
  */
 const SETTLED_MS = 1000;
 /** Keys that wait for that look; what is found beyond them is left to a later read. */
@@ -31,17 +35,25 @@ const MAX_LOOKS = 1024;
 /** What one replica has answered to a read; undefined: nothing, or an error. */
 type Held = string | undefined;
 
-/** What a replica holds, as the text that a script compares and sets: "v" and the value, or "n" for none. */
+/**
+ * What a replica holds, as the text that a script compares and sets: "v" and the value, or "n" for
+ * none.
+ */
 const NONE = "n";
 
-/** What brings a replica to the value that the others have: a fact of the read that has found it. */
+/**
+ * What brings a replica to the value that the others have: a fact of the read that has found it.
+ */
 type Repair = NonNullable<DynomiteFacts["repair"]>;
 
 /** The words of one of the two commands. */
 const wordsOf = (command: string, expires: boolean): string[] =>
   command.replace(/ \[(.*)\]/, expires ? " $1" : "").split(" ");
 
-/** What stands for something in them, in a script: ARGV has what is held as it was seen, what is to be held, the time to live, and `arg`. */
+/**
+ * What stands for something in them, in a script: ARGV has what is held as it was seen, what is to
+ * be held, the time to live, and `arg`.
+ */
 const IN_SCRIPT: Readonly<Record<string, string>> = {
   key: "KEYS[1]",
   value: "value",
@@ -53,7 +65,10 @@ function call(words: readonly string[]): string {
   return `redis.call(${words.map((word) => IN_SCRIPT[word] ?? `'${word}'`).join(", ")})`;
 }
 
-/** Repairs a server that still holds what it was seen to hold. A reply of 0 or 1 says whether there is something. */
+/**
+ * Repairs a server that still holds what it was seen to hold. A reply of 0 or 1 says whether there
+ * is something.
+ */
 export function repairScript(read: string, { set, unset }: Repair): string {
   return `local held = redis.call('${read.toUpperCase()}', KEYS[1], unpack(ARGV, 4))
 if held == 0 then held = false end
@@ -82,7 +97,10 @@ export class DnodeRepair {
     this.#parts = parts;
   }
 
-  /** Looks, when all replicas have answered a read, whether they differ. `replies` is in the order of `members`. */
+  /**
+   * Looks, when all replicas have answered a read, whether they differ. `replies` is in the order
+   * of `members`.
+   */
   consider(
     command: ReplicaCommand,
     members: readonly Member[],
@@ -158,7 +176,8 @@ export class DnodeRepair {
       await send(member, args, command.deadline);
       return;
     }
-    // Members of our kind have stamps, and settle it among themselves; one that is alone among Dynomite nodes cannot.
+    // Members of our kind have stamps, and settle it among themselves; one that is alone among
+    // Dynomite nodes cannot.
     const isAlone = [...seen.keys()].every((other) => other === member || isDynomite(other));
     if (member !== context.port.topology.self || !isAlone) return;
     const value = wanted === NONE ? NOTHING : fromLatin1(wanted.slice(1));

@@ -1,6 +1,6 @@
-// Commands on keys that a Dynomite node holds a replica of. It gets the client's command, as Dynomite would send it, and
-// its reply counts towards the quorum; nodes of ours get what the command has changed, with its stamp. A quorum has answered
-// when so many replies are the same.
+// Commands on keys that a Dynomite node holds a replica of. It gets the client's command, as
+// Dynomite would send it, and its reply counts towards the quorum; nodes of ours get what the
+// command has changed, with its stamp. A quorum has answered when so many replies are the same.
 
 import { RingletError } from "../../base/errors.ts";
 import { isBlind, isRemoval } from "../commands/blind-writes.ts";
@@ -41,7 +41,10 @@ export class DnodeReplicas implements DynomiteReplicas {
     });
   }
 
-  /** Whether a member holds a replica that is known to be a Dynomite node, up or down; for a read, in this datacenter. */
+  /**
+   * Whether a member holds a replica that is known to be a Dynomite node, up or down; for a read,
+   * in this datacenter.
+   */
   concerns({ local, remote }: ReplicaSet, writes: boolean): boolean {
     return (writes ? [...local, ...remote.flat()] : local).some((member) =>
       this.#isDynomite(member),
@@ -54,7 +57,10 @@ export class DnodeReplicas implements DynomiteReplicas {
     return local.some((member) => !this.#isDynomite(member) && port.isUp(member));
   }
 
-  /** Throws RingletError VERSION_1_PEER, with the reason, for a command that such replicas cannot be given. */
+  /**
+   * Throws RingletError VERSION_1_PEER, with the reason, for a command that such replicas cannot be
+   * given.
+   */
   require({ args, keys, set, options }: ReplicaCommand): void {
     const peer = [...set.local, ...set.remote.flat()].find((member) => this.#isDynomite(member))!;
     if (options.database !== 0) throw notWithDnode("there is only database 0");
@@ -107,7 +113,10 @@ export class DnodeReplicas implements DynomiteReplicas {
     return inProtocol(await agreed(command, asked, need), command);
   }
 
-  /** Sends a write to all other replicas: what those of this datacenter answer, this node's own reply first. */
+  /**
+   * Sends a write to all other replicas: what those of this datacenter answer, this node's own
+   * reply first.
+   */
   #sendAll(
     command: ReplicaCommand,
     ours: readonly Member[],
@@ -122,7 +131,10 @@ export class DnodeReplicas implements DynomiteReplicas {
     return asked;
   }
 
-  /** Throws QuorumFailure when fewer replicas can be reached than the level needs; returns how many that are. */
+  /**
+   * Throws QuorumFailure when fewer replicas can be reached than the level needs; returns how many
+   * that are.
+   */
   #requireReach({ set, options }: ReplicaCommand): number {
     const { port } = this.#context;
     const { local } = set;
@@ -177,8 +189,9 @@ export class DnodeReplicas implements DynomiteReplicas {
   }
 
   /**
-   * Gives what a command has changed to other replicas of ours: each resolves to the command's reply when that has it. Where one
-   * holds something newer, a blind write is run once more, so that all get it with a newer stamp.
+   * Gives what a command has changed to other replicas of ours: each resolves to the command's
+   * reply when that has it. Where one holds something newer, a blind write is run once more, so
+   * that all get it with a newer stamp.
    */
   #give(members: readonly Member[], own: Run<Uint8Array>, command: ReplicaCommand) {
     const { found, args } = command;
@@ -233,11 +246,15 @@ export class DnodeReplicas implements DynomiteReplicas {
     });
   }
 
-  /** Sends a write to one node of each other datacenter, which gives it to the other racks there; nobody waits for that. */
+  /**
+   * Sends a write to one node of each other datacenter, which gives it to the other racks there;
+   * nobody waits for that.
+   */
   #spread(command: ReplicaCommand, own: Run<Uint8Array> | undefined): void {
     for (const replicas of command.set.remote) {
       const reached = replicas.filter((member) => this.#isReached(member));
-      // One of Dynomite gives it to all racks that it has dialled; one of ours only to those that are ours.
+      // One of Dynomite gives it to all racks that it has dialled; one of ours only to those that
+      // are ours.
       const ofC = reached.filter((member) => this.#isDynomite(member));
       const isMixed = ofC.length < reached.length && own !== undefined;
       const { port } = this.#context;
@@ -273,7 +290,10 @@ export class DnodeReplicas implements DynomiteReplicas {
     }
   }
 
-  /** Has the first of some Dynomite nodes that takes a write spread it; what one may have run, another gets where that is harmless. */
+  /**
+   * Has the first of some Dynomite nodes that takes a write spread it; what one may have run,
+   * another gets where that is harmless.
+   */
   async #forward(members: readonly Member[], command: ReplicaCommand): Promise<void> {
     const { found, args } = command;
     for (const member of members) {

@@ -1,4 +1,5 @@
-// Replies of the replicas of a key that a Dynomite node is among: compared as it does, since they have no stamps there.
+// Replies of the replicas of a key that a Dynomite node is among: compared as it does, since they
+// have no stamps there.
 
 import { concat } from "../../codec/concat.ts";
 import type { ReplicaCommand } from "../commands/own-copy.ts";
@@ -7,8 +8,9 @@ import type { ConsistencyLevel } from "../quorum/levels.ts";
 import { QuorumFailure } from "../quorum/quorum.ts";
 
 /**
- * The first reply that so many replicas give. Where all have answered and no so many agree: at DC_QUORUM the first that came, if enough
- * did answer; where there are only errors, the first of them. Throws QuorumFailure.
+ * The first reply that so many replicas give. Where all have answered and no so many agree: at
+ * DC_QUORUM the first that came, if enough did answer; where there are only errors, the first of
+ * them. Throws QuorumFailure.
  */
 export function agreed(
   { found, options }: ReplicaCommand,

@@ -1,4 +1,7 @@
-/** What a member needs to speak with Dynomite nodes. Runtimes that reach none leave it out, and so do their bundles. */
+/**
+ * What a member needs to speak with Dynomite nodes. Runtimes that reach none leave it out, and so
+ * do their bundles.
+ */
 import type { Codec } from "../../codec/codec.ts";
 import { HubConnections, type MakeHubConnections } from "../../link/dnode/hub-connections.ts";
 import { gossipOf } from "./dnode-gossip.ts";

@@ -1,7 +1,8 @@
 /**
- * Gossip with the Dynomite nodes: what this node tells them of the members, and what it takes from what they tell. They may say
- * where a member of their kind has moved to, and how it is; who is a member, and where its tokens are, is configured. Members of our
- * kind gossip with nobody: their sessions tell.
+ * Gossip with the Dynomite nodes: what this node tells them of the members, and what it takes from
+ * what they tell. They may say where a member of their kind has moved to, and how it is; who is a
+ * member, and where its tokens are, is configured. Members of our kind gossip with nobody: their
+ * sessions tell.
  */
 
 import type { Logger } from "../../base/logger.ts";
@@ -41,7 +42,10 @@ export interface GossipParts {
 /** A member that has not been heard of for so many intervals is told to be down. */
 const SILENT_INTERVALS = 40;
 
-/** How long a member is looked for at one address, in ms: several dials, and the time that one takes to show what it is. */
+/**
+ * How long a member is looked for at one address, in ms: several dials, and the time that one takes
+ * to show what it is.
+ */
 const LOOKED_FOR_MS = 15_000;
 
 /** What has been told of a Dynomite member last. */
@@ -77,7 +81,10 @@ export class Gossip {
     return told && GOSSIP_STATES[told.state as keyof typeof GOSSIP_STATES];
   }
 
-  /** An operator has taken the node out of service, or back: meanwhile it tells nothing, as in Dynomite. */
+  /**
+   * An operator has taken the node out of service, or back: meanwhile it tells nothing, as in
+   * Dynomite.
+   */
   pause(isPaused: boolean): void {
     this.#isPaused = isPaused;
   }
@@ -113,7 +120,8 @@ export class Gossip {
     const [random = 0] = runtime.randomBytes(1);
     const told = this.#isJoining ? linked : linked.slice(random % linked.length).slice(0, 1);
     for (const { member } of told) this.#sendTo(member);
-    // A Dynomite node that has heard of nobody answers nothing, and is not known to be one before it answers.
+    // A Dynomite node that has heard of nobody answers nothing, and is not known to be one before
+    // it answers.
     for (const { member } of peers.all) if (!peers.isReached(member)) this.#sendTo(member);
   }
 
@@ -141,8 +149,8 @@ export class Gossip {
   }
 
   /**
-   * A member that cannot be reached where it was is looked for where gossip says that it is and, as what is told may be wrong, in turn
-   * where it was configured to be.
+   * A member that cannot be reached where it was is looked for where gossip says that it is and, as
+   * what is told may be wrong, in turn where it was configured to be.
    */
   #move(member: Member): void {
     const { peers, runtime, log, moved } = this.#parts;
@@ -169,7 +177,10 @@ export class Gossip {
     if (text !== undefined) send(text, member);
   }
 
-  /** All other members that can be told of. Which come first changes from time to time: there may not be room for all. */
+  /**
+   * All other members that can be told of. Which come first changes from time to time: there may
+   * not be room for all.
+   */
   #others(): GossipRecord[] {
     const { peers, runtime } = this.#parts;
     const others = peers.all.flatMap((peer) => this.#recordOf(peer) ?? []);
@@ -191,7 +202,10 @@ export class Gossip {
     );
   }
 
-  /** Undefined for a member whose address a Dynomite node would take for another one than it knows: it compares numbers. */
+  /**
+   * Undefined for a member whose address a Dynomite node would take for another one than it knows:
+   * it compares numbers.
+   */
   #recordOf({ member, session, isDynomite }: Peer): GossipRecord | undefined {
     const told = isDynomite || session === undefined ? this.#told.get(member) : undefined;
     const { host } = told ?? member.address;

@@ -1,10 +1,12 @@
 /**
- * Heartbeats of members that speak dnode: frames of gossip with the sender's address as `host:port`, as the nodes of dynomite-engine send
- * them. They show that a member lives, and GOSSIP_SHUTDOWN that it goes. Such a node takes only those for alive that it hears, too: so each
- * heartbeat is answered with one. Dynomite itself sends none, and would crash if a GOSSIP_SYN with an address came: so nobody is sent one who
- * has not begun, and then in a type that it passes over.
+ * Heartbeats of members that speak dnode: frames of gossip with the sender's address as
+ * `host:port`, as the nodes of dynomite-engine send them. They show that a member lives, and
+ * GOSSIP_SHUTDOWN that it goes. Such a node takes only those for alive that it hears, too: so each
+ * heartbeat is answered with one. Dynomite itself sends none, and would crash if a GOSSIP_SYN with
+ * an address came: so nobody is sent one who has not begun, and then in a type that it passes over.
  *
- * Such a node also takes a REQ for that of a client, and has all racks run it: it gets REQ_FORWARD in its place.
+ * Such a node also takes a REQ for that of a client, and has all racks run it: it gets REQ_FORWARD
+ * in its place.
  */
 import { formatHostPort, type HostPort, isAnywhere, parseHostPort } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -86,7 +88,10 @@ export class Heartbeats {
     return this.#heard.has(member);
   }
 
-  /** What is known of a member by its heartbeats; undefined: there are none, or its session tells more. */
+  /**
+   * What is known of a member by its heartbeats; undefined: there are none, or its session tells
+   * more.
+   */
   find(member: Member): Finding | undefined {
     const heard = this.#heard.get(member);
     if (heard === undefined || this.#parts.peers.isUp(member)) return undefined;

@@ -1,5 +1,6 @@
-// Commands of Dynomite's clients that the server behind a node runs as they came. The other nodes cannot be told what such a command changes as
-// a value with a stamp, or the command is about the server itself.
+// Commands of Dynomite's clients that the server behind a node runs as they came. The other nodes
+// cannot be told what such a command changes as a value with a stamp, or the command is about the
+// server itself.
 
 import { COMMANDS_ABOUT_SERVERS } from "../../base/generated/commands.ts";
 import { latin1 } from "../../base/latin1.ts";

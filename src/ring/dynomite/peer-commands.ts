@@ -1,11 +1,13 @@
-// Commands of version 1 peers: a Dynomite node sends what its client has sent, and this node does what Dynomite would do with it.
+// Commands of version 1 peers: a Dynomite node sends what its client has sent, and this node does
+// what Dynomite would do with it.
 //
-// REQ: this node alone runs it, since the peer asks the other replicas itself. What it writes gets its stamp here.
-// REQ_FORWARD: the peer is in another datacenter, and sends it to no other node of this one: what it writes goes on to the other
-// racks, and to no other datacenter.
+// REQ: this node alone runs it, since the peer asks the other replicas itself. What it writes gets
+// its stamp here. REQ_FORWARD: the peer is in another datacenter, and sends it to no other node of
+// this one: what it writes goes on to the other racks, and to no other datacenter.
 //
-// Commands with no rule here (passed-on-commands.ts) go to a server behind this node as they came. What they change of the keys that they
-// name gets its stamp at once: found later, it would be newer than what has been written since.
+// Commands with no rule here (passed-on-commands.ts) go to a server behind this node as they came.
+// What they change of the keys that they name gets its stamp at once: found later, it would be
+// newer than what has been written since.
 
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -29,7 +31,10 @@ import { REQUEST_KIND } from "../ring-api.ts";
 import type { ServerKeys } from "../server-interfaces.ts";
 import { passedOnCommand } from "./passed-on-commands.ts";
 
-/** What commands of version 1 peers work with: they know one database, and count their quorums themselves. */
+/**
+ * What commands of version 1 peers work with: they know one database, and count their quorums
+ * themselves.
+ */
 const OPTIONS: RequestOptions = {
   database: 0,
   protocol: 2,
@@ -38,7 +43,10 @@ const OPTIONS: RequestOptions = {
   isOfDatacenter: true,
 };
 
-/** The copy of the keys that this node keeps, and how a server behind it, if there is one, runs what has no rule here. */
+/**
+ * The copy of the keys that this node keeps, and how a server behind it, if there is one, runs what
+ * has no rule here.
+ */
 export interface PeerCopy {
   readonly own: OwnCopy;
   readonly runUnmodified: ServerKeys["runUnmodified"] | undefined;
@@ -49,7 +57,10 @@ export class PeerCommands {
   readonly #executor: Executor;
   readonly #copy: PeerCopy;
   readonly #runPart: (command: ReplicaCommand) => Promise<Uint8Array>;
-  /** A server's connections have no order among each other, and a write that looks at what is there takes longer than one that does not. */
+  /**
+   * A server's connections have no order among each other, and a write that looks at what is there
+   * takes longer than one that does not.
+   */
   readonly #order = new KeyOrder();
   readonly #start: StartGate;
 
@@ -79,8 +90,9 @@ export class PeerCommands {
   }
 
   /**
-   * The reply in RESP 2, an error where it failed. `args` must not change later. Right after the start, what this node cannot do yet
-   * waits a little: the peer sends it once, and would not have it run later.
+   * The reply in RESP 2, an error where it failed. `args` must not change later. Right after the
+   * start, what this node cannot do yet waits a little: the peer sends it once, and would not have
+   * it run later.
    */
   run(args: readonly Uint8Array[], isForwarded: boolean): Uint8Array | Promise<Uint8Array> {
     const { commands } = this.#context;
@@ -114,7 +126,10 @@ export class PeerCommands {
     return ran.then(({ result }) => result).catch(storageRefused);
   }
 
-  /** Whether a command is about the servers of the ring (FLUSHALL, PUBLISH …), which peers ask nothing of. */
+  /**
+   * Whether a command is about the servers of the ring (FLUSHALL, PUBLISH …), which peers ask
+   * nothing of.
+   */
   #isOfClients({ command, reads }: KeyspaceCommand, args: readonly Uint8Array[]): boolean {
     // Peers may ask about all keys of the server (DBSIZE).
     const isAboutAll = reads && command.ring?.overAll === true;
@@ -147,8 +162,8 @@ export class PeerCommands {
   }
 
   /**
-   * Has the servers behind all nodes run a command of a client: the reply of the one here, or where that does not run it, of another one. Others
-   * may be gone.
+   * Has the servers behind all nodes run a command of a client: the reply of the one here, or where
+   * that does not run it, of another one. Others may be gone.
    */
   async runEverywhere(args: readonly Uint8Array[]): Promise<Uint8Array> {
     const { port } = this.#context;
@@ -165,7 +180,10 @@ export class PeerCommands {
     return replies.find((one) => !isError(one)) ?? reply;
   }
 
-  /** Has the other replicas of this datacenter run a command of a peer, each by itself; nobody waits for that. */
+  /**
+   * Has the other replicas of this datacenter run a command of a peer, each by itself; nobody waits
+   * for that.
+   */
   #passOn(key: Uint8Array, args: readonly Uint8Array[]): void {
     const { port } = this.#context;
     const { local } = port.replicasOf(key);
@@ -232,7 +250,10 @@ export class PeerCommands {
     return groups;
   }
 
-  /** What a node that lacks its data must not do: answer reads, and write what depends on what should be there. */
+  /**
+   * What a node that lacks its data must not do: answer reads, and write what depends on what
+   * should be there.
+   */
   #refusal(found: KeyspaceCommand, args: readonly Uint8Array[]): Uint8Array | undefined {
     if (!this.#context.port.isFenced) return undefined;
     if (found.writes && (isBlind(found, args) || isRemoval(found))) return undefined;
@@ -267,7 +288,10 @@ const COPIES_FIRST = errorReply(
 /** Characters of a command's name that an error repeats. */
 const MAX_NAME_BYTES = 64;
 
-/** What runs or keeps scripts: Dynomite nodes keep their metadata with these if read_repairs_enabled is set. */
+/**
+ * What runs or keeps scripts: Dynomite nodes keep their metadata with these if read_repairs_enabled
+ * is set.
+ */
 const SCRIPTS: ReadonlySet<string> = new Set(
   [...commands.filter(runsScripts), ...scriptCommands].map(({ name }) => name),
 );

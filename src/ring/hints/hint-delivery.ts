@@ -1,6 +1,7 @@
 /**
- * Brings hints to their members, one batch after the other for each: the next goes when the one before is acknowledged, no faster than the
- * rate that is set, and at a fraction of that while clients wait for other members.
+ * Brings hints to their members, one batch after the other for each: the next goes when the one
+ * before is acknowledged, no faster than the rate that is set, and at a fraction of that while
+ * clients wait for other members.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -17,7 +18,10 @@ export interface HintDeliveryParts {
   isBusy(): boolean;
   /** Bytes that one member is sent in a second, at most. */
   bytesPerSecond(): number;
-  /** Resolves when the member has applied the frames, or holds newer ones; rejects with RingletError. */
+  /**
+   * Resolves when the member has applied the frames, or holds newer ones; rejects with
+   * RingletError.
+   */
   send(link: number, parts: readonly Uint8Array[]): Promise<unknown>;
   /** All that there was for a member is delivered. */
   delivered(link: number, hints: number): void;
@@ -25,7 +29,9 @@ export interface HintDeliveryParts {
 
 /** Bytes of a batch, about: what is applied at a time, while clients of that member wait. */
 const BATCH_BYTES = 256 * 1024;
-/** While clients wait for other members, so many times as long as a batch has taken none is sent. */
+/**
+ * While clients wait for other members, so many times as long as a batch has taken none is sent.
+ */
 const BUSY_REST = 3;
 /** How far a member may be ahead of its rate before it waits, in ms: timers are no finer. */
 const RATE_SLACK_MS = 5;

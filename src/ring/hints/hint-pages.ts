@@ -1,5 +1,6 @@
 /**
- * How hints lie in a Persistence: pages of frames, in the order in which they were written, for each member and each range of the ring.
+ * How hints lie in a Persistence: pages of frames, in the order in which they were written, for
+ * each member and each range of the ring.
  *
  *   key     0 u8 AREA.hints   1 the member, UTF-8, ended by 0   then 16 bytes: last position of the range, u64 number of the page
  *   value   0 u32 hints   4 u32 checksum of the key and all else, 0 for none   8 f64 when the first was written, ms since the epoch   16 u64 oldest stamp   24 frames
@@ -77,7 +78,10 @@ export function sealHints(key: Uint8Array, page: Uint8Array): void {
   viewOf(page).setUint32(SUM_AT, sumOf(key, page), true);
 }
 
-/** Whether a page is as it was written, and where. A release that knew of no checksums has written none. */
+/**
+ * Whether a page is as it was written, and where. A release that knew of no checksums has written
+ * none.
+ */
 export function areSound(key: Uint8Array, page: Uint8Array): boolean {
   if (page.length < HINT_HEAD_BYTES) return false;
   const sum = viewOf(page).getUint32(SUM_AT, true);

@@ -1,9 +1,10 @@
 /**
- * The hints that a node keeps for other members, in pages of its Persistence, within bounds of bytes and age. What they do not admit, and
- * what a disk does not take, is dropped: its member copies that instead, and whoever asks is told how much it was and why.
+ * The hints that a node keeps for other members, in pages of its Persistence, within bounds of
+ * bytes and age. What they do not admit, and what a disk does not take, is dropped: its member
+ * copies that instead, and whoever asks is told how much it was and why.
  *
- * A hint lies in memory until its page is full or save() is called. So a process that is killed may lose the last ones: whom it kept them
- * for copies what it has written since it was last there.
+ * A hint lies in memory until its page is full or save() is called. So a process that is killed may
+ * lose the last ones: whom it kept them for copies what it has written since it was last there.
  */
 import type { Change, Persistence } from "../../store/persistence.ts";
 import { newOwner, type Owner, type Page, type Range } from "./hint-owner.ts";
@@ -135,7 +136,10 @@ export class HintStore {
     }
   }
 
-  /** Deletes a damaged page. Its member must copy what it said, of which nothing is known; where even that is damaged whose it was, all must. */
+  /**
+   * Deletes a damaged page. Its member must copy what it said, of which nothing is known; where
+   * even that is damaged whose it was, all must.
+   */
   async #discard(key: Uint8Array, owner: Owner | undefined): Promise<void> {
     this.dropped.disk++;
     for (const [link, each] of this.#owners.entries()) {
@@ -145,8 +149,8 @@ export class HintStore {
   }
 
   /**
-   * Keeps the frame in `length` bytes of `source` from `at` on, which are copied, for a member; `stampMs`: the time in its stamp. Where
-   * there is no room for it, the member is said to lack it.
+   * Keeps the frame in `length` bytes of `source` from `at` on, which are copied, for a member;
+   * `stampMs`: the time in its stamp. Where there is no room for it, the member is said to lack it.
    */
   add(
     link: number,
@@ -208,7 +212,10 @@ export class HintStore {
     return BigInt(pages.reduce((least, page) => Math.min(least, page.oldestMs), Infinity)) << 16n;
   }
 
-  /** The next hints for a member, of one range, about `bytes`; undefined: there are none. Rejects with RingletError DISK_FAILED. */
+  /**
+   * The next hints for a member, of one range, about `bytes`; undefined: there are none. Rejects
+   * with RingletError DISK_FAILED.
+   */
   async next(link: number, bytes: number): Promise<HintBatch | undefined> {
     const owner = this.#owners[link]!;
     const range = [...owner.ranges.values()].find(({ pages }) => pages.length !== 0);
@@ -249,8 +256,8 @@ export class HintStore {
   }
 
   /**
-   * Its member has acknowledged a batch: it is deleted, and nobody waits for that. What a disk has not deleted when the process ends is
-   * delivered again by the next one.
+   * Its member has acknowledged a batch: it is deleted, and nobody waits for that. What a disk has
+   * not deleted when the process ends is delivered again by the next one.
    */
   deliver({ link, range, pages }: HintBatch): void {
     const owner = this.#owners[link]!;

@@ -1,6 +1,7 @@
 /**
- * Hinted handoff: what cannot be sent to a member now is kept here, in the frames that it would have got, and brought to it when it takes
- * requests again. It is deleted when the member has acknowledged it. A hint is never an acknowledgement of its write.
+ * Hinted handoff: what cannot be sent to a member now is kept here, in the frames that it would
+ * have got, and brought to it when it takes requests again. It is deleted when the member has
+ * acknowledged it. A hint is never an acknowledgement of its write.
  */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -100,7 +101,10 @@ export class Hints implements HintsView {
     return { kept, delivered, dropped };
   }
 
-  /** A session with a member is over, and the kernel's link with it: what is written for the member from now on is kept. */
+  /**
+   * A session with a member is over, and the kernel's link with it: what is written for the member
+   * from now on is kept.
+   */
   closed({ member, state }: Peer): void {
     const { store, placement } = this.#parts;
     const isNear = member.datacenter === placement.topology.self.datacenter;
@@ -109,7 +113,10 @@ export class Hints implements HintsView {
     this.#kept.set(member.index, { epoch: state.epoch, stamp: store.newestStamp });
   }
 
-  /** Since when a member has lacked nothing of this node but what is kept for it; undefined: it must copy. */
+  /**
+   * Since when a member has lacked nothing of this node but what is kept for it; undefined: it must
+   * copy.
+   */
   hintsSince(link: number): HintsSince | undefined {
     return this.#kept.get(link);
   }
@@ -144,7 +151,10 @@ export class Hints implements HintsView {
     kernel.hintsTaken();
   }
 
-  /** Keeps a WRITE or BATCH of the host for a member; false: it has a session, and must be told to copy what the frame is about. */
+  /**
+   * Keeps a WRITE or BATCH of the host for a member; false: it has a session, and must be told to
+   * copy what the frame is about.
+   */
   keep(link: number, frame: Uint8Array): boolean {
     const { placement, peers } = this.#parts;
     const peer = peers.of(link);

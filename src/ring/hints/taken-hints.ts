@@ -1,4 +1,7 @@
-/** Applies the hints that another member has kept for this one: rows of WRITE and BATCH frames, by stamp, as the kernel applies copies. */
+/**
+ * Applies the hints that another member has kept for this one: rows of WRITE and BATCH frames, by
+ * stamp, as the kernel applies copies.
+ */
 import { RingletError } from "../../base/errors.ts";
 import { concat } from "../../codec/concat.ts";
 import { decodeBatch, FRAME, FRAME_BYTES, FRAME_FLAG, frameHead } from "../../link/frame.ts";
@@ -25,9 +28,10 @@ export class TakenHints {
   }
 
   /**
-   * Applies whole frames: afterwards this node holds each record, or a newer one, or has noted that it refused it for its stamp. Throws
-   * RingletError BAD_HINTS for what is no row of frames, OutOfMemory where there is no room: what comes before is applied then. The answer to
-   * who sent them.
+   * Applies whole frames: afterwards this node holds each record, or a newer one, or has noted that
+   * it refused it for its stamp. Throws RingletError BAD_HINTS for what is no row of frames,
+   * OutOfMemory where there is no room: what comes before is applied then. The answer to who sent
+   * them.
    */
   apply(frames: Uint8Array): Uint8Array {
     const { writes, spread } = sortOut(frames);
@@ -40,8 +44,9 @@ export class TakenHints {
 }
 
 /**
- * `writes`: the frames with the writes of each BATCH in its place, since the kernel applies no others without a link; what is no row of
- * frames stays as it is. `spread`: those that are to be sent on.
+ * `writes`: the frames with the writes of each BATCH in its place, since the kernel applies no
+ * others without a link; what is no row of frames stays as it is. `spread`: those that are to be
+ * sent on.
  */
 function sortOut(frames: Uint8Array): {
   readonly writes: Uint8Array;

@@ -1,9 +1,15 @@
-/** Who a peer is where members have joined or left: by what both sides know of the topology, the newest of it. */
+/**
+ * Who a peer is where members have joined or left: by what both sides know of the topology, the
+ * newest of it.
+ */
 import type { HelloFacts } from "../../link/link.ts";
 import type { AgreedMembers } from "../peers/peer-admission.ts";
 import { readDocument, type TopologyDocument } from "./document.ts";
 
-/** `own`: undefined where this node knows of no change; `self`: its id and index. Undefined: neither side knows of one. */
+/**
+ * `own`: undefined where this node knows of no change; `self`: its id and index. Undefined: neither
+ * side knows of one.
+ */
 export function agreedMembers(
   own: TopologyDocument | undefined,
   self: { readonly id: string; readonly index: number },

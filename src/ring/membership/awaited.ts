@@ -1,6 +1,7 @@
 /**
- * The next version of the topology while it waits. All that the deciding member is linked with have told it that they have the one before; what
- * they tell this node may still be on its way. A link that was closed for that would cost requests their answers.
+ * The next version of the topology while it waits. All that the deciding member is linked with have
+ * told it that they have the one before; what they tell this node may still be on its way. A link
+ * that was closed for that would cost requests their answers.
  */
 import type { Runtime } from "../../base/runtime.ts";
 import type { Peers } from "../peers/peers.ts";

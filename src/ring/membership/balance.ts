@@ -1,6 +1,7 @@
 /**
- * Who owns which part of a rack's ring when members come and go: as much of it each, with as little as possible moved. A member that comes
- * gets a part of what each of the others has; what a member had that goes is shared out among the rest.
+ * Who owns which part of a rack's ring when members come and go: as much of it each, with as little
+ * as possible moved. A member that comes gets a part of what each of the others has; what a member
+ * had that goes is shared out among the rest.
  */
 
 /** The positions behind `from` up to `end`. */
@@ -16,8 +17,9 @@ export type Ownership = ReadonlyMap<number, readonly bigint[]>;
 /** Parts of a share by which members may differ: what is less is not worth moving. */
 const SLACK = 200n;
 /**
- * Most members that give a part to a new one. In a larger rack those give that have most, each this part of its share. So members differ by a few
- * percent, and a member has no more tokens than that, however many there are.
+ * Most members that give a part to a new one. In a larger rack those give that have most, each this
+ * part of its share. So members differ by a few percent, and a member has no more tokens than that,
+ * however many there are.
  */
 const GIVERS = 28n;
 
@@ -56,7 +58,8 @@ export function balanced(owned: Ownership, members: readonly number[], last: big
     const member = members.reduce((one, other) => (has.get(other)! < has.get(one)! ? other : one));
     const lacks = fair - has.get(member)!;
     const part = free.shift()!;
-    // Of a large rack a few get what somebody had that goes, about as much each as they would give to a new one.
+    // Of a large rack a few get what somebody had that goes, about as much each as they would give
+    // to a new one.
     const [given, rest] = isLarge
       ? cut(part, lacks > slack ? lacks : slack, slack / 8n)
       : lacks > slack
@@ -96,7 +99,10 @@ export function shareOf(owned: Ownership, member: number, last: bigint): number 
   return Number(parts.reduce((sum, part) => sum + sizeOf(part), 0n)) / Number(last + 1n);
 }
 
-/** The first `size` positions of a part, and the rest; all of it where no more than `slack` would be left. */
+/**
+ * The first `size` positions of a part, and the rest; all of it where no more than `slack` would be
+ * left.
+ */
 function cut(part: Part, size: bigint, slack = 0n): [Part, Part?] {
   if (sizeOf(part) <= size + slack) return [part];
   const end = part.from + size;
@@ -106,7 +112,10 @@ function cut(part: Part, size: bigint, slack = 0n): [Part, Part?] {
   ];
 }
 
-/** All parts of the ring in their order. What lies behind the last end belongs to the owner of the first. */
+/**
+ * All parts of the ring in their order. What lies behind the last end belongs to the owner of the
+ * first.
+ */
 function partsOf(owned: Ownership, last: bigint): Part[] {
   const ends = [...owned]
     .flatMap(([owner, tokens]) => tokens.map((end) => ({ end, owner })))

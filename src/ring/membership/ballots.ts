@@ -1,9 +1,11 @@
 /**
- * How the members agree on the next version of the topology: by one ballot after the other (Paxos), each for one document, among those that own
- * tokens in the present one. More than half of them must take part, so that two operators never change it at once.
+ * How the members agree on the next version of the topology: by one ballot after the other (Paxos),
+ * each for one document, among those that own tokens in the present one. More than half of them
+ * must take part, so that two operators never change it at once.
  *
- * A member that has lost its votes with its process takes no part before it has those of the others: of more than half of them, or of all where
- * more have lost theirs. A vote that it gave before is void for everybody who knows its new process by then.
+ * A member that has lost its votes with its process takes no part before it has those of the
+ * others: of more than half of them, or of all where more have lost theirs. A vote that it gave
+ * before is void for everybody who knows its new process by then.
  */
 import type { TopologyDocument } from "./document.ts";
 
@@ -73,7 +75,10 @@ export class Voter {
     return { isFresh: this.#isFresh, votes: this.#votes };
   }
 
-  /** Promises to take part in nothing below a ballot; undefined: it has promised more, or may not vote. */
+  /**
+   * Promises to take part in nothing below a ballot; undefined: it has promised more, or may not
+   * vote.
+   */
   async promise(version: number, ballot: Ballot): Promise<Votes | undefined> {
     const before = this.#of(version);
     if (this.#isFresh || !isAbove(ballot, before.promised)) return undefined;
@@ -92,7 +97,10 @@ export class Voter {
     return votes;
   }
 
-  /** Takes over what others have voted, `others` being how many there are. Whether it may vote from now on. */
+  /**
+   * Takes over what others have voted, `others` being how many there are. Whether it may vote from
+   * now on.
+   */
   async recover(told: readonly ToldVotes[], others: number): Promise<boolean> {
     const knowing = told.filter(({ isFresh }) => !isFresh).length;
     if (!this.#isFresh || (knowing * 2 <= others && told.length < others)) return !this.#isFresh;
@@ -131,8 +139,8 @@ export interface BallotParts {
 }
 
 /**
- * Has the voters decide on a version: the document, or another one that some have accepted already. Undefined: too few have taken part, and
- * whether it is decided is unknown.
+ * Has the voters decide on a version: the document, or another one that some have accepted already.
+ * Undefined: too few have taken part, and whether it is decided is unknown.
  */
 export async function decide(
   document: TopologyDocument,

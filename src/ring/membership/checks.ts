@@ -1,4 +1,7 @@
-/** Whether a change of the members can begin: all that must hear of it are there, and nothing would be lost that nobody has named. */
+/**
+ * Whether a change of the members can begin: all that must hear of it are there, and nothing would
+ * be lost that nobody has named.
+ */
 import { RingletError } from "../../base/errors.ts";
 import { formatHostPort } from "../../base/host-port.ts";
 import { memberName } from "../placement/member.ts";
@@ -25,7 +28,9 @@ export class ChangeChecks {
     this.#parts = parts;
   }
 
-  /** Resolves when no member holds anything any more that has gone to others, or that takes long. */
+  /**
+   * Resolves when no member holds anything any more that has gone to others, or that takes long.
+   */
   async tidied(): Promise<void> {
     const { runtime, peers } = this.#parts;
     const until = runtime.monotonic() + TIDY_MS;
@@ -35,7 +40,10 @@ export class ChangeChecks {
     while (!isTidy() && runtime.monotonic() < until) await this.#rest();
   }
 
-  /** Throws where a change could not be told to a member, but for those that are down and go, or would not work there. */
+  /**
+   * Throws where a change could not be told to a member, but for those that are down and go, or
+   * would not work there.
+   */
   requireAll(going: readonly Member[] = []): void {
     const { peers, unavailableReason } = this.#parts;
     const why = unavailableReason();
@@ -93,8 +101,9 @@ export class ChangeChecks {
   }
 
   /**
-   * Those of the members that go which may take writes with them that nobody else has: so many replicas of a range are down with them that the rest is
-   * no majority. Throws unless all of them are named.
+   * Those of the members that go which may take writes with them that nobody else has: so many
+   * replicas of a range are down with them that the rest is no majority. Throws unless all of them
+   * are named.
    */
   requireWrites(going: readonly Member[], accepted: readonly string[]): readonly Member[] {
     const { peers, ring } = this.#parts;

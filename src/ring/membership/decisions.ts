@@ -1,4 +1,7 @@
-/** This node's part in deciding on versions of the topology: its votes, and the ballots that it holds, one thing at a time. */
+/**
+ * This node's part in deciding on versions of the topology: its votes, and the ballots that it
+ * holds, one thing at a time.
+ */
 import { digestOf } from "../placement/digest.ts";
 import {
   DECIDED,
@@ -23,7 +26,10 @@ export interface DecisionParts
   take(decided: TopologyDocument): void;
 }
 
-/** The longest wait between two ballots, and how often it is looked at whether it is this one's turn, in ms. */
+/**
+ * The longest wait between two ballots, and how often it is looked at whether it is this one's
+ * turn, in ms.
+ */
 const MAX_REST_MS = 150;
 const TURN_MS = 25;
 
@@ -55,7 +61,10 @@ export class Decisions {
     return this.#voter.told.isFresh;
   }
 
-  /** What this node has voted. Nobody votes any more on a version that it works with: that is decided, and needs no document. */
+  /**
+   * What this node has voted. Nobody votes any more on a version that it works with: that is
+   * decided, and needs no document.
+   */
   get told(): ToldVotes {
     const { isFresh, votes } = this.#voter.told;
     const isDecided =
@@ -74,7 +83,9 @@ export class Decisions {
     }
   }
 
-  /** Has the members decide on the next version; the document that it is. Undefined: too few answer. */
+  /**
+   * Has the members decide on the next version; the document that it is. Undefined: too few answer.
+   */
   async decide(next: TopologyDocument, ballots: number): Promise<TopologyDocument | undefined> {
     const { runtime, ring, document, take } = this.#parts;
     const voters = document().members.filter(({ tokens }) => tokens.length !== 0);
@@ -100,7 +111,10 @@ export class Decisions {
     return undefined;
   }
 
-  /** Gets the votes that this node may have given in an earlier process; whether it may vote from now on. */
+  /**
+   * Gets the votes that this node may have given in an earlier process; whether it may vote from
+   * now on.
+   */
   async recover(): Promise<boolean> {
     const { ask, document, ring } = this.#parts;
     const others = document().members.filter(

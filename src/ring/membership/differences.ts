@@ -1,4 +1,7 @@
-/** What has changed between two versions of the topology: all that members need who have the one before, however many they are. */
+/**
+ * What has changed between two versions of the topology: all that members need who have the one
+ * before, however many they are.
+ */
 import type { DocumentMember, TopologyDocument } from "./document.ts";
 
 export interface Difference {

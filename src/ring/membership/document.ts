@@ -1,8 +1,9 @@
 /**
- * The topology as the members agree on it: a document whose versions form a chain, with one change under way at most. A cluster that is
- * configured by lists has none until its members first change.
+ * The topology as the members agree on it: a document whose versions form a chain, with one change
+ * under way at most. A cluster that is configured by lists has none until its members first change.
  *
- * A change goes through steps, each a version of its own, and members that are one version apart work together:
+ * A change goes through steps, each a version of its own, and members that are one version apart
+ * work together:
  *
  *   waiting     all know who comes, and its process starts; a change without a new member begins with the next step
  *   writing     writes go to the present owners and the next ones
@@ -42,7 +43,10 @@ export interface TopologyChange {
   readonly goes: readonly number[];
   /** Groups that are given up with who goes; left out: none are. */
   readonly lost?: readonly string[] | undefined;
-  /** Members that are down for good, for which no quorum waits: what they alone have acknowledged is given up. By index; left out: none are. */
+  /**
+   * Members that are down for good, for which no quorum waits: what they alone have acknowledged is
+   * given up. By index; left out: none are.
+   */
   readonly givenUp?: readonly number[] | undefined;
   /**
    * How long joining members may take to start, in ms. If omitted, the default for a process that
@@ -50,7 +54,10 @@ export interface TopologyChange {
    * format and must not change.
    */
   readonly patienceMs?: number | undefined;
-  /** By index: the ranges that a member is to have when the change is over; from "reading" on those that it had. Left out: the same. */
+  /**
+   * By index: the ranges that a member is to have when the change is over; from "reading" on those
+   * that it had. Left out: the same.
+   */
   readonly beside: Readonly<Record<string, readonly string[]>>;
 }
 

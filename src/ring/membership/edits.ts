@@ -1,4 +1,7 @@
-/** The steps of a change, its beginning and its end, as documents. All of it throws RingletError RING_BUSY or RING_REFUSED, with what to do. */
+/**
+ * The steps of a change, its beginning and its end, as documents. All of it throws RingletError
+ * RING_BUSY or RING_REFUSED, with what to do.
+ */
 import { RingletError } from "../../base/errors.ts";
 import { placeName } from "../placement/member.ts";
 import { MAX_TOKENS_PER_MEMBER, type Topology } from "../placement/topology.ts";
@@ -23,7 +26,10 @@ const MAX_DOCUMENT_LENGTH = 2_000_000;
 
 export const refused = (message: string): RingletError => new RingletError("RING_REFUSED", message);
 
-/** The document of a cluster whose members have never changed: version 0, the same on all of them but for addresses. */
+/**
+ * The document of a cluster whose members have never changed: version 0, the same on all of them
+ * but for addresses.
+ */
 export function firstDocument(topology: Topology): TopologyDocument {
   const { cluster, hash, hashTag, digest, members } = topology;
   return {
@@ -47,7 +53,10 @@ export function firstDocument(topology: Topology): TopologyDocument {
   };
 }
 
-/** The same for each call, while no member moves to another address: it is looked at many times a second. */
+/**
+ * The same for each call, while no member moves to another address: it is looked at many times a
+ * second.
+ */
 export function firstDocuments(topology: Topology): () => TopologyDocument {
   let addresses: readonly unknown[] = [];
   let document: TopologyDocument | undefined;

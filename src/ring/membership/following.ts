@@ -1,6 +1,7 @@
 /**
- * What counts on members besides the ring: groups whose voters they are. Before a member goes, all others are asked whether something would be lost
- * with it; and a change goes on when nothing counts any more on who goes.
+ * What counts on members besides the ring: groups whose voters they are. Before a member goes, all
+ * others are asked whether something would be lost with it; and a change goes on when nothing
+ * counts any more on who goes.
  */
 import type { TopologyDocument } from "./document.ts";
 
@@ -24,7 +25,10 @@ export interface Following {
 
 export class Followers {
   readonly #all: Following[] = [];
-  /** The places of those that go, which is looked at several times in each tick, and the document that says so. */
+  /**
+   * The places of those that go, which is looked at several times in each tick, and the document
+   * that says so.
+   */
   #going: readonly string[] = [];
   #document: TopologyDocument | undefined;
 

@@ -1,4 +1,7 @@
-/** Lets go of records that this node holds no more: what was deleted meanwhile would be back if their range ever came to it again. */
+/**
+ * Lets go of records that this node holds no more: what was deleted meanwhile would be back if
+ * their range ever came to it again.
+ */
 import type { Runtime } from "../../base/runtime.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";

@@ -7,7 +7,10 @@ import { ringPosition } from "../placement/position.ts";
 import { groupByPlace, type Topology } from "../placement/topology.ts";
 import type { DocumentMember, Step, TopologyDocument } from "./document.ts";
 
-/** `before`: the same cluster as it was; its members stay the same objects, with the addresses that they have. */
+/**
+ * `before`: the same cluster as it was; its members stay the same objects, with the addresses that
+ * they have.
+ */
 export function topologyFrom(
   document: TopologyDocument,
   self: number,
@@ -49,7 +52,10 @@ export function topologyFrom(
   };
 }
 
-/** Whether two documents share the ring out alike: they are steps of one change, between which no owner changes. */
+/**
+ * Whether two documents share the ring out alike: they are steps of one change, between which no
+ * owner changes.
+ */
 export function haveSameOwners(one: TopologyDocument, other: TopologyDocument): boolean {
   const [a, b] = [one.change, other.change];
   return a !== undefined && a.id === b?.id && SHARES[a.step] === SHARES[b.step];
@@ -64,7 +70,10 @@ const SHARES: Readonly<Record<Step, number>> = {
   settling: 2,
 };
 
-/** The ranges that members have beside what is read there, of the racks in which any are others than those. */
+/**
+ * The ranges that members have beside what is read there, of the racks in which any are others than
+ * those.
+ */
 function tokensBeside(
   { change, hash, members }: TopologyDocument,
   byIndex: ReadonlyMap<number, Member>,

@@ -1,4 +1,7 @@
-/** Has a running ring work with another topology: everything that was made of the one before is made anew, and the members stay the same objects. */
+/**
+ * Has a running ring work with another topology: everything that was made of the one before is made
+ * anew, and the members stay the same objects.
+ */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { LinkHub } from "../../link/hub.ts";
@@ -109,7 +112,10 @@ export class Installation {
     hub().setPeers(others.map(({ index, address }) => ({ link: index, address })));
   }
 
-  /** What was deleted while this node was away may have no tombstone any more: nothing that it holds can be relied on. */
+  /**
+   * What was deleted while this node was away may have no tombstone any more: nothing that it holds
+   * can be relied on.
+   */
   #dropEverything(): void {
     const { placement, store, peers, foreign, log } = this.#parts;
     const nobody = { ...placement.topology.self, index: -1 };

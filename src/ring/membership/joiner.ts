@@ -33,7 +33,10 @@ const DIAL_MS = 3000;
 /** How long it waits before it asks again, in ms. */
 const RETRY_MS = 500;
 
-/** Rejects with RingletError CANNOT_JOIN: nobody answers, or this node cannot be a member. While another change is under way it waits. */
+/**
+ * Rejects with RingletError CANNOT_JOIN: nobody answers, or this node cannot be a member. While
+ * another change is under way it waits.
+ */
 export async function joinCluster(parts: JoinerParts): Promise<PersistedTopology> {
   const { runtime, log, members } = parts;
   let heardAt = runtime.monotonic();

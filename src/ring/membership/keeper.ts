@@ -1,9 +1,11 @@
 /**
- * Keeps the topology while the cluster runs: votes on the next document, has the ring work with it when the others do, and has a change go on when
- * all that it concerns are ready for its next step. What it hears of the others, and tells them, goes through messenger.ts.
+ * Keeps the topology while the cluster runs: votes on the next document, has the ring work with it
+ * when the others do, and has a change go on when all that it concerns are ready for its next step.
+ * What it hears of the others, and tells them, goes through messenger.ts.
  *
- * Members work together that are at most one version apart. Whoever is further behind has its session closed, and a new one only when it has
- * heard of the present version: what comes over a session was sent with a topology that this node can answer for.
+ * Members work together that are at most one version apart. Whoever is further behind has its
+ * session closed, and a new one only when it has heard of the present version: what comes over a
+ * session was sent with a topology that this node can answer for.
  */
 import type { Member } from "../placement/topology.ts";
 import { AwaitedDocument } from "./awaited.ts";
@@ -78,7 +80,9 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     return Math.max(this.version, this.#awaited.document?.version ?? 0);
   }
 
-  /** Calls `listener` with each new document, once the ring works with it; returns what ends that. */
+  /**
+   * Calls `listener` with each new document, once the ring works with it; returns what ends that.
+   */
   onChange(listener: (document: TopologyDocument) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -105,7 +109,8 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     this.copies.tick();
     if (runtime.monotonic() < this.#lookAt || this.decisions.isBusy) return;
     this.#lookAt = runtime.monotonic() + LOOK_MS;
-    // One member has the change go on. It asks for each decision once and looks again: another one may have taken over meanwhile.
+    // One member has the change go on. It asks for each decision once and looks again: another one
+    // may have taken over meanwhile.
     if (this.decisions.lacksVotes) void this.#recover();
     else if (this.#steps.isNextDue) this.#go(nextStep);
     else if (this.#steps.isForsaken) this.#go(withoutChange);
@@ -118,7 +123,8 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   async #recover(): Promise<void> {
     if (await this.decisions.alone(() => this.decisions.recover())) return;
     const { runtime, peers } = this.#parts;
-    // Those who do not know the question have no votes either, and no change begins while they are here.
+    // Those who do not know the question have no votes either, and no change begins while they are
+    // here.
     this.#lookAt = runtime.monotonic() + (peers.open.length === 0 ? 1000 : 300);
   }
 
@@ -139,7 +145,10 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     };
   }
 
-  /** Whether this node has done what the present step wants: it holds all that it is to hold, and counts on nobody who goes. */
+  /**
+   * Whether this node has done what the present step wants: it holds all that it is to hold, and
+   * counts on nobody who goes.
+   */
   get isReady(): boolean {
     const { change } = this.document;
     const goes = change?.goes.includes(this.#parts.ring.topology.self.index) === true;
@@ -148,8 +157,8 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   }
 
   /**
-   * This node, which goes, has no clients any more. Resolves when the others send it nothing: until then a write may need it. After some time it resolves
-   * all the same.
+   * This node, which goes, has no clients any more. Resolves when the others send it nothing: until
+   * then a write may need it. After some time it resolves all the same.
    */
   async letGo(): Promise<void> {
     const { runtime, peers } = this.#parts;
@@ -166,7 +175,10 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     return this.#isOut;
   }
 
-  /** It works with no newer topology than the one that it was in: in that it has a place, and the ring needs one for itself. */
+  /**
+   * It works with no newer topology than the one that it was in: in that it has a place, and the
+   * ring needs one for itself.
+   */
   #leave(document: TopologyDocument): void {
     if (this.#isOut) return;
     this.#isOut = true;
@@ -219,7 +231,10 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     return this.messenger.ask(index, message);
   }
 
-  /** Works with a document from now on, if it is newer than the present one; `mayWait`: or as soon as the links are ready for it. */
+  /**
+   * Works with a document from now on, if it is newer than the present one; `mayWait`: or as soon
+   * as the links are ready for it.
+   */
   take(document: TopologyDocument | undefined, mayWait = true): void {
     const { install, log, peers, persistence, ring, runtime } = this.#parts;
     if (document === undefined || document.version <= this.version) return;
@@ -227,7 +242,8 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
       this.#leave(document);
       return;
     }
-    // With the next version, links are closed over which the present one has not come: requests on them would fail.
+    // With the next version, links are closed over which the present one has not come: requests on
+    // them would fail.
     if (mayWait && this.#awaited.holds(document, this.version)) return;
     this.#awaited.document = undefined;
     const before = this.document;

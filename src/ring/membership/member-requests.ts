@@ -1,4 +1,7 @@
-/** What operators and new members want of the topology: each wish is checked, and begins a change or is refused with what to do. */
+/**
+ * What operators and new members want of the topology: each wish is checked, and begins a change or
+ * is refused with what to do.
+ */
 import { RingletError } from "../../base/errors.ts";
 import { toHex } from "../../base/hex.ts";
 import { addressKey, formatHostPort, type HostPort, parseAddress } from "../../base/host-port.ts";
@@ -36,7 +39,10 @@ export class MemberRequests {
     this.#checks = new ChangeChecks(keeper, parts);
   }
 
-  /** Takes in a new member, or one that has lost what it knew; which it is, and the topology. Rejects with RING_BUSY and RING_REFUSED. */
+  /**
+   * Takes in a new member, or one that has lost what it knew; which it is, and the topology.
+   * Rejects with RING_BUSY and RING_REFUSED.
+   */
   async join({ requiresAuth, ...joining }: JoinRequest): Promise<TopologyAnswers["join"]> {
     const name = formatHostPort(joining.address);
     try {
@@ -99,7 +105,9 @@ export class MemberRequests {
     );
   }
 
-  /** Begins to have a member go; what is under way then. Rejects with RING_BUSY and RING_REFUSED. */
+  /**
+   * Begins to have a member go; what is under way then. Rejects with RING_BUSY and RING_REFUSED.
+   */
   async part({ action, member: wanted, accepts }: MemberChangeRequest): Promise<string> {
     requireQuiet(this.#keeper.document);
     const isUp = this.#parts.peers.isUp(this.#memberNamed(wanted));
@@ -112,7 +120,10 @@ export class MemberRequests {
     return this.change({ adds: [], removes: [wanted], accepts });
   }
 
-  /** Begins a change of several members; what is under way then. Rejects with RING_BUSY and RING_REFUSED. */
+  /**
+   * Begins a change of several members; what is under way then. Rejects with RING_BUSY and
+   * RING_REFUSED.
+   */
   async change(wanted: WantedChange): Promise<string> {
     requireQuiet(this.#keeper.document);
     const plan = this.#planOf(wanted);
@@ -131,7 +142,9 @@ export class MemberRequests {
       : `${changeText(change!)}. Start ${waits} with --join within ${ANNOUNCED_MS / 60_000} minutes`;
   }
 
-  /** What a change would move, and to whom; commit() begins it. Throws RING_BUSY and RING_REFUSED. */
+  /**
+   * What a change would move, and to whom; commit() begins it. Throws RING_BUSY and RING_REFUSED.
+   */
   plan(change: WantedChange): string {
     const document = this.#present;
     const next = planned(document, this.#planOf(change), { id: "", since: 0 });
@@ -190,7 +203,10 @@ export class MemberRequests {
     return { comes, goes, lost: groups, copies, patienceMs };
   }
 
-  /** The present document with the addresses where members are now: they may have moved since they came. */
+  /**
+   * The present document with the addresses where members are now: they may have moved since they
+   * came.
+   */
   get #present(): TopologyDocument {
     const { document } = this.#keeper;
     const { memberAt } = this.#parts.ring.topology;

@@ -1,4 +1,7 @@
-/** What members say to each other about the topology: JSON in REQUEST_KIND.topology. Only links with MEMBERS_CHANGE carry it. */
+/**
+ * What members say to each other about the topology: JSON in REQUEST_KIND.topology. Only links with
+ * MEMBERS_CHANGE carry it.
+ */
 import { parseObject } from "../../link/host-frame.ts";
 import type { Accepted, Ballot, Runs, ToldVotes, Vote } from "./ballots.ts";
 import type { TopologyDocument } from "./document.ts";
@@ -16,13 +19,19 @@ export interface Progress {
   readonly isLinked: boolean;
   /** How long it will copy, in ms, as far as that can be told; left out: it does not. */
   readonly leftMs?: number | undefined;
-  /** What else than members has to let go of those that leave, and what an operator can do, for people; left out: nothing has. */
+  /**
+   * What else than members has to let go of those that leave, and what an operator can do, for
+   * people; left out: nothing has.
+   */
   readonly waitsFor?: string | undefined;
 }
 
 /** What an operator wants of a member. */
 export interface MemberChangeRequest {
-  /** leave: it is up, and goes when others have its data. remove: it is down, and does not come back. */
+  /**
+   * leave: it is up, and goes when others have its data. remove: it is down, and does not come
+   * back.
+   */
   readonly action: "leave" | "remove";
   /** Where its peers reach it, "host:port", or its place, "datacenter/rack/…". */
   readonly member: string;
@@ -54,7 +63,10 @@ export interface JoinRequest extends JoinOptions {
 }
 
 export interface AskedVote {
-  /** The digest of the processes that the asker knows: who knows the same leaves them out of its answer. */
+  /**
+   * The digest of the processes that the asker knows: who knows the same leaves them out of its
+   * answer.
+   */
   readonly knows: string;
 }
 

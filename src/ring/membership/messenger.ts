@@ -1,8 +1,10 @@
 /**
- * Speaks with the other members about the topology: says how far this node is, hears the same of them, and gives and gets what has changed.
+ * Speaks with the other members about the topology: says how far this node is, hears the same of
+ * them, and gives and gets what has changed.
  *
- * Each member tells each other one of every version, behind all that it has sent with the one before. So what comes over a link was sent with the
- * version that came last, and no other frame has to name one. This is one packet a version and link, as many as heartbeats are in a second.
+ * Each member tells each other one of every version, behind all that it has sent with the one
+ * before. So what comes over a link was sent with the version that came last, and no other frame
+ * has to name one. This is one packet a version and link, as many as heartbeats are in a second.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { HelloFacts, LinkSession } from "../../link/link.ts";
@@ -85,7 +87,8 @@ export class TopologyMessenger implements AgreedTopology {
     parts.requests.onRequest(REQUEST_KIND.topology, (request) => this.#answer(request));
   }
 
-  // ---- Sessions ------------------------------------------------------------------------------------------------------
+  // ---- Sessions
+  // ------------------------------------------------------------------------------------------------------
 
   get facts(): Readonly<Record<string, unknown>> {
     const { id, index } = this.#parts.ring.topology.self;
@@ -107,12 +110,14 @@ export class TopologyMessenger implements AgreedTopology {
 
   opened(session: LinkSession): boolean {
     const theirs = readDocument(session.peer.state.document);
-    // A hello proves nothing before the session is open, and only the newest document says who the peer is.
+    // A hello proves nothing before the session is open, and only the newest document says who the
+    // peer is.
     this.#keeper.take(theirs, this.#parts.peers.of(session.link) !== undefined);
     const version = versionIn(session.peer.state);
     const { isOut } = this.#keeper;
     if (isOut || version + 1 < this.#keeper.version) {
-      // What it sends may be for owners of before the last two steps. It comes again with what it has heard here.
+      // What it sends may be for owners of before the last two steps. It comes again with what it
+      // has heard here.
       this.#telling.tellNewest(session);
       session.close(isOut ? "this node has left the cluster" : "its topology was too old");
       return false;
@@ -121,7 +126,10 @@ export class TopologyMessenger implements AgreedTopology {
     return true;
   }
 
-  /** A node that is no member hears that it has left, if it was one: it may have been taken out while nobody reached it. */
+  /**
+   * A node that is no member hears that it has left, if it was one: it may have been taken out
+   * while nobody reached it.
+   */
   visited(session: LinkSession): void {
     if (session.peer.state.visitor === undefined) this.#telling.tellNewest(session);
   }
@@ -130,7 +138,8 @@ export class TopologyMessenger implements AgreedTopology {
     this.#sayTo([peer]);
   }
 
-  // ---- What this node says -------------------------------------------------------------------------------------------
+  // ---- What this node says
+  // -------------------------------------------------------------------------------------------
 
   /** The work of every tick. */
   tick(): void {
@@ -194,7 +203,8 @@ export class TopologyMessenger implements AgreedTopology {
     return decodeAnswer(await requests.request(session, REQUEST_KIND.topology, body, ANSWER_MS));
   }
 
-  // ---- What it hears -------------------------------------------------------------------------------------------------
+  // ---- What it hears
+  // -------------------------------------------------------------------------------------------------
 
   #answer({ link, body }: Parameters<RequestHandler>[0]): Uint8Array | Promise<Uint8Array> {
     // With each version one such message comes from each member, and most of them say the same.
@@ -261,8 +271,8 @@ export class TopologyMessenger implements AgreedTopology {
   }
 
   /**
-   * Gets the newest version that others have told of. All of them tell of it at about the same time, so one is asked, and another one when that one is
-   * late.
+   * Gets the newest version that others have told of. All of them tell of it at about the same
+   * time, so one is asked, and another one when that one is late.
    */
   #getNews(): void {
     const { runtime, peers } = this.#parts;
@@ -292,7 +302,10 @@ export class TopologyMessenger implements AgreedTopology {
   }
 }
 
-/** Whether all look at what has changed since they were told. The rest is for the leader, whoever it is: mostly the next version comes before LATER_MS. */
+/**
+ * Whether all look at what has changed since they were told. The rest is for the leader, whoever it
+ * is: mostly the next version comes before LATER_MS.
+ */
 const isForAll = (now: Progress, told: Progress | undefined): boolean =>
   now.version !== told?.version ||
   now.isClean !== told.isClean ||

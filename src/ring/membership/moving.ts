@@ -1,6 +1,7 @@
 /**
- * Copies what this node is to hold when a change of the topology is over. What was written before all wrote to the next owners, too, a
- * majority of the present replicas holds: so it is copied from so many of each range, after they have let nobody in any more that does not.
+ * Copies what this node is to hold when a change of the topology is over. What was written before
+ * all wrote to the next owners, too, a majority of the present replicas holds: so it is copied from
+ * so many of each range, after they have let nobody in any more that does not.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -31,7 +32,10 @@ export interface MovingCopiesParts {
   readonly pages: RecordPages;
   /** Bytes that may come each second. */
   readonly bytesPerSecond: () => number;
-  /** Where a member may hold something of what moves that this node lacks; undefined: that cannot be told. */
+  /**
+   * Where a member may hold something of what moves that this node lacks; undefined: that cannot be
+   * told.
+   */
   leavesApart(member: Member): Promise<LeafSet | undefined>;
   /** Whether a member has said that it has this version of the topology, or a later one. */
   hasVersion(member: Member, version: number): boolean;
@@ -45,9 +49,15 @@ export interface MovingCopiesParts {
 const RETRY_MS = 200;
 /** How long it is waited for room before it is said again that there is none, in ms. */
 const NO_ROOM_MS = 5000;
-/** How long a page may take by the limit of bytes, in ms, for the next one to be asked for before it is applied. */
+/**
+ * How long a page may take by the limit of bytes, in ms, for the next one to be asked for before it
+ * is applied.
+ */
 const AHEAD_MS = 4;
-/** How many times as long as a page took here both sides leave to clients: it took as long at the other one. */
+/**
+ * How many times as long as a page took here both sides leave to clients: it took as long at the
+ * other one.
+ */
 const REST = 2;
 /** Of what is to come: with less of it here, nobody can tell how long the rest takes. */
 const LEAST_SHARE = 0.02;
@@ -77,7 +87,10 @@ export class MovingCopies {
     return this.#moving.every((set) => this.#has(set));
   }
 
-  /** How long it will take at the speed until now, in whole seconds, as ms; undefined: nothing is copied, or it has only begun. */
+  /**
+   * How long it will take at the speed until now, in whole seconds, as ms; undefined: nothing is
+   * copied, or it has only begun.
+   */
   get leftMs(): number | undefined {
     if (this.#version === 0 || this.isDone) return undefined;
     // The next member in the same datacenter has little that is new.
@@ -94,7 +107,10 @@ export class MovingCopies {
     return Math.ceil((elapsedMs * (1 - share)) / share / 1000) * 1000;
   }
 
-  /** Begins for this version of the topology; 0: there is nothing to copy. `givenUp`: members that nobody waits for, by index. */
+  /**
+   * Begins for this version of the topology; 0: there is nothing to copy. `givenUp`: members that
+   * nobody waits for, by index.
+   */
   begin(version: number, givenUp: readonly number[] = []): void {
     this.#givenUp = givenUp;
     this.#startedAt = this.#parts.runtime.monotonic();
@@ -158,7 +174,8 @@ export class MovingCopies {
   /** The sets that this node takes writes of and is no replica of yet. */
   get #moving(): readonly ReplicaSet[] {
     const { sets, topology } = this.#parts.ring;
-    // It is asked for several times in each tick, and there are thousands of sets where many members are.
+    // It is asked for several times in each tick, and there are thousands of sets where many
+    // members are.
     if (this.#all !== sets) {
       this.#all = sets;
       this.#taken = sets.filter((set) => besideOf(set).includes(topology.self));
@@ -180,14 +197,20 @@ export class MovingCopies {
     return sets.every(({ local }) => local.some((other) => this.#copied.has(other)));
   }
 
-  /** Replicas of which a majority must be copied: those of this datacenter; of all others where it is new and has none. */
+  /**
+   * Replicas of which a majority must be copied: those of this datacenter; of all others where it
+   * is new and has none.
+   */
   #sourcesOf({ local, remote }: ReplicaSet): (readonly Member[])[] {
     return (local.length > 0 ? [local] : remote)
       .map((replicas) => replicas.filter(({ index }) => !this.#givenUp.includes(index)))
       .filter(({ length }) => length > 0);
   }
 
-  /** Whether a member holds what it has acknowledged, and hears nobody who does not write to this node. */
+  /**
+   * Whether a member holds what it has acknowledged, and hears nobody who does not write to this
+   * node.
+   */
   #canServe(member: Member): boolean {
     const { peers, hasVersion } = this.#parts;
     const state = peers.of(member.index)?.state;

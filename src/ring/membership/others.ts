@@ -1,4 +1,7 @@
-/** What the other members have said of how far they are with the topology, and the links with those that are none any more. */
+/**
+ * What the other members have said of how far they are with the topology, and the links with those
+ * that are none any more.
+ */
 import type { LinkSession } from "../../link/link.ts";
 import type { Member } from "../placement/topology.ts";
 import type { TopologyKeeperParts } from "./keeper-parts.ts";
@@ -37,7 +40,9 @@ export class Others {
     );
   }
 
-  /** Forgets members that have left; `isLate`: ends the links with them, too, if they do not do so. */
+  /**
+   * Forgets members that have left; `isLate`: ends the links with them, too, if they do not do so.
+   */
   forgetGone(isLate: boolean): void {
     const { peers, ring, runtime } = this.#parts;
     const { members } = ring.topology;

@@ -1,6 +1,7 @@
 /**
- * What a member keeps of the topology from one process to the next: the newest document, which member it is, and its votes. Each is JSON behind
- * a checksum of it; what is damaged counts as lost, and the others tell it again.
+ * What a member keeps of the topology from one process to the next: the newest document, which
+ * member it is, and its votes. Each is JSON behind a checksum of it; what is damaged counts as
+ * lost, and the others tell it again.
  *
  *   key     0 u8 AREA.topology   1 u8 1: document and number of the member, 2: votes
  *   value   0 u32 checksum, little-endian   4 JSON, UTF-8

@@ -1,6 +1,7 @@
 /**
- * What members that come and go make of a document: several at once are one change. It says who is to have which part of the ring, and is refused
- * where copies of all data would be lost that nobody has named. All of it throws RingletError RING_BUSY or RING_REFUSED, with what to do.
+ * What members that come and go make of a document: several at once are one change. It says who is
+ * to have which part of the ring, and is refused where copies of all data would be lost that nobody
+ * has named. All of it throws RingletError RING_BUSY or RING_REFUSED, with what to do.
  */
 import { addressKey, formatHostPort, type HostPort } from "../../base/host-port.ts";
 import type { HashName } from "../../codec/hash.ts";
@@ -21,7 +22,9 @@ export interface JoinOptions {
   readonly strict?: string | undefined;
 }
 
-/** Who comes; `instead`: the index of a member that goes, whose share of the ring it gets as it is. */
+/**
+ * Who comes; `instead`: the index of a member that goes, whose share of the ring it gets as it is.
+ */
 export interface Comer extends JoinOptions {
   readonly instead?: number | undefined;
 }
@@ -183,8 +186,8 @@ function positionOf(token: string): bigint {
 }
 
 /**
- * Throws where a copy of all data goes that is not named, or where quorums of before and after might miss each other: that is so when a datacenter gets
- * or loses more than one copy at a time.
+ * Throws where a copy of all data goes that is not named, or where quorums of before and after
+ * might miss each other: that is so when a datacenter gets or loses more than one copy at a time.
  */
 function requireCopies(
   before: TopologyDocument,

@@ -1,4 +1,6 @@
-/** When a change of the topology goes a step further: when all that it concerns are ready for that. */
+/**
+ * When a change of the topology goes a step further: when all that it concerns are ready for that.
+ */
 import { besideOf, type Member, type ReplicaSet } from "../placement/topology.ts";
 import { neededToWrite } from "../quorum/levels.ts";
 import type { DecidingKeeper, TopologyKeeperParts } from "./keeper-parts.ts";
@@ -16,7 +18,10 @@ export interface SteppingKeeper extends Omit<DecidingKeeper, "decide" | "ask"> {
 
 /** How long a new member may take to start, in ms. */
 const STARTING_MS = 60_000;
-/** How long the others may take to link with it, in ms: one that does not reach it at all cannot keep it out. */
+/**
+ * How long the others may take to link with it, in ms: one that does not reach it at all cannot
+ * keep it out.
+ */
 const LINKING_MS = 20_000;
 /** How long a member that goes may take to let its clients go, in ms. */
 const LEAVING_MS = 60_000;
@@ -58,8 +63,8 @@ export class Steps {
   }
 
   /**
-   * Whether the others have said the same of themselves. Once writes go to a new member, too, they need it as soon as another member
-   * dies.
+   * Whether the others have said the same of themselves. Once writes go to a new member, too, they
+   * need it as soon as another member dies.
    */
   get #othersAreLinked(): boolean {
     const { peers, runtime } = this.#parts;
@@ -83,7 +88,10 @@ export class Steps {
     return this.#parts.runtime.now() - change.since > (change.patienceMs ?? STARTING_MS);
   }
 
-  /** Whether nobody is missing: then no range need be looked at, of which there are many where members are. */
+  /**
+   * Whether nobody is missing: then no range need be looked at, of which there are many where
+   * members are.
+   */
   get #areAllHeard(): boolean {
     return this.#parts.ring.topology.members.every((member) => this.#hasPresent(member));
   }
@@ -95,7 +103,10 @@ export class Steps {
     return isWhole && this.#keeper.hasVersion(member, this.#keeper.version);
   }
 
-  /** Whether the present version is that of so many of a range that nobody reaches a quorum who is further behind. */
+  /**
+   * Whether the present version is that of so many of a range that nobody reaches a quorum who is
+   * further behind.
+   */
   #isHeard(set: ReplicaSet): boolean {
     const { givenUp = [], goes = [], step } = this.#keeper.document.change ?? {};
     const hasEnded = ({ index }: Member) =>

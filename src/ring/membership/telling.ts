@@ -1,6 +1,7 @@
 /**
- * How members tell each other of the topology. A short document is in each hello. One of many members would cost each link too much: a hello then
- * says its version alone, who is one version behind gets what has changed, and who is further behind gets all of it once.
+ * How members tell each other of the topology. A short document is in each hello. One of many
+ * members would cost each link too much: a hello then says its version alone, who is one version
+ * behind gets what has changed, and who is further behind gets all of it once.
  */
 import type { LinkSession } from "../../link/link.ts";
 import type { LinkRequests } from "../../link/requests.ts";
@@ -86,7 +87,10 @@ export class Telling {
   }
 }
 
-/** A message that encode() has made: a proposal for another version than the next one has no members, and gets no vote. */
+/**
+ * A message that encode() has made: a proposal for another version than the next one has no
+ * members, and gets no vote.
+ */
 export function decode(
   message: TopologyMessage | undefined,
   present: TopologyDocument,
@@ -108,7 +112,10 @@ export function versionIn({
   return readDocument(document)?.version ?? 0;
 }
 
-/** What Telling.after() and encode() make of a document; undefined: it is for a member that has another version than `present`. */
+/**
+ * What Telling.after() and encode() make of a document; undefined: it is for a member that has
+ * another version than `present`.
+ */
 export function readTold(json: unknown, present: TopologyDocument): TopologyDocument | undefined {
   const isDifference = typeof json === "object" && json !== null && "from" in json;
   if (!isDifference) return readDocument(json);

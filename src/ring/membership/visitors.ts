@@ -1,6 +1,7 @@
 /**
- * Sessions with nodes that are no members: those that ask to become some, and those that were members and do not know that they are none any more.
- * They have links beyond those of members, which the kernel knows nothing of, and can ask for nothing but that.
+ * Sessions with nodes that are no members: those that ask to become some, and those that were
+ * members and do not know that they are none any more. They have links beyond those of members,
+ * which the kernel knows nothing of, and can ask for nothing but that.
  */
 
 import { RingletError } from "../../base/errors.ts";
@@ -13,13 +14,18 @@ import type { TopologyDocument } from "./document.ts";
 
 /** The first link of a visitor; a member has no index as high as that. */
 const FIRST_LINK = 0x10000;
-/** Longest frame that a visitor sends, and that it gets: the topology with all members, in bytes. */
+/**
+ * Longest frame that a visitor sends, and that it gets: the topology with all members, in bytes.
+ */
 const MAX_VISITOR_FRAME_BYTES = 128 * 1024;
 export const MAX_ANSWER_BYTES = 4 * 1024 * 1024;
 
 export const isVisitor = (link: number): boolean => link >= FIRST_LINK;
 
-/** The link of a peer that is no member, as far as this node knows; undefined: it is one, or says so. */
+/**
+ * The link of a peer that is no member, as far as this node knows; undefined: it is one, or says
+ * so.
+ */
 export function visitorLink(
   { state }: HelloFacts,
   document: TopologyDocument | undefined,

@@ -1,4 +1,7 @@
-/** What a change of the members waits for, as one of them sees it, and what an operator can do about it. */
+/**
+ * What a change of the members waits for, as one of them sees it, and what an operator can do about
+ * it.
+ */
 import { formatHostPort } from "../../base/host-port.ts";
 import { besideOf, type Member, type ReplicaSet } from "../placement/topology.ts";
 import { isMajority } from "../quorum/levels.ts";

@@ -1,4 +1,5 @@
-// The commands by which members of a ring have items of the memcached servers behind them read and changed. Clients name none of them.
+// The commands by which members of a ring have items of the memcached servers behind them read and
+// changed. Clients name none of them.
 
 import { latin1 } from "../../base/latin1.ts";
 import { ITEM_COMMANDS } from "../../store/commands/memcached/item-message.ts";

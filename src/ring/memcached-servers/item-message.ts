@@ -1,5 +1,6 @@
 /**
- * What members of a ring ask each other about items of the memcached servers behind them: parts of a request between hosts.
+ * What members of a ring ask each other about items of the memcached servers behind them: parts of
+ * a request between hosts.
  *
  *   part     u8 kind   u8 1: pass it on to the other replicas of the receiver's datacenter   bytes key
  *            of "put": a copy   of "touch": u64 expiry

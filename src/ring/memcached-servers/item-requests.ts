@@ -1,4 +1,5 @@
-// What this node asks the servers behind other members about items, and what it answers them from its own.
+// What this node asks the servers behind other members about items, and what it answers them from
+// its own.
 
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -50,7 +51,10 @@ export class ItemRequests {
     return answer.says === "missing" ? null : undefined;
   }
 
-  /** Has a member change its copy; resolves to whether it has. `isSpread`: the other replicas of its datacenter, too. */
+  /**
+   * Has a member change its copy; resolves to whether it has. `isSpread`: the other replicas of its
+   * datacenter, too.
+   */
   async tell(
     member: Member,
     key: Uint8Array,

@@ -1,10 +1,12 @@
 /**
- * Runs operations on items whose replicas are in memcached servers, which know no stamps: what replicas hold is compared.
+ * Runs operations on items whose replicas are in memcached servers, which know no stamps: what
+ * replicas hold is compared.
  *
- * All that changes an item runs at one member, the executor of its key, one after the other, and what has come of it is put at the
- * others in the same order. A read at a quorum answers what so many replicas hold the same; where there is a majority that one of them
- * has not, the executor puts it there, unless what it found there has changed since. The numbers that clients get as cas are those of
- * the executor's server, so who wants one reads there.
+ * All that changes an item runs at one member, the executor of its key, one after the other, and
+ * what has come of it is put at the others in the same order. A read at a quorum answers what so
+ * many replicas hold the same; where there is a majority that one of them has not, the executor
+ * puts it there, unless what it found there has changed since. The numbers that clients get as cas
+ * are those of the executor's server, so who wants one reads there.
  */
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -72,7 +74,10 @@ export class ComparedReplicas implements CommandRunner {
     return encode(items.outcomeOf(held), operation);
   }
 
-  /** What another replica holds of a key that the server behind this node may have had no memory for. */
+  /**
+   * What another replica holds of a key that the server behind this node may have had no memory
+   * for.
+   */
   async #findElsewhere(
     key: Uint8Array,
     { set, deadline }: ReplicaCommand,
@@ -84,7 +89,10 @@ export class ComparedReplicas implements CommandRunner {
     return found && { ...found, serverCas: 0n, idleSeconds: 0 };
   }
 
-  /** Runs an operation as the executor of its key. Throws QuorumFailure, NOT_HERE and OUTCOME_UNKNOWN. */
+  /**
+   * Runs an operation as the executor of its key. Throws QuorumFailure, NOT_HERE and
+   * OUTCOME_UNKNOWN.
+   */
   async write(command: ReplicaCommand): Promise<Uint8Array> {
     const operation = operationOf(command);
     this.#requireReach(command);
@@ -96,7 +104,8 @@ export class ComparedReplicas implements CommandRunner {
     let told: Promise<boolean> = Promise.resolve(true);
     const { outcome } = await this.#order.run([key], async () => {
       const run = await this.#runHere(key, operation);
-      // The server has let go of what was there, where memcached does. Another replica may have the memory.
+      // The server has let go of what was there, where memcached does. Another replica may have the
+      // memory.
       if (run.failure !== undefined) throw refusedByServer(wordsOf(run.failure));
       // It goes out before the next operation on the key runs.
       if (run.effect !== undefined) told = this.#tell(key, run.effect, command);
@@ -152,14 +161,20 @@ export class ComparedReplicas implements CommandRunner {
     );
   }
 
-  /** Throws NOT_HERE for a key that another replica holds, and this node's server had no memory for: what changes it must have it. */
+  /**
+   * Throws NOT_HERE for a key that another replica holds, and this node's server had no memory for:
+   * what changes it must have it.
+   */
   async #requireOwn(key: Uint8Array, command: ReplicaCommand): Promise<void> {
     const { items } = this.#parts;
     if (!items.mayLack || (await this.#orElsewhere(items.read(key))) !== undefined) return;
     if ((await this.#findElsewhere(key, command)) !== undefined) throw refusedByServer(NO_MEMORY);
   }
 
-  /** Where a majority of the replicas holds something else than the server of this node, has it put there. */
+  /**
+   * Where a majority of the replicas holds something else than the server of this node, has it put
+   * there.
+   */
   async #makeOwnRight(key: Uint8Array, command: ReplicaCommand): Promise<void> {
     const { items } = this.#parts;
     const wanted = await this.#agreed(key, command, false);
@@ -174,8 +189,9 @@ export class ComparedReplicas implements CommandRunner {
   }
 
   /**
-   * What so many replicas hold the same as the level needs, in each datacenter that it counts. Where no so many do, though enough have
-   * answered: what the first in the fixed order of the key holds, where all changes begin; not at the safe levels. Throws QuorumFailure.
+   * What so many replicas hold the same as the level needs, in each datacenter that it counts.
+   * Where no so many do, though enough have answered: what the first in the fixed order of the key
+   * holds, where all changes begin; not at the safe levels. Throws QuorumFailure.
    */
   async #agreed(key: Uint8Array, command: ReplicaCommand, repairs = true): Promise<Copy & {}> {
     const { set, options, deadline } = command;
@@ -257,7 +273,9 @@ export class ComparedReplicas implements CommandRunner {
     }
   }
 
-  /** Gives what has changed to the other replicas; resolves to whether enough hold it for the level. */
+  /**
+   * Gives what has changed to the other replicas; resolves to whether enough hold it for the level.
+   */
   async #tell(key: Uint8Array, effect: ItemEffect, command: ReplicaCommand): Promise<boolean> {
     const { port, requests } = this.#parts;
     const { set, options, deadline } = command;

@@ -1,6 +1,12 @@
-/** Who listens at other members: how many clients of each have subscribed to what, as it has told last. */
+/**
+ * Who listens at other members: how many clients of each have subscribed to what, as it has told
+ * last.
+ */
 export const SUBSCRIPTION_KINDS = ["channel", "pattern", "shard"] as const;
-/** What a client subscribes to: a channel, all that fit a pattern, or a channel of a shard (SSUBSCRIBE), which are apart. */
+/**
+ * What a client subscribes to: a channel, all that fit a pattern, or a channel of a shard
+ * (SSUBSCRIBE), which are apart.
+ */
 export type SubscriptionKind = (typeof SUBSCRIPTION_KINDS)[number];
 
 /** Numbers of subscribers by name, one character per byte. */

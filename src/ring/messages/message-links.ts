@@ -1,7 +1,9 @@
 /**
- * Messages for the clients of other members. Each goes to all members at once, so that none is missed by who has subscribed just now, and
- * over one link in the order of its sender. As in Redis, nobody sends a message again: a member that is away, or takes too little, misses some.
- * Messages of scripts in strict databases come to each member with the log. Clients hear an answer to one behind it.
+ * Messages for the clients of other members. Each goes to all members at once, so that none is
+ * missed by who has subscribed just now, and over one link in the order of its sender. As in Redis,
+ * nobody sends a message again: a member that is away, or takes too little, misses some. Messages
+ * of scripts in strict databases come to each member with the log. Clients hear an answer to one
+ * behind it.
  */
 import { RingletError } from "../../base/errors.ts";
 import { FieldWriter } from "../../base/fields.ts";
@@ -52,7 +54,9 @@ export interface OwnClients {
 export interface OwnMessages {
   /** The place of the last one that clients of this node have heard; 0: there was none. */
   readonly heard: number;
-  /** Resolves when they have heard all up to a place, or it takes too long; undefined: they have. */
+  /**
+   * Resolves when they have heard all up to a place, or it takes too long; undefined: they have.
+   */
   reach(place: number): Promise<void> | undefined;
 }
 
@@ -111,7 +115,10 @@ export class MessageLinks {
     this.#own = own;
   }
 
-  /** Sends a message to the clients of all other members. Throws RingletError TOO_LONG, with nothing sent. */
+  /**
+   * Sends a message to the clients of all other members. Throws RingletError TOO_LONG, with nothing
+   * sent.
+   */
   publish(kind: SubscriptionKind, channel: Uint8Array, text: Uint8Array): void {
     const bytes = channel.length + text.length + AROUND_MESSAGE_BYTES;
     const most = this.#parts.maxFrameBytes();

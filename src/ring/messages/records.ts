@@ -1,5 +1,6 @@
 /**
- * What members tell each other of messages, in REQUESTs that get no answer. A body is records one behind the other:
+ * What members tell each other of messages, in REQUESTs that get no answer. A body is records one
+ * behind the other:
  *
  *   0 u8 RECORD.message      u8 kind of subscription, channel or shard   u32 length, channel   u32 length, message
  *   0 u8 RECORD.subscribers  u8 kind of subscription                     u32 length, name      u32 how many there are now
@@ -50,7 +51,10 @@ export function writeFollows(to: FieldWriter, place: number): void {
   to.u8(RECORD.follows).integer(place);
 }
 
-/** Gives each record to `taker`. Throws RingletError MALFORMED_REQUEST; those before have been taken then. */
+/**
+ * Gives each record to `taker`. Throws RingletError MALFORMED_REQUEST; those before have been taken
+ * then.
+ */
 export function readRecords(body: Uint8Array, taker: RecordTaker): void {
   const reader = new FieldReader(body);
   while (!reader.isAtEnd) {

@@ -1,4 +1,7 @@
-/** Compares the wall clock with those of the other members: whether it is believed after a jump, and whether this node may mint stamps. */
+/**
+ * Compares the wall clock with those of the other members: whether it is believed after a jump, and
+ * whether this node may mint stamps.
+ */
 import type { Logger } from "../../base/logger.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { GuardedClock } from "./guarded-clock.ts";

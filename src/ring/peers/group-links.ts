@@ -1,4 +1,7 @@
-/** The links of a ring as groups use them: packets that are sent together for a member go in one request, which gets no answer. */
+/**
+ * The links of a ring as groups use them: packets that are sent together for a member go in one
+ * request, which gets no answer.
+ */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { KnownNames } from "../../base/known-names.ts";
 import type { GroupLinks, WritePacket } from "../../group/links.ts";
@@ -195,7 +198,10 @@ export function groupPlaces({ keeper, topology }: ChangingMembers): () => GroupP
   }
 }
 
-/** All members by name, in the order in which they vote in groups: from as many datacenters and racks as there are, the same on every member. */
+/**
+ * All members by name, in the order in which they vote in groups: from as many datacenters and
+ * racks as there are, the same on every member.
+ */
 export function votingOrder({ members }: Topology): readonly string[] {
   const placed = members.map((member) => {
     const before = members.slice(0, members.indexOf(member));

@@ -1,8 +1,11 @@
 /**
- * The time that a member works with: its wall clock, as long as that goes on as the monotonic clock does. A wall clock that jumps is
- * not believed before others confirm it: stamps from a wrong future would win over every other write until that time has come.
+ * The time that a member works with: its wall clock, as long as that goes on as the monotonic clock
+ * does. A wall clock that jumps is not believed before others confirm it: stamps from a wrong
+ * future would win over every other write until that time has come.
  */
-/** A step of the wall clock that is not doubted, in ms: what keeps clocks in time makes small ones. */
+/**
+ * A step of the wall clock that is not doubted, in ms: what keeps clocks in time makes small ones.
+ */
 export const MAX_CLOCK_STEP_MS = 1000;
 
 export class GuardedClock {
@@ -14,7 +17,10 @@ export class GuardedClock {
   /** What the wall clock said last, if that was believed. */
   #believed = Number.NaN;
 
-  /** `wall`: ms since the epoch; `monotonic`: ms that never go back; `maxStepMs`: a larger step is doubted. */
+  /**
+   * `wall`: ms since the epoch; `monotonic`: ms that never go back; `maxStepMs`: a larger step is
+   * doubted.
+   */
   constructor(wall: () => number, monotonic: () => number, maxStepMs = MAX_CLOCK_STEP_MS) {
     this.#wall = wall;
     this.#monotonic = monotonic;
@@ -22,7 +28,10 @@ export class GuardedClock {
     this.#base = wall() - monotonic();
   }
 
-  /** Milliseconds since the epoch: the wall clock, or while it is in doubt what it would be had it not jumped. */
+  /**
+   * Milliseconds since the epoch: the wall clock, or while it is in doubt what it would be had it
+   * not jumped.
+   */
   now(): number {
     const wall = this.#wall();
     // Many clients are heard within a millisecond.

@@ -1,4 +1,7 @@
-/** The links of a ring: the hub that keeps one session with each other member, with the limits that the settings say. */
+/**
+ * The links of a ring: the hub that keeps one session with each other member, with the limits that
+ * the settings say.
+ */
 import type { Settings } from "../../base/settings/settings.ts";
 import type { PeerSecurity } from "../../link/dnode/peer-security.ts";
 import { LinkHub } from "../../link/hub.ts";

@@ -1,4 +1,7 @@
-/** The cluster-wide map over the links of a ring: what MapReplication says is sent to the other members, and their answers told to it. */
+/**
+ * The cluster-wide map over the links of a ring: what MapReplication says is sent to the other
+ * members, and their answers told to it.
+ */
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
@@ -15,7 +18,10 @@ export interface MapLinksParts {
   readonly settings: Settings;
 }
 
-/** How often a node compares its map with that of one other, and sends again what was not answered, in ms. */
+/**
+ * How often a node compares its map with that of one other, and sends again what was not answered,
+ * in ms.
+ */
 const TICK_MS = 1000;
 
 export class MapLinks {

@@ -1,6 +1,7 @@
 /**
- * Where members are dialled. Each is configured with an address, and says of itself where it is reached; either may be wrong, so one that
- * cannot be reached is looked for at both in turns. Members that have moved are found so by all that know one who knows them.
+ * Where members are dialled. Each is configured with an address, and says of itself where it is
+ * reached; either may be wrong, so one that cannot be reached is looked for at both in turns.
+ * Members that have moved are found so by all that know one who knows them.
  */
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";

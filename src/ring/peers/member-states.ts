@@ -1,4 +1,7 @@
-/** How the members of the ring are, as far as this node knows: RingPort says what each question means. */
+/**
+ * How the members of the ring are, as far as this node knows: RingPort says what each question
+ * means.
+ */
 import { PART_READS } from "../../link/ringlet-capabilities.ts";
 import type { ServerTrouble } from "../../store/backend/server-health.ts";
 import type { Member, Topology } from "../placement/topology.ts";

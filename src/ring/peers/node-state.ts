@@ -14,21 +14,27 @@ export interface NodeState {
   readonly runId: string;
   /** It lacks its last store epoch: it takes writes and answers no read. */
   readonly fenced: boolean;
-  /** It is fenced because it lost its memory, and not only because others had to drop what they sent to it. */
+  /**
+   * It is fenced because it lost its memory, and not only because others had to drop what they sent
+   * to it.
+   */
   readonly forgetful: boolean;
   /** Whether it coordinates requests of clients. */
   readonly coordinating: boolean;
   /** The newest stamp that it has minted or seen. */
   readonly stamp: bigint;
-  /** Epochs of the members, its own among them, with which it began when most replicas held no state. */
+  /**
+   * Epochs of the members, its own among them, with which it began when most replicas held no
+   * state.
+   */
   readonly startedWith: readonly string[];
   /** The last epoch that it knew of each member, by index. */
   readonly known: Readonly<Record<string, string>>;
   /** Members whose frames it had to drop, by index: they lack what it sent them. */
   readonly dropped: readonly number[];
   /**
-   * The one that is told lacks records with at least this stamp, which this node could not send to it: it keeps them for it, or has not told
-   * it of them yet.
+   * The one that is told lacks records with at least this stamp, which this node could not send to
+   * it: it keeps them for it, or has not told it of them yet.
    */
   readonly missed: bigint | undefined;
   /**
@@ -37,19 +43,31 @@ export interface NodeState {
    * the wire format and must not change.
    */
   readonly kept: HintsSince | undefined;
-  /** Its datacenter lacks records with at least this stamp that it has got from another datacenter since. */
+  /**
+   * Its datacenter lacks records with at least this stamp that it has got from another datacenter
+   * since.
+   */
   readonly brought: bigint | undefined;
   /** Stamps at and below which everything is gone (FLUSHALL), by database. */
   readonly floors: readonly FloorFrame[];
-  /** The newest stamps of deletions whose tombstones are gone, as texts, by the name of their range (placement/ranges.ts). */
+  /**
+   * The newest stamps of deletions whose tombstones are gone, as texts, by the name of their range
+   * (placement/ranges.ts).
+   */
   readonly graves: Readonly<Record<string, string>>;
   /** Its setting repairSettleMs; 0: it has none. */
   readonly repairSettleMs: number;
-  /** What the server behind it says while that refuses commands; undefined: it does not, or there is none. */
+  /**
+   * What the server behind it says while that refuses commands; undefined: it does not, or there is
+   * none.
+   */
   readonly trouble?: ServerTrouble | undefined;
 }
 
-/** What a node has written for another one, as that was in an epoch, after a stamp, and could not send, it has kept as hints. */
+/**
+ * What a node has written for another one, as that was in an epoch, after a stamp, and could not
+ * send, it has kept as hints.
+ */
 export interface HintsSince {
   readonly epoch: string;
   readonly stamp: bigint;

@@ -4,12 +4,16 @@ import type { Member, Topology } from "../placement/topology.ts";
 
 export type Admission = { readonly link: number } | { readonly refusal: string };
 
-/** Where the members of a cluster keep the data: in the node, or in a Redis or a memcached server behind it. */
+/**
+ * Where the members of a cluster keep the data: in the node, or in a Redis or a memcached server
+ * behind it.
+ */
 export type StorageKind = "node" | "server" | "memcached";
 
 /**
- * Compares what a peer says of itself with the configuration of this node. A refusal says what differs, for the logs of both;
- * `own`: the time here, how far the two clocks may be apart, where this node keeps the data, and which databases are strict.
+ * Compares what a peer says of itself with the configuration of this node. A refusal says what
+ * differs, for the logs of both; `own`: the time here, how far the two clocks may be apart, where
+ * this node keeps the data, and which databases are strict.
  */
 export function admitPeer(
   topology: Topology,

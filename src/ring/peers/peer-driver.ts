@@ -1,4 +1,5 @@
-// Feeds what comes over links to the kernel: keeps frames that came in part, and hands on those that the kernel leaves to the host.
+// Feeds what comes over links to the kernel: keeps frames that came in part, and hands on those
+// that the kernel leaves to the host.
 
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { FRAME_BYTES, frameLength } from "../../link/frame.ts";
@@ -11,9 +12,15 @@ import type { KernelMemory } from "../../store/kernel/memory.ts";
 export interface PeerFrames {
   /** The kernel is about to run what has come; left out: that is no news. */
   begin?(): void;
-  /** Whether the frame at `at` is one for the host, which it needs only until frame() returns; left out: none is. */
+  /**
+   * Whether the frame at `at` is one for the host, which it needs only until frame() returns; left
+   * out: none is.
+   */
   isBrief?(bytes: Uint8Array, at: number): boolean;
-  /** A frame for the host, a copy of its own unless it is brief. A data request must be answered before this returns. */
+  /**
+   * A frame for the host, a copy of its own unless it is brief. A data request must be answered
+   * before this returns.
+   */
   frame(link: number, frame: Uint8Array): void;
   /** The outbox of a link is full: send it. */
   flushLink(link: number): void;
@@ -50,8 +57,9 @@ export class PeerDriver {
   }
 
   /**
-   * Takes bytes that came over a link, cut anywhere. False: they are no frames, and the link must close. Throws OutOfMemory when
-   * linear memory cannot take a frame; nothing of it has been done then.
+   * Takes bytes that came over a link, cut anywhere. False: they are no frames, and the link must
+   * close. Throws OutOfMemory when linear memory cannot take a frame; nothing of it has been done
+   * then.
    */
   feed(link: number, bytes: Uint8Array): boolean {
     const part = this.#parts.get(link);
@@ -77,7 +85,10 @@ export class PeerDriver {
     return bytes;
   }
 
-  /** Hands brief frames on by itself, as long as no other one comes before them: the kernel would only copy them. */
+  /**
+   * Hands brief frames on by itself, as long as no other one comes before them: the kernel would
+   * only copy them.
+   */
   #take(link: number, bytes: Uint8Array): boolean {
     const frames = this.#frames;
     let at = 0;

@@ -1,6 +1,7 @@
 /**
- * What a node remembers of the members from one process to the next: their records, each under the id of its member, as they came. So it
- * finds those that have moved since it was configured, and its own next record is above the last.
+ * What a node remembers of the members from one process to the next: their records, each under the
+ * id of its member, as they came. So it finds those that have moved since it was configured, and
+ * its own next record is above the last.
  */
 import { crc32 } from "../../base/crc32.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -28,8 +29,9 @@ export class PersistedRecords {
   }
 
   /**
-   * Takes what is remembered into the table, but for records that have changed since they were written: of those the members tell again.
-   * `now`: in ms since the epoch. Rejects as Persistence.scan() does.
+   * Takes what is remembered into the table, but for records that have changed since they were
+   * written: of those the members tell again. `now`: in ms since the epoch. Rejects as
+   * Persistence.scan() does.
    */
   async load(now: () => number): Promise<void> {
     const { table, persistence } = this.#parts;
@@ -70,7 +72,8 @@ export class PersistedRecords {
       );
       this.#hasFailed = false;
     } catch (error) {
-      // They are in memory, and the others have them: what is lost is a head start after the next restart.
+      // They are in memory, and the others have them: what is lost is a head start after the next
+      // restart.
       for (const id of ids) this.#changed.add(id);
       const reason = error instanceof Error ? error.message : String(error);
       if (!this.#hasFailed)

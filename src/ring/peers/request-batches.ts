@@ -1,4 +1,5 @@
-// Requests between hosts that are many and short: all that goes to one member in a turn is one request.
+// Requests between hosts that are many and short: all that goes to one member in a turn is one
+// request.
 //
 //   request    a list of parts
 //   response   a list of as many answers
@@ -37,7 +38,10 @@ export class RequestBatches {
     this.#parts = parts;
   }
 
-  /** Sends a part to a member; undefined: it has not answered. `deadline`: when it has failed, in ms of Runtime.monotonic(). */
+  /**
+   * Sends a part to a member; undefined: it has not answered. `deadline`: when it has failed, in ms
+   * of Runtime.monotonic().
+   */
   ask(member: Member, part: Uint8Array, deadline: number): Promise<Uint8Array | undefined> {
     return new Promise((resolve) => {
       const waiting = this.#waiting.get(member) ?? [];

@@ -1,4 +1,5 @@
-// Holds back what a node cannot do yet because it has just started, for a while and in the order in which it came.
+// Holds back what a node cannot do yet because it has just started, for a while and in the order in
+// which it came.
 
 import type { Runtime } from "../../base/runtime.ts";
 
@@ -22,7 +23,10 @@ export class StartGate {
     this.#parts = parts;
   }
 
-  /** Resolves when the node is ready, or that has taken too long; undefined: nothing is to be waited for. */
+  /**
+   * Resolves when the node is ready, or that has taken too long; undefined: nothing is to be waited
+   * for.
+   */
   wait(): Promise<void> | undefined {
     if (this.#open !== undefined) return this.#open;
     const { isReady } = this.#parts;

@@ -1,4 +1,7 @@
-/** A short text that differs where lists of texts differ, for comparing configurations. No protection against those who want it to. */
+/**
+ * A short text that differs where lists of texts differ, for comparing configurations. No
+ * protection against those who want it to.
+ */
 
 const ENCODER = new TextEncoder();
 

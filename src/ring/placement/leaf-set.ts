@@ -1,5 +1,6 @@
 /**
- * A set of the leaves of a range, as a bit for each, which is how the kernel takes it. On the wire whichever is shorter:
+ * A set of the leaves of a range, as a bit for each, which is how the kernel takes it. On the wire
+ * whichever is shorter:
  *
  *   0 u16 how many leaves   then a u16 for each
  *   0 u16 65535             then a bit for each of 2^bits

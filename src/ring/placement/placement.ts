@@ -1,10 +1,11 @@
 /**
- * Which members hold a key: the readable statement of what the kernel routes by (assembly/kernel/ring/coordinate/route.ts), and the source of
- * its tables.
+ * Which members hold a key: the readable statement of what the kernel routes by
+ * (assembly/kernel/ring/coordinate/route.ts), and the source of its tables.
  *
- * Each rack holds every key once. With "vnode" a key belongs to the first token of the rack at or after its own, wrapping to the
- * first; with "random_slicing" to the slice that its point lies in. The places where an owner changes in any rack cut the ring
- * into intervals; every key of an interval has the same replicas.
+ * Each rack holds every key once. With "vnode" a key belongs to the first token of the rack at or
+ * after its own, wrapping to the first; with "random_slicing" to the slice that its point lies in.
+ * The places where an owner changes in any rack cut the ring into intervals; every key of an
+ * interval has the same replicas.
  */
 import { HASH_NAMES, type HashName, wordsOf } from "../../codec/hash.ts";
 import type { Token } from "../../codec/token.ts";
@@ -34,9 +35,10 @@ export interface Placement {
 export type HashKey = (name: HashName, key: Uint8Array) => Token;
 
 /**
- * Ranges of a datacenter for each of its racks, from which on they are left whole. Where there are fewer, each range is cut into as
- * many parts as there are racks, each with another first replica: so every member is the executor of about the same share of the
- * keys, also where all racks have the same few tokens.
+ * Ranges of a datacenter for each of its racks, from which on they are left whole. Where there are
+ * fewer, each range is cut into as many parts as there are racks, each with another first replica:
+ * so every member is the executor of about the same share of the keys, also where all racks have
+ * the same few tokens.
  */
 export const WHOLE_RANGES_FROM = 16;
 
@@ -121,8 +123,8 @@ function rangeOfToken(intervals: readonly Interval[], token: Token): Interval {
 }
 
 /**
- * The part of a key that is hashed: what lies between the first opening byte and the first closing byte behind it; the whole key
- * where one of them is missing or nothing lies between them.
+ * The part of a key that is hashed: what lies between the first opening byte and the first closing
+ * byte behind it; the whole key where one of them is missing or nothing lies between them.
  */
 export function hashedPart(key: Uint8Array, tag: Topology["hashTag"]): Uint8Array {
   if (tag === undefined) return key;
@@ -131,7 +133,10 @@ export function hashedPart(key: Uint8Array, tag: Topology["hashTag"]): Uint8Arra
   return close <= open + 1 ? key : key.subarray(open + 1, close);
 }
 
-/** The share of all positions that each member owns in its rack, from 0 to 1; those of a rack add up to 1. */
+/**
+ * The share of all positions that each member owns in its rack, from 0 to 1; those of a rack add up
+ * to 1.
+ */
 export function sharesOf({ topology }: Placement): ReadonlyMap<Member, number> {
   const last = lastPosition(topology.hash);
   const shares = new Map<Member, number>(topology.members.map((member) => [member, 0]));

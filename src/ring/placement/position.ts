@@ -1,7 +1,7 @@
 /**
- * Places on the ring as one unsigned number of 128 bits, which orders tokens as compareTokens() does: its words, most significant
- * first, to the right; the lowest word alone for hash functions of 32 bits. Configured tokens with a minus sign lie behind
- * all others, where no key does.
+ * Places on the ring as one unsigned number of 128 bits, which orders tokens as compareTokens()
+ * does: its words, most significant first, to the right; the lowest word alone for hash functions
+ * of 32 bits. Configured tokens with a minus sign lie behind all others, where no key does.
  */
 import { type HashName, wordsOf } from "../../codec/hash.ts";
 import { NEGATIVE_SIGNUM, type Token } from "../../codec/token.ts";

@@ -1,6 +1,6 @@
 /**
- * The ranges of a ring: all keys that the same members are replicas of, in whatever order, are one range. Replicas compare what they
- * hold range by range.
+ * The ranges of a ring: all keys that the same members are replicas of, in whatever order, are one
+ * range. Replicas compare what they hold range by range.
  */
 import type { Placement } from "./placement.ts";
 import { lastPosition } from "./position.ts";
@@ -20,7 +20,10 @@ export interface Range {
 export interface Ranges {
   /** Those that this node is a replica of. */
   readonly own: readonly Range[];
-  /** The number of each set's range, by the set's place in Placement.sets; NO_RANGE where this node is no replica. */
+  /**
+   * The number of each set's range, by the set's place in Placement.sets; NO_RANGE where this node
+   * is no replica.
+   */
   readonly ofSets: readonly number[];
 }
 
@@ -52,7 +55,9 @@ export function rangesOf({
   return { own, ofSets };
 }
 
-/** The share of all positions that each of the ranges of this node has, from 0 to 1, by its number. */
+/**
+ * The share of all positions that each of the ranges of this node has, from 0 to 1, by its number.
+ */
 export function sharesOfRanges(placement: Placement): number[] {
   const { own, ofSets } = rangesOf(placement);
   const last = lastPosition(placement.topology.hash);
@@ -83,8 +88,8 @@ function hashOf(text: string): number {
 }
 
 /**
- * Bits that say in which leaf of its range a key counts, for so many ranges: 2^14 leaves each as long as those of all take no more than
- * 4 MiB for each database.
+ * Bits that say in which leaf of its range a key counts, for so many ranges: 2^14 leaves each as
+ * long as those of all take no more than 4 MiB for each database.
  */
 export function leafBitsFor(ranges: number): number {
   let bits = MAX_LEAF_BITS;

@@ -1,6 +1,7 @@
 /**
- * Members as configuration names them, in the form of Dynomite: `host:port:rack:datacenter:tokens`, an IPv6 address in
- * brackets, tokens separated by commas, and a name for people behind a space, which nothing reads.
+ * Members as configuration names them, in the form of Dynomite: `host:port:rack:datacenter:tokens`,
+ * an IPv6 address in brackets, tokens separated by commas, and a name for people behind a space,
+ * which nothing reads.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { PeerAddress } from "../../transport/transport.ts";
@@ -16,7 +17,10 @@ export interface Seed {
 
 const FORM = /^(?:\[([0-9a-f:.]+(?:%\w+)?)\]|([\w.-]+)):(\d{1,5}):([^:]*):([^:]*):([^:]*)$/i;
 
-/** Reads a seed. Throws RingletError BAD_SEED; the names and tokens in it are checked by the topology. */
+/**
+ * Reads a seed. Throws RingletError BAD_SEED; the names and tokens in it are checked by the
+ * topology.
+ */
 export function parseSeed(text: string): Seed {
   const [head = "", ...name] = text.trim().split(/\s+/);
   const match = FORM.exec(head);
@@ -40,7 +44,10 @@ export function splitTokens(text: string): string[] {
   return text.split(",").map((token) => token.trim());
 }
 
-/** The seeds of a text: a part between commas that has no colon is one more token of the seed before it. */
+/**
+ * The seeds of a text: a part between commas that has no colon is one more token of the seed before
+ * it.
+ */
 export function splitSeeds(text: string): string[] {
   const seeds: string[] = [];
   for (const part of text.split(",").map((piece) => piece.trim())) {

@@ -1,11 +1,14 @@
 /**
- * Tables of random slicing: each rack divides 2^64 points among its members in slices without gaps. A 32-bit token is the point
- * token × 2^32, a token of 64 bits a point itself, of one of 128 bits the upper half. A table as text:
+ * Tables of random slicing: each rack divides 2^64 points among its members in slices without gaps.
+ * A 32-bit token is the point token × 2^32, a token of 64 bits a point itself, of one of 128 bits
+ * the upper half. A table as text:
  *
  *   rack:datacenter:token=end,token=end,…
  *
- * `token` is the first token of the member that has the slice; `end` its last point, decimal, ascending; the last one is
- * 18446744073709551615. A member may have several slices, which is how a table changes with few moves.
+ * `token` is the first token of the member that has the slice; `end` its last point, decimal,
+ * ascending; the last one is
+ * 18446744073709551615. A member may have several slices, which is how a table changes with few
+ *                       moves.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Datacenter, Member, Rack } from "./member.ts";
@@ -25,7 +28,10 @@ export interface RackSlices {
 
 export const LAST_POINT = (1n << 64n) - 1n;
 
-/** The tables of all racks, in their order: from `texts`, equal slices for racks that have none. Throws RingletError BAD_SLICES. */
+/**
+ * The tables of all racks, in their order: from `texts`, equal slices for racks that have none.
+ * Throws RingletError BAD_SLICES.
+ */
 export function buildSlices(
   texts: readonly string[],
   datacenters: readonly Datacenter[],

@@ -1,6 +1,7 @@
 /**
- * Writes a placement as the tables that the kernel routes by, in the layout that assembly/kernel/ring/coordinate/route.ts draws (all integers
- * little-endian; offsets from the table's start):
+ * Writes a placement as the tables that the kernel routes by, in the layout that
+ * assembly/kernel/ring/coordinate/route.ts draws (all integers little-endian; offsets from the
+ * table's start):
  *
  *   0   u32 hash kind   4 u32 opening byte of hash tags   8 u32 closing byte (0: no tags)   12 u32 intervals   16 u32 sets
  *   20  u32 offset of the intervals   24 u32 offset of the sets   28 u32 0
@@ -41,8 +42,8 @@ export const NO_POSITION = 255;
 export const NO_LINK = 0xffff;
 
 /**
- * The tables of a placement. Of another datacenter a set gets the first replica that `isUp` says can be reached, and the preferred
- * one where none can.
+ * The tables of a placement. Of another datacenter a set gets the first replica that `isUp` says
+ * can be reached, and the preferred one where none can.
  */
 export function writeRingTables(
   placement: Placement,

@@ -27,7 +27,10 @@ export type { Datacenter, Member, Rack } from "./member.ts";
 export interface Topology {
   readonly cluster: string;
   readonly hash: HashName;
-  /** The bytes that open and close the part of a key that is hashed; undefined: keys have no such part. */
+  /**
+   * The bytes that open and close the part of a key that is hashed; undefined: keys have no such
+   * part.
+   */
   readonly hashTag: readonly [open: number, close: number] | undefined;
   readonly distribution: Distribution;
   /** In the order of their numbers, which need not follow each other: the same on every node. */
@@ -45,11 +48,15 @@ export interface Topology {
   /** Ranges are on their way to other members; undefined: none are. */
   readonly moving?: Moving | undefined;
   /**
-   * Tells topologies apart: equal where cluster name, hash, tag, distribution, slices and the members' datacenters, racks and
-   * tokens are. Addresses do not count: a peer may be reached by another one from elsewhere.
+   * Tells topologies apart: equal where cluster name, hash, tag, distribution, slices and the
+   * members' datacenters, racks and tokens are. Addresses do not count: a peer may be reached by
+   * another one from elsewhere.
    */
   readonly digest: string;
-  /** With hsieh: the digest of the same cluster with hsieh_signed, which is also that of earlier releases with hsieh. */
+  /**
+   * With hsieh: the digest of the same cluster with hsieh_signed, which is also that of earlier
+   * releases with hsieh.
+   */
   readonly signedDigest: string | undefined;
   /** Where members have joined or left since: the digest of the cluster as it was configured. */
   readonly origin?: string | undefined;
@@ -57,7 +64,10 @@ export interface Topology {
 
 /** What is on its way: while a range moves, both its present and its next owners take writes. */
 export interface Moving {
-  /** Of the owners that are not read: the next ones at first, the former ones at the end; racks in which nothing moves are left out. Positions on the ring, ascending. */
+  /**
+   * Of the owners that are not read: the next ones at first, the former ones at the end; racks in
+   * which nothing moves are left out. Positions on the ring, ascending.
+   */
   readonly tokens: ReadonlyMap<Member, readonly bigint[]>;
   /** Whether this node holds all of what it takes beside the replicas. */
   answers: boolean;
@@ -65,18 +75,25 @@ export interface Moving {
 
 /** The replicas of a range of tokens. */
 export interface ReplicaSet {
-  /** Those in this node's datacenter, in the fixed order of the range (this node among them where it is one). */
+  /**
+   * Those in this node's datacenter, in the fixed order of the range (this node among them where it
+   * is one).
+   */
   readonly local: readonly Member[];
   /** By other datacenter: the replicas there; the first is preferred. */
   readonly remote: readonly (readonly Member[])[];
   /**
-   * While the range moves, those that take its writes beside the replicas: in this datacenter, then by other datacenter. Each adds one to what a
-   * write needs there. So a quorum of the present owners holds it, and one of the next.
+   * While the range moves, those that take its writes beside the replicas: in this datacenter, then
+   * by other datacenter. Each adds one to what a write needs there. So a quorum of the present
+   * owners holds it, and one of the next.
    */
   readonly beside?: readonly (readonly Member[])[] | undefined;
 }
 
-/** Those that take writes of a set beside the replicas in this datacenter, or in another one, from 1 on. */
+/**
+ * Those that take writes of a set beside the replicas in this datacenter, or in another one, from 1
+ * on.
+ */
 export const besideOf = ({ beside }: ReplicaSet, datacenter = 0): readonly Member[] =>
   beside?.[datacenter] ?? [];
 
@@ -85,7 +102,10 @@ export function takersOf(set: ReplicaSet): readonly Member[] {
   return set.beside === undefined ? set.local : [...set.local, ...besideOf(set)];
 }
 
-/** By other datacenter: those of whom one is told of writes, for the others. A datacenter that comes has no replicas yet. */
+/**
+ * By other datacenter: those of whom one is told of writes, for the others. A datacenter that comes
+ * has no replicas yet.
+ */
 export const receiversOf = (set: ReplicaSet): readonly (readonly Member[])[] =>
   set.beside === undefined
     ? set.remote
@@ -102,7 +122,10 @@ export const indexesIn = ({ members }: Pick<Topology, "members">): number =>
 
 /** Most members of a cluster. */
 export const MAX_MEMBERS = 1023;
-/** Most other replicas of a key that one node speaks to: those in its datacenter, and one for each other datacenter. */
+/**
+ * Most other replicas of a key that one node speaks to: those in its datacenter, and one for each
+ * other datacenter.
+ */
 export const MAX_LINKS_PER_SET = 28;
 /** Most tokens of one member. */
 export const MAX_TOKENS_PER_MEMBER = 1024;
@@ -112,9 +135,10 @@ export const MIN_SECRET_LENGTH = 16;
 export const MAX_NAME_LENGTH = 128;
 
 /**
- * The topology that a node's configuration describes. Throws RingletError with what to change: BAD_NAME, BAD_HASH, BAD_HASH_TAG,
- * BAD_DISTRIBUTION, BAD_SLICES, BAD_SECRET, BAD_SEED, BAD_TOKEN, DUPLICATE_TOKEN (within a rack), DUPLICATE_ADDRESS, TOO_MANY_MEMBERS,
- * TOO_MANY_TOKENS, TOO_MANY_REPLICAS.
+ * The topology that a node's configuration describes. Throws RingletError with what to change:
+ * BAD_NAME, BAD_HASH, BAD_HASH_TAG, BAD_DISTRIBUTION, BAD_SLICES, BAD_SECRET, BAD_SEED, BAD_TOKEN,
+ * DUPLICATE_TOKEN (within a rack), DUPLICATE_ADDRESS, TOO_MANY_MEMBERS, TOO_MANY_TOKENS,
+ * TOO_MANY_REPLICAS.
  */
 export function buildTopology(options: ClusterOptions): Topology {
   const cluster = checkName("cluster", options.name ?? DEFAULT_CLUSTER_NAME);
@@ -166,7 +190,10 @@ export function buildTopology(options: ClusterOptions): Topology {
 
 /** What members of earlier releases call the hash function that is hsieh_signed here. */
 const SIGNED_LABEL = "hsieh";
-/** What digests call hash functions, where that is not their name: who places keys otherwise must have another digest. */
+/**
+ * What digests call hash functions, where that is not their name: who places keys otherwise must
+ * have another digest.
+ */
 const HASH_LABELS: { readonly [name in HashName]?: string } = {
   hsieh: "hsieh unsigned",
   hsieh_signed: SIGNED_LABEL,

@@ -1,8 +1,9 @@
 /**
- * What is not sent over links that cannot take it. A link takes no more requests while too many are unanswered, too much waits to
- * leave, or what is sent would arrive too late; it is not cut for that. What it is not sent is kept as a hint. Where there is no room for
- * that, the peer is told from which stamp on it lacks something, and copies that. It needs no fence: what it was not sent it never
- * acknowledged.
+ * What is not sent over links that cannot take it. A link takes no more requests while too many are
+ * unanswered, too much waits to leave, or what is sent would arrive too late; it is not cut for
+ * that. What it is not sent is kept as a hint. Where there is no room for that, the peer is told
+ * from which stamp on it lacks something, and copies that. It needs no fence: what it was not sent
+ * it never acknowledged.
  */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -22,7 +23,10 @@ export interface HeldBackParts {
   nameOf(link: number): string;
   /** A stamp that is surely older than all of what was sent less than so many ms ago. */
   stampBefore(ageMs: number): bigint;
-  /** Keeps a frame for a member that is not sent it; false: it must be told to copy what the frame is about. */
+  /**
+   * Keeps a frame for a member that is not sent it; false: it must be told to copy what the frame
+   * is about.
+   */
   keep(link: number, frame: Uint8Array): boolean;
   /** Tells a peer that it may lack records with these stamps; resolves when it has heard. */
   tell(session: LinkSession, range: StampRange): Promise<unknown>;
@@ -36,11 +40,17 @@ interface Load {
   isBehind: boolean;
   /** It takes any request. */
   takesAll: boolean;
-  /** When nothing waited to leave for it last, as far as it was looked at, in ms of Runtime.monotonic(). */
+  /**
+   * When nothing waited to leave for it last, as far as it was looked at, in ms of
+   * Runtime.monotonic().
+   */
   emptyAt: number;
   /** The stamps of what was not sent, in the order in which the peer comes to know of it. */
   missed: StampRange | undefined;
-  /** It is told when what was sent to others before `at`, in ms of Runtime.monotonic(), has surely reached them. */
+  /**
+   * It is told when what was sent to others before `at`, in ms of Runtime.monotonic(), has surely
+   * reached them.
+   */
   ripening: { readonly range: StampRange; readonly at: number } | undefined;
   telling: StampRange | undefined;
 }
@@ -65,8 +75,9 @@ export class HeldBack {
   }
 
   /**
-   * A session is over; the kernel's link is still there. What was not answered may not have arrived. The peer copies from the others
-   * as soon as it has a session again, but those may get it later than that: so it is told, too.
+   * A session is over; the kernel's link is still there. What was not answered may not have
+   * arrived. The peer copies from the others as soon as it has a session again, but those may get
+   * it later than that: so it is told, too.
    */
   closed({ link, reachedAt }: LinkSession): void {
     const { runtime, store, stampBefore } = this.#parts;
@@ -87,7 +98,10 @@ export class HeldBack {
     return this.#loadOf(link).takesAll;
   }
 
-  /** A member was not sent a frame of the host: a record is kept for it, or it lacks that. Of floors it hears by STATUS. */
+  /**
+   * A member was not sent a frame of the host: a record is kept for it, or it lacks that. Of floors
+   * it hears by STATUS.
+   */
   miss(link: number, frame: Uint8Array): void {
     if (frame[4] === FRAME.read || frame[4] === FRAME.floor) return;
     if (this.#parts.keep(link, frame)) return;
@@ -204,7 +218,10 @@ export class HeldBack {
   }
 }
 
-/** Parts of maxLinkQueueBytes at which a link is full, and behind: answers and what hosts send have room above it. */
+/**
+ * Parts of maxLinkQueueBytes at which a link is full, and behind: answers and what hosts send have
+ * room above it.
+ */
 const FULL_QUEUE = 0.5;
 const LATE_QUEUE = 0.75;
 

@@ -1,5 +1,5 @@
-// The data frames that the kernel leaves to the host: values that are host objects, several records under one stamp, floors, and
-// frames longer than an outbox.
+// The data frames that the kernel leaves to the host: values that are host objects, several records
+// under one stamp, floors, and frames longer than an outbox.
 
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -133,7 +133,10 @@ export class HostFrames {
     return Promise.all(parts).then((outcomes) => ofAll(outcomes, need));
   }
 
-  /** All that is known of a key, or of some fields of its hash: of one that is not here, that it is gone by the floor. */
+  /**
+   * All that is known of a key, or of some fields of its hash: of one that is not here, that it is
+   * gone by the floor.
+   */
   #framesOf(
     database: number,
     key: Uint8Array,
@@ -221,8 +224,9 @@ export class HostFrames {
   }
 
   /**
-   * Answers a frame that is applied: it is acknowledged, unless it may be older than a write that this node has acknowledged and
-   * forgotten. A floor is newer than those: its coordinator has asked a quorum.
+   * Answers a frame that is applied: it is acknowledged, unless it may be older than a write that
+   * this node has acknowledged and forgotten. A floor is newer than those: its coordinator has
+   * asked a quorum.
    */
   #held(link: number, frame: Uint8Array): void {
     const { forgotten } = this.#ring;
@@ -232,7 +236,10 @@ export class HostFrames {
     else this.#answers.answer(link, encodeStale({ stamp: forgotten, node: ANY_NODE }, frame));
   }
 
-  /** Applies the records of a BATCH: none where one cannot be, all but those that are held in a newer version otherwise. */
+  /**
+   * Applies the records of a BATCH: none where one cannot be, all but those that are held in a
+   * newer version otherwise.
+   */
   #batch(link: number, frame: Uint8Array): void {
     const writes = writesOf(frame);
     if (writes === undefined) {
@@ -240,7 +247,8 @@ export class HostFrames {
       return;
     }
     let refusal: { write: Uint8Array; outcome: Outcome } | undefined;
-    // What some of them remove makes room for the others; what remains of a deletion may be added at any time.
+    // What some of them remove makes room for the others; what remains of a deletion may be added
+    // at any time.
     const removals = writes.filter(isRemoval);
     const { kernel } = this.#store;
     kernel.holdRoom(removals.reduce((sum, { length }) => sum + length + TOMBSTONE_BYTES, 0));
@@ -298,7 +306,10 @@ export class HostFrames {
     this.#outboxes.post(receiver.index, copy);
   }
 
-  /** Merges what a replica holds, and sends it what it lacks of the same. Who keeps no copy of the key only makes a reply of it. */
+  /**
+   * Merges what a replica holds, and sends it what it lacks of the same. Who keeps no copy of the
+   * key only makes a reply of it.
+   */
   #newer(link: number, frame: Uint8Array): void {
     const write = frame.slice();
     write[4] = FRAME.write;

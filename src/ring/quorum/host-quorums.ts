@@ -1,4 +1,5 @@
-// Quorum operations of the host: a slot of the kernel each, whose decision comes back as an event with the slot's tag.
+// Quorum operations of the host: a slot of the kernel each, whose decision comes back as an event
+// with the slot's tag.
 
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { EVENT, EVENT_KIND } from "../../store/kernel/kernel-ring.ts";

@@ -1,4 +1,7 @@
-/** What this node asks of other members beside data frames: requests of its host (REQUEST_KIND), and commands for Dynomite nodes. */
+/**
+ * What this node asks of other members beside data frames: requests of its host (REQUEST_KIND), and
+ * commands for Dynomite nodes.
+ */
 import { RingletError } from "../../base/errors.ts";
 import type { RingCodec } from "../../codec/ring-codec.ts";
 import type { LinkRequests } from "../../link/requests.ts";
@@ -17,7 +20,9 @@ export interface HostRequestsParts {
   readonly codec: Pick<RingCodec, "writeRequest">;
 }
 
-/** Requests that clients wait for. A link with too much to send takes none of them, but all others. */
+/**
+ * Requests that clients wait for. A link with too much to send takes none of them, but all others.
+ */
 const OF_CLIENTS: ReadonlySet<number> = new Set([
   REQUEST_KIND.execute,
   REQUEST_KIND.gather,

@@ -1,6 +1,7 @@
 /**
- * Long hashes that a command looks at as a whole (HLEN, HSCAN, EXISTS …): replicas that hold the same say so by a digest, and those that
- * differ do so in what was written last, most likely. So they tell each other of that, and find out whether it was all.
+ * Long hashes that a command looks at as a whole (HLEN, HSCAN, EXISTS …): replicas that hold the
+ * same say so by a digest, and those that differ do so in what was written last, most likely. So
+ * they tell each other of that, and find out whether it was all.
  *
  *   request   u8 database   bytes key   u64 digest of the hash   list of the fields that the asker has changed last, none at first
  *   answer    u8 0: the same    u8 1: not the same, and no fields were named    u8 3: there is no long hash here, or none at all
@@ -83,7 +84,9 @@ export class LongHashes {
     );
   }
 
-  /** As RingPort.replicate(); `send` sends a frame and hears whether it is held, or something newer. */
+  /**
+   * As RingPort.replicate(); `send` sends a frame and hears whether it is held, or something newer.
+   */
   hold(
     place: HashPlace,
     members: readonly Member[],
@@ -111,7 +114,10 @@ export class LongHashes {
     );
   }
 
-  /** Has this replica hold all that another one does; undefined: that would take more than what was written last. */
+  /**
+   * Has this replica hold all that another one does; undefined: that would take more than what was
+   * written last.
+   */
   async #compare(place: HashPlace, member: Member): Promise<Compared | undefined> {
     const { database, key } = place;
     const { store, knowsParts, apply } = this.#parts;
@@ -186,7 +192,10 @@ export class LongHashes {
   }
 }
 
-/** A hash, and until when its replicas have to answer, in ms of Runtime.monotonic(); undefined: as long as any request may take. */
+/**
+ * A hash, and until when its replicas have to answer, in ms of Runtime.monotonic(); undefined: as
+ * long as any request may take.
+ */
 export interface HashPlace {
   readonly database: number;
   readonly key: Uint8Array;

@@ -1,4 +1,7 @@
-/** What goes out over links: the kernel's outbox of each, in one write, and the frames of the host in their place among the kernel's. */
+/**
+ * What goes out over links: the kernel's outbox of each, in one write, and the frames of the host
+ * in their place among the kernel's.
+ */
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { LINK, LINK_FLAG, NO_SLOT } from "../../store/kernel/kernel-ring.ts";
 import type { Peer, Peers } from "../peers/peers.ts";
@@ -50,8 +53,8 @@ export class Outboxes {
   }
 
   /**
-   * Appends one data request to what goes to a link; `slot` waits for its answer. Whether it was sent: what is not, is kept for the
-   * member, or it is told to have missed it.
+   * Appends one data request to what goes to a link; `slot` waits for its answer. Whether it was
+   * sent: what is not, is kept for the member, or it is told to have missed it.
    */
   post(link: number, frame: Uint8Array, slot: number = NO_SLOT): boolean {
     const isSent = this.#append(link, frame, slot);
@@ -59,7 +62,10 @@ export class Outboxes {
     return isSent;
   }
 
-  /** As post(), for a repair: what made the peer lack it is known, and the next read repairs it as well. */
+  /**
+   * As post(), for a repair: what made the peer lack it is known, and the next read repairs it as
+   * well.
+   */
   repair(link: number, frame: Uint8Array): void {
     this.#append(link, frame, NO_SLOT);
   }

@@ -2,12 +2,15 @@
 
 import type { QuorumOutcome } from "../ring-api.ts";
 
-/** What a replica says: it holds what it was asked or told about, holds something newer, or has not said that it has done it. */
+/**
+ * What a replica says: it holds what it was asked or told about, holds something newer, or has not
+ * said that it has done it.
+ */
 export type Said = "held" | "stale" | "failed";
 
 /**
- * Resolves when `need` replicas hold it, or cannot any more. `holds`: one that holds something newer counts. The answers must not
- * reject.
+ * Resolves when `need` replicas hold it, or cannot any more. `holds`: one that holds something
+ * newer counts. The answers must not reject.
  */
 export function quorumOf(
   answers: readonly Promise<Said>[],

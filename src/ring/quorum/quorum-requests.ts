@@ -1,4 +1,7 @@
-/** Asks other replicas for a quorum in the name of the host: through the kernel where it can, and by frames of the host. */
+/**
+ * Asks other replicas for a quorum in the name of the host: through the kernel where it can, and by
+ * frames of the host.
+ */
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { Key } from "../../store/database.ts";
@@ -34,7 +37,10 @@ export class QuorumRequests {
     this.#quorums = new HostQuorums(parts.store);
   }
 
-  /** Has the kernel begin RingPort.replicate() or readAround(); undefined when it leaves that to the host. */
+  /**
+   * Has the kernel begin RingPort.replicate() or readAround(); undefined when it leaves that to the
+   * host.
+   */
   byKernel(
     operation: "replicate" | "readAround",
     database: number,
@@ -61,8 +67,8 @@ export class QuorumRequests {
   }
 
   /**
-   * As RingPort.send(), with a frame for each where they differ; `holds`: one that holds something newer counts. What members that are
-   * down do not get, is kept for them.
+   * As RingPort.send(), with a frame for each where they differ; `holds`: one that holds something
+   * newer counts. What members that are down do not get, is kept for them.
    */
   send(
     members: readonly Member[],
@@ -103,7 +109,10 @@ export class QuorumRequests {
     return this.#quorums.takeEvents();
   }
 
-  /** How long a request with a deadline has been waiting already, as the kernel counts deadlines, in ms. */
+  /**
+   * How long a request with a deadline has been waiting already, as the kernel counts deadlines, in
+   * ms.
+   */
   #ageOf(deadline: number | undefined): number {
     if (deadline === undefined) return 0;
     const { runtime, settings } = this.#parts;

@@ -13,8 +13,8 @@ import {
 /** A level could not be reached (NO_QUORUM). */
 export class QuorumFailure extends RingletError {
   /**
-   * `got` of the `n` configured replicas answered, `need` had to. `unknown`: something has been written, so that the write may be
-   * seen later; without it nothing was.
+   * `got` of the `n` configured replicas answered, `need` had to. `unknown`: something has been
+   * written, so that the write may be seen later; without it nothing was.
    */
   constructor(got: number, need: number, n: number, unknown: boolean) {
     super("NO_QUORUM", quorumText(got, need, n, unknown));
@@ -33,8 +33,9 @@ export function quorumText(got: number, need: number, n: number, unknown: boolea
 export type Usable = (member: Member) => boolean;
 
 /**
- * Throws QuorumFailure when too few of the configured replicas can take part, before anything has been sent: only `self` has
- * answered then, where it is one of them. The levels count in this node's datacenter; DC_EACH_SAFE_QUORUM counts in every one.
+ * Throws QuorumFailure when too few of the configured replicas can take part, before anything has
+ * been sent: only `self` has answered then, where it is one of them. The levels count in this
+ * node's datacenter; DC_EACH_SAFE_QUORUM counts in every one.
  */
 export function requireReach(
   set: ReplicaSet,
@@ -71,8 +72,8 @@ export function requireTakers(
 }
 
 /**
- * Whether a member may be asked to read: it can be reached. Whether it is fenced it knows best itself, and refuses then; this node
- * asks itself for nothing while it is.
+ * Whether a member may be asked to read: it can be reached. Whether it is fenced it knows best
+ * itself, and refuses then; this node asks itself for nothing while it is.
  */
 export function mayBeRead(
   port: Pick<RingPort, "topology" | "isUp" | "isFenced">,

@@ -1,7 +1,8 @@
 /**
- * READ frames of the host: asking the other replicas of a key whether they hold something newer, answering them, and repairing who holds
- * less. Where a command looks at some fields of a hash, only these are asked about, told and repaired: what differs in others has
- * nothing to do with it, and is found when replicas are compared.
+ * READ frames of the host: asking the other replicas of a key whether they hold something newer,
+ * answering them, and repairing who holds less. Where a command looks at some fields of a hash,
+ * only these are asked about, told and repaired: what differs in others has nothing to do with it,
+ * and is found when replicas are compared.
  */
 import { RingletError } from "../../base/errors.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
@@ -41,7 +42,10 @@ export class ReadFrames {
 
   readonly #needsFacts: (link: number, key: Uint8Array) => boolean;
 
-  /** `needsFacts`: whether the member with a link keeps no copy of a key, and is told of a hash there only that there is one. */
+  /**
+   * `needsFacts`: whether the member with a link keeps no copy of a key, and is told of a hash
+   * there only that there is one.
+   */
   constructor(
     store: EmbeddedStore,
     outboxes: Outboxes,
@@ -55,8 +59,8 @@ export class ReadFrames {
   }
 
   /**
-   * The frame that asks a member for what is newer than what this node holds of a key; of the fields `elements` alone where there is a
-   * hash and `knowsParts` says so.
+   * The frame that asks a member for what is newer than what this node holds of a key; of the
+   * fields `elements` alone where there is a hash and `knowsParts` says so.
    */
   ask(
     database: number,
@@ -120,7 +124,10 @@ export class ReadFrames {
     this.#answers.answer(link, asNewer(first));
   }
 
-  /** Answers a READ of a key that is not here; the floor may know that what the asker, or another replica, holds is gone. */
+  /**
+   * Answers a READ of a key that is not here; the floor may know that what the asker, or another
+   * replica, holds is gone.
+   */
   #readMissing(link: number, asked: ReadFrame): void {
     const floor = floorIn(this.#store, asked.database) ?? NOTHING_HELD;
     const order = compareStamps(
@@ -150,7 +157,10 @@ export class ReadFrames {
     for (const part of recordFrames(this.#store, database, key)) this.#outboxes.repair(link, part);
   }
 
-  /** What is held here of the fields that a replica has told, where it may well hold the many others; undefined: all is to be sent. */
+  /**
+   * What is held here of the fields that a replica has told, where it may well hold the many
+   * others; undefined: all is to be sent.
+   */
   #untold({
     database,
     key,

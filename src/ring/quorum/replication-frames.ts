@@ -6,7 +6,9 @@ import { type Effect, effectFrame } from "../../store/replication/effect.ts";
 /** Bytes of records that go as one; more go one by one. */
 export const MAX_BATCH_BYTES = 32 * 1024 * 1024;
 
-/** Frames for effects that have one stamp; `spread`: the receiver passes them on in its datacenter. */
+/**
+ * Frames for effects that have one stamp; `spread`: the receiver passes them on in its datacenter.
+ */
 export function framesOf(effects: readonly Effect[], spread: boolean): Uint8Array[] {
   const frames = effects.map((effect) => effectFrame(effect, spread && effects.length === 1));
   if (frames.length === 1) return frames;

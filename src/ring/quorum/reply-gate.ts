@@ -3,7 +3,10 @@
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { Retry } from "./host-quorums.ts";
 
-/** Who sends replies that need not wait any more, by the address of the client's connection in the kernel. */
+/**
+ * Who sends replies that need not wait any more, by the address of the client's connection in the
+ * kernel.
+ */
 export interface ReplySink {
   /** The bytes are there until this returns. */
   release(connection: number, bytes: Uint8Array): void;
@@ -11,7 +14,10 @@ export interface ReplySink {
   released(connection: number): void;
 }
 
-/** Pages that replies of the host go through on their way into a stream, and that released ones are gathered in. */
+/**
+ * Pages that replies of the host go through on their way into a stream, and that released ones are
+ * gathered in.
+ */
 const AREA_PAGES = 4;
 const AREA_BYTES = AREA_PAGES * 65536;
 
@@ -28,7 +34,10 @@ export class ReplyGates {
     if (this.#area === 0) throw store.outOfMemory();
   }
 
-  /** Tells `sink` of all replies that are released: each sink sends those of the connections that it knows. */
+  /**
+   * Tells `sink` of all replies that are released: each sink sends those of the connections that it
+   * knows.
+   */
   onRelease(sink: ReplySink): void {
     this.#sinks.push(sink);
   }
@@ -61,7 +70,10 @@ export class ReplyGates {
     return this.#store.kernel.streamBytes(connection) >>> 0;
   }
 
-  /** Puts reply bytes behind those that wait. Throws OutOfMemory when the kernel has no room for them. */
+  /**
+   * Puts reply bytes behind those that wait. Throws OutOfMemory when the kernel has no room for
+   * them.
+   */
   append(connection: number, bytes: Uint8Array): void {
     const { kernel, memory } = this.#store;
     if (bytes.buffer === memory.bytes.buffer) {
@@ -76,7 +88,10 @@ export class ReplyGates {
     kernel.hostMaintain();
   }
 
-  /** Answers a slot that the kernel has left to the host; nothing happens where nobody waits for that any more. */
+  /**
+   * Answers a slot that the kernel has left to the host; nothing happens where nobody waits for
+   * that any more.
+   */
   fulfil({ slot, ticket }: Pick<Retry, "slot" | "ticket">, reply: Uint8Array): void {
     const { kernel, memory } = this.#store;
     const key = reply.length <= AREA_BYTES ? this.#area : this.#store.place(reply).pointer;

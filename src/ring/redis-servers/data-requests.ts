@@ -1,6 +1,6 @@
 /**
- * WRITE, BATCH and READ frames for replicas that have a server behind them, which answer when that has: requests between hosts, one
- * for all that goes to a member in a turn.
+ * WRITE, BATCH and READ frames for replicas that have a server behind them, which answer when that
+ * has: requests between hosts, one for all that goes to a member in a turn.
  *
  *   request    a list of frames
  *   response   a list of as many answers: u8 what it says   of "stale" the u64 stamp (little-endian) of what it holds, or may

@@ -90,7 +90,10 @@ export class DataServer {
     }
   }
 
-  /** What may be older than a write that this node has acknowledged and lost with its server is not acknowledged. */
+  /**
+   * What may be older than a write that this node has acknowledged and lost with its server is not
+   * acknowledged.
+   */
   #held(stamp: bigint): DataAnswer {
     const { forgotten } = this.#parts.ring;
     if (forgotten === 0n || stamp > forgotten) return { says: "held" };

@@ -1,12 +1,14 @@
 /**
- * Compares what the server behind this node holds with the servers behind the other replicas where a Dynomite node is one of
- * them. Those nodes have no stamps, and nothing can be copied from them; but what a majority of the configured replicas of a key agrees
- * on while this node differs, this node has missed: it was away, or a Dynomite node had not dialled it again yet. That is taken
+ * Compares what the server behind this node holds with the servers behind the other replicas where
+ * a Dynomite node is one of them. Those nodes have no stamps, and nothing can be copied from them;
+ * but what a majority of the configured replicas of a key agrees on while this node differs, this
+ * node has missed: it was away, or a Dynomite node had not dialled it again yet. That is taken
  * over, with a stamp of now.
  *
- * What is under way must not be taken for a difference: a key counts when nothing about it has changed for SETTLE_MS. What was
- * acknowledged here alone, at DC_ONE, the others may lack: where clients write at that level, only values without a stamp of the ring
- * are replaced. Replies of Dynomite bring at most one array, so a whole batch of keys is asked for as one script.
+ * What is under way must not be taken for a difference: a key counts when nothing about it has
+ * changed for SETTLE_MS. What was acknowledged here alone, at DC_ONE, the others may lack: where
+ * clients write at that level, only values without a stamp of the ring are replaced. Replies of
+ * Dynomite bring at most one array, so a whole batch of keys is asked for as one script.
  */
 
 import { FieldWriter } from "../../base/fields.ts";
@@ -32,9 +34,14 @@ export interface DnodeComparisonParts {
   readonly writesAtQuorum: () => boolean;
 }
 
-/** How long a Dynomite node may wait before it dials this one again, and a little, in ms: until then it sends nothing here. */
+/**
+ * How long a Dynomite node may wait before it dials this one again, and a little, in ms: until then
+ * it sends nothing here.
+ */
 export const REJOIN_MS = 12_000;
-/** How long what is compared must have stayed as it is, in ms: longer than a request is under way. */
+/**
+ * How long what is compared must have stayed as it is, in ms: longer than a request is under way.
+ */
 export const SETTLE_MS = 5000;
 /** How often all is compared while a Dynomite node is there, in ms. */
 export const COMPARE_EVERY_MS = 10 * 60_000;
@@ -169,7 +176,10 @@ export class DnodeComparison {
     return { next: textOf(next!), keys: items };
   }
 
-  /** Those keys of which a majority of the configured replicas agrees on something else than is here. */
+  /**
+   * Those keys of which a majority of the configured replicas agrees on something else than is
+   * here.
+   */
   async #differences(
     keys: readonly Uint8Array[],
     onlyMissing: boolean,

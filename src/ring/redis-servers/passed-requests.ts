@@ -1,4 +1,7 @@
-/** Requests of version 1 peers that go to the server behind this node as they came, over one connection, so that they take effect in order. */
+/**
+ * Requests of version 1 peers that go to the server behind this node as they came, over one
+ * connection, so that they take effect in order.
+ */
 import { concat } from "../../codec/concat.ts";
 import type { Backend } from "../../store/backend/backend.ts";
 import { collect } from "../../store/backend/collect.ts";
@@ -25,7 +28,10 @@ export class PassedRequests {
     this.#backend = backend;
   }
 
-  /** Resolves to the reply of the server, nothing where it gives none, or to an error in its protocol. */
+  /**
+   * Resolves to the reply of the server, nothing where it gives none, or to an error in its
+   * protocol.
+   */
   run(request: Uint8Array): Promise<Uint8Array> {
     return this.#backend.options.kind === "redis"
       ? this.#runRedis(request)

@@ -1,4 +1,5 @@
-// What PUBSUB tells about the clients of all nodes, from what each server tells about those of its own.
+// What PUBSUB tells about the clients of all nodes, from what each server tells about those of its
+// own.
 
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
@@ -6,7 +7,10 @@ import { integerOf, isError, itemsOf } from "../commands/reply-parts.ts";
 
 const TEXT = new TextEncoder();
 
-/** Makes one reply, in RESP, of those of the servers to such a subcommand; the first error where one failed. */
+/**
+ * Makes one reply, in RESP, of those of the servers to such a subcommand; the first error where one
+ * failed.
+ */
 export function mergePubsub(subcommand: string, replies: readonly Uint8Array[]): Uint8Array {
   return replies.find(isError) ?? MERGES.get(subcommand)!(replies);
 }

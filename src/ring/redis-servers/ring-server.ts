@@ -1,6 +1,7 @@
 /**
- * The Redis or Valkey server behind a member of a ring. Before clients' commands go over a connection it looks whether the server is one
- * that can keep stamps, and whether it was started again since: what it held may be gone then, and the node copies it from others.
+ * The Redis or Valkey server behind a member of a ring. Before clients' commands go over a
+ * connection it looks whether the server is one that can keep stamps, and whether it was started
+ * again since: what it held may be gone then, and the node copies it from others.
  */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -56,7 +57,10 @@ export interface ServedRing extends DataRing {
 
 /** The first version of Redis with all that the scripts use. */
 const FIRST_VERSION = 7;
-/** How often a full server is offered what it lacks, in ms: it may have that already, or have room again. */
+/**
+ * How often a full server is offered what it lacks, in ms: it may have that already, or have room
+ * again.
+ */
 const FULL_RETRY_MS = 5000;
 
 export class RingServer {
@@ -119,7 +123,9 @@ export class RingServer {
     return this.#health.trouble;
   }
 
-  /** A server that follows another one holds what that has, and not what its node has acknowledged. */
+  /**
+   * A server that follows another one holds what that has, and not what its node has acknowledged.
+   */
   #considerMaster(): void {
     const follows = FOLLOWS.has(codeWordOf(this.trouble?.says ?? ""));
     if (follows && !this.#isFollowing) {
@@ -272,7 +278,9 @@ export class RingServer {
     await this.#scripts.load(connection);
   }
 
-  /** Looks which server it is to which a connection of one client leads. Rejects with BackendError. */
+  /**
+   * Looks which server it is to which a connection of one client leads. Rejects with BackendError.
+   */
   async greetOwn(connection: BackendConnection): Promise<void> {
     const { codec } = this.#parts.backend;
     const said = UTF8.decode(await ask(connection, [codec.writeRequest(["INFO", "server"])]));
@@ -287,8 +295,9 @@ export class RingServer {
   }
 
   /**
-   * Takes note of the run of the server to which a connection leads. Where it is another one than before, the others close: they may still
-   * lead to who was at the address then, and what is read and written must be at one server.
+   * Takes note of the run of the server to which a connection leads. Where it is another one than
+   * before, the others close: they may still lead to who was at the address then, and what is read
+   * and written must be at one server.
    */
   #recognize(connection: BackendConnection, runId: string | undefined): void {
     for (const known of this.#known) if (!known.isOpen) this.#known.delete(known);

@@ -1,5 +1,5 @@
-// The commands that clients of a ring may send if a Redis or Valkey server keeps the keys of each node: from the rows of the embedded store's
-// commands, and of those that only servers have.
+// The commands that clients of a ring may send if a Redis or Valkey server keeps the keys of each
+// node: from the rows of the embedded store's commands, and of those that only servers have.
 
 import { latin1 } from "../../base/latin1.ts";
 import type { Command } from "../../store/commands/command.ts";
@@ -48,7 +48,10 @@ export class ServerCommands implements CommandTable {
   }
 }
 
-/** A command with subcommands as the server's: it has subcommands that the embedded store lacks, which name no keys. */
+/**
+ * A command with subcommands as the server's: it has subcommands that the embedded store lacks,
+ * which name no keys.
+ */
 function withKeysOf(command: Command, subcommands: readonly Command[]): ServerCommand {
   const writes = subcommands.some(({ flags }) => flags.includes("write"));
   return {

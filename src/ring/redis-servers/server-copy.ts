@@ -171,7 +171,8 @@ export class ServerCopy implements OwnCopy {
     { deadline = this.#parts.deadline() }: Pick<QuorumOptions, "deadline">,
   ): Promise<QuorumOutcome> {
     const outcome = quorumOf(this.#tellAll(members, frame, deadline), need);
-    // Whoever hears that it was done hears of it first: what is written behind it then has a newer stamp.
+    // Whoever hears that it was done hears of it first: what is written behind it then has a newer
+    // stamp.
     if (need <= 0) await this.#parts.requests.sent();
     return outcome;
   }

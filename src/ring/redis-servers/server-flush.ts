@@ -1,7 +1,8 @@
 /**
- * FLUSHALL where servers hold the keys: the floor of a ring's database (flush.ts), and what it asks of a server: to let go of all at or below
- * it, a few keys at a time. The server keeps the floor beside the keys, as the stamp of what it does not have. A node hears of floors by
- * STATUS too, so one that was away lets go of what it has when it is back.
+ * FLUSHALL where servers hold the keys: the floor of a ring's database (flush.ts), and what it asks
+ * of a server: to let go of all at or below it, a few keys at a time. The server keeps the floor
+ * beside the keys, as the stamp of what it does not have. A node hears of floors by STATUS too, so
+ * one that was away lets go of what it has when it is back.
  *
  *   REQUEST_KIND.flush   a list of FLOOR frames   answer, when the server has nothing below them any more: empty
  */
@@ -83,7 +84,10 @@ export class ServerFlush {
     });
   }
 
-  /** Resolves when the server holds nothing at or below the floor that this node knows now. Rejects with RingletError. */
+  /**
+   * Resolves when the server holds nothing at or below the floor that this node knows now. Rejects
+   * with RingletError.
+   */
   async reach(): Promise<void> {
     const wanted = this.#floor;
     while (this.#reached === undefined || compareStamps(this.#reached, wanted) < 0) {

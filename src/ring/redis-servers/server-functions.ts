@@ -1,6 +1,7 @@
 /**
- * The functions of the servers behind all members (FUNCTION LOAD …): one value with a stamp, the newest wins. One member changes them, so
- * that of two changes at once none is lost, and tells all others what there is then; who was away asks when it is back.
+ * The functions of the servers behind all members (FUNCTION LOAD …): one value with a stamp, the
+ * newest wins. One member changes them, so that of two changes at once none is lost, and tells all
+ * others what there is then; who was away asks when it is back.
  *
  *   REQUEST_KIND.functions   u8 what
  *     CHANGE   a list of arguments         answer: the reply of the server
@@ -63,7 +64,9 @@ export class ServerFunctions {
     return CHANGES.has(word.toLowerCase());
   }
 
-  /** Has the first member that is there change them: its server's reply, when the others have heard. */
+  /**
+   * Has the first member that is there change them: its server's reply, when the others have heard.
+   */
   async change(args: readonly Uint8Array[], deadline: number): Promise<Uint8Array> {
     const { ring, runtime } = this.#parts;
     const { members, self } = ring.topology;
@@ -74,7 +77,10 @@ export class ServerFunctions {
     return ring.request(first, REQUEST_KIND.functions, body, left);
   }
 
-  /** The server behind this node is there again: it may lack what was changed meanwhile, or all of it. */
+  /**
+   * The server behind this node is there again: it may lack what was changed meanwhile, or all of
+   * it.
+   */
   serverIsBack(): void {
     for (const member of this.#others()) void this.#learnFrom(member);
   }

@@ -38,8 +38,9 @@ export class ServerHolders {
   }
 
   /**
-   * The replicas beside one that hold the newest of each of these keys, in all datacenters, at the key with the fewest. Without keys: those that can
-   * be reached. `deadline`: in ms of Runtime.monotonic(); who has not answered by then does not count.
+   * The replicas beside one that hold the newest of each of these keys, in all datacenters, at the
+   * key with the fewest. Without keys: those that can be reached. `deadline`: in ms of
+   * Runtime.monotonic(); who has not answered by then does not count.
    */
   async count(keys: readonly Uint8Array[], deadline: number): Promise<number> {
     const { ring } = this.#parts;

@@ -1,4 +1,5 @@
-// The records of the server behind the node, page by page, for range copies: first all keys, then the side records without a value.
+// The records of the server behind the node, page by page, for range copies: first all keys, then
+// the side records without a value.
 
 import { RingletError } from "../../base/errors.ts";
 import { concat } from "../../codec/concat.ts";

@@ -1,4 +1,5 @@
-// Walks through what is at one key of the server behind this node: its cursors are those of this run of this server.
+// Walks through what is at one key of the server behind this node: its cursors are those of this
+// run of this server.
 
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
@@ -8,7 +9,10 @@ import { readCursor } from "../../store/commands/scan-options.ts";
 import type { Walker } from "../../store/walker.ts";
 import { contentOf, errorReply, isError, itemsOf } from "../commands/reply-parts.ts";
 
-/** Runs a command whose argument `at` is a cursor. `query` runs it in the server. Rejects as that does. */
+/**
+ * Runs a command whose argument `at` is a cursor. `query` runs it in the server. Rejects as that
+ * does.
+ */
 export async function walkOn(
   walker: Walker,
   args: readonly Uint8Array[],

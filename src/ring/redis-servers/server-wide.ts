@@ -1,5 +1,6 @@
-// Commands that are about the servers behind the members of a ring, and name no keys: most go to the server behind this node as they
-// came, what publishes goes to all of them, and so does what changes functions.
+// Commands that are about the servers behind the members of a ring, and name no keys: most go to
+// the server behind this node as they came, what publishes goes to all of them, and so does what
+// changes functions.
 
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -48,7 +49,9 @@ export class ServerWide {
     });
   }
 
-  /** Whether a command is about the servers, though it may have keys: a script that names none is. */
+  /**
+   * Whether a command is about the servers, though it may have keys: a script that names none is.
+   */
   isWide({ name, command }: KeyspaceCommand, args: readonly Uint8Array[]): boolean {
     if (command.redisServer?.withoutKeys !== undefined) return wordOf(args[2]) === "0";
     if (name === "script") return isKill(args);
@@ -88,8 +91,8 @@ export class ServerWide {
   }
 
   /**
-   * The replies of all servers; who cannot be reached gives none. A client subscribes at the server behind its node alone, so each
-   * message gets to each subscriber once.
+   * The replies of all servers; who cannot be reached gives none. A client subscribes at the server
+   * behind its node alone, so each message gets to each subscriber once.
    */
   #runEverywhere(
     args: readonly Uint8Array[],
@@ -102,7 +105,10 @@ export class ServerWide {
     );
   }
 
-  /** The reply of the server behind this node, or where that has not run it, of another one, as protocol 2 has it. */
+  /**
+   * The reply of the server behind this node, or where that has not run it, of another one, as
+   * protocol 2 has it.
+   */
   async #runAnywhere(
     args: readonly Uint8Array[],
     { protocol, deadline }: ServerWideOptions,
@@ -145,7 +151,10 @@ const OK = TEXT.encode("+OK\r\n");
 const writesWithoutKeys = (name: string): string =>
   `ERR '${name}' names no key: nothing was done. In a ring, a command runs where its keys are: pass numkeys and the key names`;
 
-/** The reply to SCRIPT KILL or FUNCTION KILL from those of the servers, of which one or none was running something. */
+/**
+ * The reply to SCRIPT KILL or FUNCTION KILL from those of the servers, of which one or none was
+ * running something.
+ */
 function killed(replies: readonly Uint8Array[]): Uint8Array {
   if (replies.some((reply) => !isError(reply))) return OK;
   const texts = replies.map((reply) => latin1(reply));

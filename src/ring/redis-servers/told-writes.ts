@@ -1,4 +1,5 @@
-// What other members are being told about keys: a command on such a key must not overtake that, or it would run on what was there before.
+// What other members are being told about keys: a command on such a key must not overtake that, or
+// it would run on what was there before.
 
 import { latin1 } from "../../base/latin1.ts";
 import { decodeBatch, decodeWrite, FRAME, frameHead } from "../../link/frame.ts";
@@ -21,7 +22,10 @@ export class ToldWrites {
     });
   }
 
-  /** Resolves when a member has answered about some keys, or all if none are named, or cannot; undefined: it owes no answer. */
+  /**
+   * Resolves when a member has answered about some keys, or all if none are named, or cannot;
+   * undefined: it owes no answer.
+   */
   answered(member: Member, keys?: readonly Uint8Array[]): Promise<unknown> | undefined {
     const owed = this.#owed.get(member);
     if (owed === undefined || owed.size === 0) return undefined;

@@ -1,4 +1,7 @@
-/** What a ring tells operators, read from the ring, its links and the kernel at the moment that it is asked for. */
+/**
+ * What a ring tells operators, read from the ring, its links and the kernel at the moment that it
+ * is asked for.
+ */
 import { LATENCY_BOUNDS_SECONDS } from "../../base/histogram.ts";
 import type { LinkCounters } from "../../link/counters.ts";
 import type { DnodeSession } from "../../link/dnode/dialled-connection.ts";

@@ -1,4 +1,7 @@
-/** What the sessions with peers bring: their opening, what comes over them, and their end, each told to all parts that it concerns. */
+/**
+ * What the sessions with peers bring: their opening, what comes over them, and their end, each told
+ * to all parts that it concerns.
+ */
 import { despiteTrap } from "../../base/despite-trap.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -72,7 +75,10 @@ export interface PeerEventsParts {
 export interface AgreedTopology {
   /** What a hello says of it. */
   readonly facts: Readonly<Record<string, unknown>>;
-  /** The link of a peer that is no member and wants to be one, and what it sends; undefined: it says that it is a member. */
+  /**
+   * The link of a peer that is no member and wants to be one, and what it sends; undefined: it says
+   * that it is a member.
+   */
   visitorLink(facts: HelloFacts): number | undefined;
   isVisitor(session: LinkSession): boolean;
   visited(session: LinkSession): void;
@@ -172,7 +178,8 @@ export class PeerEvents implements LinkEvents {
     readiness.considerPeers();
     this.#chooseReceivers();
     readiness.publish();
-    // Much may have changed since the hello: this node may answer reads now, and have told so to those that it had sessions with.
+    // Much may have changed since the hello: this node may answer reads now, and have told so to
+    // those that it had sessions with.
     status.sayTo(peer);
     this.#parts.keeper().greet(peer);
     log.info("A node of the cluster is up.", { node: memberName(peer.member) });
@@ -266,8 +273,9 @@ export class PeerEvents implements LinkEvents {
       status.sayToAll();
       this.#parts.touch();
     }
-    // What this node mints must not lie far behind what the peer holds: who copies from it asks for no older stamps. One clock that
-    // is wrong moves no other, but what half of them have seen is where the clock of the cluster is.
+    // What this node mints must not lie far behind what the peer holds: who copies from it asks for
+    // no older stamps. One clock that is wrong moves no other, but what half of them have seen is
+    // where the clock of the cluster is.
     const isDoubtful = store.kernel.isTooFarAhead(state.stamp) !== 0;
     store.kernel.observeStamp(isDoubtful ? commonStamp(peers) : state.stamp);
     raiseFloors(store, state.floors);
@@ -281,8 +289,9 @@ export class PeerEvents implements LinkEvents {
 }
 
 /**
- * The newest stamp that half of all members have seen, and two at least, as far as those say that are up; 0n where fewer are. If it took more
- * than half, two halves would refuse each other for as long as the clocks of one were ahead.
+ * The newest stamp that half of all members have seen, and two at least, as far as those say that
+ * are up; 0n where fewer are. If it took more than half, two halves would refuse each other for as
+ * long as the clocks of one were ahead.
  */
 function commonStamp({ open, all }: Peers): bigint {
   const told = open.flatMap(({ state }) => state?.stamp ?? []);

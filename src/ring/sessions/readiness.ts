@@ -1,4 +1,7 @@
-/** Whether this node may coordinate, and whether it is ready: its clock, the peers that it has reached since it started, and the fence. */
+/**
+ * Whether this node may coordinate, and whether it is ready: its clock, the peers that it has
+ * reached since it started, and the fence.
+ */
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { SELF_FLAG } from "../../store/kernel/kernel-ring.ts";
 import type { ClockWatch } from "../peers/clock-watch.ts";
@@ -47,14 +50,18 @@ export class Readiness {
   }
 
   /**
-   * Whether it has just started, and has not reached most of its datacenter or dials somebody for the first time. Who is a node of the
-   * Dynomite is not known before, and such a node would never hear of what is written until then.
+   * Whether it has just started, and has not reached most of its datacenter or dials somebody for
+   * the first time. Who is a node of the Dynomite is not known before, and such a node would never
+   * hear of what is written until then.
    */
   get isStarting(): boolean {
     return !this.#hasMajority || this.#isMeeting;
   }
 
-  /** Whether it still waits, since its start, for those that it should have reached before clients come. */
+  /**
+   * Whether it still waits, since its start, for those that it should have reached before clients
+   * come.
+   */
   get isGathering(): boolean {
     return this.#isGathering;
   }
@@ -65,8 +72,9 @@ export class Readiness {
   }
 
   /**
-   * Whether it lacks a majority of the replicas of its keys, or of its datacenter, though all are reached that start before it: those that
-   * start one after the other cannot wait for the next. Who is there has been found by then.
+   * Whether it lacks a majority of the replicas of its keys, or of its datacenter, though all are
+   * reached that start before it: those that start one after the other cannot wait for the next.
+   * Who is there has been found by then.
    */
   get awaitsLater(): boolean {
     const { ring, peers } = this.#parts;
@@ -77,7 +85,10 @@ export class Readiness {
     return startedBefore(self, members).every((member) => peers.isReached(member));
   }
 
-  /** Resolves when this node coordinates requests, answers reads and has gathered its peers; at once when it does. */
+  /**
+   * Resolves when this node coordinates requests, answers reads and has gathered its peers; at once
+   * when it does.
+   */
   whenReady(): Promise<void> {
     if (this.#isReady) return Promise.resolve();
     return new Promise((resolve) => this.#waiters.push(resolve));
@@ -92,8 +103,9 @@ export class Readiness {
   }
 
   /**
-   * Whether a quorum of the replicas of every range is reached; where there are Dynomite nodes, and links of version 1, all of this
-   * datacenter: nothing is kept for a member that has not been reached yet and turns out to be one.
+   * Whether a quorum of the replicas of every range is reached; where there are Dynomite nodes, and
+   * links of version 1, all of this datacenter: nothing is kept for a member that has not been
+   * reached yet and turns out to be one.
    */
   #hasGathered({ up, all }: { readonly up: number; readonly all: number }): boolean {
     const { peers, ring } = this.#parts;
@@ -114,9 +126,11 @@ export class Readiness {
 
   /** Tells the kernel, and those who wait until this node is ready. */
   publish(): void {
-    // A link that has just opened may let this node coordinate, while its clock has been set right and nobody has confirmed it yet.
+    // A link that has just opened may let this node coordinate, while its clock has been set right
+    // and nobody has confirmed it yet.
     this.#parts.clock.consider();
-    // With a Dynomite node among the replicas, the host coordinates all that does not concern such nodes alone.
+    // With a Dynomite node among the replicas, the host coordinates all that does not concern such
+    // nodes alone.
     const { someAreOfC } = this.#parts.peers;
     const mine = someAreOfC ? SELF_FLAG.withDnode : SELF_FLAG.coordinating;
     const coordinating = this.refusal === undefined && !this.isStarting ? mine : 0;

@@ -1,7 +1,13 @@
-/** Members that are started one after the other, as a Kubernetes StatefulSet does with its pods: their names are numbered. */
+/**
+ * Members that are started one after the other, as a Kubernetes StatefulSet does with its pods:
+ * their names are numbered.
+ */
 import type { Member } from "../placement/topology.ts";
 
-/** The members of the same set that are started before `self`: of ringlet-2.peers those at ringlet-0.peers and ringlet-1.peers. */
+/**
+ * The members of the same set that are started before `self`: of ringlet-2.peers those at
+ * ringlet-0.peers and ringlet-1.peers.
+ */
 export function startedBefore(self: Member, members: readonly Member[]): Member[] {
   const own = placeOf(self);
   return members.filter((member) => {

@@ -1,4 +1,7 @@
-/** What this node says of itself: to all in the hello, and to each peer in STATUS frames, once in a while and when it changes. */
+/**
+ * What this node says of itself: to all in the hello, and to each peer in STATUS frames, once in a
+ * while and when it changes.
+ */
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import { decodeStatus, encodeStatus } from "../../link/host-frame.ts";
@@ -32,7 +35,10 @@ export interface StatusParts {
 
 type ToldToOne = Pick<NodeState, "missed" | "kept" | "brought">;
 
-/** Something that a member is to be told, the session in which it was, and when, in ms of Runtime.monotonic(). */
+/**
+ * Something that a member is to be told, the session in which it was, and when, in ms of
+ * Runtime.monotonic().
+ */
 interface Brought {
   readonly stamp: bigint;
   told: LinkSession | undefined;
@@ -43,7 +49,10 @@ export class Status {
   readonly #parts: StatusParts;
   /** Members whose frames had to be dropped since they were told so. */
   readonly #dropped = new Set<number>();
-  /** The oldest stamp of what came from another datacenter, by the members of this one that may not have heard of it. */
+  /**
+   * The oldest stamp of what came from another datacenter, by the members of this one that may not
+   * have heard of it.
+   */
   readonly #brought = new Map<number, Brought>();
 
   constructor(parts: StatusParts) {
@@ -73,7 +82,10 @@ export class Status {
     peer.session?.send(encodeStatus(stateToJson(state)));
   }
 
-  /** What a peer is to be told now of what was brought: once in a session, and in the next one if the link may have lost it. */
+  /**
+   * What a peer is to be told now of what was brought: once in a session, and in the next one if
+   * the link may have lost it.
+   */
   #broughtFor({ member, session }: Peer): bigint | undefined {
     const brought = this.#brought.get(member.index);
     if (brought === undefined || session === undefined) return undefined;
@@ -96,7 +108,10 @@ export class Status {
     this.#dropped.delete(link);
   }
 
-  /** Records with at least this stamp came from another datacenter: the other members of this one may lack them too. */
+  /**
+   * Records with at least this stamp came from another datacenter: the other members of this one
+   * may lack them too.
+   */
   noteBrought(oldest: bigint): void {
     const { members, self } = this.#parts.ring.topology;
     for (const { index, datacenter } of members) {

@@ -1,4 +1,5 @@
-// The floors of this node's databases, as members tell each other: who was not reached by a flush hears of it from any other.
+// The floors of this node's databases, as members tell each other: who was not reached by a flush
+// hears of it from any other.
 
 import { encodeFloor, type FloorFrame } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
@@ -18,7 +19,10 @@ export function floorsOf(store: EmbeddedStore): FloorFrame[] {
   return databases.flatMap((database) => floorIn(store, database) ?? []);
 }
 
-/** Raises floors to those of another member. What is too far ahead of the clock is left: it is told again. */
+/**
+ * Raises floors to those of another member. What is too far ahead of the clock is left: it is told
+ * again.
+ */
 export function raiseFloors(store: EmbeddedStore, floors: readonly FloorFrame[]): void {
   for (const floor of floors) applyFrame(store, encodeFloor(floor));
 }

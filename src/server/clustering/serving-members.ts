@@ -147,8 +147,8 @@ export class ServingMembers {
   }
 
   /**
-   * Returns the members that form one Redis Cluster with this node: all of them in strict databases,
-   * and those of this datacenter in a ring, because each datacenter serves all slots.
+   * Returns the members that form one Redis Cluster with this node: all of them in strict
+   * databases, and those of this datacenter in a ring, because each datacenter serves all slots.
    */
   cluster(session?: ClientState): readonly ServingMember[] {
     const all = this.all(session);

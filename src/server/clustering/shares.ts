@@ -32,8 +32,8 @@ export class Shares {
   }
 
   /**
-   * Returns whether a connection gets the share of this member or everything. Embedded, HTTP and WebSocket
-   * clients are never cluster clients.
+   * Returns whether a connection gets the share of this member or everything. Embedded, HTTP and
+   * WebSocket clients are never cluster clients.
    */
   scopeOf(session: ClientState | undefined): "member" | "cluster" {
     const { isEnabled, port } = this.#parts;

@@ -1,6 +1,7 @@
 /**
- * Sends keyspace notifications for expired and evicted keys, and for expired hash fields. It follows
- * the changes of this node, which are gathered only while notify-keyspace-events asks for them.
+ * Sends keyspace notifications for expired and evicted keys, and for expired hash fields. It
+ * follows the changes of this node, which are gathered only while notify-keyspace-events asks for
+ * them.
  */
 import type { Logger } from "../../base/logger.ts";
 import type { Settings } from "../../base/settings/settings.ts";

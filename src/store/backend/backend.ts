@@ -1,4 +1,5 @@
-// The server behind a node: a few connections that all clients share, some that belong to one client each, and dialling it again.
+// The server behind a node: a few connections that all clients share, some that belong to one
+// client each, and dialling it again.
 
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
@@ -35,8 +36,9 @@ export interface BackendParts {
   readonly timeoutMs: () => number;
   readonly limits?: Partial<BackendLimits>;
   /**
-   * What is done over each connection before clients get it. A rejection with BackendError refuses the server: the connection closes, and
-   * one that clients share is made anew later. `isOwn`: it is that of one client.
+   * What is done over each connection before clients get it. A rejection with BackendError refuses
+   * the server: the connection closes, and one that clients share is made anew later. `isOwn`: it
+   * is that of one client.
    */
   readonly greet?: ((connection: BackendConnection, isOwn: boolean) => Promise<void>) | undefined;
   /** The server answers, for the first time or again. */
@@ -73,7 +75,10 @@ export class Backend {
   readonly #slots: Slot[];
   readonly #own = new Set<BackendConnection>();
   #opening = 0;
-  /** Connections that no client needs any more, as they were at the beginning; the longest idle first. */
+  /**
+   * Connections that no client needs any more, as they were at the beginning; the longest idle
+   * first.
+   */
   readonly #idle: { readonly own: OwnConnection; readonly since: number }[] = [];
   #nextSlot = 0;
   /** Connections that could not be made, in a row. */
@@ -128,7 +133,10 @@ export class Backend {
     return this.#failures >= this.options.failureLimit ? "down" : "connecting";
   }
 
-  /** Whether one get of many keys can stand for several gets: the server answers keys in their order. */
+  /**
+   * Whether one get of many keys can stand for several gets: the server answers keys in their
+   * order.
+   */
   get joinsGets(): boolean {
     return this.#keepsOrder && !this.#isDisordered;
   }
@@ -159,7 +167,10 @@ export class Backend {
     return { inBytes, out };
   }
 
-  /** An open connection that clients share, each time another; undefined: the server does not answer. */
+  /**
+   * An open connection that clients share, each time another; undefined: the server does not
+   * answer.
+   */
   share(): BackendConnection | undefined {
     const slots = this.#slots;
     for (let i = 0; i < slots.length; i++) {
@@ -187,8 +198,8 @@ export class Backend {
   }
 
   /**
-   * A new connection for one client. Rejects with BackendError: BACKEND_BUSY where there are as many as may be, else why the
-   * server could not be reached.
+   * A new connection for one client. Rejects with BackendError: BACKEND_BUSY where there are as
+   * many as may be, else why the server could not be reached.
    */
   async open(protocol: 2 | 3, database: number): Promise<OwnConnection> {
     const { maxOwnConnections } = this.limits;
@@ -207,8 +218,8 @@ export class Backend {
   }
 
   /**
-   * Has `work` done over a connection that goes to no client: to a server that may answer nobody, as one that is busy with a script, or
-   * may be another one than before.
+   * Has `work` done over a connection that goes to no client: to a server that may answer nobody,
+   * as one that is busy with a script, or may be another one than before.
    */
   async aside<T>(work: (connection: BackendConnection) => Promise<T>): Promise<T> {
     const { connection } = await this.#openOwn(2, 0, false);
@@ -232,7 +243,10 @@ export class Backend {
     }
   }
 
-  /** Takes back a connection that is again as it was at the beginning, with no request without its reply. */
+  /**
+   * Takes back a connection that is again as it was at the beginning, with no request without its
+   * reply.
+   */
   giveBack(own: OwnConnection): void {
     if (
       own.protocol === 3 ||
@@ -245,7 +259,10 @@ export class Backend {
     this.#idle.push({ own, since: this.#parts.runtime.monotonic() });
   }
 
-  /** Closes all connections; those that clients share are made anew at once, to whoever is at the address now. */
+  /**
+   * Closes all connections; those that clients share are made anew at once, to whoever is at the
+   * address now.
+   */
   reconnect(reason: string): void {
     const error = new BackendError("BACKEND_LOST", reason);
     for (const connection of this.#all()) connection.close(error);

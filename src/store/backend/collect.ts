@@ -5,8 +5,9 @@ import type { BackendConnection, ReplySink, SendOptions } from "./connection.ts"
 import { BackendError } from "./failure.ts";
 
 /**
- * Sends `count` requests and resolves to the bytes of their replies. `refusal`: what the server means by the last it said before it
- * closed the connection; undefined: nothing. Rejects with BackendError.
+ * Sends `count` requests and resolves to the bytes of their replies. `refusal`: what the server
+ * means by the last it said before it closed the connection; undefined: nothing. Rejects with
+ * BackendError.
  */
 export function collect(
   connection: BackendConnection,

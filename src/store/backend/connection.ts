@@ -1,4 +1,5 @@
-// One connection to the server behind a node: requests out in batches, replies back to those that wait for them, in order.
+// One connection to the server behind a node: requests out in batches, replies back to those that
+// wait for them, in order.
 
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import type { ReplyCutter, ReplyTaker } from "../../codec/reply-cutter.ts";
@@ -9,7 +10,10 @@ import type { BackendLimits } from "./limits.ts";
 
 /** Who waits for replies. */
 export interface ReplySink {
-  /** Bytes of replies, the ends of `count` of them among them. They are there until this returns; send nothing from in here. */
+  /**
+   * Bytes of replies, the ends of `count` of them among them. They are there until this returns;
+   * send nothing from in here.
+   */
   replies(bytes: Uint8Array, count: number): void;
   /** `count` replies will not come; `torn`: of the first one a part has been given. */
   failed(count: number, error: BackendError, torn: boolean): void;
@@ -36,7 +40,10 @@ export interface ConnectionParts {
 export interface SendOptions {
   /** Its replies may take any time. */
   readonly forEver?: boolean;
-  /** Nobody knows the number of its replies: they are what comes up to so many marks of the protocol. */
+  /**
+   * Nobody knows the number of its replies: they are what comes up to so many marks of the
+   * protocol.
+   */
   readonly marks?: number;
   /** The bytes are one get in the place of `count`, which get a reply each. They are kept. */
   readonly joined?: boolean;
@@ -53,7 +60,10 @@ interface Waiting {
   readonly since: number;
 }
 
-/** Bytes of requests that are gathered before they are written; longer ones are written by themselves. */
+/**
+ * Bytes of requests that are gathered before they are written; longer ones are written by
+ * themselves.
+ */
 const BATCH_BYTES = 64 * 1024;
 /** What a connection has room for at first: most connections of one client never need more. */
 const FIRST_BATCH_BYTES = 1024;
@@ -69,7 +79,10 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
   #waiting: Waiting[] = [];
   #first = 0;
   #outstanding = 0;
-  /** When the last request that could wait for ever was answered: those behind it have waited since then at most. */
+  /**
+   * When the last request that could wait for ever was answered: those behind it have waited since
+   * then at most.
+   */
   #freedAt = 0;
   #timer: Timer | undefined;
   #timerAt = 0;
@@ -121,8 +134,8 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
   }
 
   /**
-   * Sends requests, `count` of which the server answers; their replies go to `sink`. `bytes` are the caller's again when this
-   * returns. On a connection that is gone it fails the sink at once.
+   * Sends requests, `count` of which the server answers; their replies go to `sink`. `bytes` are
+   * the caller's again when this returns. On a connection that is gone it fails the sink at once.
    */
   send(sink: ReplySink, count: number, bytes: Uint8Array, options: SendOptions = {}): void {
     if (this.#error !== undefined) {
@@ -135,7 +148,10 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
     this.write(bytes);
   }
 
-  /** Sends bytes that nobody waits for a reply to: a part of a request that send() began, or on a raw connection. */
+  /**
+   * Sends bytes that nobody waits for a reply to: a part of a request that send() began, or on a
+   * raw connection.
+   */
   write(bytes: Uint8Array): void {
     if (this.#error !== undefined) return;
     const { length } = bytes;
@@ -156,7 +172,10 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
     });
   }
 
-  /** From now on all that comes goes to `sink` as it is, and nothing is too late. Only where nobody waits. */
+  /**
+   * From now on all that comes goes to `sink` as it is, and nothing is too late. Only where nobody
+   * waits.
+   */
   startRaw(sink: ReplySink): void {
     this.#raw = sink;
   }
@@ -271,7 +290,10 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
     });
   }
 
-  /** Closes the connection where the oldest request is too late: what comes could not be told from other replies any more. */
+  /**
+   * Closes the connection where the oldest request is too late: what comes could not be told from
+   * other replies any more.
+   */
   #checkTime(): void {
     const oldest = this.#waiting[this.#first];
     if (oldest === undefined || oldest.since === Number.POSITIVE_INFINITY) return;
@@ -369,7 +391,10 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
   }
 }
 
-/** How long after the first look a request that is too late is looked at again, before the connection closes. */
+/**
+ * How long after the first look a request that is too late is looked at again, before the
+ * connection closes.
+ */
 const SECOND_LOOK_MS = 10;
 /** Entries in front of the first one that waits, before the list is cut. */
 const MANY_SHIFTED = 1024;

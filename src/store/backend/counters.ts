@@ -1,4 +1,5 @@
-// What is counted of the server behind a node, from its start; the names are Dynomite's in camel case where it has them.
+// What is counted of the server behind a node, from its start; the names are Dynomite's in camel
+// case where it has them.
 
 export class BackendCounters {
   /** Connections that were made. */
@@ -15,7 +16,10 @@ export class BackendCounters {
   requestBytes = 0;
   responses = 0;
   responseBytes = 0;
-  /** Requests that ended with an error of ours: nothing was sent, the connection was lost, no reply in time. */
+  /**
+   * Requests that ended with an error of ours: nothing was sent, the connection was lost, no reply
+   * in time.
+   */
   droppedRequests = 0;
   timedoutRequests = 0;
 }

@@ -3,9 +3,10 @@
 import { RingletError } from "../../base/errors.ts";
 
 /**
- * The server did not answer. `code`: BACKEND_UNREACHABLE and BACKEND_BUSY (nothing was sent), BACKEND_LOST and BACKEND_TIMEOUT (the
- * command may have been executed), BACKEND_REFUSED (the server took the connection and would not serve it), SERVER_TROUBLE (it said why it
- * runs nothing now, see server-trouble.ts).
+ * The server did not answer. `code`: BACKEND_UNREACHABLE and BACKEND_BUSY (nothing was sent),
+ * BACKEND_LOST and BACKEND_TIMEOUT (the command may have been executed), BACKEND_REFUSED (the
+ * server took the connection and would not serve it), SERVER_TROUBLE (it said why it runs nothing
+ * now, see server-trouble.ts).
  */
 export class BackendError extends RingletError {}
 

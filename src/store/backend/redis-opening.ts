@@ -1,4 +1,5 @@
-// Opens a connection to a Redis server behind a node: gives the password, chooses protocol and database, and hears that it answers.
+// Opens a connection to a Redis server behind a node: gives the password, chooses protocol and
+// database, and hears that it answers.
 
 import { concat } from "../../codec/concat.ts";
 import type { RespReplyFace } from "../../codec/resp-reply.ts";
@@ -24,7 +25,10 @@ interface Step {
   readonly refusal: (error: string) => string | undefined;
 }
 
-/** Prepares a connection that has just been made. Rejects with BackendError BACKEND_REFUSED or that of the connection. */
+/**
+ * Prepares a connection that has just been made. Rejects with BackendError BACKEND_REFUSED or that
+ * of the connection.
+ */
 export async function prepare(
   connection: BackendConnection,
   kind: ConnectionKind,

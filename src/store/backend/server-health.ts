@@ -1,6 +1,7 @@
 /**
- * How a Redis or Valkey server is, beside whether it answers: it is asked every now and then, by a read and by a write that change nothing. One
- * that is read-only may have been replaced at its address, so a new connection looks who is there.
+ * How a Redis or Valkey server is, beside whether it answers: it is asked every now and then, by a
+ * read and by a write that change nothing. One that is read-only may have been replaced at its
+ * address, so a new connection looks who is there.
  */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -71,7 +72,10 @@ export class ServerHealth {
     void this.check();
   }
 
-  /** Asks the server; resolves when `trouble` says how it is. Where it does not answer, that stays as it was. */
+  /**
+   * Asks the server; resolves when `trouble` says how it is. Where it does not answer, that stays
+   * as it was.
+   */
   async check(): Promise<void> {
     this.#checking ??= this.#check().finally(() => {
       this.#nextAt = this.#parts.runtime.monotonic() + HEALTH_INTERVAL_MS;
@@ -102,7 +106,10 @@ export class ServerHealth {
     return says === undefined ? undefined : { says, answersReads: read === undefined };
   }
 
-  /** Where the server follows another one: whoever is at its address now may be the one that is written to. */
+  /**
+   * Where the server follows another one: whoever is at its address now may be the one that is
+   * written to.
+   */
   async #lookForAnother(): Promise<void> {
     const { backend, runtime, log } = this.#parts;
     const now = runtime.monotonic();

@@ -1,4 +1,5 @@
-// The connection that all clients of protocol 3 share where a server answers them with types of its own, made when it is first needed.
+// The connection that all clients of protocol 3 share where a server answers them with types of its
+// own, made when it is first needed.
 
 import type { Backend } from "./backend.ts";
 import type { BackendConnection } from "./connection.ts";

@@ -1,6 +1,6 @@
 /**
- * What changes in a table, told once for all who need it: the disk that keeps it, and those who follow changes. The kernel gathers it, as
- * frames (assembly/kernel/disk/changes.ts).
+ * What changes in a table, told once for all who need it: the disk that keeps it, and those who
+ * follow changes. The kernel gathers it, as frames (assembly/kernel/disk/changes.ts).
  */
 import type { Table } from "../table.ts";
 
@@ -51,7 +51,10 @@ export class ChangeFeed {
     if (this.#listener === undefined) this.#store.kernel.changesEnd();
   }
 
-  /** Tells `listener` all changes from now on, instead of who was told them; undefined: nobody. False: there is no memory. */
+  /**
+   * Tells `listener` all changes from now on, instead of who was told them; undefined: nobody.
+   * False: there is no memory.
+   */
   follow(listener: FeedListener | undefined): boolean {
     const { kernel } = this.#store;
     if (this.#isKept) this.gather();
@@ -63,7 +66,10 @@ export class ChangeFeed {
     return true;
   }
 
-  /** Whether something has begun that is one change together: nothing is told, or written, before it is over. */
+  /**
+   * Whether something has begun that is one change together: nothing is told, or written, before it
+   * is over.
+   */
   get isHeld(): boolean {
     return this.#isHeld;
   }

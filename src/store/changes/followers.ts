@@ -1,4 +1,7 @@
-/** Who follows which keys: found by the name of a key and by its beginnings, so that a change costs the same however many follow others. */
+/**
+ * Who follows which keys: found by the name of a key and by its beginnings, so that a change costs
+ * the same however many follow others.
+ */
 
 import { latin1 } from "../../base/latin1.ts";
 import { FRAME, frameHead, frameKey } from "../../link/frame.ts";
@@ -43,7 +46,10 @@ export class Followers<Follower> {
     }
   }
 
-  /** Those whom a change concerns, some perhaps several times. `frame`: one for which isChange() is true. */
+  /**
+   * Those whom a change concerns, some perhaps several times. `frame`: one for which isChange() is
+   * true.
+   */
   find(frame: Uint8Array): readonly Follower[] {
     if (this.#byName.size === 0) return [];
     const { type, database } = frameHead(frame);

@@ -1,6 +1,7 @@
 /**
- * The latest changes of a member, for those who follow them at their own pace: frames in pages, within so many bytes. Each has a number,
- * one more than the one before. What is read from where is in a cursor; one whose next change is gone is told so.
+ * The latest changes of a member, for those who follow them at their own pace: frames in pages,
+ * within so many bytes. Each has a number, one more than the one before. What is read from where is
+ * in a cursor; one whose next change is gone is told so.
  */
 
 import { GAP } from "./change.ts";
@@ -54,7 +55,10 @@ export class ChangeLog {
     return this.#bytes;
   }
 
-  /** Takes a copy of a frame, the oldest go where there is no room for it; of one that is longer than all room, GAP. */
+  /**
+   * Takes a copy of a frame, the oldest go where there is no room for it; of one that is longer
+   * than all room, GAP.
+   */
   add(frame: Uint8Array): void {
     if (frame.length > this.#maxBytes()) {
       this.add(GAP);
@@ -91,7 +95,10 @@ export class ChangeLog {
     return cursor.next < this.oldest;
   }
 
-  /** The next change, until more are added; undefined: there is none yet. Only for a cursor that is not lost. */
+  /**
+   * The next change, until more are added; undefined: there is none yet. Only for a cursor that is
+   * not lost.
+   */
   read(cursor: ChangeCursor): Uint8Array | undefined {
     if (cursor.next === this.#end) return undefined;
     // The page that it has read to its end may be gone.

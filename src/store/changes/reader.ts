@@ -1,6 +1,7 @@
 /**
- * One who follows changes. It is told where in the log those are that concern it; where they are many, or it comes with a position, it looks
- * for them itself from there on, until it has read all that there are.
+ * One who follows changes. It is told where in the log those are that concern it; where they are
+ * many, or it comes with a position, it looks for them itself from there on, until it has read all
+ * that there are.
  */
 import { isGap } from "./change.ts";
 import { type FollowedKeys, Followers } from "./followers.ts";
@@ -62,7 +63,10 @@ export class ChangeReader implements ChangeFollower {
     else this.#found.push(place);
   }
 
-  /** The next change that concerns it, good until more are added; "gap": some are missing here; undefined: there is none yet. */
+  /**
+   * The next change that concerns it, good until more are added; "gap": some are missing here;
+   * undefined: there is none yet.
+   */
   next(): Uint8Array | "gap" | undefined {
     const { log } = this.#streams;
     const next = this.#found[this.#read] ?? this.#cursor;

@@ -1,6 +1,7 @@
 /**
- * The changes that a member takes, for all who follow them: gathered while there is somebody, and for a while after, so that who was cut off
- * goes on where it was. A position names the run of this log and how many changes it has had.
+ * The changes that a member takes, for all who follow them: gathered while there is somebody, and
+ * for a while after, so that who was cut off goes on where it was. A position names the run of this
+ * log and how many changes it has had.
  */
 import { toHex } from "../../base/hex.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
@@ -28,7 +29,10 @@ const POSITION = /^([0-9a-f]{16})-(\d{1,15})$/;
 /** Who follows: see ChangeReader. */
 export interface ChangeFollower {
   readonly followed: readonly FollowedKeys[];
-  /** A change that concerns it is put into the log, at `place`; perhaps called again with the same one. */
+  /**
+   * A change that concerns it is put into the log, at `place`; perhaps called again with the same
+   * one.
+   */
   found(place: ChangePlace): void;
   /** What was found is in the log, and perhaps more. */
   more(): void;
@@ -63,7 +67,9 @@ export class ChangeStreams implements FeedListener {
     return this.#log;
   }
 
-  /** Tells `follower` of what concerns it from now on; returns what ends that. Throws OutOfMemory. */
+  /**
+   * Tells `follower` of what concerns it from now on; returns what ends that. Throws OutOfMemory.
+   */
   follow(follower: ChangeFollower): () => void {
     this.#lingering?.cancel();
     this.#lingering = undefined;
@@ -85,13 +91,19 @@ export class ChangeStreams implements FeedListener {
     return `${this.#run}-${number}`;
   }
 
-  /** Where to read on from a position; undefined: what has changed since then is not known any more. Only while somebody follows. */
+  /**
+   * Where to read on from a position; undefined: what has changed since then is not known any more.
+   * Only while somebody follows.
+   */
   cursorAt(position: string): ChangeCursor | undefined {
     const [, run, number] = POSITION.exec(position) ?? [];
     return run === this.#run ? this.#log.from(Number(number)) : undefined;
   }
 
-  /** Another table takes the place of the one so far: those who follow are told that they may have missed something. */
+  /**
+   * Another table takes the place of the one so far: those who follow are told that they may have
+   * missed something.
+   */
   moveTo(store: EmbeddedStore): void {
     this.#store = store;
     store.fieldEvents.listen(this.#onFieldEvent);
@@ -124,7 +136,8 @@ export class ChangeStreams implements FeedListener {
     this.#log = new ChangeLog(this.#parts.maxBytes);
   }
 
-  // ---- FeedListener ---------------------------------------------------------------------------------------------------
+  // ---- FeedListener
+  // ---------------------------------------------------------------------------------------------------
 
   later(task: () => void): void {
     this.#parts.runtime.endOfTurn(task);

@@ -5,10 +5,15 @@ import type { LongReply, LongWork } from "../slices/steps.ts";
 import type { WaitRequest } from "../waits/wait-request.ts";
 import type { DynomiteFacts, RedisServerFacts } from "./other-engines.ts";
 
-/** What a command of the keyspace gets to work with. It writes exactly one reply, or throws CommandError. */
+/**
+ * What a command of the keyspace gets to work with. It writes exactly one reply, or throws
+ * CommandError.
+ */
 export interface Call {
   readonly store: EmbeddedStore;
-  /** Who has sent the command, for what the command runs in turn; left out: nobody in particular. */
+  /**
+   * Who has sent the command, for what the command runs in turn; left out: nobody in particular.
+   */
   readonly client?: unknown;
   /** The selected database. */
   readonly database: Database;
@@ -18,14 +23,19 @@ export interface Call {
   readonly isOfScript?: boolean;
   /** A key among the arguments. */
   key(index: number): Key;
-  /** Leaves the rest of the command, its reply included, to be done in steps; within MULTI they are all done at once. */
+  /**
+   * Leaves the rest of the command, its reply included, to be done in steps; within MULTI they are
+   * all done at once.
+   */
   goOn(work: LongWork): void;
   /**
    * Blocks the client until one of the keys has data, and then runs the command again. In a
    * transaction or a script, the reply is the same as after a timeout.
    */
   waitFor(request: WaitRequest): void;
-  /** Runs another command on the same database as a part of this one. It neither yields nor blocks. */
+  /**
+   * Runs another command on the same database as a part of this one. It neither yields nor blocks.
+   */
   runInner(command: Pick<Command, "run">, args: Arguments, reply: LongReply): void;
 }
 
@@ -62,16 +72,24 @@ export const toldFlags = ({ flags }: Pick<Command, "flags">): CommandFlag[] =>
 /** Redis's flags of a key: how its value is accessed, and what becomes of it. */
 export type KeyFlag = "RO" | "RW" | "OW" | "RM" | "access" | "update" | "insert" | "delete";
 
-/** Which arguments are keys: every `step`-th from `first` to `last` (negative: from the end). No keys: all 0. */
+/**
+ * Which arguments are keys: every `step`-th from `first` to `last` (negative: from the end). No
+ * keys: all 0.
+ */
 export interface KeyRange {
   readonly first: number;
   readonly last: number;
   readonly step: number;
 }
 
-/** Where the kernel has a command: then it runs there wherever it may, and in the host's words elsewhere. */
+/**
+ * Where the kernel has a command: then it runs there wherever it may, and in the host's words
+ * elsewhere.
+ */
 export interface KernelPath {
-  /** The file in assembly/kernel/commands/ with its function: `command` and the name, as commandGet. */
+  /**
+   * The file in assembly/kernel/commands/ with its function: `command` and the name, as commandGet.
+   */
   readonly file: string;
   /** Only the kernel of a node that is alone has it. */
   readonly alone?: true;
@@ -81,11 +99,20 @@ export interface KernelPath {
 
 /** How a ring treats a command, where its flags and keys do not say it. */
 export interface RingFacts {
-  /** What a write leaves, whatever was there: a value of its own, or nothing. Any replica may run it then. */
+  /**
+   * What a write leaves, whatever was there: a value of its own, or nothing. Any replica may run it
+   * then.
+   */
   readonly leaves?: "replaced" | "removed";
-  /** It does so and yet looks at what was there: always, or with one of these options, in lower case. */
+  /**
+   * It does so and yet looks at what was there: always, or with one of these options, in lower
+   * case.
+   */
   readonly looks?: true | readonly string[];
-  /** It is split where its keys have several owners, and the replies to the parts become one: added up, lined up, or any of them. */
+  /**
+   * It is split where its keys have several owners, and the replies to the parts become one: added
+   * up, lined up, or any of them.
+   */
   readonly merge?: "sum" | "items" | "ok";
   /** A ring does not have the type that it is for: src/store/commands/standalone-only.ts. */
   readonly lacks?: true;
@@ -103,7 +130,10 @@ export interface CommandFacts {
   readonly syntax?: string;
   readonly flags: readonly CommandFlag[];
   readonly keys: KeyRange;
-  /** Of COMMAND DOCS: group, version of Redis that has it first, what it costs, what it does (our words). */
+  /**
+   * Of COMMAND DOCS: group, version of Redis that has it first, what it costs, what it does (our
+   * words).
+   */
   readonly group:
     | "string"
     | "bitmap"
@@ -127,22 +157,30 @@ export interface CommandFacts {
   readonly kernel?: KernelPath;
   readonly ring?: RingFacts;
   /**
-   * What the command does with each key, in Redis's words (key specifications); the last entry is for all keys that follow. Left out: a write
-   * updates its keys, any other command reads them.
+   * What the command does with each key, in Redis's words (key specifications); the last entry is
+   * for all keys that follow. Left out: a write updates its keys, any other command reads them.
    */
   readonly keyFlags?: readonly (readonly KeyFlag[])[];
-  /** How nodes with Redis servers behind them treat it, where that differs from any other command. */
+  /**
+   * How nodes with Redis servers behind them treat it, where that differs from any other command.
+   */
   readonly redisServer?: RedisServerFacts;
   readonly dynomite?: DynomiteFacts;
   /** The log version from which on strict databases have it; left out: all have. */
   readonly logVersion?: number;
   /** It only reads, and its reply changes with the time alone, also where no key expires. */
   readonly readsClock?: true;
-  /** It is in the category @dangerous of Redis beside all with the flag `admin`: it can make a node slow, or tells much. */
+  /**
+   * It is in the category @dangerous of Redis beside all with the flag `admin`: it can make a node
+   * slow, or tells much.
+   */
   readonly dangerous?: true;
   /** It changes what the connection is, so that callers who share one must not send it. */
   readonly ofConnection?: true;
-  /** Clients with any ticket may send it: it works on their own connection, or tells what everybody may know. */
+  /**
+   * Clients with any ticket may send it: it works on their own connection, or tells what everybody
+   * may know.
+   */
   readonly isForAnyTicket?: true;
   /** MULTI does not queue it. */
   readonly isRunInMulti?: true;
@@ -153,11 +191,14 @@ export interface Command extends CommandFacts {
   /** Where the keys are, when a KeyRange cannot say: indexes of the arguments. */
   findKeys?(args: readonly string[]): number[];
   /**
-   * Which arguments name the fields of the hash at its key that it reads or changes, where it looks at no others; left out: it may look at
-   * all of them.
+   * Which arguments name the fields of the hash at its key that it reads or changes, where it looks
+   * at no others; left out: it may look at all of them.
    */
   readonly elements?: KeyRange;
-  /** Which argument is the cursor of a walk through what is at its key; left out: it is no such walk. */
+  /**
+   * Which argument is the cursor of a walk through what is at its key; left out: it is no such
+   * walk.
+   */
   readonly cursor?: number;
   /** The glob pattern of the keys that it tells of, where it names none. */
   pattern?(args: Arguments): string;
@@ -172,7 +213,10 @@ export interface Command extends CommandFacts {
 export const NO_KEYS: KeyRange = { first: 0, last: 0, step: 0 };
 /** The first argument is the only key. */
 export const ONE_KEY: KeyRange = { first: 1, last: 1, step: 1 };
-/** The second argument is the only field, each one from the second on is one, or each one that a value follows. */
+/**
+ * The second argument is the only field, each one from the second on is one, or each one that a
+ * value follows.
+ */
 export const ONE_FIELD: KeyRange = { first: 2, last: 2, step: 1 };
 export const ALL_FIELDS: KeyRange = { first: 2, last: -1, step: 1 };
 export const FIELDS_WITH_VALUES: KeyRange = { first: 2, last: -1, step: 2 };

@@ -24,7 +24,10 @@ export function counterText(call: Call, index: number): string | undefined {
   return object instanceof HashObject ? String(sumOf(object)) : undefined;
 }
 
-/** Adds to what this node has added to the counter that argument 1 is, which keeps its expiry; the sum of all. */
+/**
+ * Adds to what this node has added to the counter that argument 1 is, which keeps its expiry; the
+ * sum of all.
+ */
 export function addToCounter(call: Call, by: bigint): bigint {
   const { database, store } = call;
   const entry = database.find(call.key(1));

@@ -1,6 +1,9 @@
 import { CommandError } from "./command.ts";
 
-/** `length` places of a collection with `size` elements, all different unless one may come again; each is drawn when it is asked for. */
+/**
+ * `length` places of a collection with `size` elements, all different unless one may come again;
+ * each is drawn when it is asked for.
+ */
 export function* draw(
   size: number,
   length: number,
@@ -39,12 +42,18 @@ function* shuffled(size: number, length: number, below: (bound: number) => numbe
   }
 }
 
-/** Elements that one call may answer: a reply with more would not fit into memory, however short they are. */
+/**
+ * Elements that one call may answer: a reply with more would not fit into memory, however short
+ * they are.
+ */
 const MAX_DRAWN = 2 ** 24;
 
 export const outOfRange = (): CommandError => new CommandError("ERR value is out of range");
 
-/** How many elements are drawn of `size` where `count` are asked for; a negative number lets them repeat. Throws where those are too many. */
+/**
+ * How many elements are drawn of `size` where `count` are asked for; a negative number lets them
+ * repeat. Throws where those are too many.
+ */
 export function drawnOf(size: number, count: number): number {
   if (size === 0) return 0;
   if (count < -MAX_DRAWN) throw outOfRange();

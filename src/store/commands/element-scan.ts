@@ -1,4 +1,5 @@
-// HSCAN and SSCAN over the collections of the kernel, in the order of hashes: what is there all the time is told, whatever changes.
+// HSCAN and SSCAN over the collections of the kernel, in the order of hashes: what is there all the
+// time is told, whatever changes.
 
 import type { Database } from "../database.ts";
 import { Elements } from "../elements.ts";
@@ -10,11 +11,16 @@ import type { Call } from "./command.ts";
 import { openElements } from "./hash-value.ts";
 import { isMeant, readCursor, readScanOptions, type ScanOptions } from "./scan-options.ts";
 
-/** Elements up to which a call looks at them at once, and about how many one step of a longer one looks at. */
+/**
+ * Elements up to which a call looks at them at once, and about how many one step of a longer one
+ * looks at.
+ */
 const FEW_ELEMENTS = 1000;
 const STEP_ELEMENTS = 250;
 
-/** Replies what a scan of the collection at argument 1 tells from the cursor on that is argument 2. */
+/**
+ * Replies what a scan of the collection at argument 1 tells from the cursor on that is argument 2.
+ */
 export function scanElements(call: Call, kind: number): void {
   const { args, database, reply, store } = call;
   const start = store.walker.placeOf(readCursor(args, 2));

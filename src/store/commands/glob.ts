@@ -127,7 +127,8 @@ export class Glob {
 
   /**
    * Returns the first position up to `last` where a sample of the section's distinct tokens
-   * matches, or -1. Repetitive sections are the slowest to search for, and have few distinct tokens.
+   * matches, or -1. Repetitive sections are the slowest to search for, and have few distinct
+   * tokens.
    */
   #firstCandidate(
     section: readonly number[],

@@ -10,7 +10,9 @@ import { HashObject, type HashValue, LONG_VALUE_BYTES, MAX_FIELDS } from "../obj
 import type { Reply } from "../reply.ts";
 import { type Call, CommandError, wrongType } from "./command.ts";
 
-/** The hash at the key that argument 1 is; undefined for none. Throws WRONGTYPE for any other type. */
+/**
+ * The hash at the key that argument 1 is; undefined for none. Throws WRONGTYPE for any other type.
+ */
 export function findHash(call: Call): HashObject | undefined {
   const { database } = call;
   const entry = database.find(call.key(1));
@@ -20,7 +22,10 @@ export function findHash(call: Call): HashObject | undefined {
   return object;
 }
 
-/** A field of the kernel's hash at the key that argument 1 is, named by argument 2; undefined for none. Throws WRONGTYPE for any other type. */
+/**
+ * A field of the kernel's hash at the key that argument 1 is, named by argument 2; undefined for
+ * none. Throws WRONGTYPE for any other type.
+ */
 export function findField(call: Call): Uint8Array | undefined {
   const { args, database, store } = call;
   const elements = openElements(store, database, call.key(1), KIND.hash);
@@ -28,7 +33,10 @@ export function findField(call: Call): Uint8Array | undefined {
   return elements.size === 0 ? undefined : elements.find(name)?.value;
 }
 
-/** The elements at a key that must have a kind of the kernel's, or nothing. Throws WRONGTYPE for any other type. */
+/**
+ * The elements at a key that must have a kind of the kernel's, or nothing. Throws WRONGTYPE for any
+ * other type.
+ */
 export function openElements(
   store: EmbeddedStore,
   database: Database,
@@ -41,8 +49,8 @@ export function openElements(
 }
 
 /**
- * Has `change` change the hash at the key that argument 1 is, a new one where there is none, and writes it. A `change` that
- * throws must have changed nothing.
+ * Has `change` change the hash at the key that argument 1 is, a new one where there is none, and
+ * writes it. A `change` that throws must have changed nothing.
  */
 export function changeHash<T>(call: Call, change: (hash: HashObject) => T): T {
   const found = findHash(call);

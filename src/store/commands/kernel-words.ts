@@ -12,7 +12,10 @@ const PAGE_BYTES = 65536;
 const REPLY_PAGES = 8;
 const MINUS = 45;
 
-/** Has `use` work with a command as if a client had sent it: a byte that belongs to none of them is between two words. */
+/**
+ * Has `use` work with a command as if a client had sent it: a byte that belongs to none of them is
+ * between two words.
+ */
 export function withWords<Result>(
   store: EmbeddedStore,
   words: readonly Uint8Array[],
@@ -36,7 +39,10 @@ export function withWords<Result>(
   }
 }
 
-/** Has the kernel run a command with a short reply, and returns that, in RESP 2. An error that it replies is thrown as the host's command's. */
+/**
+ * Has the kernel run a command with a short reply, and returns that, in RESP 2. An error that it
+ * replies is thrown as the host's command's.
+ */
 export function runWords(
   { store, database }: Pick<Call, "store" | "database">,
   words: readonly Uint8Array[],

@@ -1,6 +1,7 @@
-// The arithmetic of INCRBYFLOAT and HINCRBYFLOAT: floats of 80 bits (the x87 extended format, 64 bits of mantissa), because
-// Redis computes in the C type `long double` and shows 17 decimals of the result. Parsing, adding and formatting round to nearest,
-// ties to even, so that results are those of Redis on x86-64 to the last digit.
+// The arithmetic of INCRBYFLOAT and HINCRBYFLOAT: floats of 80 bits (the x87 extended format, 64
+// bits of mantissa), because Redis computes in the C type `long double` and shows 17 decimals of
+// the result. Parsing, adding and formatting round to nearest, ties to even, so that results are
+// those of Redis on x86-64 to the last digit.
 
 /** mantissa × 2^exponent; infinite when the exponent is. Zero has no sign. */
 export interface LongDouble {
@@ -25,8 +26,8 @@ const HEXADECIMAL = /^([+-]?)0x(?:([0-9a-f]+)\.?([0-9a-f]*)|\.([0-9a-f]+))(?:p([
 const INFINITE = /^([+-]?)inf(?:inity)?$/i;
 
 /**
- * Reads what strtold() of C reads: decimal, hexadecimal, infinity; all of the text. Undefined for other text, for NaN, and where
- * the number is too large, or too small to be told from zero.
+ * Reads what strtold() of C reads: decimal, hexadecimal, infinity; all of the text. Undefined for
+ * other text, for NaN, and where the number is too large, or too small to be told from zero.
  */
 export function parseLongDouble(text: string): LongDouble | undefined {
   const infinite = INFINITE.exec(text);
@@ -61,7 +62,10 @@ export function isInfinite(value: LongDouble): boolean {
   return !Number.isFinite(value.exponent);
 }
 
-/** All digits before the point and up to 17 behind it, without trailing zeros, never with an exponent. */
+/**
+ * All digits before the point and up to 17 behind it, without trailing zeros, never with an
+ * exponent.
+ */
 export function formatLongDouble(value: LongDouble): string {
   const magnitude = value.mantissa < 0n ? -value.mantissa : value.mantissa;
   const places = magnitude * 10n ** BigInt(DECIMALS);

@@ -1,5 +1,6 @@
-// Commands that look through very long strings, or very many (BITCOUNT, BITOP, PFCOUNT …), while others come in between. Nobody holds a string as it is:
-// where one of them is written meanwhile, the command begins anew, and after a few times it goes on without the others.
+// Commands that look through very long strings, or very many (BITCOUNT, BITOP, PFCOUNT …), while
+// others come in between. Nobody holds a string as it is: where one of them is written meanwhile,
+// the command begins anew, and after a few times it goes on without the others.
 
 import { type Computation, resultOf } from "../slices/computation.ts";
 import { type LongReply, type LongWork, runNow, type Steps } from "../slices/steps.ts";

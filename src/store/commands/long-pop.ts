@@ -1,4 +1,5 @@
-// Commands that remove very many elements and return them (LPOP, SPOP, ZPOPMIN, LMPOP …): the elements leave their key at once, and are told in steps.
+// Commands that remove very many elements and return them (LPOP, SPOP, ZPOPMIN, LMPOP …): the
+// elements leave their key at once, and are told in steps.
 
 import { Elements } from "../elements.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";

@@ -7,7 +7,10 @@ import { counted } from "./server-only/find-keys.ts";
 /** The facts of a command that begins with its keys. */
 export const NUMBERED_KEYS = { keys: NO_KEYS, findKeys: counted(1) } as const;
 
-/** An argument that is a whole number from `least` on, up to 64 bits; a large one is rounded. Throws "ERR `otherwise`". */
+/**
+ * An argument that is a whole number from `least` on, up to 64 bits; a large one is rounded. Throws
+ * "ERR `otherwise`".
+ */
 export function readCount(
   { args }: Pick<Call, "args">,
   index: number,
@@ -20,7 +23,10 @@ export function readCount(
   return count;
 }
 
-/** The indexes of the keys whose number is argument 1, as SINTERCARD, LMPOP and ZMPOP read them; `missing`: the error where there are fewer. */
+/**
+ * The indexes of the keys whose number is argument 1, as SINTERCARD, LMPOP and ZMPOP read them;
+ * `missing`: the error where there are fewer.
+ */
 export function readKeys(call: Call, missing: () => CommandError = syntaxError): number[] {
   const count = readCount(call, 1, 1, "numkeys should be greater than 0");
   if (count > call.args.length - 2) throw missing();

@@ -17,7 +17,10 @@ export function parseInteger(text: string): bigint | undefined {
   return BigInt.asIntN(64, value) === value ? value : undefined;
 }
 
-/** An argument that is a 64-bit integer; throws `error`, by default "value is not an integer or out of range". */
+/**
+ * An argument that is a 64-bit integer; throws `error`, by default "value is not an integer or out
+ * of range".
+ */
 export function readInteger(
   args: ArgumentReader,
   index: number,
@@ -46,15 +49,17 @@ export const notAFloat = (): CommandError => new CommandError("ERR value is not 
 /** Latest expiry that a field can have, in ms since the epoch: in the year 10889. */
 export const MAX_EXPIRY_MS = 2 ** 48 - 1;
 
-/** How an option or a command gives an expiry: in units of so many ms, from the epoch or from now. */
+/**
+ * How an option or a command gives an expiry: in units of so many ms, from the epoch or from now.
+ */
 export interface ExpiryForm {
   readonly unitMs: number;
   readonly absolute: boolean;
 }
 
 /**
- * The expiry that an argument of SET and its kin gives, as entries hold it. It must be positive and fit into 64 bits of
- * milliseconds. Throws "invalid expire time".
+ * The expiry that an argument of SET and its kin gives, as entries hold it. It must be positive and
+ * fit into 64 bits of milliseconds. Throws "invalid expire time".
  */
 export function readExpiry(call: Call, index: number, form: ExpiryForm): number {
   const value = readInteger(call.args, index);
@@ -74,8 +79,8 @@ export interface Range {
 }
 
 /**
- * The part that `start` and `end` mean of something `length` long: negative ones count from the end, and what lies outside is
- * cut off. Undefined when nothing is left.
+ * The part that `start` and `end` mean of something `length` long: negative ones count from the
+ * end, and what lies outside is cut off. Undefined when nothing is left.
  */
 export function resolveRange(start: bigint, end: bigint, length: number): Range | undefined {
   const first = place(start, length);
@@ -83,7 +88,10 @@ export function resolveRange(start: bigint, end: bigint, length: number): Range 
   return first > last ? undefined : { first, last };
 }
 
-/** Whether both count from the end, the wrong way round: for some commands that is no range, however long the value is. */
+/**
+ * Whether both count from the end, the wrong way round: for some commands that is no range, however
+ * long the value is.
+ */
 export function isReversed(start: bigint, end: bigint): boolean {
   return start < 0n && end < 0n && start > end;
 }

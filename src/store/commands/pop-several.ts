@@ -13,7 +13,10 @@ export interface Popping {
   readonly kind: number;
   /** The words for the first elements, and for the last ones. */
   readonly ends: readonly [first: string, last: string];
-  /** The command of the kernel that removes the first or last `count` elements, without the key, which is its argument 1. */
+  /**
+   * The command of the kernel that removes the first or last `count` elements, without the key,
+   * which is its argument 1.
+   */
   removal(count: number, isLast: boolean): readonly [name: string, ...rest: string[]];
   tell(element: Element, reply: Reply): void;
   /** What tell() tells, as the kernel does: see TELL. */

@@ -1,4 +1,5 @@
-// Random elements of a collection of the kernel (HRANDFIELD, SRANDMEMBER, ZRANDMEMBER): several of them in steps, as it was when the command came.
+// Random elements of a collection of the kernel (HRANDFIELD, SRANDMEMBER, ZRANDMEMBER): several of
+// them in steps, as it was when the command came.
 
 import type { Database } from "../database.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -12,11 +13,17 @@ import { openElements } from "./hash-value.ts";
 import { readInteger } from "./parse.ts";
 import { replyScore } from "./score-text.ts";
 
-/** Kinds of collections that random elements are asked of, and the option that asks for their values, too. */
+/**
+ * Kinds of collections that random elements are asked of, and the option that asks for their
+ * values, too.
+ */
 const OPTIONS = { [KIND.hash]: "withvalues", [KIND.set]: undefined, [KIND.zset]: "withscores" };
 type DrawnKind = keyof typeof OPTIONS;
 
-/** How many elements are asked for, and whether with their values. A negative count lets elements repeat. */
+/**
+ * How many elements are asked for, and whether with their values. A negative count lets elements
+ * repeat.
+ */
 export interface Wanted {
   readonly count: number;
   readonly withValues: boolean;
@@ -28,7 +35,10 @@ interface Drawing extends Wanted {
   readonly kind: DrawnKind;
 }
 
-/** Replies what is asked for of the collection at argument 1: one element, or as many as argument 2 says. */
+/**
+ * Replies what is asked for of the collection at argument 1: one element, or as many as argument 2
+ * says.
+ */
 export function replyRandom(call: Call, kind: DrawnKind): void {
   const { args, database, reply, store } = call;
   const isOne = args.length === 2;

@@ -67,7 +67,10 @@ export function readScanOptions(args: ArgumentReader, from: number, own?: ScanWo
   return options;
 }
 
-/** Whether a key or field, which `text` tells, is one that the pattern means; without a pattern, all are. */
+/**
+ * Whether a key or field, which `text` tells, is one that the pattern means; without a pattern, all
+ * are.
+ */
 export function isMeant(pattern: Glob | undefined, text: () => Uint8Array): boolean {
   return pattern === undefined || pattern.matches(text());
 }

@@ -14,7 +14,10 @@ const TEXT = new TextEncoder();
 /** Whole numbers below are written with all their digits. */
 const MOST_WHOLE = 4.6e18;
 
-/** A score with the fewest digits that mean the same number, laid out as the kernel does (assembly/kernel/decimal.ts). */
+/**
+ * A score with the fewest digits that mean the same number, laid out as the kernel does
+ * (assembly/kernel/decimal.ts).
+ */
 export function scoreText(score: number): string {
   if (!Number.isFinite(score)) return score > 0 ? "inf" : "-inf";
   if (Object.is(score, -0)) return "-0";
@@ -45,7 +48,10 @@ export function fullText(value: number): string {
 
 const MAX_DIGITS = 17;
 
-/** The digits of what toExponential() has written, without zeros at the end, and the power of ten of the first one. */
+/**
+ * The digits of what toExponential() has written, without zeros at the end, and the power of ten of
+ * the first one.
+ */
 function digitsOf(text: string): { readonly digits: string; readonly exponent: number } {
   const [mantissa, exponent] = text.split("e") as [string, string];
   const digits = mantissa.replace(".", "").replace(/0+$/, "") || "0";

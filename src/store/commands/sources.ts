@@ -1,5 +1,5 @@
-// Several collections that one command reads together (SINTER, ZUNIONSTORE …). Where they are long, others come in between, and the result is as
-// of one moment all the same.
+// Several collections that one command reads together (SINTER, ZUNIONSTORE …). Where they are long,
+// others come in between, and the result is as of one moment all the same.
 
 import { areEqualBytes } from "../../base/compare-bytes.ts";
 import type { Database, Key } from "../database.ts";
@@ -21,7 +21,10 @@ export interface Source {
 
 /** What a command makes of its sources. */
 export interface Combination<Result> {
-  /** `isStill` is to be called when other keys have been read, too: it throws where anything was written since this began, which then begins anew. */
+  /**
+   * `isStill` is to be called when other keys have been read, too: it throws where anything was
+   * written since this began, which then begins anew.
+   */
   compute(sources: readonly Source[], isStill: () => void): Computation<Result>;
   /** Replies the result. A command that writes it does so in the first step. */
   tell(result: Result, reply: LongReply): Steps | undefined;
@@ -37,8 +40,9 @@ const FEW_ELEMENTS = 1000;
 const MAX_ROUNDS = 3;
 
 /**
- * Runs a command on the collections at some arguments, which must be of one of these kinds, or missing. Throws WRONGTYPE. `plan` comes behind that: it
- * may read more arguments, and gets the number of all elements.
+ * Runs a command on the collections at some arguments, which must be of one of these kinds, or
+ * missing. Throws WRONGTYPE. `plan` comes behind that: it may read more arguments, and gets the
+ * number of all elements.
  */
 export function combine<Result>(
   call: Call,
@@ -116,7 +120,8 @@ class LongCombination<Result> implements LongWork {
         if (sources === undefined) break;
         const result = yield* this.#combination.compute(sources, this.#sameAsNow());
         if (target === undefined || this.#stamps() === stamps) return result;
-        // Others write on and on: the result is that of the moment when this round began. Only what would undo their writes may not be.
+        // Others write on and on: the result is that of the moment when this round began. Only what
+        // would undo their writes may not be.
         if (round === MAX_ROUNDS && !isOwnSource) return result;
         this.#combination.release?.(result);
       } catch (error) {

@@ -1,5 +1,5 @@
-// Commands on types that the kernel of a node that is alone has (types.wasm). A ring has hashes as objects of the host, which merge, and no
-// other types.
+// Commands on types that the kernel of a node that is alone has (types.wasm). A ring has hashes as
+// objects of the host, which merge, and no other types.
 
 import { latin1 } from "../../base/latin1.ts";
 import type { Arguments } from "../arguments.ts";
@@ -32,13 +32,16 @@ export const refusal = (types: string): CommandError =>
   );
 
 const PAGE_BYTES = 65536;
-/** Pages for the reply at first: more than the output of a context, which was too small, or nobody's. */
+/**
+ * Pages for the reply at first: more than the output of a context, which was too small, or
+ * nobody's.
+ */
 const FIRST_PAGES = 8;
 
 /**
- * Has the kernel run the command, and replies what it does, however long that is. `instead`: does something else where the reply, which begins
- * at `area`, is longer than `FIRST_PAGES`; false: it cannot. A command that `onlyReads` is given up as soon as its
- * reply exceeds the limit.
+ * Has the kernel run the command, and replies what it does, however long that is. `instead`: does
+ * something else where the reply, which begins at `area`, is longer than `FIRST_PAGES`; false: it
+ * cannot. A command that `onlyReads` is given up as soon as its reply exceeds the limit.
  */
 export function runInKernel(
   { store, database, args, reply }: Pick<Call, "store" | "database" | "args" | "reply">,
@@ -95,7 +98,10 @@ function copyArguments(store: EmbeddedStore, { address, length }: Arguments): nu
   return argv;
 }
 
-/** Reads the number that the kernel could not read, and puts it in the place of the argument that has it. */
+/**
+ * Reads the number that the kernel could not read, and puts it in the place of the argument that
+ * has it.
+ */
 function readNumber({ memory, types }: EmbeddedStore, argv: number, argc: number): void {
   const { bytes, data, words } = memory;
   const at = types!.unreadNumber() >>> 0;
@@ -103,7 +109,8 @@ function readNumber({ memory, types }: EmbeddedStore, argv: number, argc: number
     const place = (argv >>> 2) + index * 2;
     const start = words[place]!;
     const end = start + words[place + 1]!;
-    // Behind a short one, the next one may begin at once: what scripts send lies so. Only an empty number, or "(" alone, is at an end.
+    // Behind a short one, the next one may begin at once: what scripts send lies so. Only an empty
+    // number, or "(" alone, is at an end.
     const isAtEnd = at === end && (start === end || (end - start === 1 && bytes[start] === OPEN));
     if (at < start || (at >= end && !isAtEnd)) continue;
     const text = end - at > MAX_NUMBER_BYTES ? "?" : latin1(bytes, at, end - at);

@@ -55,7 +55,10 @@ export class Made {
     if (this.#names.length > STEP_ELEMENTS) this.#putAside();
   }
 
-  /** Gives it to a key, whatever was there, as one change; without elements, the key is removed. Throws OutOfMemory, with nothing changed. */
+  /**
+   * Gives it to a key, whatever was there, as one change; without elements, the key is removed.
+   * Throws OutOfMemory, with nothing changed.
+   */
   putAt(database: Database, key: Uint8Array): void {
     if (this.#staging !== undefined) {
       if (this.#names.length > 0) this.#putAside();
@@ -101,7 +104,10 @@ export class Made {
   }
 }
 
-/** How a command tells what it has made: it goes to the key that an argument is, and the reply is its size. */
+/**
+ * How a command tells what it has made: it goes to the key that an argument is, and the reply is
+ * its size.
+ */
 export function writing(
   { args, database }: Pick<Call, "args" | "database">,
   index: number,
@@ -121,7 +127,9 @@ export function writing(
   };
 }
 
-/** Makes a collection of elements that come some at a time: a long one in steps. Throws OutOfMemory. */
+/**
+ * Makes a collection of elements that come some at a time: a long one in steps. Throws OutOfMemory.
+ */
 export function* make(
   store: EmbeddedStore,
   adding: Adding,
@@ -191,7 +199,10 @@ function add(
   }
 }
 
-/** The index of the longest name. It comes first, since it decides on the encoding, and that on whether a score can be -0. */
+/**
+ * The index of the longest name. It comes first, since it decides on the encoding, and that on
+ * whether a score can be -0.
+ */
 function longestOf(names: readonly string[]): number {
   let longest = 0;
   for (let i = 1; i < names.length; i++) {

@@ -4,14 +4,18 @@ import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { Database, Entry } from "../database.ts";
 import { type Call, CommandError, wrongType } from "./command.ts";
 
-/** The string entry of a key among the arguments, 0 for none; throws WRONGTYPE for any other type. */
+/**
+ * The string entry of a key among the arguments, 0 for none; throws WRONGTYPE for any other type.
+ */
 export function findString(call: Pick<Call, "database" | "key">, index: number): Entry {
   const entry = call.database.find(call.key(index));
   if (entry !== 0 && call.database.isObject(entry)) throw wrongType();
   return entry;
 }
 
-/** The bytes of a string entry as they lie in memory (valid until the next write); none for entry 0. */
+/**
+ * The bytes of a string entry as they lie in memory (valid until the next write); none for entry 0.
+ */
 export function bytesOf(database: Database, entry: Entry): Uint8Array {
   return entry === 0 ? NOTHING : database.value(entry);
 }

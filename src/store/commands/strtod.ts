@@ -1,6 +1,9 @@
 // Numbers as Redis reads them: by strtod() of C, which knows infinities and hexadecimal digits.
 
-/** Reads a score; NaN for what is none. `isBound`: as a bound of a range, which may also be empty, begin with spaces, or be too large. */
+/**
+ * Reads a score; NaN for what is none. `isBound`: as a bound of a range, which may also be empty,
+ * begin with spaces, or be too large.
+ */
 export function readDouble(text: string, isBound: boolean): number {
   if (!isBound && (text === "" || /^\s/.test(text))) return Number.NaN;
   const trimmed = text.replace(/^[ \t-\r]+/, "");

@@ -11,7 +11,10 @@ export interface Subcommand extends Command {
   readonly help: readonly string[];
 }
 
-/** A command whose second argument names one of `subcommands`, or HELP, which tells about them; `helpSince`: its version. */
+/**
+ * A command whose second argument names one of `subcommands`, or HELP, which tells about them;
+ * `helpSince`: its version.
+ */
 export function container(
   facts: ContainerFacts,
   helpSince: string,

@@ -1,4 +1,5 @@
-// The arguments of a command as a line of text, as Redis's documentation has them, and what COMMAND DOCS makes of it.
+// The arguments of a command as a line of text, as Redis's documentation has them, and what COMMAND
+// DOCS makes of it.
 //
 //   key value                        values by their names, which say their types
 //   start:string                     a value with another type than its name says
@@ -80,7 +81,10 @@ class SyntaxReader {
     return found;
   }
 
-  /** Arguments one behind the other, up to the end of the bracket, of the alternative or of the text. */
+  /**
+   * Arguments one behind the other, up to the end of the bracket, of the alternative or of the
+   * text.
+   */
   #sequence(): Argument[] {
     const found: Argument[] = [];
     for (;;) {

@@ -1,4 +1,5 @@
-// Commands of the kernel that tell elements of a collection (HGETALL, SMEMBERS, LRANGE, ZRANGE …): in steps where there are many of them.
+// Commands of the kernel that tell elements of a collection (HGETALL, SMEMBERS, LRANGE, ZRANGE …):
+// in steps where there are many of them.
 
 import type { Database } from "../database.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -9,7 +10,9 @@ import type { Call } from "./command.ts";
 import { withWords } from "./kernel-words.ts";
 import { runInKernel } from "./standalone-only.ts";
 
-/** Has the kernel run the command. What its reply has no room for is told in steps, as it is now. */
+/**
+ * Has the kernel run the command. What its reply has no room for is told in steps, as it is now.
+ */
 export function tellElements(call: Call): void {
   const { database, store } = call;
   const { memory, types } = store;

@@ -1,4 +1,5 @@
-// Commands that wait until one of their keys has something. One that has found nothing says what it waits for, and runs again when that may be there.
+// Commands that wait until one of their keys has something. One that has found nothing says what it
+// waits for, and runs again when that may be there.
 
 import { latin1 } from "../../base/latin1.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
@@ -27,8 +28,8 @@ export function readSeconds({ args }: Pick<Call, "args">, index: number): number
 }
 
 /**
- * Pops from the first key that has something. All arguments but the last one, which is the timeout, are keys. `pop` does it for one key, and replies
- * `items` items.
+ * Pops from the first key that has something. All arguments but the last one, which is the timeout,
+ * are keys. `pop` does it for one key, and replies `items` items.
  */
 export const popFirst =
   (type: AwaitedType, pop: Pick<Command, "name" | "run">, items: 1 | 2): Command["run"] =>
@@ -61,7 +62,10 @@ export function runOrWait(
   else call.reply.raw(reply);
 }
 
-/** Runs LMPOP or ZMPOP with the arguments behind the first one, which is the timeout, and waits where it finds nothing. */
+/**
+ * Runs LMPOP or ZMPOP with the arguments behind the first one, which is the timeout, and waits
+ * where it finds nothing.
+ */
 export const popSeveralOrWait =
   (type: AwaitedType, command: Pick<Command, "name" | "run">): Command["run"] =>
   (call) => {
@@ -77,8 +81,8 @@ export const popSeveralOrWait =
 const NOTHING = /^(?:[$*]-1|_)\r/;
 
 /**
- * The reply of another command that runs as a part of this one. `words` are its arguments, the name included; a number is the place of one among the
- * arguments of this command.
+ * The reply of another command that runs as a part of this one. `words` are its arguments, the name
+ * included; a number is the place of one among the arguments of this command.
  */
 export function replyOf(
   call: Call,

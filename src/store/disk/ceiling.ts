@@ -1,4 +1,6 @@
-/** Lets persistence exceed the memory ceiling where its reserve is too small, rather than lose data. */
+/**
+ * Lets persistence exceed the memory ceiling where its reserve is too small, rather than lose data.
+ */
 import type { KernelExports } from "../kernel/kernel.ts";
 
 /** Runs `task`, which must not run client commands, with the ceiling lifted. */
@@ -11,7 +13,10 @@ export function withoutCeiling<T>(kernel: KernelExports, task: () => T): T {
   }
 }
 
-/** Runs `load`, which adds stored data to a table, and leaves the node enough memory to serve that data. */
+/**
+ * Runs `load`, which adds stored data to a table, and leaves the node enough memory to serve that
+ * data.
+ */
 export function loadWithoutCeiling<T>(kernel: KernelExports, load: () => T): T {
   const result = withoutCeiling(kernel, load);
   kernel.keepWorkingRoom();

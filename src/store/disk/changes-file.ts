@@ -12,7 +12,10 @@ export class ChangesFile {
   #syncing: Promise<void> | undefined;
   readonly #syncBefore: () => Promise<void>;
 
-  /** `file`: with `length` bytes in it. `syncBefore`: what is synced before this file is for the first time. */
+  /**
+   * `file`: with `length` bytes in it. `syncBefore`: what is synced before this file is for the
+   * first time.
+   */
   constructor(
     number: number,
     file: DiskFile,
@@ -31,7 +34,10 @@ export class ChangesFile {
     return fileName("changes", this.number);
   }
 
-  /** Whether what is written must be synced before it leaves the node; in any file the beginning must. */
+  /**
+   * Whether what is written must be synced before it leaves the node; in any file the beginning
+   * must.
+   */
   get mustSync(): boolean {
     return this.isSafe || this.#synced === 0;
   }
@@ -55,7 +61,9 @@ export class ChangesFile {
     this.#written += bytes.length;
   }
 
-  /** As DiskFile.sync(); what comes while one is under way is synced by the next, for all who wait. */
+  /**
+   * As DiskFile.sync(); what comes while one is under way is synced by the next, for all who wait.
+   */
   async sync(): Promise<void> {
     const wanted = this.#written;
     while (this.#synced < wanted) {

@@ -94,7 +94,8 @@ export class EntryReader {
   get hasHead(): boolean {
     const head = new Uint8Array(HEAD.length);
     const length = this.#disk.read(this.#name, 0, head);
-    // A file that was made and not written yet is a file without entries; after a loss of power there may be zeros in the place of what was.
+    // A file that was made and not written yet is a file without entries; after a loss of power
+    // there may be zeros in the place of what was.
     return head.every((byte) => byte === 0) || HEAD.startsWith(latin1(head, 0, length));
   }
 
@@ -128,9 +129,10 @@ export class EntryReader {
   }
 
   /**
-   * Whether what lies here was whole once: an entry behind it says that it had been synced, or, where the machine has had power since
-   * (`hadPower`), is there at all, or nothing is missing but what the process had still to write. Otherwise it is what was under way at the
-   * end, and nobody was promised that it would last.
+   * Whether what lies here was whole once: an entry behind it says that it had been synced, or,
+   * where the machine has had power since (`hadPower`), is there at all, or nothing is missing but
+   * what the process had still to write. Otherwise it is what was under way at the end, and nobody
+   * was promised that it would last.
    */
   wasWhole(hadPower: boolean): boolean {
     if (hadPower && !this.#isCutOff()) return true;

@@ -7,9 +7,11 @@
  *   manifest     which of these there should be: see manifest.ts
  *   reserve      see reserve.ts
  *
- * The newest table and all changes from its number on are what the node holds. Each file begins with HEAD; behind it are entries of frames
- * (assembly/kernel/disk/entry.ts). Besides those of the table there are two types of frames: FACTS, JSON, one in front of all others, and
- * the last one counts; and END behind all others where a file is complete: a table, or changes up to an orderly stop.
+ * The newest table and all changes from its number on are what the node holds. Each file begins
+ * with HEAD; behind it are entries of frames (assembly/kernel/disk/entry.ts). Besides those of the
+ * table there are two types of frames: FACTS, JSON, one in front of all others, and the last one
+ * counts; and END behind all others where a file is complete: a table, or changes up to an orderly
+ * stop.
  */
 import { RingletError } from "../../base/errors.ts";
 import { FRAME_BYTES, newFrame } from "../../link/frame.ts";
@@ -26,15 +28,18 @@ export interface Owner {
   readonly cluster: string;
   readonly node: string;
   /**
-   * "hsieh" where keys were placed by that hash function; undefined: by any other, or by what earlier releases called hsieh, which is
-   * hsieh_signed here.
+   * "hsieh" where keys were placed by that hash function; undefined: by any other, or by what
+   * earlier releases called hsieh, which is hsieh_signed here.
    */
   readonly hash?: "hsieh" | undefined;
 }
 
 /** What a file says besides the table. */
 export interface Facts extends Owner {
-  /** Whether the manifest knows of this file; undefined: a release has written it that knows of no manifest. */
+  /**
+   * Whether the manifest knows of this file; undefined: a release has written it that knows of no
+   * manifest.
+   */
   readonly isListed: boolean | undefined;
   /** Disk.power as it was. */
   readonly power: string | undefined;
@@ -66,7 +71,10 @@ export const draftName = (number: number): string => `${fileName("table", number
 export const DRAFT_END = ".new";
 /** Behind the name of a file that had only been begun when the node ended, and says nothing. */
 export const UNUSED_END = ".unused";
-/** Behind the name of a file that was damaged, and in whose place a member has copied from the others. */
+/**
+ * Behind the name of a file that was damaged, and in whose place a member has copied from the
+ * others.
+ */
 const DAMAGED_END = ".damaged";
 
 /** Those of the names that are files of a table, the oldest first. */
@@ -80,7 +88,10 @@ export function persistedFiles(names: readonly string[]): PersistedFile[] {
   return files.sort((one, other) => one.number - other.number);
 }
 
-/** Takes all files of a table out of use, and leaves them to people. Names of earlier ones stay. Throws RingletError DISK_FAILED. */
+/**
+ * Takes all files of a table out of use, and leaves them to people. Names of earlier ones stay.
+ * Throws RingletError DISK_FAILED.
+ */
 export function setAside(disk: Disk): void {
   const names = new Set(disk.names());
   for (const { name } of persistedFiles([...names])) {
@@ -103,7 +114,10 @@ export function readFacts(frame: Uint8Array): Facts {
 
 export const endFrame = (): Uint8Array => newFrame(FRAME_BYTES.header, FILE_FRAME.end);
 
-/** Throws RingletError DATA_FOREIGN where files belong to somebody else, DATA_HASH where their keys may have other owners now. */
+/**
+ * Throws RingletError DATA_FOREIGN where files belong to somebody else, DATA_HASH where their keys
+ * may have other owners now.
+ */
 export function requireOwner(path: string, found: Owner, own: Owner): void {
   if (found.cluster !== own.cluster || found.node !== own.node) {
     throw new RingletError(

@@ -9,8 +9,9 @@ export interface Settling {
   /** Writes what has changed; false: it could not. */
   flush(): boolean;
   /**
-   * Calls `task` once, when all that has changed until now is settled, with the number that this returned or a later one; never before
-   * this returns. What was asked for before has a lower or the same number. `isKept`: false where the disk did not take it.
+   * Calls `task` once, when all that has changed until now is settled, with the number that this
+   * returned or a later one; never before this returns. What was asked for before has a lower or
+   * the same number. `isKept`: false where the disk did not take it.
    */
   whenSettled(task: WaitingTask): number;
 }
@@ -30,8 +31,8 @@ export class HeldStream extends ForwardingStream {
   };
 
   /**
-   * `writes`: when what has changed is written, where something waits for it: with all that the turn brings, or, for what leaves at the end
-   * of a turn anyway, at once.
+   * `writes`: when what has changed is written, where something waits for it: with all that the
+   * turn brings, or, for what leaves at the end of a turn anyway, at once.
    */
   constructor(stream: ByteStream, settling: Settling, writes: "with the turn" | "at once") {
     super(stream);
@@ -70,7 +71,8 @@ export class HeldStream extends ForwardingStream {
     }
     if (this.#heldBytes !== 0) return;
     this.#ending?.();
-    // Who has waited for the bytes to leave hears of it from the stream only where it could not take them at once.
+    // Who has waited for the bytes to leave hears of it from the stream only where it could not
+    // take them at once.
     if (held.length !== 0 && this.inner.bufferedBytes === 0) this.#handler?.drained();
   }
 

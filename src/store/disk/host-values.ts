@@ -1,6 +1,7 @@
 /**
- * The values that the kernel leaves to the host when it notes what has changed: host objects, and long strings. Each is put in once, as it
- * is now, behind the other frames; of a hash that has been told before, what has changed in it.
+ * The values that the kernel leaves to the host when it notes what has changed: host objects, and
+ * long strings. Each is put in once, as it is now, behind the other frames; of a hash that has been
+ * told before, what has changed in it.
  */
 
 import { latin1 } from "../../base/latin1.ts";

@@ -1,4 +1,7 @@
-/** Has the manifest say which files of a table there are, and how much of each surely outlives a loss of power. */
+/**
+ * Has the manifest say which files of a table there are, and how much of each surely outlives a
+ * loss of power.
+ */
 import type { ChangesFile } from "./changes-file.ts";
 import type { Disk } from "./disk.ts";
 import { type PersistedFile, persistedFiles } from "./files.ts";
@@ -12,7 +15,10 @@ export class ListedFiles {
   readonly #done = new Map<string, PersistedFile & { readonly bytes: number }>();
   #notedBytes = 0;
 
-  /** With what is there, all of which must be synced before save() is called. `hasElements`: see TableContents. */
+  /**
+   * With what is there, all of which must be synced before save() is called. `hasElements`: see
+   * TableContents.
+   */
   constructor(disk: Disk, hasElements: boolean) {
     this.#disk = disk;
     this.#hasElements = hasElements;
@@ -35,7 +41,10 @@ export class ListedFiles {
     }
   }
 
-  /** Resolves when the manifest says so, beside what is written to now. Rejects with RingletError DISK_FULL, DISK_FAILED. */
+  /**
+   * Resolves when the manifest says so, beside what is written to now. Rejects with RingletError
+   * DISK_FULL, DISK_FAILED.
+   */
   async save(changes: ChangesFile): Promise<void> {
     const files = Object.fromEntries(
       [...this.#done.values()].map(({ name, bytes }) => [name, bytes]),

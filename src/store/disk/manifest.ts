@@ -1,11 +1,13 @@
 /**
- * What the folder of a node should hold, so that an emptied, shortened or missing file is not taken for the truth.
+ * What the folder of a node should hold, so that an emptied, shortened or missing file is not taken
+ * for the truth.
  *
  *   9c1f03aa {"version":2,"table":{…},"records":{…}}       what there was when this was written: see Contents
  *   5e0b7d12 {"name":"changes-00000003","written":5120,…}  how far a file has grown since: see Growth; any number of these
  *
- * In front of each line stands its CRC-32. The first line is there whole or not at all: the file is replaced by another one, which was
- * synced before. Those behind it are written about every second and never synced; one that is torn says nothing.
+ * In front of each line stands its CRC-32. The first line is there whole or not at all: the file is
+ * replaced by another one, which was synced before. Those behind it are written about every second
+ * and never synced; one that is torn says nothing.
  */
 import { crc32 } from "../../base/crc32.ts";
 import { RingletError } from "../../base/errors.ts";
@@ -15,9 +17,15 @@ import type { Disk, DiskFile } from "./disk.ts";
 import { DRAFT_END, type Facts } from "./files.ts";
 
 export const MANIFEST = "manifest";
-/** Of the folder. Version 1 has no manifest. A release that finds a later one leaves the folder alone. */
+/**
+ * Of the folder. Version 1 has no manifest. A release that finds a later one leaves the folder
+ * alone.
+ */
 const FOLDER_VERSION = 3;
-/** Of one without collections of a kernel (TableContents.hasElements), which earlier releases read, too. */
+/**
+ * Of one without collections of a kernel (TableContents.hasElements), which earlier releases read,
+ * too.
+ */
 const PLAIN_VERSION = 2;
 
 export interface Contents {
@@ -84,8 +92,9 @@ export function isListed(disk: Disk, name: string): boolean {
 }
 
 /**
- * How long each file of the table must be at least, as the manifest has it. `last`: what the last file of changes says. Throws DataDamage
- * where that should tell, and does not, and as readManifest().
+ * How long each file of the table must be at least, as the manifest has it. `last`: what the last
+ * file of changes says. Throws DataDamage where that should tell, and does not, and as
+ * readManifest().
  */
 export function requiredOf(disk: Disk, last: Facts | undefined): ReadonlyMap<string, number> {
   // A release that knows of no manifest has written here since.
@@ -134,7 +143,10 @@ export class Manifest {
     return this.#growths.length > MOST_GROWTHS;
   }
 
-  /** Says something else of a part of the folder; of the others, what was said last. Rejects with RingletError DISK_FULL, DISK_FAILED. */
+  /**
+   * Says something else of a part of the folder; of the others, what was said last. Rejects with
+   * RingletError DISK_FULL, DISK_FAILED.
+   */
   save(changes: Contents): Promise<void> {
     if (this.#contents === undefined) {
       const found = readManifest(this.#disk);

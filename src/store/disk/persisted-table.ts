@@ -1,12 +1,13 @@
 /**
- * A table that outlives its process: what changes in it goes to a file before anybody hears of it, and now and then the whole table goes
- * to another, so that the changes before it are needed no more.
+ * A table that outlives its process: what changes in it goes to a file before anybody hears of it,
+ * and now and then the whole table goes to another, so that the changes before it are needed no
+ * more.
  *
- * The feed of the store (changes/feed.ts) gathers what changes. Before something leaves the node, flush() writes that in one call: once
- * for all that a turn of the event loop has changed.
+ * The feed of the store (changes/feed.ts) gathers what changes. Before something leaves the node,
+ * flush() writes that in one call: once for all that a turn of the event loop has changed.
  *
- * If there was no memory to record a change, the changes have a *gap*. Nothing more is appended then,
- * and replies wait until the whole table has been written in a single step.
+ * If there was no memory to record a change, the changes have a *gap*. Nothing more is appended
+ * then, and replies wait until the whole table has been written in a single step.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -24,7 +25,10 @@ import { type MemberFacts, TableFiles } from "./table-files.ts";
 import { writeWholeTable } from "./table-writer.ts";
 import { Waiting } from "./waiting.ts";
 
-/** When written changes are synced: before anybody hears of them, every second, or when the system likes. */
+/**
+ * When written changes are synced: before anybody hears of them, every second, or when the system
+ * likes.
+ */
 export type FsyncMode = "always" | "everysec" | "no";
 
 export interface PersistedTableParts {
@@ -34,7 +38,10 @@ export interface PersistedTableParts {
   readonly log: Logger;
   readonly owner: Owner;
   readonly fsync: () => FsyncMode;
-  /** The whole table is written when the changes are longer than it was the last time, and than this. */
+  /**
+   * The whole table is written when the changes are longer than it was the last time, and than
+   * this.
+   */
   readonly minChangedBytes: () => number;
   /** Room that is kept for what has changed when the disk is full. */
   readonly reserveBytes: number;
@@ -83,7 +90,10 @@ export class PersistedTable implements Settling {
     tableIsWell: true,
   };
 
-  /** Keeps what restoreTable() has given from now on. Throws RingletError DISK_FULL, DISK_FAILED, and OutOfMemory. */
+  /**
+   * Keeps what restoreTable() has given from now on. Throws RingletError DISK_FULL, DISK_FAILED,
+   * and OutOfMemory.
+   */
   constructor(parts: PersistedTableParts, restored: Restored, member: MemberFacts) {
     const { disk, store, owner } = parts;
     this.#parts = parts;
@@ -131,7 +141,8 @@ export class PersistedTable implements Settling {
     return this.#parts.fsync() === "always";
   }
 
-  // ---- What leaves the node waits for ---------------------------------------------------------------------------------
+  // ---- What leaves the node waits for
+  // ---------------------------------------------------------------------------------
 
   /** Whether all that has changed is as safe as it is to be before somebody hears of it. */
   get isSettled(): boolean {
@@ -266,9 +277,13 @@ export class PersistedTable implements Settling {
     }
   }
 
-  // ---- A disk that is full or fails -----------------------------------------------------------------------------------
+  // ---- A disk that is full or fails
+  // -----------------------------------------------------------------------------------
 
-  /** Nobody can be promised that what has changed is kept; what waits for that ends without an answer. */
+  /**
+   * Nobody can be promised that what has changed is kept; what waits for that ends without an
+   * answer.
+   */
   #giveUp(): void {
     // The table file that closes the gap releases those who wait.
     if (this.#gap !== "none" && this.isWritingTable) return;
@@ -319,7 +334,8 @@ export class PersistedTable implements Settling {
     }
   }
 
-  // ---- The whole table ------------------------------------------------------------------------------------------------
+  // ---- The whole table
+  // ------------------------------------------------------------------------------------------------
 
   get isWritingTable(): boolean {
     return this.#writingTable !== undefined;
@@ -341,7 +357,9 @@ export class PersistedTable implements Settling {
     return this.#files.changes.written - this.#files.changes.synced;
   }
 
-  /** Writes the whole table, and removes the changes before it. Rejects as writeWholeTable() does. */
+  /**
+   * Writes the whole table, and removes the changes before it. Rejects as writeWholeTable() does.
+   */
   writeTable(): Promise<void> {
     this.#writingTable ??= this.#writeUntilNoGap();
     return this.#writingTable;
@@ -401,7 +419,9 @@ export class PersistedTable implements Settling {
     this.counters.tableWrittenAt = runtime.now();
   }
 
-  /** `write` copies the table as it is now. Later changes stay in memory until that copy is safe. */
+  /**
+   * `write` copies the table as it is now. Later changes stay in memory until that copy is safe.
+   */
   async #closeGap(write: () => Promise<void>): Promise<void> {
     // Discards the recorded changes, which the copy contains.
     this.flush();
@@ -419,7 +439,9 @@ export class PersistedTable implements Settling {
     release(true);
   }
 
-  /** Pages are of different moments, so they are only valid together with all changes between them. */
+  /**
+   * Pages are of different moments, so they are only valid together with all changes between them.
+   */
   async #betweenPages(): Promise<void> {
     do await this.#pause();
     while (this.#parts.store.changes.isHeld);
@@ -433,7 +455,10 @@ export class PersistedTable implements Settling {
       throw new RingletError("NODE_CLOSED", "the node is closing; the changes are retained");
   }
 
-  /** What this member of a ring holds has become something else; that is written before anything else leaves the node. */
+  /**
+   * What this member of a ring holds has become something else; that is written before anything
+   * else leaves the node.
+   */
   note(member: MemberFacts): void {
     this.#files.note(member);
   }

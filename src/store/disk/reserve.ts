@@ -1,6 +1,6 @@
 /**
- * Room that is kept on a disk for the moment when there is no other: what has happened in the table by then must still be written, before
- * writes are refused.
+ * Room that is kept on a disk for the moment when there is no other: what has happened in the table
+ * by then must still be written, before writes are refused.
  */
 import type { Disk } from "./disk.ts";
 

@@ -1,4 +1,7 @@
-/** A table from its files, as a node starts: everything is read and checked before the node serves, and nothing of it is changed. */
+/**
+ * A table from its files, as a node starts: everything is read and checked before the node serves,
+ * and nothing of it is changed.
+ */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -38,8 +41,9 @@ export interface Restored {
 }
 
 /**
- * Takes everything in that `disk` holds. Throws DataDamage where something of it is not there, or not as it was written, RingletError
- * DATA_FOREIGN (the files are somebody else's), DATA_HASH, DATA_NEWER, DISK_FAILED, and OutOfMemory. The store is of no use then.
+ * Takes everything in that `disk` holds. Throws DataDamage where something of it is not there, or
+ * not as it was written, RingletError DATA_FOREIGN (the files are somebody else's), DATA_HASH,
+ * DATA_NEWER, DISK_FAILED, and OutOfMemory. The store is of no use then.
  */
 export function restoreTable(
   store: EmbeddedStore,
@@ -123,8 +127,9 @@ class Restoring {
   }
 
   /**
-   * The files that count, and those that had only been begun when a process or the power ended: nothing has left the node that builds on
-   * them. There are several where more than one process came no further.
+   * The files that count, and those that had only been begun when a process or the power ended:
+   * nothing has left the node that builds on them. There are several where more than one process
+   * came no further.
    */
   #begun(files: readonly PersistedFile[]): {
     changes: readonly Changes[];
@@ -198,7 +203,8 @@ class Restoring {
     const reader = this.#reader(file, end);
     this.#takeAll(reader, file);
     const { position, size } = reader;
-    // What counts of an earlier file is known from the next one; the rest was under way when the power went.
+    // What counts of an earlier file is known from the next one; the rest was under way when the
+    // power went.
     const required = Math.min(this.#required.get(file.name) ?? 0, size);
     if (position < required) throw this.#corrupt(file, position);
     if (position === (end ?? size)) return position;

@@ -1,4 +1,7 @@
-/** What can still be read of a table whose files are damaged, where its node is to go on without the rest. */
+/**
+ * What can still be read of a table whose files are damaged, where its node is to go on without the
+ * rest.
+ */
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { loadWithoutCeiling } from "./ceiling.ts";
 import type { Disk } from "./disk.ts";
@@ -35,7 +38,10 @@ export function salvageTable(
   }
 }
 
-/** `trapping`: offsets of entries to skip, by file. After a trap, adds the entry there and returns undefined. */
+/**
+ * `trapping`: offsets of entries to skip, by file. After a trap, adds the entry there and returns
+ * undefined.
+ */
 function loadReadable(
   store: EmbeddedStore,
   disk: Disk,
@@ -74,7 +80,8 @@ function loadReadable(
     facts: undefined,
     isWhole: false,
     unused: [],
-    // As long as it is, so that the damage is found again by a start before the whole table has been written.
+    // As long as it is, so that the damage is found again by a start before the whole table has
+    // been written.
     number: last?.number ?? 0,
     before: last === undefined ? 0 : disk.size(last.name),
     records: store.kernel.restoredRecords(),

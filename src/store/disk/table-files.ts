@@ -1,4 +1,7 @@
-/** The files of a table that outlives its process: the one that changes go to now, those before it, and the manifest that lists them. */
+/**
+ * The files of a table that outlives its process: the one that changes go to now, those before it,
+ * and the manifest that lists them.
+ */
 import { RingletError } from "../../base/errors.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { ChangesFile } from "./changes-file.ts";
@@ -45,7 +48,10 @@ export class TableFiles {
   #facts: Facts;
   #changes: ChangesFile;
 
-  /** Begins the file behind those that restoreTable() has read. Throws RingletError DISK_FULL, DISK_FAILED. */
+  /**
+   * Begins the file behind those that restoreTable() has read. Throws RingletError DISK_FULL,
+   * DISK_FAILED.
+   */
   constructor(parts: TableFilesParts, restored: Restored, member: MemberFacts) {
     const { disk, owner, store } = parts;
     this.#parts = parts;
@@ -86,7 +92,10 @@ export class TableFiles {
     this.#facts = { ...this.#facts, isBeforeSynced: true };
   }
 
-  /** Has the manifest know of the files, and the changes of the manifest. Rejects with RingletError DISK_FULL, DISK_FAILED. */
+  /**
+   * Has the manifest know of the files, and the changes of the manifest. Rejects with RingletError
+   * DISK_FULL, DISK_FAILED.
+   */
   async list(): Promise<void> {
     await this.#listed.save(this.#changes);
     if (this.#facts.isListed === true) return;
@@ -146,7 +155,10 @@ export class TableFiles {
     await this.list();
   }
 
-  /** The whole table has been written beside the changes with its number: those before it are needed no more. */
+  /**
+   * The whole table has been written beside the changes with its number: those before it are needed
+   * no more.
+   */
   async tableWritten(number: number, bytes: number): Promise<void> {
     const { disk } = this.#parts;
     this.#listed.done({ kind: "table", number, name: fileName("table", number) }, bytes);
@@ -156,7 +168,9 @@ export class TableFiles {
     for (const old of persistedFiles(disk.names())) if (old.number < number) disk.remove(old.name);
   }
 
-  /** What the process before has written may not be synced; all that builds on it waits for that. */
+  /**
+   * What the process before has written may not be synced; all that builds on it waits for that.
+   */
   #beginFirst(number: number): ChangesFile {
     const { disk } = this.#parts;
     const name = fileName("changes", number);

@@ -24,8 +24,9 @@ export interface TableWriterParts {
 }
 
 /**
- * Writes table-`number`, which is there when it is complete, and not before. Returns its length. Rejects with RingletError DISK_FULL,
- * DISK_FAILED, OutOfMemory, and as `pause` does; then nothing has come of it.
+ * Writes table-`number`, which is there when it is complete, and not before. Returns its length.
+ * Rejects with RingletError DISK_FULL, DISK_FAILED, OutOfMemory, and as `pause` does; then nothing
+ * has come of it.
  */
 export async function writeWholeTable(parts: TableWriterParts, number: number): Promise<number> {
   const { disk, store } = parts;

@@ -1,6 +1,12 @@
-/** Those who wait until what has changed is kept, in rounds: one for each time that it is written or synced. */
+/**
+ * Those who wait until what has changed is kept, in rounds: one for each time that it is written or
+ * synced.
+ */
 
-/** `round`: all who were told this number, or a lower one, need not wait any more. `isKept`: whether what they wait for is kept. */
+/**
+ * `round`: all who were told this number, or a lower one, need not wait any more. `isKept`: whether
+ * what they wait for is kept.
+ */
 export type WaitingTask = (round: number, isKept: boolean) => void;
 
 export class Waiting {
@@ -11,7 +17,10 @@ export class Waiting {
     return this.#tasks.size === 0;
   }
 
-  /** Has `task` called once with the number that this returns, or a later one; never before it returns. */
+  /**
+   * Has `task` called once with the number that this returns, or a later one; never before it
+   * returns.
+   */
   add(task: WaitingTask): number {
     this.#tasks.add(task);
     return this.#round;

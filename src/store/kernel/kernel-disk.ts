@@ -1,10 +1,16 @@
-/** What `kernel.wasm` exports for disks (assembly/kernel/disk/): what has changed, entries of files, and taking them in again. */
+/**
+ * What `kernel.wasm` exports for disks (assembly/kernel/disk/): what has changed, entries of files,
+ * and taking them in again.
+ */
 export interface DiskKernelExports {
   /** Keeps a part of the memory below the ceiling free for persistence from now on. */
   reserveForDisk(): void;
   /** With 1, ignores the ceiling until the next call with 0. Returns the previous value. */
   liftCeiling(lifted: number): number;
-  /** After loading data with the ceiling lifted: leaves room to work in, however much the data takes. */
+  /**
+   * After loading data with the ceiling lifted: leaves room to work in, however much the data
+   * takes.
+   */
   keepWorkingRoom(): void;
   /** Begins to note changes; 0 at the ceiling. */
   changesBegin(): number;
@@ -38,7 +44,10 @@ export const ENTRY_HEADER_BYTES = 32;
 /** The first four bytes of every entry, as a number. */
 export const ENTRY_MARK = 0x544e4552;
 
-/** In `aux` of a WRITE that the host has put in: what has changed in the hash of a node that is alone. */
+/**
+ * In `aux` of a WRITE that the host has put in: what has changed in the hash of a node that is
+ * alone.
+ */
 export const AUX_PART = 3;
 /** The record that is removed was a tombstone. */
 export const AUX_FORGOTTEN = 4;

@@ -1,24 +1,32 @@
 /**
- * The typed face of the ring in `kernel.wasm` (assembly/kernel/ring/): routing, links, slots and the streams of clients. Addresses
- * are u32 in the module and come out signed: `>>> 0` them where they may lie above 2 GiB.
+ * The typed face of the ring in `kernel.wasm` (assembly/kernel/ring/): routing, links, slots and
+ * the streams of clients. Addresses are u32 in the module and come out signed: `>>> 0` them where
+ * they may lie above 2 GiB.
  */
 export interface RingKernelExports {
-  /** A region for the ring's tables, which the host fills as assembly/kernel/ring/coordinate/route.ts draws them; 0: no memory. */
+  /**
+   * A region for the ring's tables, which the host fills as
+   * assembly/kernel/ring/coordinate/route.ts draws them; 0: no memory.
+   */
   ringReserve(bytes: number): number;
   /** Turns the ring on with the tables at `address`, or replaces them; frees those before. */
   ringInstall(address: number): void;
   /** Flags of this node: SELF_. */
   ringSetSelf(flags: number): void;
-  /** Declares the names of counters, which lie at `address` as assembly/kernel/ring/coordinate/counters.ts draws them. */
+  /**
+   * Declares the names of counters, which lie at `address` as
+   * assembly/kernel/ring/coordinate/counters.ts draws them.
+   */
   ringSetCounters(address: number): void;
   /**
-   * The newest stamp that this node may have acknowledged before it lost its memory: it acknowledges no write at or below. 0: it
-   * has lost none; NOT_TOLD: what the others would tell is not known yet.
+   * The newest stamp that this node may have acknowledged before it lost its memory: it
+   * acknowledges no write at or below. 0: it has lost none; NOT_TOLD: what the others would tell is
+   * not known yet.
    */
   ringSetForgotten(stamp: bigint): void;
   /**
-   * Bounds: age of a slot in ms, how far a stamp may be ahead in ms, slots at most, unanswered requests of a link at which it
-   * takes no more.
+   * Bounds: age of a slot in ms, how far a stamp may be ahead in ms, slots at most, unanswered
+   * requests of a link at which it takes no more.
    */
   ringSetLimits(
     requestTimeoutMs: number,
@@ -26,7 +34,10 @@ export interface RingKernelExports {
     maxPending: number,
     maxLinkPending: number,
   ): void;
-  /** Sets how long a read waits for the one replica that it was sent to before it is handed over, in ms. */
+  /**
+   * Sets how long a read waits for the one replica that it was sent to before it is handed over, in
+   * ms.
+   */
   ringSetRetryDelay(milliseconds: number): void;
   /** Sets the clock of the deadlines: milliseconds that never go back, from any start. */
   ringSetClock(milliseconds: number): void;
@@ -34,8 +45,9 @@ export interface RingKernelExports {
   ringRoute(key: number, length: number): number;
 
   /**
-   * Has records kept from now on for members that take no requests or are gone: hints, one behind the other at hintsAddress(), each u32 link,
-   * u32 number of the key's interval, and a WRITE frame. 0: no memory.
+   * Has records kept from now on for members that take no requests or are gone: hints, one behind
+   * the other at hintsAddress(), each u32 link, u32 number of the key's interval, and a WRITE
+   * frame. 0: no memory.
    */
   hintsKeep(): number;
   hintsAddress(): number;
@@ -43,45 +55,61 @@ export interface RingKernelExports {
   hintsLength(): number;
   hintsTaken(): void;
 
-  /** Makes a link ready, with an empty outbox and nothing expected; its address, 0: no memory. Not up yet. */
+  /**
+   * Makes a link ready, with an empty outbox and nothing expected; its address, 0: no memory. Not
+   * up yet.
+   */
   linkOpen(link: number): number;
   /** Sets LINK_FLAG.up, fenced and doubted as they are in `flags`. */
   linkSetFlags(link: number, flags: number): void;
   /**
-   * Looks whether a link takes requests, after each flush. `found`: LINK_FLAG.full or behind as the host finds it. Returns its
-   * LINK_FLAG bits: full also when too many requests are unanswered.
+   * Looks whether a link takes requests, after each flush. `found`: LINK_FLAG.full or behind as the
+   * host finds it. Returns its LINK_FLAG bits: full also when too many requests are unanswered.
    */
   linkSettle(link: number, found: number): number;
-  /** The link is gone: every request that waits for its answer on it fails; its outbox is dropped. */
+  /**
+   * The link is gone: every request that waits for its answer on it fails; its outbox is dropped.
+   */
   linkDown(link: number): void;
-  /** The member of a link has lost its memory: what it may have acknowledged at least `ageMs` ago, and waits for others, counts no more. */
+  /**
+   * The member of a link has lost its memory: what it may have acknowledged at least `ageMs` ago,
+   * and waits for others, counts no more.
+   */
   slotsDoubt(link: number, ageMs: number): void;
-  /** Completes the outbox (pending acknowledgements too); its length. The host sends it, then calls linkFlushed(). */
+  /**
+   * Completes the outbox (pending acknowledgements too); its length. The host sends it, then calls
+   * linkFlushed().
+   */
   linkSeal(link: number): number;
   linkFlushed(link: number): void;
   /**
-   * Reads the frames in `length` bytes at `input` (in the context's input) that came over a link, as far as they are whole.
-   * Returns a PEER_STATUS.
+   * Reads the frames in `length` bytes at `input` (in the context's input) that came over a link,
+   * as far as they are whole. Returns a PEER_STATUS.
    */
   peerFeed(context: number, link: number, input: number, length: number): number;
   /** Goes on after PEER_STATUS.host or PEER_STATUS.outboxFull. */
   peerResume(context: number): number;
   /**
-   * Answers the data request that peerFeed() has handed to the host; one that is not answered before peerResume() fails. `kind`:
-   * ANSWER; `frame`: of ANSWER.frame the address of the answer, of ANSWER.fail its code. 0: the outbox lacks room (flush it and
-   * call again), or nothing is owed.
+   * Answers the data request that peerFeed() has handed to the host; one that is not answered
+   * before peerResume() fails. `kind`: ANSWER; `frame`: of ANSWER.frame the address of the answer,
+   * of ANSWER.fail its code. 0: the outbox lacks room (flush it and call again), or nothing is
+   * owed.
    */
   peerAnswer(link: number, kind: number, frame: number, length: number): number;
 
-  /** Makes the link ready to a member in this datacenter that is a Dynomite node; its address, 0: no memory. */
+  /**
+   * Makes the link ready to a member in this datacenter that is a Dynomite node; its address, 0: no
+   * memory.
+   */
   dnodeOpen(link: number): number;
   /** The connection to such a member is gone: requests of the kernel on it fail. */
   dnodeClose(link: number): void;
   /** The next request of the kernel on such a link has this id; further ones follow it. */
   dnodeNextId(link: number, id: bigint): void;
   /**
-   * Takes answers to requests of the kernel: frames of version 1 in their usual form, in `length` bytes at `input` (in the context's
-   * input, with 64 bytes behind them); up to `most`, the first with the id `first`. How many; CONTEXT.consumed is behind them.
+   * Takes answers to requests of the kernel: frames of version 1 in their usual form, in `length`
+   * bytes at `input` (in the context's input, with 64 bytes behind them); up to `most`, the first
+   * with the id `first`. How many; CONTEXT.consumed is behind them.
    */
   dnodeAnswers(
     context: number,
@@ -94,27 +122,30 @@ export interface RingKernelExports {
   /** The answer to the kernel's oldest request on a link; `length` 0: there will be none. */
   dnodeAnswer(link: number, payload: number, length: number): void;
   /**
-   * Runs requests of a version 1 peer, as dnodeAnswers() reads answers, as far as they are GET and SET and their answers fit the
-   * context's output. How many; CONTEXT.consumed is behind them.
+   * Runs requests of a version 1 peer, as dnodeAnswers() reads answers, as far as they are GET and
+   * SET and their answers fit the context's output. How many; CONTEXT.consumed is behind them.
    */
   dnodeRequests(context: number, input: number, length: number): number;
 
   /**
-   * Opens a slot of the host's own: `tag` comes back with its decision; `need` more acknowledgements decide it. `age`: how long its
-   * request has been waiting already, in ms; `holds` 1: who refuses for something newer counts. Its number.
+   * Opens a slot of the host's own: `tag` comes back with its decision; `need` more
+   * acknowledgements decide it. `age`: how long its request has been waiting already, in ms;
+   * `holds` 1: who refuses for something newer counts. Its number.
    */
   slotOpen(tag: number, need: number, age?: number, holds?: number): number;
   /**
-   * Appends a data request of the host to a link's outbox; `slot`: who waits for its answer, NO_SLOT: nobody. With `length` 0 only
-   * the waiting is noted: the host sends a frame larger than an outbox itself, right behind the flushed outbox. 0: no room, or
-   * the link is not up, or takes no requests.
+   * Appends a data request of the host to a link's outbox; `slot`: who waits for its answer,
+   * NO_SLOT: nobody. With `length` 0 only the waiting is noted: the host sends a frame larger than
+   * an outbox itself, right behind the flushed outbox. 0: no room, or the link is not up, or takes
+   * no requests.
    */
   linkRequest(link: number, frame: number, length: number, slot: number): number;
   /** All requests of a slot of the host are out: it fails when they cannot decide it. */
   slotSeal(slot: number): void;
   /**
-   * Sends the record (or tombstone) of a key to its other replicas, as after a write; `need` that hold it, or something newer, decide.
-   * `age` as for slotOpen(). 0: it must go by the host (an object, too long, not there); 2: an outbox lacks room.
+   * Sends the record (or tombstone) of a key to its other replicas, as after a write; `need` that
+   * hold it, or something newer, decide. `age` as for slotOpen(). 0: it must go by the host (an
+   * object, too long, not there); 2: an outbox lacks room.
    */
   replicate(
     database: number,
@@ -124,7 +155,10 @@ export interface RingKernelExports {
     need: number,
     age: number,
   ): number;
-  /** Asks the other replicas for something newer than the record of a key, which is merged as it comes. Answers as replicate(). */
+  /**
+   * Asks the other replicas for something newer than the record of a key, which is merged as it
+   * comes. Answers as replicate().
+   */
   readAround(
     database: number,
     key: number,
@@ -159,9 +193,11 @@ export interface RingKernelExports {
   /** Address of a link's words (LINK), the same for good. */
   linkAddress(link: number): number;
   /**
-   * Writes records with stamps from `minStamp` to `maxStamp` (those of objects may be later) as WRITE frames to `out`, from `cursor` (0 first) on; `link`: only those that
-   * this peer in the own datacenter is a replica of, ANY_LINK: all. Frames with AUX_LEFT_OUT have no value: objects, and what takes
-   * more than all of `room`; the host puts its own in the place. Returns the next cursor, 0 at the end.
+   * Writes records with stamps from `minStamp` to `maxStamp` (those of objects may be later) as
+   * WRITE frames to `out`, from `cursor` (0 first) on; `link`: only those that this peer in the own
+   * datacenter is a replica of, ANY_LINK: all. Frames with AUX_LEFT_OUT have no value: objects, and
+   * what takes more than all of `room`; the host puts its own in the place. Returns the next
+   * cursor, 0 at the end.
    */
   copyWalk(
     database: number,
@@ -173,19 +209,25 @@ export interface RingKernelExports {
     room: number,
   ): number;
   /**
-   * Has copyWalk() write only records with one of `count` elements at `elements`, u64 in ascending order, in the leaves whose bits are
-   * set among the 2^`bits` at `leaves`, until it is called with zeros.
+   * Has copyWalk() write only records with one of `count` elements at `elements`, u64 in ascending
+   * order, in the leaves whose bits are set among the 2^`bits` at `leaves`, until it is called with
+   * zeros.
    */
   copyChoose(leaves: number, bits: number, elements: number, count: number): void;
-  /** Has copyWalk() write only records with stamps of one node, and objects of the host, until it is called with ANY_NODE. */
+  /**
+   * Has copyWalk() write only records with stamps of one node, and objects of the host, until it is
+   * called with ANY_NODE.
+   */
   copyOnlyBy(node: number): void;
-  /** Has copyWalk() write only what its peer takes beside the replicas, until it is called with 0. */
+  /**
+   * Has copyWalk() write only what its peer takes beside the replicas, until it is called with 0.
+   */
   copyMoving(only: number): void;
   /** Has this node take writes of any key, or, with 0, only of those that it is to hold. */
   ringTakeAll(all: number): void;
   /**
-   * Drops records of keys that this node neither holds nor is to hold, in about `slots` slots of a database from `hash` on; the hash to go on
-   * from, 0 at the end.
+   * Drops records of keys that this node neither holds nor is to hold, in about `slots` slots of a
+   * database from `hash` on; the hash to go on from, 0 at the end.
    */
   dropForeign(database: number, hash: number, slots: number): number;
   /** Records that have gone so. */
@@ -200,18 +242,29 @@ export interface RingKernelExports {
    */
   digest(database: number, covers: number): bigint;
 
-  /** The next event for the host: address of an EVENT, 0 when there is none. Valid until the next call. */
+  /**
+   * The next event for the host: address of an EVENT, 0 when there is none. Valid until the next
+   * call.
+   */
   nextEvent(): number;
-  /** Answers a slot that was handed to the host by an event with this ticket: `bytes` are the reply. */
+  /**
+   * Answers a slot that was handed to the host by an event with this ticket: `bytes` are the reply.
+   */
   slotFulfil(slot: number, ticket: number, bytes: number, length: number): void;
-  /** Fails every slot that is too old, and hands reads over whose one replica keeps them waiting; how many of both. */
+  /**
+   * Fails every slot that is too old, and hands reads over whose one replica keeps them waiting;
+   * how many of both.
+   */
   expireSlots(): number;
 
   /** Whether replies of a connection must go through its stream now. */
   connectionGated(connection: number): number;
   /** Appends reply bytes to a connection's stream. False: no memory. */
   streamAppend(connection: number, bytes: number, length: number): number;
-  /** The next connection that has replies to send, 0 when there is none. Call after the turn's outboxes were flushed. */
+  /**
+   * The next connection that has replies to send, 0 when there is none. Call after the turn's
+   * outboxes were flushed.
+   */
   nextReady(): number;
   /** Moves up to `room` bytes of released replies to `out`; how many. */
   streamTake(connection: number, out: number, room: number): number;
@@ -219,10 +272,16 @@ export interface RingKernelExports {
   streamBytes(connection: number): number;
   /** The turn's outboxes are flushed: what waited only for that is released. */
   turnFlushed(): void;
-  /** Sets the read and write level of a connection, as LEVEL numbers; a connection has those of connectionOpen(): none (255: not a client of the ring). */
+  /**
+   * Sets the read and write level of a connection, as LEVEL numbers; a connection has those of
+   * connectionOpen(): none (255: not a client of the ring).
+   */
   connectionLevels(connection: number, read: number, write: number): void;
   ringCounter(index: number): number;
-  /** A cell of the histograms of how long requests waited: at (level · 2 + (1 for writes)) · 20, 19 counts (base/histogram.ts) and the sum in µs. */
+  /**
+   * A cell of the histograms of how long requests waited: at (level · 2 + (1 for writes)) · 20, 19
+   * counts (base/histogram.ts) and the sum in µs.
+   */
   ringLatency(index: number): number;
 }
 
@@ -238,9 +297,10 @@ export const SELF_FLAG = {
 } as const;
 
 /**
- * State of a link. overflow: there was no memory for one more request, so that it must close; full: so much waits that it takes
- * only what a quorum cannot do without; behind: what is sent would arrive too late, so that it takes no requests; doubted: the member
- * may not answer, and is asked last where one is enough.
+ * State of a link. overflow: there was no memory for one more request, so that it must close; full:
+ * so much waits that it takes only what a quorum cannot do without; behind: what is sent would
+ * arrive too late, so that it takes no requests; doubted: the member may not answer, and is asked
+ * last where one is enough.
  */
 export const LINK_FLAG = {
   up: 1,
@@ -262,7 +322,10 @@ export const LINK = {
   /** Bytes of frames that came, and that were flushed (two words each). */
   bytesIn: 12,
   bytesOut: 14,
-  /** The oldest stamp of what was not sent because the link took no requests; 0: nothing (two words; the host clears them). */
+  /**
+   * The oldest stamp of what was not sent because the link took no requests; 0: nothing (two words;
+   * the host clears them).
+   */
   missed: 16,
   /** Of version 1: requests in the outbox. */
   unsent: 18,
@@ -316,7 +379,10 @@ export const EVENT = {
   mayBeHeld: 10,
 } as const;
 
-/** Kinds of events: a slot of the host is decided or has failed; a client's request must be run again by the host. */
+/**
+ * Kinds of events: a slot of the host is decided or has failed; a client's request must be run
+ * again by the host.
+ */
 export const EVENT_KIND = { decided: 1, failed: 2, retry: 3 } as const;
 
 /** Stands for no slot in linkRequest(). */
@@ -366,7 +432,10 @@ export const RING_COUNTER = {
   commandsLeft: 58,
   unsentRecords: 59,
   refusedBehind: 60,
-  /** What is there now: requests that wait, room for them, bytes of their replies, and pages for those. */
+  /**
+   * What is there now: requests that wait, room for them, bytes of their replies, and pages for
+   * those.
+   */
   pendingSlots: 64,
   slotRoom: 65,
   replyBytes: 66,

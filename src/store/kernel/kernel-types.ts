@@ -1,4 +1,7 @@
-/** What `types.wasm` exports, the kernel of a node that is alone, beside what both kernels do (assembly/kernel/collections/). */
+/**
+ * What `types.wasm` exports, the kernel of a node that is alone, beside what both kernels do
+ * (assembly/kernel/collections/).
+ */
 export interface TypesKernelExports {
   /** 1: nothing expires until it is called with 0. */
   setLoading(loading: number): void;
@@ -12,7 +15,10 @@ export interface TypesKernelExports {
   randomState(): bigint;
   /** Has the next stamp follow this one, as on the node that the table comes from. */
   followStamp(stamp: bigint): void;
-  /** Has the part of a database's index that a hash belongs to split in two, though it is not full; 0 at the ceiling. */
+  /**
+   * Has the part of a database's index that a hash belongs to split in two, though it is not full;
+   * 0 at the ceiling.
+   */
   tableDeepen(database: number, hash: number): number;
   /** Runs a command for the host, and writes its reply to `out`: one of RAN. */
   runFor(
@@ -28,14 +34,20 @@ export interface TypesKernelExports {
   ranLarge(): number;
   ranLargeLength(): number;
 
-  /** After RAN.host: the address of a number that the host must read, 0 for none, and what it is: one of UNREAD. */
+  /**
+   * After RAN.host: the address of a number that the host must read, 0 for none, and what it is:
+   * one of UNREAD.
+   */
   unreadNumber(): number;
   unreadKind(): number;
 
   /** Has two databases change places with all that is in them. */
   hostExchange(one: number, other: number): void;
 
-  /** Opens what is at a key: one of KIND, 0 for nothing. It stays open until the next command or write. */
+  /**
+   * Opens what is at a key: one of KIND, 0 for nothing. It stays open until the next command or
+   * write.
+   */
   collectionOpen(database: number, key: number, length: number): number;
   collectionSize(): number;
   /**
@@ -47,9 +59,14 @@ export interface TypesKernelExports {
   setIntegerOrder(enabled: number): void;
   /** Members of the open sorted set with lower scores. */
   collectionBelow(score: number): number;
-  /** Moves elements of the open collection, a large one that has more, to a key aside; of a set, random ones. 0: there is no memory. */
+  /**
+   * Moves elements of the open collection, a large one that has more, to a key aside; of a set,
+   * random ones. 0: there is no memory.
+   */
   collectionTakeOut(rank: number, count: number, key: number, length: number): number;
-  /** Forgets some scores of members that are gone from the open sorted set; 0: there are no more. */
+  /**
+   * Forgets some scores of members that are gone from the open sorted set; 0: there are no more.
+   */
   collectionForget(): number;
   /** Writes the element with a name; 0: there is none, or no room. */
   collectionFind(name: number, length: number, to: number, room: number): number;
@@ -61,7 +78,10 @@ export interface TypesKernelExports {
   collectionStep(cursor: number, to: number, room: number): number;
   /** How many. */
   collectionStepped(): number;
-  /** Has the collection that is open stay as it is for a reader in steps: the address of its root, 0 where that cannot be. */
+  /**
+   * Has the collection that is open stay as it is for a reader in steps: the address of its root, 0
+   * where that cannot be.
+   */
   collectionHold(): number;
   collectionRootBytes(): number;
   /** How often such readers have lost what they read. */
@@ -71,7 +91,10 @@ export interface TypesKernelExports {
   collectionRelease(after: number): void;
   /** Ends a change of the collection that is open. */
   collectionSettle(): void;
-  /** When a field of the open hash goes by itself, in ms since the epoch; 0: never, -1: there is no such field. */
+  /**
+   * When a field of the open hash goes by itself, in ms since the epoch; 0: never, -1: there is no
+   * such field.
+   */
   fieldExpiry(name: number, length: number): number;
   /** Has a field, which is there, go at such a time, or never, 0; 0: there is no memory. */
   fieldExpire(name: number, length: number, expiry: number): number;
@@ -81,23 +104,35 @@ export interface TypesKernelExports {
   fieldEventsTake(): number;
   /** Hashes of a database with fields that expire. */
   withFieldsCount(database: number): number;
-  /** The rank of the next element of the open list that is equal to a value, among `most` from a rank on, or backwards; -1: there is none. */
+  /**
+   * The rank of the next element of the open list that is equal to a value, among `most` from a
+   * rank on, or backwards; -1: there is none.
+   */
   listSearch(rank: number, isBackwards: number, most: number, at: number, length: number): number;
   /** Puts an element in front of the one with a rank, or behind all; 0: there is no memory. */
   listInsert(rank: number, at: number, length: number): number;
   listRemove(rank: number): void;
   /** Makes an empty stream at the key that is open, which has nothing; 0: there is no memory. */
   streamMake(bytes: number): number;
-  /** Gives an element of the open stream its value, whatever it had; 0: there is no memory. Names have at least 16 bytes. */
+  /**
+   * Gives an element of the open stream its value, whatever it had; 0: there is no memory. Names
+   * have at least 16 bytes.
+   */
   streamPut(name: number, length: number, value: number, bytes: number): number;
   /** Elements in front of a name. */
   streamRank(name: number, length: number): number;
   /** Removes `count` elements from a name on, which are there. */
   streamRemove(name: number, length: number, count: number): void;
-  /** Writes RESP of elements of the open collection, as far as there is room, up to toldEnd(); how many. */
+  /**
+   * Writes RESP of elements of the open collection, as far as there is room, up to toldEnd(); how
+   * many.
+   */
   collectionTell(rank: number, count: number, what: number, to: number, room: number): number;
   toldEnd(): number;
-  /** After a reply that was too long: 0 the rank of its first element, 1 how many they are, 2 what is told of each. */
+  /**
+   * After a reply that was too long: 0 the rank of its first element, 1 how many they are, 2 what
+   * is told of each.
+   */
   tellingOf(index: number): number;
   /** Bytes that the collection of a record takes beside the record. */
   collectionBytes(record: number): number;
@@ -111,8 +146,8 @@ export interface TypesKernelExports {
     toLength: number,
   ): number;
   /**
-   * The same in steps, of a long collection that is held and open. Copies the nodes of its tree, 0, or of that of its scores, 1: the top, 0 without
-   * memory.
+   * The same in steps, of a long collection that is held and open. Copies the nodes of its tree, 0,
+   * or of that of its scores, 1: the top, 0 without memory.
    */
   copyNodes(tree: number): number;
   /** Adds copies of some leaves, from a rank on; the next rank, 0 without memory. */
@@ -137,7 +172,10 @@ export interface TypesKernelExports {
   /** Bytes of the frame that tells the whole collection of a record, and writing it. */
   collectionFrameBytes(record: number): number;
   collectionFrame(to: number, bytes: number, record: number): void;
-  /** Returns the last position of a slice that takes about `work`: see assembly/kernel/types/content-digest.ts. */
+  /**
+   * Returns the last position of a slice that takes about `work`: see
+   * assembly/kernel/types/content-digest.ts.
+   */
   contentPlan(database: number, first: bigint, since: bigint, work: number, area: number): bigint;
   /** Returns the work that contentPlan() has not used. */
   contentWorkLeft(): number;
@@ -145,9 +183,15 @@ export interface TypesKernelExports {
   contentDigest(database: number, first: bigint, last: bigint, since: bigint, area: number): bigint;
   /** What awaitHash() takes of a key. */
   hashOfKey(key: number, length: number): number;
-  /** Somebody waits at one more key of this hash (`by` 1), or at one less (-1): these are noted when they are written (assembly/kernel/table/awaited.ts). */
+  /**
+   * Somebody waits at one more key of this hash (`by` 1), or at one less (-1): these are noted when
+   * they are written (assembly/kernel/table/awaited.ts).
+   */
   awaitHash(hash: number, by: number): void;
-  /** How many have been noted since this was asked last, more than READY.room: any may have been written. */
+  /**
+   * How many have been noted since this was asked last, more than READY.room: any may have been
+   * written.
+   */
   takeReady(): number;
   /** Where they are: database and hash, u32 each. */
   readyKeys(): number;
@@ -155,16 +199,25 @@ export interface TypesKernelExports {
   setPacked(kind: number, elements: number, bytes: number): void;
 }
 
-/** What runFor() answers: done, for the host, and with a value for a reply; unknown: the kernel does not have the command. */
+/**
+ * What runFor() answers: done, for the host, and with a value for a reply; unknown: the kernel does
+ * not have the command.
+ */
 export const RAN = { done: 0, host: 1, large: 3, unknown: -1 } as const;
 
 /** Of runFor(): numbers may stand as a 0 and their 8 bytes. */
 export const GIVEN_NUMBERS = 0x100;
 
-/** Of runFor(): SADD, ZADD or RPUSH makes the collection anew, and what was at the key goes with the same change. */
+/**
+ * Of runFor(): SADD, ZADD or RPUSH makes the collection anew, and what was at the key goes with the
+ * same change.
+ */
 export const ANEW = 0x200;
 
-/** What a number is that the kernel has left to the host: a value, or a bound of a range, of which more is allowed. */
+/**
+ * What a number is that the kernel has left to the host: a value, or a bound of a range, of which
+ * more is allowed.
+ */
 export const UNREAD = { value: 1, bound: 2 } as const;
 
 /** Keys that takeReady() tells one by one. */
@@ -179,7 +232,10 @@ export const KIND = { hash: 1, set: 2, zset: 3, list: 4, stream: 5, string: 15 }
 /** Redis's names of the types, by kind; none is 0. */
 export const TYPE_NAMES = ["string", "hash", "set", "zset", "list", "stream"] as const;
 
-/** The first byte of a collection's value: its kind, flags of its encoding, and whether it is a large one. */
+/**
+ * The first byte of a collection's value: its kind, flags of its encoding, and whether it is a
+ * large one.
+ */
 export const COLLECTION = {
   kindMask: 0x07,
   large: 0x80,
@@ -187,7 +243,10 @@ export const COLLECTION = {
   flagsMask: 0x03,
   spread: 1,
   numbers: 2,
-  /** Of a large one: where its number of elements is, and the tree of scores, or of the fields that expire; 0: there is none. */
+  /**
+   * Of a large one: where its number of elements is, and the tree of scores, or of the fields that
+   * expire; 0: there is none.
+   */
   size: 12,
   scores: 20,
 } as const;

@@ -2,8 +2,9 @@ import type { DiskKernelExports } from "./kernel-disk.ts";
 import type { RingKernelExports } from "./kernel-ring.ts";
 
 /**
- * The typed face of `kernel.wasm`: its exports, the layout of a context, and the numbers that assembly/kernel/ defines.
- * Addresses are u32 in the module and come out signed: `>>> 0` them where they may lie above 2 GiB.
+ * The typed face of `kernel.wasm`: its exports, the layout of a context, and the numbers that
+ * assembly/kernel/ defines. Addresses are u32 in the module and come out signed: `>>> 0` them where
+ * they may lie above 2 GiB.
  */
 export interface KernelExports extends RingKernelExports, DiskKernelExports {
   readonly memory: WebAssembly.Memory;
@@ -18,10 +19,15 @@ export interface KernelExports extends RingKernelExports, DiskKernelExports {
   setCeiling(bytes: number, shared: number): void;
   isSharedFull(): number;
   makeRoom(bytes: number): number;
-  /** Evicts so many keys at most while the data takes more than the limit; whether there may be more. */
+  /**
+   * Evicts so many keys at most while the data takes more than the limit; whether there may be
+   * more.
+   */
   evictSome(most: number): number;
   makeRoomInPlace(bytes: number, growth: number): number;
-  /** Frees and compacts until the pages in use take at most `bytes`, and returns whether they do. */
+  /**
+   * Frees and compacts until the pages in use take at most `bytes`, and returns whether they do.
+   */
   shrinkTo(bytes: number): number;
   refuseWrites(refused: number): void;
   /** Lets in what adds no more than so many bytes, at the limit, too; less than 0: no more. */
@@ -29,7 +35,10 @@ export interface KernelExports extends RingKernelExports, DiskKernelExports {
   heldBytes(): number;
   counter(index: number): number;
   volatileCount(database: number): number;
-  /** When the entries that expire do so in the mean, in ms since the epoch, as the last sweep found; 0: not known. */
+  /**
+   * When the entries that expire do so in the mean, in ms since the epoch, as the last sweep found;
+   * 0: not known.
+   */
   meanExpiry(database: number): number;
   tombstoneCount(database: number): number;
   callsOf(command: number): number;
@@ -69,11 +78,20 @@ export interface KernelExports extends RingKernelExports, DiskKernelExports {
   hostSetExpiry(database: number, key: number, length: number, expiry: number): number;
   hostChanged(record: number): void;
   hostObjectBytes(record: number, bytes: number): void;
-  /** Has one more watch a missing key (`by` 1), or one less (-1); how often it has been made meanwhile, -1 at the ceiling. */
+  /**
+   * Has one more watch a missing key (`by` 1), or one less (-1); how often it has been made
+   * meanwhile, -1 at the ceiling.
+   */
   hostWatch(database: number, key: number, length: number, by: number): number;
-  /** Begins a listing of a database's keys (assembly/kernel/table/listing.ts), the only one at a time; 0 at the ceiling. */
+  /**
+   * Begins a listing of a database's keys (assembly/kernel/table/listing.ts), the only one at a
+   * time; 0 at the ceiling.
+   */
   listingBegin(database: number): number;
-  /** Tells keys in `room` bytes at `out`, as LISTED says, until it has looked at about `most` entries; a LISTING. */
+  /**
+   * Tells keys in `room` bytes at `out`, as LISTED says, until it has looked at about `most`
+   * entries; a LISTING.
+   */
   listingNext(out: number, room: number, most: number): number;
   hostWalk(database: number, cursor: number, out: number): number;
   walkedCount(): number;
@@ -100,21 +118,26 @@ export interface KernelExports extends RingKernelExports, DiskKernelExports {
   hostObserve(stamp: bigint): number;
   hostNode(): number;
   takeReleased(): number;
-  /** Prepares digests of so many ranges, 0: none, with 2^`bits` leaves each; digestsBuild() begins to count. */
+  /**
+   * Prepares digests of so many ranges, 0: none, with 2^`bits` leaves each; digestsBuild() begins
+   * to count.
+   */
   digestsOpen(ranges: number, bits: number): void;
   /**
-   * Brings the digests up to date for a look at them, about `slots` slots at a time: 1, 0 when not all is counted yet, -1 when there is
-   * no memory. Writes are counted for a while afterwards, and no more when counting anew is less work.
+   * Brings the digests up to date for a look at them, about `slots` slots at a time: 1, 0 when not
+   * all is counted yet, -1 when there is no memory. Writes are counted for a while afterwards, and
+   * no more when counting anew is less work.
    */
   digestsBuild(slots: number): number;
   /**
-   * Writes the sums of a range to `out`, 2^`bits` × u64, and returns the sum of them all. Two replicas hold the same when, and but for
-   * chance only when, theirs are the same.
+   * Writes the sums of a range to `out`, 2^`bits` × u64, and returns the sum of them all. Two
+   * replicas hold the same when, and but for chance only when, theirs are the same.
    */
   digestsRead(range: number, bits: number, out: number): bigint;
   /**
-   * Writes element and stamp, u64 each, of entries of a range to `out`, with room for `room` of them: of the leaves whose bits are set
-   * among the 2^`bits` at `leaves`. Returns the next cursor, 0 at the end.
+   * Writes element and stamp, u64 each, of entries of a range to `out`, with room for `room` of
+   * them: of the leaves whose bits are set among the 2^`bits` at `leaves`. Returns the next cursor,
+   * 0 at the end.
    */
   digestsList(
     database: number,
@@ -131,24 +154,33 @@ export interface KernelExports extends RingKernelExports, DiskKernelExports {
   digestsVisited(): number;
   holdExpiry(held: number): void;
   tick(slots: number, bytes: number): number;
-  /** Keeps track of the tombstones of so many ranges; deletions older than `lateMs` are late when they come. 0: no memory. */
+  /**
+   * Keeps track of the tombstones of so many ranges; deletions older than `lateMs` are late when
+   * they come. 0: no memory.
+   */
   gravesOpen(ranges: number, lateMs: number): number;
   /** Up to this stamp what is dead in a range may go. */
   settleRange(range: number, stamp: bigint): void;
   /** That stamp. */
   horizonOf(range: number): bigint;
-  /** The newest stamp of what has gone: what is not newer and comes for a key that is not there is refused. */
+  /**
+   * The newest stamp of what has gone: what is not newer and comes for a key that is not there is
+   * refused.
+   */
   graveOf(range: number): bigint;
   /** The same stamp of another replica: this one's is at least that. */
   noteGrave(range: number, stamp: bigint): void;
   /** When a deletion came late to a range, in ms since the epoch; 0: never. */
   lateAt(range: number): number;
   /**
-   * Drops what is dead and may go, in `slots` slots of a database from `hash` on; returns the hash to go on from, 0 at the end.
+   * Drops what is dead and may go, in `slots` slots of a database from `hash` on; returns the hash
+   * to go on from, 0 at the end.
    */
   collectTombstones(database: number, hash: number, slots: number): number;
   collectedTombstones(): number;
-  /** From `on` = 1 to 0, what is applied comes from replicas that hold it, and no grave refuses it. */
+  /**
+   * From `on` = 1 to 0, what is applied comes from replicas that hold it, and no grave refuses it.
+   */
   trustRecords(on: number): void;
   /** The grave that refuses a record of a key that is not there, 0 for none. */
   refusedBy(key: number, length: number, stamp: bigint): bigint;
@@ -169,7 +201,10 @@ export const STATUS = {
 /** What listingNext() says (assembly/kernel/table/listing.ts). */
 export const LISTING = { more: 0, full: 1, end: 2, anew: 3 } as const;
 
-/** What it leaves at `out`, in words: the bytes of the bulk strings behind these, how many keys have been told, and the record of the last one. */
+/**
+ * What it leaves at `out`, in words: the bytes of the bulk strings behind these, how many keys have
+ * been told, and the record of the last one.
+ */
 export const LISTED = { bytes: 0, keys: 1, last: 2, strings: 3 } as const;
 
 /** Fields of a context, as indexes of 32-bit words (assembly/kernel/context.ts). */
@@ -193,7 +228,9 @@ export const CONTEXT = {
   marks: 1024,
 } as const;
 
-/** Flags of a connection (assembly/kernel/connection.ts); word 0 of it, and word 1 is the database. */
+/**
+ * Flags of a connection (assembly/kernel/connection.ts); word 0 of it, and word 1 is the database.
+ */
 export const CONNECTION = {
   host: 1,
   resp3: 2,
@@ -202,7 +239,10 @@ export const CONNECTION = {
   unheard: 16,
 } as const;
 
-/** Flags of a record, and its offsets in the kernel of rings (assembly/kernel/records/record.ts); record-layout.ts has those of either. */
+/**
+ * Flags of a record, and its offsets in the kernel of rings (assembly/kernel/records/record.ts);
+ * record-layout.ts has those of either.
+ */
 export const RECORD = {
   stamp: 8,
   expiry: 16,
@@ -258,5 +298,8 @@ export type MaxMemoryPolicy = keyof typeof POLICIES;
 
 /** Databases of a table. */
 export const DATABASES = 16;
-/** The number of the index for what nobody sees, of a node that is alone (assembly/kernel/table/table.ts). */
+/**
+ * The number of the index for what nobody sees, of a node that is alone
+ * (assembly/kernel/table/table.ts).
+ */
 export const STAGING = 96;

@@ -1,7 +1,8 @@
 /**
- * Views of the kernel's linear memory. They are made anew when the memory has grown, which any call into the kernel may cause:
- * read `bytes` and `words` afresh after each call. (Growing empties the views of before. Their `length` tells it: V8 reads `byteLength`
- * by a call, which takes ten times as long.)
+ * Views of the kernel's linear memory. They are made anew when the memory has grown, which any call
+ * into the kernel may cause: read `bytes` and `words` afresh after each call. (Growing empties the
+ * views of before. Their `length` tells it: V8 reads `byteLength` by a call, which takes ten times
+ * as long.)
  */
 export class KernelMemory {
   readonly #memory: WebAssembly.Memory;

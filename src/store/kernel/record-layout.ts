@@ -1,6 +1,7 @@
 /**
- * Where records have their fields, as assembly/kernel/records/ draws them: those of the kernel of rings, and those of a node that is
- * alone. `words`: linear memory; `entry`: the address of a record.
+ * Where records have their fields, as assembly/kernel/records/ draws them: those of the kernel of
+ * rings, and those of a node that is alone. `words`: linear memory; `entry`: the address of a
+ * record.
  */
 export interface RecordLayout {
   /** The flags, the first byte of a word whose others are the clock of the last access. */

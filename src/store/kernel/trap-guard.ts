@@ -1,11 +1,11 @@
 /**
- * Stops a node when its kernel traps. A trap interrupts a command at an arbitrary instruction, so the
- * table may be corrupt afterwards.
+ * Stops a node when its kernel traps. A trap interrupts a command at an arbitrary instruction, so
+ * the table may be corrupt afterwards.
  *
  * The guard sits between the host and the kernel, so no `catch` can hide a trap from it. After the
- * first trap, every call into the kernel throws: nothing can be read from the table, for a client or
- * for a disk. The guard also wraps the callbacks through which the event loop enters the node, so
- * that the exception does not end the process.
+ * first trap, every call into the kernel throws: nothing can be read from the table, for a client
+ * or for a disk. The guard also wraps the callbacks through which the event loop enters the node,
+ * so that the exception does not end the process.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -26,7 +26,9 @@ export const TRAP_REPLY =
 
 /** Exports that scripts.wasm imports. They stay unwrapped for speed; see `assertIntact`. */
 const DIRECT: ReadonlySet<string> = new Set(["nestedPut", "nestedGet", "nestedRun", "ranLength"]);
-/** Exports that only release something. They do nothing after a trap, so that the node can close. */
+/**
+ * Exports that only release something. They do nothing after a trap, so that the node can close.
+ */
 const RELEASING: ReadonlySet<string> = new Set([
   "connectionClose",
   "contextClose",
@@ -47,7 +49,10 @@ export class TrapGuard {
     this.#log = log;
   }
 
-  /** Why the node has stopped: RingletError KERNEL_TRAP, or what stop() was given. Otherwise undefined. */
+  /**
+   * Why the node has stopped: RingletError KERNEL_TRAP, or what stop() was given. Otherwise
+   * undefined.
+   */
   get failure(): RingletError | undefined {
     if (this.#trap === undefined) return undefined;
     if (this.#otherFailure !== undefined) return this.#otherFailure;
@@ -75,7 +80,10 @@ export class TrapGuard {
     this.#fail(failure);
   };
 
-  /** Traps are final from now on. Until then, whoever loads the table may reset the kernel and retry. */
+  /**
+   * Traps are final from now on. Until then, whoever loads the table may reset the kernel and
+   * retry.
+   */
   arm(): void {
     this.#isArmed = true;
   }
@@ -107,7 +115,9 @@ export class TrapGuard {
     };
   }
 
-  /** Handles an exception at the edge of the node: a trap stops the node, anything else is rethrown. */
+  /**
+   * Handles an exception at the edge of the node: a trap stops the node, anything else is rethrown.
+   */
   readonly absorb = (error: unknown): void => {
     if (!(error instanceof WebAssembly.RuntimeError)) throw error;
     this.#fail(error);

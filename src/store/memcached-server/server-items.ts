@@ -1,7 +1,8 @@
 /**
- * The items of a memcached server behind a member of a ring: operations on one item as its meta commands do them (memcached,
- * doc/protocol.txt), what they have changed, and how a copy of an item is put there. Requests for one key go over one connection, so
- * that they take effect in their order.
+ * The items of a memcached server behind a member of a ring: operations on one item as its meta
+ * commands do them (memcached, doc/protocol.txt), what they have changed, and how a copy of an item
+ * is put there. Requests for one key go over one connection, so that they take effect in their
+ * order.
  */
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -49,7 +50,10 @@ const NO_CAS = 0xffff_ffff_ffff_ffffn;
 const SAME_START_SECONDS = 2;
 const MODES = { set: "S", add: "E", append: "A", prepend: "P", replace: "R" } as const;
 const MAX_KEY_BYTES = 250;
-/** How long a server may lack what it had no memory for, in ms: what is read until then is looked for elsewhere. */
+/**
+ * How long a server may lack what it had no memory for, in ms: what is read until then is looked
+ * for elsewhere.
+ */
 const REFUSED_MS = 60_000;
 
 type Meta = "mg" | "md" | "ma";
@@ -108,7 +112,10 @@ export class ServerItems {
     return this.#heldIn(reply!);
   }
 
-  /** Runs an operation of a client. Rejects with BackendError, and SERVER_ITEMS for an error of the server. */
+  /**
+   * Runs an operation of a client. Rejects with BackendError, and SERVER_ITEMS for an error of the
+   * server.
+   */
   async run(key: Uint8Array, operation: ItemOperation): Promise<ItemRun> {
     switch (operation.do) {
       case "read":
@@ -136,8 +143,8 @@ export class ServerItems {
   }
 
   /**
-   * Puts a copy in the place of what is there; false: something else is there than what has `serverCas` (0n: than nothing). Rejects
-   * as run().
+   * Puts a copy in the place of what is there; false: something else is there than what has
+   * `serverCas` (0n: than nothing). Rejects as run().
    */
   async put(key: Uint8Array, copy: ItemCopy, serverCas?: bigint): Promise<boolean> {
     const { flags, expiry, value } = copy;
@@ -239,7 +246,9 @@ export class ServerItems {
     return { flags, expiry, value, idleSeconds, cas };
   }
 
-  /** Tells the numbers of this run of this server from those of others: member, and when it began. */
+  /**
+   * Tells the numbers of this run of this server from those of others: member, and when it began.
+   */
   get #tag(): bigint {
     return BigInt(((this.#member & 0xff) << 8) | (this.#startedAt & 0xff));
   }

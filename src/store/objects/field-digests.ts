@@ -1,4 +1,5 @@
-// What a hash with stamps knows of all its fields together without a look at them: kept up to date as they come and go.
+// What a hash with stamps knows of all its fields together without a look at them: kept up to date
+// as they come and go.
 
 import type { Stamp } from "../replication/stamp.ts";
 import { type HashValue, LONG_VALUE_BYTES } from "./hash.ts";

@@ -1,8 +1,9 @@
 import type { Stamp } from "../replication/stamp.ts";
 
 /**
- * 64 bits over the fields of a hash and the stamps of their writes, kept up to date as they come and go: the sum of a hash of each, so
- * that their order does not matter. One stamp has one value, so the values need no look.
+ * 64 bits over the fields of a hash and the stamps of their writes, kept up to date as they come
+ * and go: the sum of a hash of each, so that their order does not matter. One stamp has one value,
+ * so the values need no look.
  */
 export class FieldSum {
   #low = 0;

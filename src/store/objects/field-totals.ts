@@ -1,7 +1,9 @@
 import { FieldDigests, type StampedRow } from "./field-digests.ts";
 import { FieldSum } from "./field-sum.ts";
 
-/** Up to so many fields, looking at them all takes no longer than keeping count of what they hold. */
+/**
+ * Up to so many fields, looking at them all takes no longer than keeping count of what they hold.
+ */
 const FEW_FIELDS = 64;
 
 /** The sum of the fields of a hash, and from FEW_FIELDS on their digests, too. */

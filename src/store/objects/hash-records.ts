@@ -1,5 +1,6 @@
-// The records of hashes in a replicated store: what the kernel holds of a StampedHashObject, and that both say the same. A hash
-// without fields, or that has expired, has a record too, which the kernel hides: what it knows is needed for merging.
+// The records of hashes in a replicated store: what the kernel holds of a StampedHashObject, and
+// that both say the same. A hash without fields, or that has expired, has a record too, which the
+// kernel hides: what it knows is needed for merging.
 
 import { RECORD } from "../kernel/kernel.ts";
 import { expiryOf, floorOf, peekRecord, stampOfRecord } from "../records.ts";
@@ -7,7 +8,10 @@ import { after, isNewer, nodeOf, OLDEST, timeOf } from "../replication/stamp.ts"
 import type { Entry, Key, Table } from "../table.ts";
 import { StampedHashObject } from "./stamped-hash.ts";
 
-/** The hash of a record, up to date and without what has expired; undefined for a record of anything else. */
+/**
+ * The hash of a record, up to date and without what has expired; undefined for a record of anything
+ * else.
+ */
 export function hashAt(store: Table, entry: Entry): StampedHashObject | undefined {
   const { memory, objects, types } = store;
   if (types !== undefined || (memory.bytes[entry + RECORD.access]! & RECORD.object) === 0)
@@ -25,7 +29,10 @@ export function hashAt(store: Table, entry: Entry): StampedHashObject | undefine
   return object;
 }
 
-/** A new hash for a key that has none: it knows of the deletions that are known here. `entry`: the key's record or 0. */
+/**
+ * A new hash for a key that has none: it knows of the deletions that are known here. `entry`: the
+ * key's record or 0.
+ */
 export function newHash(store: Table, database: number, entry: Entry): StampedHashObject {
   const hash = new StampedHashObject();
   if (entry !== 0) hash.deleteOlder(stampOfRecord(store, entry));
@@ -35,8 +42,9 @@ export function newHash(store: Table, database: number, entry: Entry): StampedHa
 }
 
 /**
- * Makes the record of a key say what its hash is like: stamp, expiry, bytes, and whether anybody sees it. Takes the place of
- * whatever was there. Returns the record, 0 at the ceiling, with nothing changed.
+ * Makes the record of a key say what its hash is like: stamp, expiry, bytes, and whether anybody
+ * sees it. Takes the place of whatever was there. Returns the record, 0 at the ceiling, with
+ * nothing changed.
  */
 export function installHash(
   store: Table,

@@ -1,5 +1,6 @@
 /**
- * The state of a hash as bytes: the value of a WRITE frame with the flag OBJECT. All integers are little-endian.
+ * The state of a hash as bytes: the value of a WRITE frame with the flag OBJECT. All integers are
+ * little-endian.
  *
  *    0 u8 kind: 1 a hash   1 u8 0   2 u16 node of `deleted`   4 u16 node of `expiryStamp`   6 u16 0
  *    8 u64 deleted   16 u64 expiryStamp   24 u32 number of fields   28 fields
@@ -32,11 +33,17 @@ export interface StampedField {
 
 /** What a replica tells of a hash: all of it, or what one write has changed. */
 export interface HashState {
-  /** The newest stamp of all that the hash has seen: that of its record. Of an effect: that of the write. */
+  /**
+   * The newest stamp of all that the hash has seen: that of its record. Of an effect: that of the
+   * write.
+   */
   readonly newest: Stamp;
   /** Fields and expiry that are older are gone. */
   readonly deleted: Stamp;
-  /** When the hash expires, in ms since the epoch, 0 for never; set by the write `expiryStamp`, which is before that time. */
+  /**
+   * When the hash expires, in ms since the epoch, 0 for never; set by the write `expiryStamp`,
+   * which is before that time.
+   */
   readonly expiry: number;
   readonly expiryStamp: Stamp;
   readonly fields: readonly StampedField[];
@@ -59,7 +66,10 @@ const SET = 1;
 /** Bytes of a state above which it is told in parts. */
 export const MAX_STATE_BYTES = 16 * 1024 * 1024;
 
-/** The state in parts whose bytes are at most `maxBytes` each, unless a single field takes more; in any order they merge to all. */
+/**
+ * The state in parts whose bytes are at most `maxBytes` each, unless a single field takes more; in
+ * any order they merge to all.
+ */
 export function splitState(state: HashState, maxBytes = MAX_STATE_BYTES): HashState[] {
   const parts: HashState[] = [];
   let start = 0;
@@ -108,8 +118,9 @@ export function encodeHashState({
 }
 
 /**
- * Reads what encodeHashState() writes; the bytes are copied. Throws ObjectStateError MALFORMED_OBJECT for everything else, also
- * where a stamp is newer than `newest` or the expiry not later than its stamp.
+ * Reads what encodeHashState() writes; the bytes are copied. Throws ObjectStateError
+ * MALFORMED_OBJECT for everything else, also where a stamp is newer than `newest` or the expiry not
+ * later than its stamp.
  */
 export function decodeHashState(bytes: Uint8Array, newest: Stamp, expiry: number): HashState {
   check(bytes.length >= HEADER_BYTES, "its header is cut off");

@@ -1,7 +1,10 @@
 import { Capture } from "../slices/capture.ts";
 import type { HostObject } from "./objects.ts";
 
-/** A value of a hash: short ones are text, one character per byte; long ones are bytes, which V8 keeps off its heap. */
+/**
+ * A value of a hash: short ones are text, one character per byte; long ones are bytes, which V8
+ * keeps off its heap.
+ */
 export type HashValue = string | Uint8Array;
 
 /** Up to which size a hash calls itself "listpack". */
@@ -24,8 +27,9 @@ export const LONG_VALUE_BYTES = 512;
 /**
  * A hash: fields and values in one dense array, and from INDEXED_FIELDS on an index by field.
  *
- * A field that is removed leaves its place to the last one, so that a place at random is a field at random. A scan goes from
- * the end to the beginning: a field that it has not met yet can only move nearer to the beginning, so none is missed.
+ * A field that is removed leaves its place to the last one, so that a place at random is a field at
+ * random. A scan goes from the end to the beginning: a field that it has not met yet can only move
+ * nearer to the beginning, so none is missed.
  */
 export class HashObject implements HostObject {
   readonly type = "hash";
@@ -54,7 +58,10 @@ export class HashObject implements HostObject {
     return this.#isListpack ? "listpack" : "hashtable";
   }
 
-  /** Whether there is an index: a field that is removed then leaves its place to the last one, else all behind it move up. */
+  /**
+   * Whether there is an index: a field that is removed then leaves its place to the last one, else
+   * all behind it move up.
+   */
   protected get isIndexed(): boolean {
     return this.#index !== undefined;
   }
@@ -73,14 +80,20 @@ export class HashObject implements HostObject {
     return at < 0 ? undefined : this.#items[at + 1];
   }
 
-  /** The fields that were set or removed since the last call, for who keeps the hash elsewhere; undefined: any of them. */
+  /**
+   * The fields that were set or removed since the last call, for who keeps the hash elsewhere;
+   * undefined: any of them.
+   */
   takeChanged(): ReadonlySet<string> | undefined {
     const changed = this.#changed;
     this.#changed = new Set();
     return changed;
   }
 
-  /** All of it as it is now, whatever changes: field, value, field, value … To be given back with release(). */
+  /**
+   * All of it as it is now, whatever changes: field, value, field, value … To be given back with
+   * release().
+   */
   capture(): Capture<HashValue> {
     const capture = new Capture(this.#items);
     this.#captures ??= new Set();
@@ -213,9 +226,13 @@ export function isSameValue(one: HashValue | undefined, other: HashValue | undef
 /** Fields from which on there is an index. */
 const INDEXED_FIELDS = 32;
 
-// What things take in V8 with pointers of 64 bits, about, as measured. The array has room for some fields from the beginning.
+// What things take in V8 with pointers of 64 bits, about, as measured. The array has room for some
+// fields from the beginning.
 const HASH_BYTES = 280;
-/** Of a field beside its text: its places in the array, and its share of the index where there is one. */
+/**
+ * Of a field beside its text: its places in the array, and its share of the index where there is
+ * one.
+ */
 const FIELD_BYTES = 20;
 const INDEXED_FIELD_BYTES = 60;
 /** Of a text and of bytes, beside themselves. */

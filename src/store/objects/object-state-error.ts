@@ -2,8 +2,8 @@ import { RingletError } from "../../base/errors.ts";
 import type { Stamp } from "../replication/stamp.ts";
 
 /**
- * What another node tells of an object cannot be taken in, and nothing of it was: MALFORMED_OBJECT (its bytes are no object's),
- * STAMP_CONFLICT, OBJECT_TOO_LARGE.
+ * What another node tells of an object cannot be taken in, and nothing of it was: MALFORMED_OBJECT
+ * (its bytes are no object's), STAMP_CONFLICT, OBJECT_TOO_LARGE.
  */
 export class ObjectStateError extends RingletError {}
 

@@ -8,8 +8,9 @@ import { ObjectStateError, stampConflict } from "./object-state-error.ts";
 import { RemovedFields } from "./removed-fields.ts";
 
 /**
- * A hash of a replicated store. It holds what is needed to merge it with the same hash on other nodes, so that replicas that have
- * seen the same writes are equal, in whatever order and however often those came:
+ * A hash of a replicated store. It holds what is needed to merge it with the same hash on other
+ * nodes, so that replicas that have seen the same writes are equal, in whatever order and however
+ * often those came:
  *
  *   - each field, also one that was removed, has the stamp of the write that did it; the newest write to a field wins;
  *   - all that is older than `deleted` is gone (DEL, a string in between, a floor);
@@ -73,7 +74,10 @@ export class StampedHashObject extends HashObject {
     return this.#expiry !== 0 && this.#expiry <= now;
   }
 
-  /** Gives what was changed since the last call the stamp of the write that did it; returns the fields. */
+  /**
+   * Gives what was changed since the last call the stamp of the write that did it; returns the
+   * fields.
+   */
   seal(stamp: Stamp, now: number): ReadonlySet<string> {
     const touched = this.#touched ?? NO_FIELDS;
     this.#touched = undefined;
@@ -91,7 +95,9 @@ export class StampedHashObject extends HashObject {
     return touched;
   }
 
-  /** Makes all of it the work of one write, which has left nothing of what was at the key before. */
+  /**
+   * Makes all of it the work of one write, which has left nothing of what was at the key before.
+   */
   overwrite(stamp: Stamp, expiry: number): void {
     this.changeAll();
     for (let place = 0; place < this.size; place++) this.#setMark(place, stamp);
@@ -133,8 +139,9 @@ export class StampedHashObject extends HashObject {
   }
 
   /**
-   * Merges what a replica tells. Throws ObjectStateError, with nothing changed: STAMP_CONFLICT where one stamp has different
-   * fields or values here and there, OBJECT_TOO_LARGE where a Map could not hold the fields.
+   * Merges what a replica tells. Throws ObjectStateError, with nothing changed: STAMP_CONFLICT
+   * where one stamp has different fields or values here and there, OBJECT_TOO_LARGE where a Map
+   * could not hold the fields.
    */
   merge(state: HashState, now: number, limits: HashLimits): MergeOutcome {
     this.#checkMerge(state);
@@ -178,7 +185,10 @@ export class StampedHashObject extends HashObject {
     return this.size + (this.#removed?.size ?? 0);
   }
 
-  /** What who knows all other writes lacks of those with stamps from `first` to `last`, both included; undefined: nothing. */
+  /**
+   * What who knows all other writes lacks of those with stamps from `first` to `last`, both
+   * included; undefined: nothing.
+   */
   stateFrom(first: Stamp, last: Stamp): HashState | undefined {
     const isMeant = (stamp: Stamp) =>
       isNewer(stamp, OLDEST) && !isNewer(first, stamp) && !isNewer(stamp, last);
@@ -200,7 +210,10 @@ export class StampedHashObject extends HashObject {
     };
   }
 
-  /** 64 bits that are the same for hashes in the same state, never 0. It takes the stamps for the values. Trim it before. */
+  /**
+   * 64 bits that are the same for hashes in the same state, never 0. It takes the stamps for the
+   * values. Trim it before.
+   */
   get sum(): bigint {
     return this.#totals.with([this.#deleted, this.#expiryStamp], this.#expiry);
   }
@@ -271,7 +284,10 @@ export class StampedHashObject extends HashObject {
     });
   }
 
-  /** Makes an expiry that has come final, for the write `stamp`: who writes now has seen it; whether it had come. */
+  /**
+   * Makes an expiry that has come final, for the write `stamp`: who writes now has seen it; whether
+   * it had come.
+   */
   #end(stamp: Stamp, now: number): boolean {
     if (!this.hasExpired(now)) return false;
     const end = { ms: this.#expiry, tail: 0 };
@@ -359,7 +375,10 @@ export class StampedHashObject extends HashObject {
     this.#include([this.fieldAt(place), stamp, this.valueAt(place)]);
   }
 
-  /** Takes the stamp from a field, before its value changes: it counts no more until it has another one. */
+  /**
+   * Takes the stamp from a field, before its value changes: it counts no more until it has another
+   * one.
+   */
   #uncount(place: number): void {
     const stamp = this.#markAt(place);
     if (stamp.ms === 0) return;

@@ -2,8 +2,8 @@
 export type Row = readonly (string | Uint8Array)[];
 
 /**
- * A digest of a set of rows, 64 bits, independent of their order: the sum of a hash of each. It tells replicas apart, it keeps
- * nobody out.
+ * A digest of a set of rows, 64 bits, independent of their order: the sum of a hash of each. It
+ * tells replicas apart, it keeps nobody out.
  */
 export class StateDigest {
   #low = 0;

@@ -1,5 +1,5 @@
-// The checksum of Redis's format: CRC-64 with the polynomial of Jones, lowest bit first, begun with 0. JavaScript has no fast numbers of 64 bits, so
-// both halves of a sum are apart.
+// The checksum of Redis's format: CRC-64 with the polynomial of Jones, lowest bit first, begun with
+// 0. JavaScript has no fast numbers of 64 bits, so both halves of a sum are apart.
 
 const LOW = 0xac4bc9b5 | 0;
 const HIGH = 0x95ac9329 | 0;
@@ -32,7 +32,10 @@ function makeSums(): { readonly lows: Int32Array; readonly highs: Int32Array } {
   return { lows, highs };
 }
 
-/** What a sum becomes when so many zero bytes follow. The sum of two beginnings of equal length, one XOR the other, tells both ends apart by it. */
+/**
+ * What a sum becomes when so many zero bytes follow. The sum of two beginnings of equal length, one
+ * XOR the other, tells both ends apart by it.
+ */
 export function behindZeros(sum: bigint, bytes: number): bigint {
   // What each bit of a sum becomes, by powers of two.
   let bits = Array.from({ length: 64 }, (_, bit) => behindZero(1n << BigInt(bit)));

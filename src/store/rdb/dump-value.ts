@@ -1,5 +1,5 @@
-// DUMP: what is at a key in Redis's own format, each type in its plainest encoding, which all releases read. A long collection is read in steps, as it
-// was at first.
+// DUMP: what is at a key in Redis's own format, each type in its plainest encoding, which all
+// releases read. A long collection is read in steps, as it was at first.
 
 import { fromLatin1 } from "../../base/latin1.ts";
 import type { Call } from "../commands/command.ts";

@@ -1,4 +1,5 @@
-// Libraries of functions in Redis's own format: the code of each behind a byte, with the foot that payloads have.
+// Libraries of functions in Redis's own format: the code of each behind a byte, with the foot that
+// payloads have.
 
 import { openPayload, sealPayload } from "./payload.ts";
 import { broken } from "./rdb-error.ts";

@@ -58,7 +58,10 @@ export class ListpackWriter {
     this.#out.bytes[at] = value;
   }
 
-  /** An element of so many bytes, and behind it its length, to be read backwards: 7 bits a byte, the lowest last, all but the first marked. */
+  /**
+   * An element of so many bytes, and behind it its length, to be read backwards: 7 bits a byte, the
+   * lowest last, all but the first marked.
+   */
   #add(bytes: number, write: (at: number) => void): this {
     const behind = lengthBytes(bytes);
     const at = this.#out.take(bytes + behind);

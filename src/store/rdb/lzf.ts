@@ -1,4 +1,5 @@
-// LZF, as Redis compresses strings: a byte below 32 stands in front of so many bytes and one more; any other begins a piece that was there before.
+// LZF, as Redis compresses strings: a byte below 32 stands in front of so many bytes and one more;
+// any other begins a piece that was there before.
 
 import { broken } from "./rdb-error.ts";
 
@@ -42,7 +43,10 @@ const MAX_PLACE = 2 ** 31 - 1;
 
 /** Compresses strings, one after the other. */
 export class LzfPacker {
-  /** Where three bytes stood last, by a hash of them, counted over all strings: so none needs a new table. */
+  /**
+   * Where three bytes stood last, by a hash of them, counted over all strings: so none needs a new
+   * table.
+   */
   #places = new Int32Array(0);
   #before = 1;
   #packed = new Uint8Array(0);

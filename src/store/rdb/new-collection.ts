@@ -1,5 +1,6 @@
-// Gives a key a collection whose elements come one by one, whatever was there. They go to the kernel as frames do that a disk has
-// (assembly/kernel/disk/elements.ts draws them), some at a time, all with one stamp: parts with the same stamp add up.
+// Gives a key a collection whose elements come one by one, whatever was there. They go to the
+// kernel as frames do that a disk has (assembly/kernel/disk/elements.ts draws them), some at a
+// time, all with one stamp: parts with the same stamp add up.
 
 import { FRAME, FRAME_FLAG } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -55,8 +56,8 @@ export class NewCollection {
   }
 
   /**
-   * Adds an element; in a list behind all others. `expiry`: of a field of a hash, in ms since the epoch, 0 for never. Throws OutOfMemory, and
-   * nothing is at the key.
+   * Adds an element; in a list behind all others. `expiry`: of a field of a hash, in ms since the
+   * epoch, 0 for never. Throws OutOfMemory, and nothing is at the key.
    */
   add(name: Uint8Array, value: Uint8Array, expiry = 0): void {
     const isList = this.#place.kind === KIND.list;
@@ -83,7 +84,10 @@ export class NewCollection {
     this.#added++;
   }
 
-  /** All elements are there. `encoding`: flags of what Redis would call it. Throws OutOfMemory, and nothing is at the key. */
+  /**
+   * All elements are there. `encoding`: flags of what Redis would call it. Throws OutOfMemory, and
+   * nothing is at the key.
+   */
   finish(encoding: number): void {
     this.#send(encoding);
   }

@@ -1,4 +1,5 @@
-// Collections that Redis keeps as one string: listpacks, and what older releases had, ziplists, zipmaps and sets of integers.
+// Collections that Redis keeps as one string: listpacks, and what older releases had, ziplists,
+// zipmaps and sets of integers.
 //
 //   listpack   u32 bytes of all, u16 elements, elements: their encoding, themselves, and a length to read them backwards; 0xff
 //   ziplist    u32 bytes of all, u32 where the last one begins, u16 elements, elements: the length of the one before, encoding, themselves; 0xff
@@ -20,7 +21,10 @@ const END = 0xff;
 const LISTPACK_HEAD = 6;
 const ZIPLIST_HEAD = 10;
 
-/** Reads a string from its beginning. Throws RdbError RDB_BROKEN where there is less than is asked for. */
+/**
+ * Reads a string from its beginning. Throws RdbError RDB_BROKEN where there is less than is asked
+ * for.
+ */
 class PackReader {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;

@@ -1,4 +1,5 @@
-// Bytes in Redis's own format, from the beginning to the end: lengths, strings and numbers. They may come in pieces, as of a long file.
+// Bytes in Redis's own format, from the beginning to the end: lengths, strings and numbers. They
+// may come in pieces, as of a long file.
 //
 //   length   00xxxxxx, 01xxxxxx and a byte, 0x80 and a u32, 0x81 and a u64: the highest byte first
 //   string   a length, and so many bytes; 0xc0, 0xc1, 0xc2: an integer of 1, 2 or 4 bytes, the lowest first; 0xc3: two lengths, packed and whole, LZF
@@ -29,7 +30,10 @@ export class RdbInput {
   /** Up to where in it the sum goes. */
   #summed = 0;
 
-  /** `total`: how many bytes there are; `more`: the next piece, which stays as it is. `sums`: whether the checksum is wanted. */
+  /**
+   * `total`: how many bytes there are; `more`: the next piece, which stays as it is. `sums`:
+   * whether the checksum is wanted.
+   */
   constructor(total: number, more: () => Uint8Array | undefined, sums = false) {
     this.#total = total;
     this.#more = more;

@@ -76,7 +76,9 @@ export class RdbOutput {
     return this;
   }
 
-  /** A string; one that is the text of an integer takes less, and so does one that repeats itself. */
+  /**
+   * A string; one that is the text of an integer takes less, and so does one that repeats itself.
+   */
   string(bytes: Uint8Array): this {
     const value = integerIn(bytes);
     if (value === undefined) {

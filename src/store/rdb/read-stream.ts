@@ -1,5 +1,5 @@
-// Streams in Redis's own format: entries in listpacks, each behind the ID that those of its entries are told from, then what the stream knows of itself,
-// and its groups.
+// Streams in Redis's own format: entries in listpacks, each behind the ID that those of its entries
+// are told from, then what the stream knows of itself, and its groups.
 
 import { latin1 } from "../../base/latin1.ts";
 import { bytesOf, listpackItems, type PackedItem } from "./packed.ts";
@@ -55,7 +55,10 @@ const ID_BYTES = 16;
 const FLAG = { deleted: 1, sameFields: 2 } as const;
 const UNKNOWN = 2n ** 64n - 1n;
 
-/** Gives the entries in their order, those of a listpack at a time, and returns the rest. Throws RdbError RDB_BROKEN. */
+/**
+ * Gives the entries in their order, those of a listpack at a time, and returns the rest. Throws
+ * RdbError RDB_BROKEN.
+ */
 export function* readStream(
   input: RdbInput,
   type: number,
@@ -167,7 +170,10 @@ function readGroup(input: RdbInput, type: number): StreamGroup {
   return { name, lastId, entriesRead: read === UNKNOWN ? -1 : Number(read), consumers, released };
 }
 
-/** What Redis 8.6 remembers of who has added entries, so that none is added twice: there is nothing like it here. */
+/**
+ * What Redis 8.6 remembers of who has added entries, so that none is added twice: there is nothing
+ * like it here.
+ */
 function passProducers(input: RdbInput): void {
   input.length();
   input.length();

@@ -1,4 +1,5 @@
-// The elements of a value in Redis's own format, some at a time, in whatever of its encodings they are.
+// The elements of a value in Redis's own format, some at a time, in whatever of its encodings they
+// are.
 
 import { latin1 } from "../../base/latin1.ts";
 import { readDouble } from "../commands/strtod.ts";
@@ -28,7 +29,10 @@ const AT_ONCE = 256;
 /** What stands for a score in the place of its length, from 253 on. */
 const SCORES = [Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY] as const;
 
-/** The elements of a list, a set, a sorted set or a hash of a type (TYPE). Throws RdbError RDB_BROKEN. */
+/**
+ * The elements of a list, a set, a sorted set or a hash of a type (TYPE). Throws RdbError
+ * RDB_BROKEN.
+ */
 export function* readElements(input: RdbInput, type: number): Generator<SomeElements, void, void> {
   switch (type) {
     case TYPE.list:

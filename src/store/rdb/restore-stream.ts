@@ -1,5 +1,6 @@
-// A stream in Redis's own format becomes one of the kernel: its entries, what it knows of itself, and its groups are elements
-// (assembly/kernel/types/streams.ts, src/store/commands/stream/groups.ts).
+// A stream in Redis's own format becomes one of the kernel: its entries, what it knows of itself,
+// and its groups are elements (assembly/kernel/types/streams.ts,
+// src/store/commands/stream/groups.ts).
 
 import { latin1 } from "../../base/latin1.ts";
 import { LOG_VERSION } from "../../base/log-version.ts";

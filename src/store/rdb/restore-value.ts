@@ -19,7 +19,10 @@ import { readElements, type SomeElements } from "./read-value.ts";
 import { restoreStream } from "./restore-stream.ts";
 import { kindOf, newerType, TYPE, type ValueKind } from "./value-types.ts";
 
-/** Bytes up to which all elements are taken out before the first one is written; those of a longer value are looked at first, and read again. */
+/**
+ * Bytes up to which all elements are taken out before the first one is written; those of a longer
+ * value are looked at first, and read again.
+ */
 const SHORT_BYTES = 1024 * 1024;
 const MAX_FREQUENCY = 255n;
 const NOTHING = new Uint8Array(0);

@@ -1,5 +1,5 @@
-// Fields and values of an entry, as the kernel keeps them (assembly/kernel/types/streams.ts): how many, then each behind its length. A length is a byte,
-// or 0xfd and a u32, the lowest byte first.
+// Fields and values of an entry, as the kernel keeps them (assembly/kernel/types/streams.ts): how
+// many, then each behind its length. A length is a byte, or 0xfd and a u32, the lowest byte first.
 
 const LONG = 0xfd;
 

@@ -1,4 +1,5 @@
-// The types of values that Redis's format has, by their numbers, and which of them can be read here.
+// The types of values that Redis's format has, by their numbers, and which of them can be read
+// here.
 
 import { RdbError } from "./rdb-error.ts";
 
@@ -88,7 +89,10 @@ export const OLDEST_VERSION = 9;
 /** Returns the lowest RDB version in which a value of a known type can be written. */
 export const versionOf = (type: number): number => FIRST_VERSIONS[type] ?? OLDEST_VERSION;
 
-/** What a value of a type is. `version`: of the format that it is written in. Throws RdbError RDB_MODULE, RDB_UNKNOWN. */
+/**
+ * What a value of a type is. `version`: of the format that it is written in. Throws RdbError
+ * RDB_MODULE, RDB_UNKNOWN.
+ */
 export function kindOf(type: number, version: number): ValueKind {
   const isValkey = version >= FIRST_OF_VALKEY;
   const kind = isValkey && type > TYPE.hashExpiring ? undefined : KINDS[type];

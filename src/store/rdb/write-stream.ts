@@ -10,7 +10,10 @@ import type { EntryId, PendingOfConsumer, StreamGroup, StreamRest } from "./read
 import { readItems } from "./stream-items.ts";
 import { TYPE } from "./value-types.ts";
 
-/** Entries of a listpack, as many as Redis has by default, and bytes from which on the next one begins. */
+/**
+ * Entries of a listpack, as many as Redis has by default, and bytes from which on the next one
+ * begins.
+ */
 const PACK_ENTRIES = 100;
 const PACK_BYTES = 4096;
 /** Entries that are read at a time. */

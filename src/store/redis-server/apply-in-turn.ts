@@ -4,13 +4,18 @@ import type { WriteFrame } from "../../link/frame.ts";
 import { isRefusedForMemory } from "./stamped-runs.ts";
 
 export interface FullServer<Outcome> {
-  /** Applies a write that weighs no more than what it replaces and `freed`. Rejects with what isRefusedForMemory() knows. */
+  /**
+   * Applies a write that weighs no more than what it replaces and `freed`. Rejects with what
+   * isRefusedForMemory() knows.
+   */
   apply(write: WriteFrame, freed: number): Promise<Outcome>;
   /** About what a key takes. */
   weigh(key: Uint8Array): Promise<number>;
 }
 
-/** What became of each. Rejects where one needs more than the others free; they are applied then. */
+/**
+ * What became of each. Rejects where one needs more than the others free; they are applied then.
+ */
 export async function applyInTurn<Outcome>(
   writes: readonly WriteFrame[],
   server: FullServer<Outcome>,

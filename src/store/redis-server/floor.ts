@@ -1,4 +1,5 @@
-// The floor of a server behind a member of a ring: the stamp at and below which everything is gone (FLUSHALL), and how it comes to be so.
+// The floor of a server behind a member of a ring: the stamp at and below which everything is gone
+// (FLUSHALL), and how it comes to be so.
 
 import type { RespValue } from "../../codec/resp-value.ts";
 import { OLDEST, type Stamp } from "../replication/stamp.ts";
@@ -27,10 +28,14 @@ export async function readFloor(run: RunScript): Promise<HeldFloor> {
   return { floor: floor.ms === 0 ? OLDEST : floor, isReached: textOf(state!) !== "rising" };
 }
 
-/** Removes all keys and side records at or below a stamp. What is written meanwhile is newer, and stays. */
+/**
+ * Removes all keys and side records at or below a stamp. What is written meanwhile is newer, and
+ * stays.
+ */
 export async function raiseFloor(run: RunScript, { ms, tail }: Stamp): Promise<void> {
   await run("floor", [ms, tail, "rising"]);
-  // Tombstones are in the side database alone, and values that were written past the ring have no side record.
+  // Tombstones are in the side database alone, and values that were written past the ring have no
+  // side record.
   for (const database of [SIDE_DATABASE, 0]) {
     let cursor = "0";
     do {

@@ -1,7 +1,11 @@
-// What the scripts of a server have to do more where it is full (maxmemory): a write of another member comes in where it takes no more than
-// what is there, so that a full ring can be emptied, and none grows beyond its limit.
+// What the scripts of a server have to do more where it is full (maxmemory): a write of another
+// member comes in where it takes no more than what is there, so that a full ring can be emptied,
+// and none grows beyond its limit.
 
-/** In front of a script that writes: a full server runs it. What it adds is less than what it, or the command before it, removes. */
+/**
+ * In front of a script that writes: a full server runs it. What it adds is less than what it, or
+ * the command before it, removes.
+ */
 export const AT_FULL = "#!lua flags=allow-oom\n";
 
 /** What an item takes beside its bytes, about. */
@@ -28,8 +32,9 @@ end
 `;
 
 /**
- * Where a write of another member (see APPLY) is about to be put in the place of what is older: refuses it where it weighs more, beside ARGV[9],
- * the weight of what has gone with the same write. `database`: where nothing of clients is.
+ * Where a write of another member (see APPLY) is about to be put in the place of what is older:
+ * refuses it where it weighs more, beside ARGV[9], the weight of what has gone with the same write.
+ * `database`: where nothing of clients is.
  */
 export const requireFit = (database: number): string => `
 local weight = 0

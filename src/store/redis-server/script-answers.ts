@@ -11,13 +11,16 @@ export interface StampedCommand {
   readonly args: readonly Uint8Array[];
   readonly keys: readonly Uint8Array[];
   /**
-   * What becomes of its keys: "replaced" and "removed", whatever was there, so that they get its stamp though they may be as they were; or
-   * that depends.
+   * What becomes of its keys: "replaced" and "removed", whatever was there, so that they get its
+   * stamp though they may be as they were; or that depends.
    */
   readonly leaves: "replaced" | "removed" | "depends";
 }
 
-/** What the script "stamp" is told of a key: it is stamped where it has changed, always, or where it is gone. */
+/**
+ * What the script "stamp" is told of a key: it is stamped where it has changed, always, or where it
+ * is gone.
+ */
 const MARKS = { depends: "0", replaced: "1", removed: "2" } as const;
 
 /** The keys of commands, each once, and a mark for each. */

@@ -1,13 +1,15 @@
-// The scripts that a server behind a member of a ring runs: each reads or changes a value and its side record at once.
+// The scripts that a server behind a member of a ring runs: each reads or changes a value and its
+// side record at once.
 //
-// The side record of a key has the key's name, in database SIDE_DATABASE: "kind ms tail expiry digest". The kind is v (a value) or
-// t (a tombstone); ms and tail are the stamp as in stamp.ts; the expiry is that of the value in ms since the epoch, 0 for never; the
-// digest is of the value, the same however the server keeps it. What the side record does not describe was not written through the
-// ring: it gets a stamp when it is found. A value that is missing though its side record neither is a tombstone nor has expired
-// was evicted: nothing is held of it.
+// The side record of a key has the key's name, in database SIDE_DATABASE: "kind ms tail expiry
+// digest". The kind is v (a value) or t (a tombstone); ms and tail are the stamp as in stamp.ts;
+// the expiry is that of the value in ms since the epoch, 0 for never; the digest is of the value,
+// the same however the server keeps it. What the side record does not describe was not written
+// through the ring: it gets a stamp when it is found. A value that is missing though its side
+// record neither is a tombstone nor has expired was evicted: nothing is held of it.
 //
-// The floor is in FACTS_DATABASE: "ms tail state", the stamp of the last FLUSHALL. It is the stamp of whatever is not there. While the state is
-// "rising", what is below it is being removed.
+// The floor is in FACTS_DATABASE: "ms tail state", the stamp of the last FLUSHALL. It is the stamp
+// of whatever is not there. While the state is "rising", what is below it is being removed.
 
 import { AT_FULL, requireFit, WEIGH, WEIGHT_OF } from "./full-server-scripts.ts";
 
@@ -20,7 +22,10 @@ const FOUND_MS = 1;
 /** How long a tombstone is kept, in ms: 7 days. */
 export const TOMBSTONE_MS = 7 * 24 * 3600 * 1000;
 
-/** What values are: their digests, the same however a server keeps them, and what is told of a key of a server without side records. */
+/**
+ * What values are: their digests, the same however a server keeps them, and what is told of a key
+ * of a server without side records.
+ */
 const STATES_OF = `
 local function joined(items)
   local lengths = {}
@@ -157,8 +162,9 @@ end
 `;
 
 /**
- * KEYS: a key. ARGV: ms and tail for what is found, this node, ms and tail that the asker holds. Answers ms, tail, whether it was
- * found, the kind (n: nothing, t: a tombstone, s: a string, d: as DUMP has it) and the expiry; the value where it is newer.
+ * KEYS: a key. ARGV: ms and tail for what is found, this node, ms and tail that the asker holds.
+ * Answers ms, tail, whether it was found, the kind (n: nothing, t: a tombstone, s: a string, d: as
+ * DUMP has it) and the expiry; the value where it is newer.
  */
 const READ = `${COMMON}
 write = redis.pcall
@@ -172,8 +178,9 @@ return {text(held.ms), text(held.tail), held.isFound or 0, kind, text(held.expir
 `;
 
 /**
- * KEYS: a key. ARGV: ms and tail for what is found, this node, then the write: ms, tail, kind (t, s, d), expiry, value. Answers
- * ms and tail of what was held, whether it was found, and what became of the write: applied, equal or stale.
+ * KEYS: a key. ARGV: ms and tail for what is found, this node, then the write: ms, tail, kind (t,
+ * s, d), expiry, value. Answers ms and tail of what was held, whether it was found, and what became
+ * of the write: applied, equal or stale.
  */
 const apply = (requirement = "") => `
 local key = KEYS[1]
@@ -200,9 +207,10 @@ return {text(held.ms), text(held.tail), isFound, 'applied'}
 `;
 
 /**
- * Behind a command in its transaction. KEYS: the keys of the command. ARGV: ms and tail that were minted for it, this node, and a mark
- * for each key: 1 where it was written whatever was there, 2 where it was if it is gone, else 0. Answers ms, tail, and of each key that it has
- * changed: index, kind, expiry, value.
+ * Behind a command in its transaction. KEYS: the keys of the command. ARGV: ms and tail that were
+ * minted for it, this node, and a mark for each key: 1 where it was written whatever was there, 2
+ * where it was if it is gone, else 0. Answers ms, tail, and of each key that it has changed: index,
+ * kind, expiry, value.
  */
 const STAMP = `
 local ms, tail, node = tonumber(ARGV[1]), tonumber(ARGV[2]), tonumber(ARGV[3])
@@ -245,14 +253,19 @@ end
 return answer
 `;
 
-/** KEYS: keys. Answers the state of each. It runs on servers behind Dynomite nodes, too, and changes nothing. */
+/**
+ * KEYS: keys. Answers the state of each. It runs on servers behind Dynomite nodes, too, and changes
+ * nothing.
+ */
 export const STATES = `${STATES_OF}
 local states = {}
 for index, key in ipairs(KEYS) do states[index] = stateOf(key) end
 return states
 `;
 
-/** The same of one key, with its kind (t, s, d), its value, and the ms that it has left, 0 for ever. */
+/**
+ * The same of one key, with its kind (t, s, d), its value, and the ms that it has left, 0 for ever.
+ */
 export const TAKE = `${STATES_OF}
 local key = KEYS[1]
 local state = stateOf(key)
@@ -264,9 +277,9 @@ return {state, kind, value, string.format('%.0f', left)}
 `;
 
 /**
- * KEYS: a key. ARGV: ms and tail that were minted for it, this node, the state that it must have, then what TAKE answered of another
- * server: kind, value, and the ms that it has left; then 1 where a stamp of the ring is no hindrance. Answers whether it was taken
- * over: 1 or 0.
+ * KEYS: a key. ARGV: ms and tail that were minted for it, this node, the state that it must have,
+ * then what TAKE answered of another server: kind, value, and the ms that it has left; then 1 where
+ * a stamp of the ring is no hindrance. Answers whether it was taken over: 1 or 0.
  */
 const ADOPT = `${COMMON}
 local key = KEYS[1]
@@ -291,7 +304,10 @@ keep(key, 'v', ms, tail, expiryOf(key), digestOf(key, redis.call('TYPE', key).ok
 return {1}
 `;
 
-/** KEYS: none. ARGV: a database, a cursor, about how many keys. Answers the next cursor and the keys. */
+/**
+ * KEYS: none. ARGV: a database, a cursor, about how many keys. Answers the next cursor and the
+ * keys.
+ */
 const WALK = `
 redis.call('SELECT', ARGV[1])
 local step = redis.call('SCAN', ARGV[2], 'COUNT', ARGV[3])
@@ -300,8 +316,8 @@ return step
 `;
 
 /**
- * KEYS: none. ARGV: ms, tail and state that the floor is to have, where it has not a newer one; or nothing. Answers ms, tail and state of the
- * floor.
+ * KEYS: none. ARGV: ms, tail and state that the floor is to have, where it has not a newer one; or
+ * nothing. Answers ms, tail and state of the floor.
  */
 const FLOOR = `
 redis.call('SELECT', ${FACTS_DATABASE})
@@ -318,8 +334,8 @@ return {ms, tail, state}
 `;
 
 /**
- * KEYS: none. ARGV: a database, a cursor, about how many keys, ms and tail of a stamp. Removes the keys that are at or below it, with their side
- * records, and answers the next cursor.
+ * KEYS: none. ARGV: a database, a cursor, about how many keys, ms and tail of a stamp. Removes the
+ * keys that are at or below it, with their side records, and answers the next cursor.
  */
 const SWEEP = `
 redis.call('SELECT', ARGV[1])

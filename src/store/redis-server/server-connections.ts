@@ -1,6 +1,7 @@
 /**
- * The connections over which a member of a ring works with its server. A server that is full queues nothing between MULTI and EXEC, so what
- * frees memory and its stamping stand side by side on one connection, without anything in between: everything goes over that one meanwhile.
+ * The connections over which a member of a ring works with its server. A server that is full queues
+ * nothing between MULTI and EXEC, so what frees memory and its stamping stand side by side on one
+ * connection, without anything in between: everything goes over that one meanwhile.
  */
 import { latin1 } from "../../base/latin1.ts";
 import type { Backend } from "../backend/backend.ts";
@@ -11,8 +12,9 @@ import { SharedResp3 } from "../backend/shared-resp3.ts";
 import { ask } from "./server-scripts.ts";
 
 /**
- * Looks whether a command may still run, when there is a connection for it, which it may have waited for: throws where it may not. A
- * connection that leads to another server than the one before is there only after that has been noticed.
+ * Looks whether a command may still run, when there is a connection for it, which it may have
+ * waited for: throws where it may not. A connection that leads to another server than the one
+ * before is there only after that has been noticed.
  */
 export type MayRun = () => void;
 
@@ -28,8 +30,9 @@ export class ServerConnections {
   }
 
   /**
-   * One that clients share and that takes requests now; of protocol 3 only for what changes nothing, or does so between MULTI and EXEC.
-   * Rejects with BackendError, and with what `mayRun` throws.
+   * One that clients share and that takes requests now; of protocol 3 only for what changes
+   * nothing, or does so between MULTI and EXEC. Rejects with BackendError, and with what `mayRun`
+   * throws.
    */
   async take(protocol: 2 | 3 = 2, mayRun?: MayRun): Promise<BackendConnection> {
     const connection = await (protocol === 3
@@ -42,8 +45,9 @@ export class ServerConnections {
   }
 
   /**
-   * Has `work` send `args` over one that nobody else uses, and that ends with it: for those that the server may take for too long. Rejects as
-   * take(), and with LongArgument where the server does.
+   * Has `work` send `args` over one that nobody else uses, and that ends with it: for those that
+   * the server may take for too long. Rejects as take(), and with LongArgument where the server
+   * does.
    */
   async alone<T>(
     args: readonly Argument[],
@@ -62,7 +66,10 @@ export class ServerConnections {
     return run().finally(end);
   }
 
-  /** A server closes the connection on what is too long, often without a word of it: so it is asked before. */
+  /**
+   * A server closes the connection on what is too long, often without a word of it: so it is asked
+   * before.
+   */
   async #requireTaken(args: readonly Argument[], connection: BackendConnection): Promise<void> {
     const { codec } = this.#backend;
     const answer = await ask(connection, [codec.writeRequest(["CONFIG", "GET", LIMIT])]);
@@ -140,7 +147,8 @@ export function isLong(args: readonly Argument[]): boolean {
 /** Resolves when all that those send who have taken a connection is answered, or it is gone. */
 async function quiet(connection: BackendConnection, { codec }: Backend): Promise<void> {
   try {
-    // Who has just taken it sends in the same turn: that is behind the first request, and before the second.
+    // Who has just taken it sends in the same turn: that is behind the first request, and before
+    // the second.
     for (let i = 0; i < 2; i++) await ask(connection, [codec.writeRequest(["PING"])]);
   } catch (error) {
     if (!(error instanceof BackendError)) throw error;

@@ -1,4 +1,5 @@
-// What a server keeps of the ring as a whole, beside the keys and their side records: stamps by name, in a database of their own.
+// What a server keeps of the ring as a whole, beside the keys and their side records: stamps by
+// name, in a database of their own.
 
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";

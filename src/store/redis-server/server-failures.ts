@@ -2,7 +2,9 @@
 import { RingletError } from "../../base/errors.ts";
 import { BackendError } from "../backend/failure.ts";
 
-/** Whether an error says that the server has not done, or may not have done, what it was asked for. */
+/**
+ * Whether an error says that the server has not done, or may not have done, what it was asked for.
+ */
 export function isServerFailure(error: unknown): error is RingletError {
   return error instanceof BackendError || codeOf(error) === "SERVER_SCRIPT";
 }

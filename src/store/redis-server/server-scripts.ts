@@ -1,4 +1,5 @@
-// The scripts as a server knows them: loaded over each connection before it is used, and again where the server has forgotten them.
+// The scripts as a server knows them: loaded over each connection before it is used, and again
+// where the server has forgotten them.
 
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -47,7 +48,10 @@ export class ServerScripts {
     return this.#codec.writeRequest(["EVALSHA", hash, keys.length, ...keys, ...args]);
   }
 
-  /** Runs a script and resolves to the items of its answer. Rejects with BackendError, and SERVER_SCRIPT for its error. */
+  /**
+   * Runs a script and resolves to the items of its answer. Rejects with BackendError, and
+   * SERVER_SCRIPT for its error.
+   */
   async run(
     connection: BackendConnection,
     name: ScriptName,
@@ -63,7 +67,10 @@ export class ServerScripts {
   }
 }
 
-/** Sends requests, one reply each, and resolves to the bytes of their replies. Rejects with BackendError. */
+/**
+ * Sends requests, one reply each, and resolves to the bytes of their replies. Rejects with
+ * BackendError.
+ */
 export function ask(
   connection: BackendConnection,
   requests: readonly Uint8Array[],

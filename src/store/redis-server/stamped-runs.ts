@@ -1,4 +1,7 @@
-/** Runs commands of clients in the server behind a member of a ring, and stamps what they change, with nothing of another client in between. */
+/**
+ * Runs commands of clients in the server behind a member of a ring, and stamps what they change,
+ * with nothing of another client in between.
+ */
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
@@ -42,7 +45,9 @@ interface Stamping {
   readonly args: readonly (string | number)[];
 }
 
-/** Commands that run others: an error with a code word of the server's may be of their own making. */
+/**
+ * Commands that run others: an error with a code word of the server's may be of their own making.
+ */
 const SCRIPTS = /^(?:eval|fcall)/i;
 const MAX_NAME_BYTES = 16;
 
@@ -53,7 +58,9 @@ export class StampedRuns {
     this.#parts = parts;
   }
 
-  /** Runs one command. Rejects with ServerRefusal where the server has not, because of how it is. */
+  /**
+   * Runs one command. Rejects with ServerRefusal where the server has not, because of how it is.
+   */
   async one(
     command: StampedCommand,
     protocol: 2 | 3,
@@ -74,8 +81,8 @@ export class StampedRuns {
   }
 
   /**
-   * Runs several over a connection on which keys may be watched. Rejects with ServerRefusal, and RingletError TRANSACTION_REFUSED: the server
-   * takes one of them not, and has run none.
+   * Runs several over a connection on which keys may be watched. Rejects with ServerRefusal, and
+   * RingletError TRANSACTION_REFUSED: the server takes one of them not, and has run none.
    */
   async several(
     connection: BackendConnection,
@@ -114,8 +121,8 @@ export class StampedRuns {
   }
 
   /**
-   * At a full server that takes nothing between MULTI and EXEC, as Redis: the command by itself, so that the server says whether it frees memory, and
-   * its stamping directly behind it.
+   * At a full server that takes nothing between MULTI and EXEC, as Redis: the command by itself, so
+   * that the server says whether it frees memory, and its stamping directly behind it.
    */
   async #atFull(command: StampedCommand, protocol: 2 | 3, mayRun?: MayRun) {
     const { backend, connections, scripts } = this.#parts;
@@ -162,7 +169,10 @@ export class StampedRuns {
     return { keys, args: [stamp.ms, stamp.tail, node, marks] };
   }
 
-  /** What the stamping has answered. What was changed without a stamp is stamped now, before another node is told. */
+  /**
+   * What the stamping has answered. What was changed without a stamp is stamped now, before another
+   * node is told.
+   */
   async #effects(
     connection: BackendConnection,
     { keys, args }: Stamping,

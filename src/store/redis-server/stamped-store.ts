@@ -1,6 +1,7 @@
 /**
- * A Redis or Valkey server as the store of a member of a ring: every write has a stamp, kept in a side record of the key, and the newer
- * stamp wins. What a command changes is told as whole values: a string as it is, any other type as DUMP has it.
+ * A Redis or Valkey server as the store of a member of a ring: every write has a stamp, kept in a
+ * side record of the key, and the newer stamp wins. What a command changes is told as whole values:
+ * a string as it is, any other type as DUMP has it.
  */
 import type { RingletError } from "../../base/errors.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
@@ -109,7 +110,10 @@ export class StampedStore {
     return backend.isUp && health.trouble?.answersReads !== false;
   }
 
-  /** Why the server refuses commands, its code word first; undefined: it does not, as far as is known. */
+  /**
+   * Why the server refuses commands, its code word first; undefined: it does not, as far as is
+   * known.
+   */
   get trouble(): string | undefined {
     return this.#parts.health.trouble?.says;
   }
@@ -146,7 +150,8 @@ export class StampedStore {
   }
 
   /**
-   * Applies what another node has written, where it is newer. A full server takes it where it weighs no more than what it replaces and `freed`.
+   * Applies what another node has written, where it is newer. A full server takes it where it
+   * weighs no more than what it replaces and `freed`.
    */
   async apply(write: WriteFrame, freed = 0): Promise<ApplyOutcome> {
     return this.#apply("apply", write).catch((error: unknown) => {
@@ -158,7 +163,8 @@ export class StampedStore {
   /** The same with writes that count together: what some of them free others may take. */
   async applyAll(writes: readonly WriteFrame[]): Promise<readonly ApplyOutcome[]> {
     if (writes.length === 1) return [await this.apply(writes[0]!)];
-    // What a full server refuses it has not done: what it is to let go of comes behind, so that it can be weighed.
+    // What a full server refuses it has not done: what it is to let go of comes behind, so that it
+    // can be weighed.
     const kept = writes.filter((write) => !isTombstone(write));
     const first = await Promise.allSettled(kept.map((write) => this.#apply("apply", write)));
     const failed = first.find((one) => one.status === "rejected");
@@ -202,8 +208,8 @@ export class StampedStore {
   }
 
   /**
-   * Runs a command that only reads, or is about no keys; its reply as the protocol has it. Rejects with ServerRefusal where the server has not,
-   * because of how it is.
+   * Runs a command that only reads, or is about no keys; its reply as the protocol has it. Rejects
+   * with ServerRefusal where the server has not, because of how it is.
    */
   async query(args: readonly Uint8Array[], protocol?: 2 | 3, mayRun?: MayRun): Promise<Uint8Array> {
     const { codec } = this.#parts.backend;
@@ -228,15 +234,18 @@ export class StampedStore {
     return backend.aside((connection) => ask(connection, [backend.codec.writeRequest(args)]));
   }
 
-  /** Runs a command and stamps what it has changed, at once. Rejects with ServerRefusal where the server has not. */
+  /**
+   * Runs a command and stamps what it has changed, at once. Rejects with ServerRefusal where the
+   * server has not.
+   */
   async write(command: StampedCommand, protocol: 2 | 3 = 2, mayRun?: MayRun): Promise<StampedRun> {
     const { reply, effects } = await this.#runs.one(command, protocol, mayRun);
     return { result: this.#parts.backend.codec.writeReply(reply, protocol), effects };
   }
 
   /**
-   * The same with several commands, if no watched key has changed. Rejects with ServerRefusal, too, and RingletError TRANSACTION_REFUSED: the
-   * server takes one of them not, and has run none.
+   * The same with several commands, if no watched key has changed. Rejects with ServerRefusal, too,
+   * and RingletError TRANSACTION_REFUSED: the server takes one of them not, and has run none.
    */
   async transaction(
     commands: readonly StampedCommand[],
@@ -262,7 +271,8 @@ export class StampedStore {
       return run(await this.#connections.take(protocol, mayRun));
     }
     const { backend } = this.#parts;
-    // The server looks after the keys of a connection, so this one belongs to nobody else meanwhile.
+    // The server looks after the keys of a connection, so this one belongs to nobody else
+    // meanwhile.
     const own = backend.takeIdle(protocol, 0) ?? (await backend.open(protocol, 0));
     const { connection } = own;
     try {
@@ -315,15 +325,17 @@ export class StampedStore {
     };
   }
 
-  /** What the server holds of keys, in words that are the same on every server that holds the same. */
+  /**
+   * What the server holds of keys, in words that are the same on every server that holds the same.
+   */
   async states(keys: readonly Uint8Array[]): Promise<readonly string[]> {
     const connection = await this.#connections.take();
     return (await this.#parts.scripts.run(connection, "states", keys, [])).map(textOf);
   }
 
   /**
-   * Takes over what another server holds, with a stamp of now, where a key still has the state `expected`, and no stamp of the ring
-   * or `evenStamped`: whether it did.
+   * Takes over what another server holds, with a stamp of now, where a key still has the state
+   * `expected`, and no stamp of the ring or `evenStamped`: whether it did.
    */
   async adopt(
     key: Uint8Array,

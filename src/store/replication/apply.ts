@@ -1,6 +1,6 @@
 /**
- * Applying what other replicas tell, by stamp: stores that have applied the same records are equal, in whatever order and however
- * often those came.
+ * Applying what other replicas tell, by stamp: stores that have applied the same records are equal,
+ * in whatever order and however often those came.
  */
 import {
   decodeFloor,
@@ -22,9 +22,10 @@ import { applyElements, hasElements, hashFrame } from "./element-frames.ts";
 import { compareStamps, isNewer, nodeOf, stampFrom, timeOf } from "./stamp.ts";
 
 /**
- * What became of a record. "applied": it is here now; "merged": into an object that was here; "equal": it was here already;
- * "stale": something that its write did has been overtaken by a newer write, and what was not has been merged; "refused": its stamp is
- * too far ahead of the clock; "noMemory". After the last two nothing has changed.
+ * What became of a record. "applied": it is here now; "merged": into an object that was here;
+ * "equal": it was here already; "stale": something that its write did has been overtaken by a newer
+ * write, and what was not has been merged; "refused": its stamp is too far ahead of the clock;
+ * "noMemory". After the last two nothing has changed.
  */
 export type Applied = "applied" | "merged" | "equal" | "stale" | "refused" | "noMemory";
 
@@ -37,8 +38,8 @@ export interface HeldRecord {
 }
 
 /**
- * Applies a whole WRITE, NEWER or FLOOR frame (not a view of linear memory). Throws RingletError, with nothing changed: BAD_FRAME,
- * MALFORMED_OBJECT, STAMP_CONFLICT, OBJECT_TOO_LARGE.
+ * Applies a whole WRITE, NEWER or FLOOR frame (not a view of linear memory). Throws RingletError,
+ * with nothing changed: BAD_FRAME, MALFORMED_OBJECT, STAMP_CONFLICT, OBJECT_TOO_LARGE.
  */
 export function applyFrame(store: EmbeddedStore, frame: Uint8Array): Applied {
   if (frameHead(frame).type === FRAME.floor) return applyFloor(store, frame);
@@ -56,8 +57,8 @@ export function applyFrame(store: EmbeddedStore, frame: Uint8Array): Applied {
 }
 
 /**
- * The WRITE frames of all that is known of a key, a tombstone too: one, or several for an object above `maxBytes`, to be applied in
- * any order; none for nothing.
+ * The WRITE frames of all that is known of a key, a tombstone too: one, or several for an object
+ * above `maxBytes`, to be applied in any order; none for nothing.
  */
 export function recordFrames(
   store: EmbeddedStore,
@@ -146,7 +147,9 @@ function applyRecord(store: EmbeddedStore, write: WriteFrame): Applied {
   }
 }
 
-/** A string or a tombstone that is older than the hash at its key: all that is older still is gone. */
+/**
+ * A string or a tombstone that is older than the hash at its key: all that is older still is gone.
+ */
 function applyOlder(store: EmbeddedStore, write: WriteFrame, pointer: number): Applied {
   if (!store.replicated) return "stale";
   const { database, stamp, node, key } = write;
@@ -184,7 +187,10 @@ function applyHash(store: EmbeddedStore, write: WriteFrame): Applied {
   return held === undefined ? "applied" : "merged";
 }
 
-/** Whether a hash takes no more with a state than without: what removes fields, or sets when it expires, comes in at the limit, too. */
+/**
+ * Whether a hash takes no more with a state than without: what removes fields, or sets when it
+ * expires, comes in at the limit, too.
+ */
 function fitsInPlace(store: EmbeddedStore, write: WriteFrame, state: HashState): boolean {
   const entry = store.replicated ? peekRecord(store, write.database, store.place(write.key)) : 0;
   const held = entry === 0 ? undefined : hashAt(store, entry);
@@ -206,7 +212,9 @@ function growthOf(hash: StampedHashObject, fields: HashState["fields"]): number 
   return growth;
 }
 
-/** On a standalone node a hash has one stamp, that of its record, so a newer hash replaces it whole. */
+/**
+ * On a standalone node a hash has one stamp, that of its record, so a newer hash replaces it whole.
+ */
 function applyStandaloneHash(store: EmbeddedStore, write: WriteFrame, state: HashState): Applied {
   const frame = hashFrame(store, write, state);
   return frame === undefined ? applyNothing(store, write) : applyElements(store, frame);

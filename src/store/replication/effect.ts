@@ -1,6 +1,6 @@
 /**
- * Effects: what a command has done to keys, as other replicas are told of it: the whole record of a string, a tombstone, or of a host
- * object what has changed in it; and floors. Applied by apply.ts.
+ * Effects: what a command has done to keys, as other replicas are told of it: the whole record of a
+ * string, a tombstone, or of a host object what has changed in it; and floors. Applied by apply.ts.
  */
 
 import { fromLatin1 } from "../../base/latin1.ts";
@@ -25,7 +25,10 @@ export interface Effect {
   readonly node: number;
   /** In ms since the epoch, 0 for never. */
   readonly expiry: number;
-  /** The value, of a tagged one with its tag; of an object its state, or the part that has changed (objects/hash-state.ts). */
+  /**
+   * The value, of a tagged one with its tag; of an object its state, or the part that has changed
+   * (objects/hash-state.ts).
+   */
   readonly bytes: Uint8Array;
   /** Of an object: the elements that are told; left out: all. */
   readonly elements?: ReadonlySet<string> | undefined;
@@ -33,12 +36,15 @@ export interface Effect {
   readonly isCompared?: true;
 }
 
-/** Whether replicas that may have let go of an object too soon are compared with this one afterwards, so that it need not be told whole. */
+/**
+ * Whether replicas that may have let go of an object too soon are compared with this one
+ * afterwards, so that it need not be told whole.
+ */
 export type Compares = (change: Change) => boolean;
 
 /**
- * The effects of what a journal has noted: floors, then each key, once, or several times for an object that is too large to be told
- * at once. `stamp`: of all its writes.
+ * The effects of what a journal has noted: floors, then each key, once, or several times for an
+ * object that is too large to be told at once. `stamp`: of all its writes.
  */
 export function effectsOf(
   store: Table,
@@ -60,7 +66,10 @@ export function effectsOf(
   return effects;
 }
 
-/** The frame of an effect: WRITE or FLOOR. `spread`: its receiver passes it on to the other racks of its datacenter. */
+/**
+ * The frame of an effect: WRITE or FLOOR. `spread`: its receiver passes it on to the other racks of
+ * its datacenter.
+ */
 export function effectFrame(effect: Effect, spread = false): Uint8Array {
   const { kind, database, stamp, node, key, expiry, bytes } = effect;
   if (kind === "floor") return encodeFloor({ database, stamp, node });
@@ -84,8 +93,8 @@ export interface ToldPart {
 }
 
 /**
- * All that the record of a key says, a tombstone too: one effect, or several for an object that is too large to be told at once;
- * none where nothing is known of the key.
+ * All that the record of a key says, a tombstone too: one effect, or several for an object that is
+ * too large to be told at once; none where nothing is known of the key.
  */
 export function recordEffects(
   store: Table,

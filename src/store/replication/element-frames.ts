@@ -1,6 +1,7 @@
 /**
- * Collections of the kernel as frames: see assembly/kernel/disk/elements.ts, which draws them. Hashes travel to other nodes, and came to
- * disks in earlier releases, as states (objects/hash-state.ts).
+ * Collections of the kernel as frames: see assembly/kernel/disk/elements.ts, which draws them.
+ * Hashes travel to other nodes, and came to disks in earlier releases, as states
+ * (objects/hash-state.ts).
  */
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { encodeWrite, FRAME_FLAG, type WriteFrame } from "../../link/frame.ts";
@@ -16,10 +17,16 @@ import { nodeOf, timeOf } from "./stamp.ts";
 /** In `aux` of a WRITE: its value is all elements of a collection, or those that have changed. */
 export const AUX_ELEMENTS = { whole: 5, changed: 6 } as const;
 
-/** What an element in a frame begins with: one that is there, one that is gone, a run of a list's, a field that expires. */
+/**
+ * What an element in a frame begins with: one that is there, one that is gone, a run of a list's, a
+ * field that expires.
+ */
 export const ELEMENT = { set: 1, gone: 2, run: 3, expiring: 4 } as const;
 
-/** How long the parts of a collection in a frame are: its head, and what stands ahead of an element's text. */
+/**
+ * How long the parts of a collection in a frame are: its head, and what stands ahead of an
+ * element's text.
+ */
 export const ELEMENT_BYTES = { head: 4, set: 9, run: 21, expiry: 8 } as const;
 
 const AUX_OFFSET = 6;
@@ -49,7 +56,10 @@ export function applyElements(
   }
 }
 
-/** What a state says of a hash, for a node that is alone; undefined: there is nothing in it, or it has expired. */
+/**
+ * What a state says of a hash, for a node that is alone; undefined: there is nothing in it, or it
+ * has expired.
+ */
 export function hashFrame(
   store: Table,
   write: WriteFrame,
@@ -104,7 +114,10 @@ function elementsFrame(
   return frame;
 }
 
-/** The state that a replica would have of the hash at a key; undefined where something else is there, or nothing. */
+/**
+ * The state that a replica would have of the hash at a key; undefined where something else is
+ * there, or nothing.
+ */
 export function hashStateAt(store: Table, database: number, key: Key): HashState | undefined {
   const elements = new Elements(store, database, key);
   if (elements.kind !== KIND.hash) return undefined;
@@ -114,7 +127,8 @@ export function hashStateAt(store: Table, database: number, key: Key): HashState
   return {
     newest: stamp,
     deleted: stamp,
-    // Nothing may expire before the write that it is part of, whose stamp may be ahead of the clock.
+    // Nothing may expire before the write that it is part of, whose stamp may be ahead of the
+    // clock.
     expiry: expiry === 0 ? 0 : Math.max(expiry, stamp.ms + 1),
     expiryStamp: stamp,
     fields: elements

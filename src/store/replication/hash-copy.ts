@@ -1,6 +1,7 @@
 /**
- * A long hash of a replicated store on its way to another key, in steps: the target is there at once, when all has been copied, and only where
- * nobody has written to either key meanwhile. Replicas that hold the same source make the same target of it.
+ * A long hash of a replicated store on its way to another key, in steps: the target is there at
+ * once, when all has been copied, and only where nobody has written to either key meanwhile.
+ * Replicas that hold the same source make the same target of it.
  */
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { hashAt, installHash } from "../objects/hash-records.ts";

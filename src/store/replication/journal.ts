@@ -7,7 +7,10 @@ export interface Change {
   readonly key: string;
   /** Of a host object: the elements that have changed; undefined: the whole record. */
   readonly elements: ReadonlySet<string> | undefined;
-  /** Whether it says when the object expires, which it may have done already at a replica that hears of it late, with all elements. */
+  /**
+   * Whether it says when the object expires, which it may have done already at a replica that hears
+   * of it late, with all elements.
+   */
   readonly mayBeLate: boolean;
 }
 
@@ -25,8 +28,9 @@ interface OpenChange extends Change {
 }
 
 /**
- * Notes which keys, and which elements of host objects, commands change between begin() and end(), so that the outcome can be sent
- * to other replicas (effect.ts). The databases of the store write it.
+ * Notes which keys, and which elements of host objects, commands change between begin() and end(),
+ * so that the outcome can be sent to other replicas (effect.ts). The databases of the store write
+ * it.
  */
 export class Journal {
   #isActive = false;

@@ -1,4 +1,6 @@
-/** Parts of objects, as replicas tell each other of them where only some elements are asked about. */
+/**
+ * Parts of objects, as replicas tell each other of them where only some elements are asked about.
+ */
 import { encodeWrite, FRAME_FLAG } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { hashAt } from "../objects/hash-records.ts";
@@ -8,9 +10,10 @@ import { type Effect, effectFrame } from "./effect.ts";
 import { nodeOf, timeOf } from "./stamp.ts";
 
 /**
- * What is known here of some fields of the hash at a key, and of the hash as a whole; undefined where there is no hash. It has the stamp of
- * the hash: that of a deletion, which may be all that it tells, is the stamp of a tombstone elsewhere. So hashes with one stamp may hold
- * different fields, and are compared by their digests.
+ * What is known here of some fields of the hash at a key, and of the hash as a whole; undefined
+ * where there is no hash. It has the stamp of the hash: that of a deletion, which may be all that
+ * it tells, is the stamp of a tombstone elsewhere. So hashes with one stamp may hold different
+ * fields, and are compared by their digests.
  */
 export function partOf(
   store: EmbeddedStore,
@@ -23,8 +26,9 @@ export function partOf(
 }
 
 /**
- * The WRITE frame that says of a hash that it is there, and when it expires, or that nobody sees it; undefined where something else is at
- * the key. It has no state, which every hash has: so nobody can take it for one and merge it.
+ * The WRITE frame that says of a hash that it is there, and when it expires, or that nobody sees
+ * it; undefined where something else is at the key. It has no state, which every hash has: so
+ * nobody can take it for one and merge it.
  */
 export function factsOf(
   store: EmbeddedStore,

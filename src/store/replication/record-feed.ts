@@ -1,6 +1,7 @@
 /**
- * Has the kernel apply rows of WRITE frames by stamp, as fast as those of a link, but with nobody to answer: hints, and pages of copies.
- * What the kernel leaves to the host (hashes) is applied there.
+ * Has the kernel apply rows of WRITE frames by stamp, as fast as those of a link, but with nobody
+ * to answer: hints, and pages of copies. What the kernel leaves to the host (hashes) is applied
+ * there.
  */
 import { decodeWrite } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -14,15 +15,19 @@ export class RecordFeed {
   /** Where the kernel reads them from: a context of their own, made for the first. */
   #context = 0;
 
-  /** `refused`: a record was refused by the host for its stamp. Those that the kernel refuses it counts (RING_COUNTER.refusedAhead). */
+  /**
+   * `refused`: a record was refused by the host for its stamp. Those that the kernel refuses it
+   * counts (RING_COUNTER.refusedAhead).
+   */
   constructor(store: EmbeddedStore, refused: (stamp: bigint) => void) {
     this.#store = store;
     this.#refused = refused;
   }
 
   /**
-   * Applies whole frames: afterwards the store holds each record, or a newer one, or it was refused. False: from somewhere on they are no
-   * row of WRITE frames; what is in front of that is applied. Throws OutOfMemory, in the same way.
+   * Applies whole frames: afterwards the store holds each record, or a newer one, or it was
+   * refused. False: from somewhere on they are no row of WRITE frames; what is in front of that is
+   * applied. Throws OutOfMemory, in the same way.
    */
   apply(frames: Uint8Array): boolean {
     const store = this.#store;

@@ -1,11 +1,14 @@
 /**
- * Stamps as pairs of numbers, for what holds many of them: a value of the hybrid logical clock and the node that minted it, without
- * a BigInt for each.
+ * Stamps as pairs of numbers, for what holds many of them: a value of the hybrid logical clock and
+ * the node that minted it, without a BigInt for each.
  */
 export interface Stamp {
   /** Milliseconds since the epoch: the upper 48 bits of the clock's value. */
   readonly ms: number;
-  /** The lower 16 bits of the clock's value, times 65,536, plus the node: an unsigned number of 32 bits. */
+  /**
+   * The lower 16 bits of the clock's value, times 65,536, plus the node: an unsigned number of 32
+   * bits.
+   */
   readonly tail: number;
 }
 

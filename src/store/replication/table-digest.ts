@@ -1,4 +1,7 @@
-/** A digest of what a database holds, to compare replicas: equal where keys, values, expiries and stamps are. */
+/**
+ * A digest of what a database holds, to compare replicas: equal where keys, values, expiries and
+ * stamps are.
+ */
 
 import { LOG_VERSION } from "../../base/log-version.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -6,9 +9,9 @@ import { StateDigest } from "../objects/state-digest.ts";
 import { recordStamp } from "./apply.ts";
 
 /**
- * 64 bits over the live entries of a database, whatever their order; 0 for none. Tombstones do not count. The digest of two
- * databases without common keys together is the sum of theirs, modulo 2^64. It looks at every entry at once. It tells replicas
- * apart, it keeps nobody out.
+ * 64 bits over the live entries of a database, whatever their order; 0 for none. Tombstones do not
+ * count. The digest of two databases without common keys together is the sum of theirs, modulo
+ * 2^64. It looks at every entry at once. It tells replicas apart, it keeps nobody out.
  */
 export function tableDigest(store: EmbeddedStore, database: number): bigint {
   // Members of log version 1 leave out the elements, and all members must give the same answer.

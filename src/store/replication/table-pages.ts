@@ -1,4 +1,5 @@
-// The records of a store's own table, tombstones too, page by page as WRITE and FLOOR frames: for range copies and snapshots.
+// The records of a store's own table, tombstones too, page by page as WRITE and FLOOR frames: for
+// range copies and snapshots.
 
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { decodeWrite, encodeFloor, frameHead } from "../../link/frame.ts";
@@ -11,17 +12,25 @@ import { recordFrames } from "./apply.ts";
 import { hashFrames } from "./parts.ts";
 import { stampFrom } from "./stamp.ts";
 
-/** Where a page begins: a database, and a cursor of its walk, 0 for its beginning. From `database` 16 on there is nothing more. */
+/**
+ * Where a page begins: a database, and a cursor of its walk, 0 for its beginning. From `database`
+ * 16 on there is nothing more.
+ */
 export interface PagePlace {
   readonly database: number;
   readonly cursor: number;
 }
 
 export interface PageOptions {
-  /** The oldest stamp that is wanted, and the latest: of a hash the fields with stamps between them. */
+  /**
+   * The oldest stamp that is wanted, and the latest: of a hash the fields with stamps between them.
+   */
   readonly since: bigint;
   readonly until: bigint;
-  /** The node whose stamps are wanted, by its number in them; undefined: all. Hashes are wanted whoever has written to them. */
+  /**
+   * The node whose stamps are wanted, by its number in them; undefined: all. Hashes are wanted
+   * whoever has written to them.
+   */
   readonly by?: number | undefined;
   /** The member of the own datacenter whose records are wanted; ANY_LINK: all. */
   readonly link: number;
@@ -29,7 +38,10 @@ export interface PageOptions {
   readonly isMoving?: boolean | undefined;
   /** Bytes of frames, about: a page ends behind the first record that reaches it. */
   readonly pageBytes: number;
-  /** Whether it is for a disk of this release: collections are told by element then, else hashes as other nodes know them. */
+  /**
+   * Whether it is for a disk of this release: collections are told by element then, else hashes as
+   * other nodes know them.
+   */
   readonly isForDisk?: boolean;
   /** The parts are needed only until the next page is read. */
   readonly isBrief?: boolean;
@@ -108,7 +120,10 @@ export class TablePages {
     return { parts, next: { database, cursor } };
   }
 
-  /** One step of the kernel's walk; keys of one hash go together, so it may need more room than a page has. */
+  /**
+   * One step of the kernel's walk; keys of one hash go together, so it may need more room than a
+   * page has.
+   */
   #walk(database: number, cursor: number, { since, until, link, pageBytes }: PageOptions): number {
     const { kernel } = this.#store;
     let room = Math.min(pageBytes, this.#areaBytes);
@@ -142,8 +157,9 @@ export class TablePages {
   }
 
   /**
-   * Puts frames into `parts`, and what the kernel leaves out: the values of host objects, and of what is larger than a page. They
-   * may be long: where there are `pageBytes`, it stops, and says from which cursor to go on.
+   * Puts frames into `parts`, and what the kernel leaves out: the values of host objects, and of
+   * what is larger than a page. They may be long: where there are `pageBytes`, it stops, and says
+   * from which cursor to go on.
    */
   #fillIn(
     frames: Uint8Array,
@@ -179,7 +195,10 @@ export class TablePages {
     return { bytes };
   }
 
-  /** What is wanted of a record whose value the kernel leaves out: of a hash the kernel knows the newest stamp alone. */
+  /**
+   * What is wanted of a record whose value the kernel leaves out: of a hash the kernel knows the
+   * newest stamp alone.
+   */
   #framesOf(database: number, key: Uint8Array, { since, until }: PageOptions): Uint8Array[] {
     const store = this.#store;
     const entry = peekRecord(store, database, store.place(key));
@@ -202,5 +221,7 @@ export class TablePages {
   }
 }
 
-/** Steps through the table for one page at most: a page of few records must not hold the others up. */
+/**
+ * Steps through the table for one page at most: a page of few records must not hold the others up.
+ */
 const MAX_STEPS = 64;

@@ -1,5 +1,6 @@
-// What WATCH remembers of a key of a ring: a version, the same on every replica that holds the same. Of a missing key it is "-" and the stamp of
-// the newest write that is known to have left it so, since it may be made and removed again. Members of the last release, and what they send, have
+// What WATCH remembers of a key of a ring: a version, the same on every replica that holds the
+// same. Of a missing key it is "-" and the stamp of the newest write that is known to have left it
+// so, since it may be made and removed again. Members of the last release, and what they send, have
 // "" there.
 
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -43,7 +44,10 @@ export function versionOf(store: EmbeddedStore, index: number, key: Key): string
   return `${stamp.ms}.${stamp.tail}.${digest}`;
 }
 
-/** The same for who begins to watch the key: tombstones that have gone here may still be at another replica, which is asked later. */
+/**
+ * The same for who begins to watch the key: tombstones that have gone here may still be at another
+ * replica, which is asked later.
+ */
 export function versionToWatch(store: EmbeddedStore, index: number, key: Key): string {
   const version = versionOf(store, index, key);
   const was = stampOfMissing(version);

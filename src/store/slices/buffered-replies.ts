@@ -39,7 +39,10 @@ export class BufferedReplies {
     this.#writer.raw(bytes);
   }
 
-  /** Adds some that are encoded already, or a part of them, without counting them; the bytes are kept. */
+  /**
+   * Adds some that are encoded already, or a part of them, without counting them; the bytes are
+   * kept.
+   */
   encoded(part: Uint8Array): void {
     this.#parts.push(part);
     this.#bytes += part.length;
@@ -53,7 +56,10 @@ export class BufferedReplies {
     this.count = 0;
   }
 
-  /** Writes them, and lets go of each part when it is written. `before` writes what they are part of. */
+  /**
+   * Writes them, and lets go of each part when it is written. `before` writes what they are part
+   * of.
+   */
   *writeTo(reply: LongReply, before: (count: number) => void): Steps {
     this.#endPart();
     reply.expect(this.#bytes);

@@ -4,8 +4,9 @@ const KEPT_BYTES = 50;
 const MAX_KEPT_BYTES = 1024 * 1024;
 
 /**
- * The elements of a collection at the places 0 to size - 1, as they were when the capture was made. The collection goes on changing: it calls
- * keep() before it changes or empties a place. So a capture costs nothing to make, and at most one reference for each element.
+ * The elements of a collection at the places 0 to size - 1, as they were when the capture was made.
+ * The collection goes on changing: it calls keep() before it changes or empties a place. So a
+ * capture costs nothing to make, and at most one reference for each element.
  */
 export class Capture<Element> {
   readonly size: number;

@@ -1,6 +1,9 @@
 // Long computations in steps.
 
-/** Comes to a result in steps, each well under a millisecond: where it yields, others may come in between. */
+/**
+ * Comes to a result in steps, each well under a millisecond: where it yields, others may come in
+ * between.
+ */
 export type Computation<Result> = Generator<undefined, Result, void>;
 
 /** Does all steps now, with nobody in between. */
@@ -45,7 +48,10 @@ export function* sorted<Item>(
   return yield* mapped(places, (place) => items[place]!);
 }
 
-/** The numbers below `count` in an order; equal ones stay as they were. They take no memory that would have to be looked through for garbage. */
+/**
+ * The numbers below `count` in an order; equal ones stay as they were. They take no memory that
+ * would have to be looked through for garbage.
+ */
 export function* sortedPlaces(
   count: number,
   compare: (a: number, b: number) => number,

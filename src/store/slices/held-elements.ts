@@ -1,9 +1,13 @@
-// Collections of the kernel that somebody reads in steps: they stay as they were when he began, whatever others write (assembly/kernel/collections/readers.ts).
+// Collections of the kernel that somebody reads in steps: they stay as they were when he began,
+// whatever others write (assembly/kernel/collections/readers.ts).
 
 import type { Table } from "../table.ts";
 import type { BufferedReplies } from "./buffered-replies.ts";
 
-/** What is told of each element; the numbers are the kernel's (assembly/kernel/commands/elements.ts). */
+/**
+ * What is told of each element; the numbers are the kernel's
+ * (assembly/kernel/commands/elements.ts).
+ */
 export const TELL = {
   names: 1,
   values: 2,
@@ -42,7 +46,10 @@ export class HeldElements {
     return root === 0 ? undefined : new HeldElements(table, root);
   }
 
-  /** Opens it until the next write or command; false: the kernel had to let go of it, since it needed the room. */
+  /**
+   * Opens it until the next write or command; false: the kernel had to let go of it, since it
+   * needed the room.
+   */
   open(): boolean {
     const { pointer, length } = this.#table.place(this.#root);
     return this.#table.types!.collectionReopen(pointer, length, this.#losses) !== 0;
@@ -53,7 +60,10 @@ export class HeldElements {
   }
 }
 
-/** Tells elements of the open collection, up to `count` from a rank on, as `what` says (TELL); how many. */
+/**
+ * Tells elements of the open collection, up to `count` from a rank on, as `what` says (TELL); how
+ * many.
+ */
 export function tellSome(
   table: Table,
   found: Pick<BufferedReplies, "encoded">,

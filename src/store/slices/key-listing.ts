@@ -1,4 +1,7 @@
-/** The keys of a database that fit a pattern, as they are at one moment: the kernel lists them while others write (KEYS). */
+/**
+ * The keys of a database that fit a pattern, as they are at one moment: the kernel lists them while
+ * others write (KEYS).
+ */
 import { concat } from "../../codec/concat.ts";
 import { Glob } from "../commands/glob.ts";
 import type { Database } from "../database.ts";

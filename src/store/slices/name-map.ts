@@ -3,7 +3,10 @@ const PARTS = 256;
 /** Names from which on one Map alone would take too long to grow. */
 const MANY_NAMES = 10_000;
 
-/** A Map of names, texts with one character per byte, to which a million can be added while others wait: it never grows as a whole. */
+/**
+ * A Map of names, texts with one character per byte, to which a million can be added while others
+ * wait: it never grows as a whole.
+ */
 export class NameMap<Value> {
   readonly #parts: readonly Map<string, Value>[];
 

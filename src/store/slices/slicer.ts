@@ -1,4 +1,7 @@
-/** Gives long work its slices of time: one in each turn of the event loop, whatever work there is, so that clients come in between. */
+/**
+ * Gives long work its slices of time: one in each turn of the event loop, whatever work there is,
+ * so that clients come in between.
+ */
 import type { Runtime } from "../../base/runtime.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import type { Steps, Unfinished } from "./steps.ts";
@@ -22,8 +25,8 @@ export class Slicer {
   }
 
   /**
-   * Does steps for one slice, or until `isEnough`. Returns whether that were all, or whom they wait for. The time must have been set; throws
-   * what they throw.
+   * Does steps for one slice, or until `isEnough`. Returns whether that were all, or whom they wait
+   * for. The time must have been set; throws what they throw.
    */
   run(steps: Steps, isEnough: () => boolean): boolean | Unfinished {
     const end = this.#runtime.monotonic() + SLICE_MS;

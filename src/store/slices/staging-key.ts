@@ -1,5 +1,5 @@
-// Collections at keys that nobody sees (STAGING in assembly/kernel/table/table.ts): what is made in steps and comes to its key at once, and what has left
-// its key and is told in steps.
+// Collections at keys that nobody sees (STAGING in assembly/kernel/table/table.ts): what is made in
+// steps and comes to its key at once, and what has left its key and is told in steps.
 
 import { fromLatin1 } from "../../base/latin1.ts";
 import type { Database } from "../database.ts";
@@ -19,8 +19,9 @@ export class StagingKey {
   }
 
   /**
-   * Takes `count` elements from a rank on out of the collection at a key, which has so many, and more than a small one: others find it without them at
-   * once. Of a set these are random ones. Throws OutOfMemory, with nothing changed.
+   * Takes `count` elements from a rank on out of the collection at a key, which has so many, and
+   * more than a small one: others find it without them at once. Of a set these are random ones.
+   * Throws OutOfMemory, with nothing changed.
    */
   static take(
     store: EmbeddedStore,

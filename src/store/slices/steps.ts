@@ -1,8 +1,9 @@
 import type { Reply } from "../reply.ts";
 
 /**
- * The work of a command that goes over very much, in steps: each takes well under a millisecond, and between two of them others may write.
- * What it answers is as of one moment all the same: a Capture or a KeyListing sees to that. A step may yield whom it has to wait for.
+ * The work of a command that goes over very much, in steps: each takes well under a millisecond,
+ * and between two of them others may write. What it answers is as of one moment all the same: a
+ * Capture or a KeyListing sees to that. A step may yield whom it has to wait for.
  */
 export type Steps = Generator<Unfinished | undefined, void, void>;
 
@@ -13,20 +14,29 @@ export interface Unfinished {
   readonly over: Promise<void>;
 }
 
-/** What a command leaves to be done in steps. It must not use the command's arguments, which are gone by then. */
+/**
+ * What a command leaves to be done in steps. It must not use the command's arguments, which are
+ * gone by then.
+ */
 export interface LongWork {
   /** Writes the command's reply, or throws before it has written anything. */
   steps(reply: LongReply): Steps;
   /** Bytes of the reply that wait in memory. */
   readonly heldBytes?: number;
-  /** Whether so much is kept for it because of what others write that it may not wait for a slow client. */
+  /**
+   * Whether so much is kept for it because of what others write that it may not wait for a slow
+   * client.
+   */
   readonly isPressed?: boolean;
 }
 
 /** Where a long reply goes. */
 export interface LongReply extends Reply {
   readonly protocol: 2 | 3;
-  /** So many bytes are to come: throws ReplyTooLong, with nothing written, where they are more than a reply may have. */
+  /**
+   * So many bytes are to come: throws ReplyTooLong, with nothing written, where they are more than
+   * a reply may have.
+   */
   expect(bytes: number): void;
   /** The same check for a reply that is still being collected, so that its memory stays bounded. */
   checkLimit(bytes: number): void;

@@ -1,6 +1,7 @@
 /**
- * Who waits at keys (BLPOP, XREAD …), in the order of asking. When a command is done, or a transaction as a whole, those are served whose keys it
- * has written: each tries again what it has not found. What a try writes may serve others.
+ * Who waits at keys (BLPOP, XREAD …), in the order of asking. When a command is done, or a
+ * transaction as a whole, those are served whose keys it has written: each tries again what it has
+ * not found. What a try writes may serve others.
  */
 import { areEqualBytes } from "../../base/compare-bytes.ts";
 import type { Database } from "../database.ts";
@@ -145,7 +146,8 @@ export class KeyWaits {
     this.#isTrying = true;
     const hasFound = wait.retry();
     this.#isTrying = false;
-    // Who has found nothing may have noted that it asked, which is nothing for others, and would go on for ever.
+    // Who has found nothing may have noted that it asked, which is nothing for others, and would go
+    // on for ever.
     if (hasFound) this.#gather();
     else this.#store.types!.takeReady();
     return hasFound;

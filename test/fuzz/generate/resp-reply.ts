@@ -3,7 +3,9 @@ import type { FuzzBuffer } from "../fuzz-buffer.ts";
 import type { Random } from "../random.ts";
 import { anyInteger, awkwardNumber, numberOr } from "./numbers.ts";
 
-/** Once in so many inputs something as long as the longest line, or as deep as the deepest value. */
+/**
+ * Once in so many inputs something as long as the longest line, or as deep as the deepest value.
+ */
 const EXTREME_ONE_IN = 200;
 
 /** Writes up to three replies to `out`, and cuts and changes some of them. */

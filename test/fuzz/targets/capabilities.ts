@@ -1,4 +1,7 @@
-/** Capability advertisements: the typed face and the check at the edges of memory, against the slow reader. */
+/**
+ * Capability advertisements: the typed face and the check at the edges of memory, against the slow
+ * reader.
+ */
 
 import { type CapabilitiesExports, capabilitiesFace } from "../../../src/codec/capabilities.ts";
 import { CodecInstance } from "../../../src/codec/instance.ts";

@@ -1,4 +1,7 @@
-/** dnode frames: the typed face, the resumable parser at the edges of memory and the writer, against the slow parser. */
+/**
+ * dnode frames: the typed face, the resumable parser at the edges of memory and the writer, against
+ * the slow parser.
+ */
 
 import { type DnodeExports, dnodeFace } from "../../../src/codec/dnode.ts";
 import { CodecInstance } from "../../../src/codec/instance.ts";
@@ -89,7 +92,10 @@ export function dnodeTarget(kind: "redis" | "memcached"): FuzzTarget {
     cover(slow, coverage);
   }
 
-  /** Feeds the input in pieces, each at another place, with nothing in front of it but what the parser asked to keep. */
+  /**
+   * Feeds the input in pieces, each at another place, with nothing in front of it but what the
+   * parser asked to keep.
+   */
   function feed(
     input: Uint8Array,
     maxPayloadBytes: number,
@@ -130,8 +136,8 @@ export function dnodeTarget(kind: "redis" | "memcached"): FuzzTarget {
       coverage.hit(stateAt(state, input.subarray(at, cut)));
       status = 0;
     }
-    // What comes later cannot change an error: it is the one of what had come. (A payload that is going to be too long is refused
-    // before its last bytes, which may be wrong too, have come.)
+    // What comes later cannot change an error: it is the one of what had come. (A payload that is
+    // going to be too long is refused before its last bytes, which may be wrong too, have come.)
     const so =
       status > INCOMPLETE && seen < input.length
         ? readFrames(input.subarray(0, seen), kind, maxPayloadBytes)

@@ -1,4 +1,7 @@
-/** The entropy channel: the opener, fed in pieces, against the slow reader that has all of it at once. */
+/**
+ * The entropy channel: the opener, fed in pieces, against the slow reader that has all of it at
+ * once.
+ */
 
 import { type AesExports, aesFace } from "../../../src/codec/aes.ts";
 import { type EntropyExports, entropyFace } from "../../../src/codec/entropy.ts";

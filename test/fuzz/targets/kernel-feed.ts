@@ -1,6 +1,6 @@
 /**
- * The RESP door over the kernel: what a client gets for an input cut anywhere is what the commands get that the slow parser reads
- * in it, sent one at a time, and the same protocol error at its end.
+ * The RESP door over the kernel: what a client gets for an input cut anywhere is what the commands
+ * get that the slow parser reads in it, sent one at a time, and the same protocol error at its end.
  */
 import { readRequests } from "../../reference/resp-request.ts";
 import { TestNode } from "../../unit/doors/resp/node-under-test.ts";
@@ -10,7 +10,10 @@ import { generateRequests } from "../generate/resp-request.ts";
 import { Random } from "../random.ts";
 import { type Coverage, expectSame, type FuzzTarget } from "../target.ts";
 
-/** The texts of protocol errors by the code of the slow parser. The bulk limit of a node is lower than the codec's. */
+/**
+ * The texts of protocol errors by the code of the slow parser. The bulk limit of a node is lower
+ * than the codec's.
+ */
 const TEXTS: Readonly<Record<string, string>> = {
   RESP_BAD_COUNT: "invalid multibulk length",
   RESP_LONG_COUNT: "too big mbulk count string",
@@ -27,7 +30,10 @@ const TEXTS: Readonly<Record<string, string>> = {
 const PASSWORD = "secret";
 const STATES = ["complete", "incomplete", "with a password", "without a password"];
 
-/** `deliver` brings a part of the input to the client, all of it unless a test puts something else in its place. */
+/**
+ * `deliver` brings a part of the input to the client, all of it unless a test puts something else
+ * in its place.
+ */
 export function kernelFeedTarget(deliver = (part: string): string => part): FuzzTarget {
   const limits = { maxBulkBytes: 512 * 1024 * 1024, maxRequestBytes: 1024 * 1024 * 1024 };
   const open = [new TestNode(limits), new TestNode(limits)] as const;

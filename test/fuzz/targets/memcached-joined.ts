@@ -1,4 +1,7 @@
-/** Gets that go to memcached as one: the client must get what it would without that, from a server that is a map. */
+/**
+ * Gets that go to memcached as one: the client must get what it would without that, from a server
+ * that is a map.
+ */
 import { CodecInstance } from "../../../src/codec/instance.ts";
 import {
   MemcachedRelay,
@@ -71,7 +74,10 @@ export function memcachedJoinedTarget(): FuzzTarget {
     if (torn.isMidReply) coverage.hit("in part");
   }
 
-  /** The server says in the middle of a line that it cannot go on: what has a value is answered, and the others get the error. */
+  /**
+   * The server says in the middle of a line that it cannot go on: what has a value is answered, and
+   * the others get the error.
+   */
   function checkError(sent: Sent, salt: number): void {
     const [command, ...keys] = latin1(sent.joined!).trimEnd().split(" ");
     const values = keys

@@ -1,4 +1,7 @@
-/** The memcached text protocol passed on as it came: runs of requests, and replies cut for those that wait, against the slow parsers. */
+/**
+ * The memcached text protocol passed on as it came: runs of requests, and replies cut for those
+ * that wait, against the slow parsers.
+ */
 import { CodecInstance } from "../../../src/codec/instance.ts";
 import { MemcachedRelay, type MemcachedRelayExports } from "../../../src/codec/memcached-relay.ts";
 import { loadModule } from "../../../src/runtime/node/wasm-file.ts";

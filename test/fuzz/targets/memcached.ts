@@ -1,4 +1,7 @@
-/** The memcached text protocol: the typed face, the index at the edges of memory and the writer, against the slow parser. */
+/**
+ * The memcached text protocol: the typed face, the index at the edges of memory and the writer,
+ * against the slow parser.
+ */
 import { CodecInstance } from "../../../src/codec/instance.ts";
 import { type MemcachedExports, memcachedFace } from "../../../src/codec/memcached.ts";
 import { MEMCACHED_COMMANDS } from "../../../src/codec/memcached-build.ts";
@@ -78,7 +81,10 @@ export function memcachedRequestTarget(): FuzzTarget {
     }
   }
 
-  /** What is given in pieces, with what was left over and without what is to be passed over, is the same as the whole. */
+  /**
+   * What is given in pieces, with what was left over and without what is to be passed over, is the
+   * same as the whole.
+   */
   function inPieces(
     input: Uint8Array,
     maxValueBytes: number,
@@ -216,7 +222,10 @@ export function memcachedReplyTarget(): FuzzTarget {
     }
   }
 
-  /** Feeds the input in pieces, each at another place, with nothing in front of it but what the parser asked to keep. */
+  /**
+   * Feeds the input in pieces, each at another place, with nothing in front of it but what the
+   * parser asked to keep.
+   */
   function feed(
     input: Uint8Array,
     maxValueBytes: number,

@@ -1,6 +1,6 @@
 /**
- * Frames between nodes over the kernel: what a replica answers and holds for an input cut anywhere is what the slow replica answers
- * and holds for the frames that the slow parser reads in it.
+ * Frames between nodes over the kernel: what a replica answers and holds for an input cut anywhere
+ * is what the slow replica answers and holds for the frames that the slow parser reads in it.
  */
 import { PEER_STATUS } from "../../../src/store/kernel/kernel-ring.ts";
 import { readPeerFrames } from "../../reference/peer-frames.ts";
@@ -30,7 +30,10 @@ const CODES = [
   ...["FRAME_TAG", "ANSWER_TO_NOTHING"],
 ];
 
-/** `deliver` brings a part of the input to the kernel, all of it unless a test puts something else in its place. */
+/**
+ * `deliver` brings a part of the input to the kernel, all of it unless a test puts something else
+ * in its place.
+ */
 export function peerFramesTarget(deliver = (part: Uint8Array): Uint8Array => part): FuzzTarget {
   const kernel = openKernel();
   const random = new Random(0);

@@ -1,4 +1,7 @@
-/** RESP passed on as it came: runs of commands, held ones read on, and replies cut for those that wait, against the slow parsers. */
+/**
+ * RESP passed on as it came: runs of commands, held ones read on, and replies cut for those that
+ * wait, against the slow parsers.
+ */
 import { CodecInstance } from "../../../src/codec/instance.ts";
 import { INLINE_COMMAND, RespRelay, type RespRelayExports } from "../../../src/codec/resp-relay.ts";
 import { HeldRequests } from "../../../src/proxy/held-requests.ts";

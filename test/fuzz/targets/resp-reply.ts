@@ -1,4 +1,7 @@
-/** RESP replies: the typed face, the index at the edges of memory, the resumable scanner and the writer, against the slow one. */
+/**
+ * RESP replies: the typed face, the index at the edges of memory, the resumable scanner and the
+ * writer, against the slow one.
+ */
 import { CodecInstance } from "../../../src/codec/instance.ts";
 import { type RespReplyExports, respReplyFace } from "../../../src/codec/resp-reply.ts";
 import type { RespValue } from "../../../src/codec/resp-value.ts";
@@ -131,7 +134,10 @@ export function respReplyTarget(): FuzzTarget {
     for (const value of slow.messages) coverTypes(value, coverage, 0);
   }
 
-  /** Feeds the input in pieces, each at another place, with nothing in front of it but what the scanner asked to keep. */
+  /**
+   * Feeds the input in pieces, each at another place, with nothing in front of it but what the
+   * scanner asked to keep.
+   */
   function feed(input: Uint8Array, coverage: Coverage, slow: ReturnType<typeof readReplies>): void {
     const { scanReply, replyPos, replyWanted } = edge.exports;
     const state = edge.out;
@@ -166,7 +172,10 @@ export function respReplyTarget(): FuzzTarget {
     expectSame("status of what was fed in pieces", code, slow.status);
   }
 
-  /** Notes where a reply was cut, by the scanner's state and how many bytes of a line it left unread. */
+  /**
+   * Notes where a reply was cut, by the scanner's state and how many bytes of a line it left
+   * unread.
+   */
   function coverState(state: number, unread: number, coverage: Coverage): void {
     const need = edge.word(state);
     const depth = edge.word(state + 4);
@@ -181,7 +190,10 @@ export function respReplyTarget(): FuzzTarget {
     }
   }
 
-  /** What is written as RESP 3 reads as the same value again, and as RESP 2 has no type that is not in RESP 2. */
+  /**
+   * What is written as RESP 3 reads as the same value again, and as RESP 2 has no type that is not
+   * in RESP 2.
+   */
   function rewrite(value: RespValue): void {
     const again = face.parseReply(face.writeReply(value, 3));
     expectSame("value written and read again", again, {

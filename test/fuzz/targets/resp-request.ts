@@ -1,4 +1,7 @@
-/** RESP requests: the typed face, the index at the edges of memory, and the resumable parser, against the slow one. */
+/**
+ * RESP requests: the typed face, the index at the edges of memory, and the resumable parser,
+ * against the slow one.
+ */
 import { CodecInstance } from "../../../src/codec/instance.ts";
 import {
   type RespRequestExports,
@@ -105,7 +108,10 @@ export function respRequestTarget(
     }
   }
 
-  /** Feeds the input in pieces, each at another place, with nothing in front of it but what the parser asked to keep. */
+  /**
+   * Feeds the input in pieces, each at another place, with nothing in front of it but what the
+   * parser asked to keep.
+   */
   function feed(
     input: Uint8Array,
     unauthenticated: boolean,

@@ -33,7 +33,10 @@ export function installPackage(): InstalledPackage {
   };
 }
 
-/** A smoke test beside the installed package: `smoke()` of a module of test/smoke, called with `args`, as each runtime runs it. */
+/**
+ * A smoke test beside the installed package: `smoke()` of a module of test/smoke, called with
+ * `args`, as each runtime runs it.
+ */
 export function addSmokeTest({ folder }: InstalledPackage, name: string, args = ""): void {
   copyFileSync(join(ROOT, `test/smoke/${name}.mjs`), join(folder, `${name}.mjs`));
   const begin = `import { smoke } from "./${name}.mjs";\n`;

@@ -1,4 +1,5 @@
-// Chromium that reaches nothing but this machine, and a script that runs in a page of it and leaves something.
+// Chromium that reaches nothing but this machine, and a script that runs in a page of it and leaves
+// something.
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createRequire } from "node:module";
@@ -41,7 +42,10 @@ export function launchChromium(runtimes: string, executablePath: string): Promis
   return chromium.launch({ executablePath, args: FLAGS });
 }
 
-/** Runs the module script in Chromium; resolves to the global `checks` that it sets, rejects with what it throws. */
+/**
+ * Runs the module script in Chromium; resolves to the global `checks` that it sets, rejects with
+ * what it throws.
+ */
 export async function runInPage(
   runtimes: string,
   executablePath: string,

@@ -1,4 +1,5 @@
-// Where the runtimes are that the package is tested in: tools/runtimes, when it is installed, and what runs this test.
+// Where the runtimes are that the package is tested in: tools/runtimes, when it is installed, and
+// what runs this test.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -27,7 +28,10 @@ export function requireNode(context: TestContext, major: NodeMajor): string {
 export const NODE_RIGHTS = ["--allow-net", "--allow-read", "--allow-env", "--allow-sys"];
 export const DATA_RIGHTS = [...NODE_RIGHTS, "--allow-write", "--allow-ffi"];
 
-/** What runs a program in Deno, which may do what `rights` say and looks nothing up elsewhere. `folder`: for what it compiles. */
+/**
+ * What runs a program in Deno, which may do what `rights` say and looks nothing up elsewhere.
+ * `folder`: for what it compiles.
+ */
 export function inDeno(context: TestContext, folder: string, rights: readonly string[]): Runtime {
   return {
     node: requireRuntime(context, "@deno/linux-x64-glibc/deno"),

@@ -4,7 +4,10 @@ import { prepareWorker, type WorkerOptions } from "../../../bench/workerd.ts";
 import { type RingletProcess, startRinglet } from "../../system/harness.ts";
 import { requireRuntime } from "./runtimes.ts";
 
-/** Bundles a Worker; the returned function starts it, each time with the storage that it had. `env`: its variables and secrets. */
+/**
+ * Bundles a Worker; the returned function starts it, each time with the storage that it had. `env`:
+ * its variables and secrets.
+ */
 export async function workerStarter(
   context: TestContext,
   options: Omit<WorkerOptions, "variables">,

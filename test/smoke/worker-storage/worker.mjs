@@ -1,4 +1,5 @@
-// Objects that keep things in their storage: nodes that are alone, and a Persistence that a test calls from outside.
+// Objects that keep things in their storage: nodes that are alone, and a Persistence that a test
+// calls from outside.
 import { DurableObject } from "cloudflare:workers";
 import { collections, memberObject, nodeObject } from "ringlet/workers";
 import { checkNode } from "./node.mjs";

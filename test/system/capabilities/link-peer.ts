@@ -1,6 +1,7 @@
 /**
- * A member as its peers see it, written from the descriptions of capabilities and links, with nothing of the sources: it dials a node,
- * advertises what it is told to, proves itself, and stays linked.
+ * A member as its peers see it, written from the descriptions of capabilities and links, with
+ * nothing of the sources: it dials a node, advertises what it is told to, proves itself, and stays
+ * linked.
  */
 import { createHmac, randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -16,7 +17,10 @@ const PING = 4;
 const PONG = 5;
 const CAPABILITIES = 7;
 
-/** "CAP", version 1, little-endian: u32 entries; of each u16 length and name, u16 values; of each u32 length and bytes. */
+/**
+ * "CAP", version 1, little-endian: u32 entries; of each u16 length and name, u16 values; of each
+ * u32 length and bytes.
+ */
 export function advertisement(offers: readonly Offer[]): Buffer {
   const parts = [Buffer.from("CAP\u0001"), u32(offers.length)];
   for (const [name, values] of offers) {
@@ -68,7 +72,10 @@ export class LinkPeer {
   /** What the node has advertised, in both frames. */
   readonly offered: Offer[] = [];
 
-  /** Resolves when the node has proven itself, too; rejects with its words where it refuses, or closes. */
+  /**
+   * Resolves when the node has proven itself, too; rejects with its words where it refuses, or
+   * closes.
+   */
   static async link(options: PeerOptions): Promise<LinkPeer> {
     const peer = await LinkPeer.dial(options.port);
     await peer.#open(options);

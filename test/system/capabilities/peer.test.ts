@@ -1,4 +1,5 @@
-// Capabilities over the wire: a peer that was written from their description alone agrees on them with a node.
+// Capabilities over the wire: a peer that was written from their description alone agrees on them
+// with a node.
 import { afterEach, beforeEach, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { freePorts } from "../cluster-harness.ts";

@@ -1,4 +1,5 @@
-// What the system does for the connections of clients that say nothing: Linux tells it in /proc/net/tcp.
+// What the system does for the connections of clients that say nothing: Linux tells it in
+// /proc/net/tcp.
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createConnection, type Socket } from "node:net";
@@ -18,7 +19,10 @@ async function connected(port: number): Promise<Socket> {
   return socket;
 }
 
-/** Seconds until the system asks whether a client is there, at the node's end of its connection; undefined: it does not. */
+/**
+ * Seconds until the system asks whether a client is there, at the node's end of its connection;
+ * undefined: it does not.
+ */
 function keepAliveLeft(nodePort: number, client: Socket): number | undefined {
   const hex = (port: number) => port.toString(16).toUpperCase().padStart(4, "0");
   const rows = readFileSync("/proc/net/tcp", "utf8").split("\n");

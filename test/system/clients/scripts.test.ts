@@ -1,4 +1,5 @@
-// Scripts as the clients of other people send them: EVALSHA first, and EVAL where the node does not know the script.
+// Scripts as the clients of other people send them: EVALSHA first, and EVAL where the node does not
+// know the script.
 import { Redis } from "ioredis";
 import { createClient, defineScript } from "redis";
 import { expect, it, onTestFinished } from "vitest";

@@ -1,4 +1,5 @@
-// Socket.IO servers that hear each other through the members of a ring, with the adapter that they use before Redis.
+// Socket.IO servers that hear each other through the members of a ring, with the adapter that they
+// use before Redis.
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -1,5 +1,5 @@
-// Three racks at DC_QUORUM through clients that others wrote: every node answers for all, replies keep their order, and the
-// replicas are equal afterwards.
+// Three racks at DC_QUORUM through clients that others wrote: every node answers for all, replies
+// keep their order, and the replicas are equal afterwards.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { createClient } from "redis";

@@ -1,4 +1,5 @@
-// With --cluster-enabled, clients that send a command to all masters get each key and subscriber once.
+// With --cluster-enabled, clients that send a command to all masters get each key and subscriber
+// once.
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

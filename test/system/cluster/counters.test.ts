@@ -1,4 +1,5 @@
-// Declared counters in a cluster of processes: members that do not hear of each other count on, and all of it adds up.
+// Declared counters in a cluster of processes: members that do not hear of each other count on, and
+// all of it adds up.
 import { expect, it } from "vitest";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 

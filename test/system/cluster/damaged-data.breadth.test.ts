@@ -1,4 +1,5 @@
-// A member whose data is damaged, shortened or missing: it copies from the others, and answers nothing that is older than what they have.
+// A member whose data is damaged, shortened or missing: it copies from the others, and answers
+// nothing that is older than what they have.
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,4 +1,5 @@
-// Members that keep their data: killed one by one and all together, and started again with their directories, without them, and swapped.
+// Members that keep their data: killed one by one and all together, and started again with their
+// directories, without them, and swapped.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
-// Members of a cluster of three racks at DC_QUORUM that are killed, paused and started again under load: what their clients see,
-// held against histories that are kept outside.
+// Members of a cluster of three racks at DC_QUORUM that are killed, paused and started again under
+// load: what their clients see, held against histories that are kept outside.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished, type TestContext } from "vitest";

@@ -1,4 +1,5 @@
-// FLUSHALL of much in a cluster: nothing is told of what it has removed, also before that is freed and by a member that copies.
+// FLUSHALL of much in a cluster: nothing is told of what it has removed, also before that is freed
+// and by a member that copies.
 import { expect, it } from "vitest";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 import { until } from "../until.ts";

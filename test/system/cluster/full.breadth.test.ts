@@ -1,4 +1,5 @@
-// A ring whose members have more data than their maxmemory: what frees memory works at every level, through every member.
+// A ring whose members have more data than their maxmemory: what frees memory works at every level,
+// through every member.
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";

@@ -1,4 +1,7 @@
-/** Groups of collections follow members that join and leave: their votes go to others first, and nothing is lost unless an operator names it. */
+/**
+ * Groups of collections follow members that join and leave: their votes go to others first, and
+ * nothing is lost unless an operator names it.
+ */
 import { expect, it, onTestFinished } from "vitest";
 import { defineCell, defineMap } from "../../../src/collections/collections.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";

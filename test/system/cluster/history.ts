@@ -1,4 +1,5 @@
-// Clients that write while members come and go, and remember outside of the cluster what was answered.
+// Clients that write while members come and go, and remember outside of the cluster what was
+// answered.
 import { Redis } from "ioredis";
 import { expect, onTestFinished } from "vitest";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
@@ -72,7 +73,10 @@ export class Writer {
     await this.#done;
   }
 
-  /** Holds what a member itself has against the history: no acknowledged write is lost, and no value is there that nobody sent. */
+  /**
+   * Holds what a member itself has against the history: no acknowledged write is lost, and no value
+   * is there that nobody sent.
+   */
   async check(member: ClusterMember): Promise<void> {
     const [reply] = await member.sendAtOne(["MGET", ...this.#keys]);
     const values = decodeReply(reply!) as (string | null)[];

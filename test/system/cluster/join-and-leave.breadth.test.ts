@@ -1,4 +1,5 @@
-// Members join and leave a running cluster while clients use it: nobody gets an error, and nothing that was acknowledged is lost.
+// Members join and leave a running cluster while clients use it: nobody gets an error, and nothing
+// that was acknowledged is lost.
 import { afterEach, expect, it } from "vitest";
 import {
   type Cluster,
@@ -19,7 +20,9 @@ afterEach(() => {
   isOver = true;
 });
 
-/** Writes and reads its own keys at one member, one command after the other, until the test is over. */
+/**
+ * Writes and reads its own keys at one member, one command after the other, until the test is over.
+ */
 async function useMember(member: ClusterMember, name: string) {
   const client = await RawClient.connect({ host: HOST, port: member.port, noDelay: true });
   const written = new Map<string, string>();

@@ -1,4 +1,5 @@
-// A member that is killed while redis-benchmark writes at a quorum, and started again while it still does: once with its disk, once with nothing.
+// A member that is killed while redis-benchmark writes at a quorum, and started again while it
+// still does: once with its disk, once with nothing.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -12,7 +13,10 @@ const QUORUM = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_qu
 /** How long there is load before and after each event, in ms. */
 const LOADED_MS = 1500;
 
-/** Sets keys without a pause until the returned function is called, which resolves to how it ended: by itself only where a reply was an error. */
+/**
+ * Sets keys without a pause until the returned function is called, which resolves to how it ended:
+ * by itself only where a reply was an error.
+ */
 function load(program: string, { port }: ClusterMember): () => Promise<unknown> {
   const flags = ["-p", port, "-q", "-t", "set", "-d", 100, "-r", 100_000, "-n", 2_000_000_000];
   const child = spawn(program, flags.map(String), { stdio: ["ignore", "ignore", "pipe"] });

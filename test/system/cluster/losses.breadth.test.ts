@@ -1,5 +1,6 @@
-// What operators do where members are lost: what goes with them is named first. And members whose data nobody waits for, a datacenter that comes and goes,
-// and a new member that dies while it copies.
+// What operators do where members are lost: what goes with them is named first. And members whose
+// data nobody waits for, a datacenter that comes and goes, and a new member that dies while it
+// copies.
 import { expect, it } from "vitest";
 import { ClusterMember, freePorts, places, startCluster } from "../cluster-harness.ts";
 import { runRinglet } from "../harness.ts";
@@ -15,7 +16,8 @@ const KEYS = Array.from({ length: 2000 }, (_, i) => `key${i}`);
 const textOf = (key: string) => `${key} `.repeat(12);
 
 it("members are given up by name, a datacenter comes and goes, and a change says what it waits for", async () => {
-  // Two members in each of two racks, and one in the third: the first two racks share their keys alike.
+  // Two members in each of two racks, and one in the third: the first two racks share their keys
+  // alike.
   const cluster = await startCluster({ places: places(3, 2).slice(0, 5), flags: FLAGS });
   const [lost, first, alsoLost, second, third] = cluster.members as ClusterMember[] as [
     ...[ClusterMember, ClusterMember, ClusterMember, ClusterMember, ClusterMember],

@@ -1,5 +1,5 @@
-// What operators do with the members of a running cluster that keeps its data on disks: restarts in the middle of changes, plans, replacements, and what
-// is refused.
+// What operators do with the members of a running cluster that keeps its data on disks: restarts in
+// the middle of changes, plans, replacements, and what is refused.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join as inFolder } from "node:path";
@@ -82,7 +82,8 @@ it("members with disks restart in the middle of changes, move, are replaced, and
   await second.logs(/refused.*belongs to the cluster/i);
   await second.logs(/refused.*secret/i);
 
-  // Two members come as one change; one of them, and one that was there, restart while the data moves.
+  // Two members come as one change; one of them, and one that was there, restart while the data
+  // moves.
   const slow = ["--move-bytes-per-second", "16kb"];
   const [fourth, fifth] = [await joining("fourth", slow), await joining("fifth")];
   const adds = [`${HOST}:${fourth.peers}:r1`, `${HOST}:${fifth.peers}:r2`];
@@ -114,7 +115,8 @@ it("members with disks restart in the middle of changes, move, are replaced, and
   const all = [first, second, third, slowOne, fastOne];
   await areWhole(all);
 
-  // All of them stop at the same time, and know each other afterwards. One has moved to another address.
+  // All of them stop at the same time, and know each other afterwards. One has moved to another
+  // address.
   await Promise.all(all.map((member) => member.kill()));
   const [newPort] = (await freePorts(1)) as [number];
   const moved = memberOf({

@@ -1,4 +1,5 @@
-// What real members know of each other: who they are, where they are, and who does not answer, as operators see it.
+// What real members know of each other: who they are, where they are, and who does not answer, as
+// operators see it.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -202,7 +202,8 @@ describe("three members", () => {
     expect(later("ring_served_pages_total") - earlier("ring_served_pages_total")).toBeGreaterThan(
       0,
     );
-    // Two sessions, and more where both sides have dialled and one connection took the other's place.
+    // Two sessions, and more where both sides have dialled and one connection took the other's
+    // place.
     const opened = later("link_sessions_opened_total") - earlier("link_sessions_opened_total");
     expect(opened).toBeGreaterThanOrEqual(2);
     expect(later("link_accepts_total") + later("link_dials_total")).toBeGreaterThan(0);

@@ -1,4 +1,7 @@
-/** Members that are started as a Kubernetes StatefulSet starts its pods: the next one only when the one before it says that it is ready. */
+/**
+ * Members that are started as a Kubernetes StatefulSet starts its pods: the next one only when the
+ * one before it says that it is ready.
+ */
 import { expect, it, onTestFinished } from "vitest";
 import { ClusterMember, freePorts, type Place, places } from "../cluster-harness.ts";
 import { until } from "../until.ts";

@@ -1,4 +1,5 @@
-// A replica that stands still (SIGSTOP) while the others are written to, for the system tests and, longer, for the soak.
+// A replica that stands still (SIGSTOP) while the others are written to, for the system tests and,
+// longer, for the soak.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, type TestContext } from "vitest";
@@ -8,16 +9,18 @@ import { requireProgram } from "../programs.ts";
 const run = promisify(execFile);
 
 /**
- * By how much the others may grow: a link's queue (max-link-queue, 64 MiB), the commands that wait for the replica
- * (max-link-pending-requests, 1 M of about 48 B), twice that for what the process keeps of its garbage.
+ * By how much the others may grow: a link's queue (max-link-queue, 64 MiB), the commands that wait
+ * for the replica (max-link-pending-requests, 1 M of about 48 B), twice that for what the process
+ * keeps of its garbage.
  */
 const MOST_GROWTH_BYTES = 2 * (64 + 48) * 1024 * 1024;
 const KEYS = 20_000;
 
 /**
- * Pauses one of three replicas for `milliseconds`, while redis-benchmark loads another one at DC_QUORUM: no command may fail or
- * time out, memory must stay bounded, and the replica must be equal when it has gone on. `flags`: of all members;
- * `says`: what the one that is loaded must have logged meanwhile.
+ * Pauses one of three replicas for `milliseconds`, while redis-benchmark loads another one at
+ * DC_QUORUM: no command may fail or time out, memory must stay bounded, and the replica must be
+ * equal when it has gone on. `flags`: of all members; `says`: what the one that is loaded must have
+ * logged meanwhile.
  */
 export async function pauseReplica(
   context: TestContext,

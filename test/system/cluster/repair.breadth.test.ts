@@ -1,11 +1,15 @@
-// Replicas that have come to differ without anybody knowing: found and made equal by `ringlet repair`, and by themselves.
+// Replicas that have come to differ without anybody knowing: found and made equal by `ringlet
+// repair`, and by themselves.
 import { expect, it } from "vitest";
 import { type Cluster, type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 import { DnodeClient, request } from "../dnode/dnode-client.ts";
 import { runRinglet } from "../harness.ts";
 import { until } from "../until.ts";
 
-/** Writes to one member alone: a Dynomite node asks every rack by itself, so nobody passes on what it asks. */
+/**
+ * Writes to one member alone: a Dynomite node asks every rack by itself, so nobody passes on what
+ * it asks.
+ */
 async function writeAlone(member: ClusterMember, ...commands: string[][]): Promise<void> {
   const peer = await DnodeClient.connect(member.peerPort);
   peer.write(commands.map((command, id) => request(id + 1, command)).join(""));

@@ -1,4 +1,7 @@
-/** Scripts in a ring: at the owners of the keys that they are called with, whichever member a client asks. */
+/**
+ * Scripts in a ring: at the owners of the keys that they are called with, whichever member a client
+ * asks.
+ */
 import { Redis } from "ioredis";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";

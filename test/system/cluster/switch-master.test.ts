@@ -1,4 +1,5 @@
-// SENTINEL names another master only together with +switch-master, which clients such as Jedis need.
+// SENTINEL names another master only together with +switch-master, which clients such as Jedis
+// need.
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";

@@ -1,7 +1,8 @@
 /**
- * Values of every size on every way between members: within a rack (to their owner, or kept here), to another rack, to another
- * datacenter; over links with and without encryption; in the members' own tables, and in servers behind them. With
- * RINGLET_ALL_VALUES=1, as in `.ci/run --full`, all combinations run and the longest value too, without it some.
+ * Values of every size on every way between members: within a rack (to their owner, or kept here),
+ * to another rack, to another datacenter; over links with and without encryption; in the members'
+ * own tables, and in servers behind them. With RINGLET_ALL_VALUES=1, as in `.ci/run --full`, all
+ * combinations run and the longest value too, without it some.
  */
 import { createHash, generateKeyPairSync } from "node:crypto";
 import { writeFileSync } from "node:fs";
@@ -81,7 +82,8 @@ async function startMembers(context: TestContext, store: Store, security: Securi
     } else lines.push("data_store: embedded");
     writeFileSync(path, `${lines.join("\n  ")}\n`);
     const levels = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];
-    // A busy machine moves so much more slowly than a second takes, and a node that it keeps from running is not gone.
+    // A busy machine moves so much more slowly than a second takes, and a node that it keeps from
+    // running is not gone.
     const patience = ["--request-timeout-ms", "60000", "--link-timeout-ms", "60000"];
     flags.push(["--conf-file", path, ...securityFlags.flags(index), ...levels, ...patience]);
   }

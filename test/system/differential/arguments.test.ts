@@ -5,7 +5,10 @@ import { TestNode } from "../../unit/doors/resp/node-under-test.ts";
 import { type Decoded, decodeReply } from "../../unit/store/decode-reply.ts";
 import { REDIS_IS_MISSING, RedisServer, redisServerPath } from "./redis-server.ts";
 
-/** What differs on purpose: Redis 7.2 says more than 7.0 (`""` in MIGRATE), or Redis lists as one of many what is said once. */
+/**
+ * What differs on purpose: Redis 7.2 says more than 7.0 (`""` in MIGRATE), or Redis lists as one of
+ * many what is said once.
+ */
 const OTHERWISE: ReadonlySet<string> = new Set([
   ...[
     "bitop",

@@ -71,7 +71,10 @@ function operations(random: RandomSource, kinds: readonly string[]): Argument[] 
   return words;
 }
 
-/** Not so near to -2^63 that redis-server takes it for a large number when it saturates a field: an overflow of its own. */
+/**
+ * Not so near to -2^63 that redis-server takes it for a large number when it saturates a field: an
+ * overflow of its own.
+ */
 function anyFieldValue(random: RandomSource): string {
   const value = anyInteger(random);
   return value.startsWith("-922337203685477580") ? "-4611686018427387904" : value;

@@ -6,7 +6,10 @@ import type { RandomSource } from "../../unit/store/random-source.ts";
 /** Makes one command after the other, wrong ones among them. `now`: ms since the epoch. */
 export type CommandSource = (random: RandomSource, now: number) => Argument[];
 
-/** The keys that commands are about, so few that they meet; the last one holds a hash at the beginning. */
+/**
+ * The keys that commands are about, so few that they meet; the last one holds a hash at the
+ * beginning.
+ */
 export const KEYS = ["a", "b", "c", "d", "{h}"] as const;
 export const HASH_KEY = KEYS[4];
 

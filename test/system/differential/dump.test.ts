@@ -1,4 +1,7 @@
-/** Values go from redis-server to a node by DUMP and RESTORE, and back: what keys hold must be the same, in whatever encoding the server has them. */
+/**
+ * Values go from redis-server to a node by DUMP and RESTORE, and back: what keys hold must be the
+ * same, in whatever encoding the server has them.
+ */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { redisValues } from "../../../src/store/rdb/redis-values.ts";
 import { SEED } from "../../seed.ts";

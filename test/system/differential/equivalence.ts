@@ -1,6 +1,6 @@
 /**
- * When two replies to a command say the same, although they are not equal: where the order is nobody's promise, where chance
- * decides, or where the clock or the memory of a server shows.
+ * When two replies to a command say the same, although they are not equal: where the order is
+ * nobody's promise, where chance decides, or where the clock or the memory of a server shows.
  */
 import { MAX_EXPIRY_MS } from "../../../src/store/commands/parse.ts";
 import { type Decoded, decodeReply } from "../../unit/store/decode-reply.ts";
@@ -78,7 +78,10 @@ const RULES: Readonly<Record<string, Rule>> = {
   pexpiretime: (a, b) => isNear(a, b, 60_000),
 };
 
-/** Before 7.2, Redis writes all 17 digits of a score. The last digits of a distance depend on the sines of the platform. */
+/**
+ * Before 7.2, Redis writes all 17 digits of a score. The last digits of a distance depend on the
+ * sines of the platform.
+ */
 function hasSameNumbers(a: Decoded, b: Decoded): boolean {
   if (Array.isArray(a) && Array.isArray(b)) {
     return a.length === b.length && a.every((one, i) => hasSameNumbers(one, b[i]!));
@@ -99,7 +102,10 @@ function withScore(pair: Decoded): Decoded {
 
 const isEqual = (a: unknown, b: unknown) => JSON.stringify(a) === JSON.stringify(b);
 
-/** What XINFO tells but for times, for what releases of Redis work out in different ways, and for the size of a tree that only Redis has. */
+/**
+ * What XINFO tells but for times, for what releases of Redis work out in different ways, and for
+ * the size of a tree that only Redis has.
+ */
 function withoutTimes(value: Decoded): Decoded {
   if (!Array.isArray(value)) return Number(value) > 1e12 ? "time" : value;
   const isLeftOut = (name: unknown) => OF_REDIS.includes(String(name));
@@ -140,7 +146,10 @@ function isInside(cursor: Argument | undefined): boolean {
   return /[1-9]/.test(String(cursor));
 }
 
-/** Whether two calls of a scan have told the same; where one of them has not told all, they need not. */
+/**
+ * Whether two calls of a scan have told the same; where one of them has not told all, they need
+ * not.
+ */
 function isSameScan(
   a: Decoded,
   b: Decoded,
@@ -164,7 +173,10 @@ function areNear(tolerance: number, most: () => number): Rule {
     list(a).every((time, i) => isNear(time, list(b)[i]!, tolerance, most()));
 }
 
-/** Whether two times are the same but for the clocks; both may be beyond `most`, the latest that a field can have. */
+/**
+ * Whether two times are the same but for the clocks; both may be beyond `most`, the latest that a
+ * field can have.
+ */
 function isNear(a: Decoded, b: Decoded, tolerance: number, most = Number.MAX_VALUE): boolean {
   const [one, other] = [Number(a), Number(b)];
   if (one < 0 || other < 0) return one === other;
@@ -173,6 +185,9 @@ function isNear(a: Decoded, b: Decoded, tolerance: number, most = Number.MAX_VAL
   return difference <= (isLate ? tolerance * LATE_TOLERANCE : tolerance);
 }
 
-/** Entries hold times behind the year 287,000 up to 132 s early or late (src/store/far-expiry.ts). A tolerance is a minute, in the unit of the times. */
+/**
+ * Entries hold times behind the year 287,000 up to 132 s early or late (src/store/far-expiry.ts). A
+ * tolerance is a minute, in the unit of the times.
+ */
 const LATE_MINUTES = (2 ** 53 + 2 ** 42) / 60_000;
 const LATE_TOLERANCE = 1 + 132 / 60;

@@ -4,13 +4,14 @@ import { anyCase, anyInteger, type CommandSource, fromFamily } from "./command-s
 
 const keyOf = (random: RandomSource): string => random.pick(["a", "a", "a", "b", "b", "c", "{h}"]);
 
-// ---- Places -----------------------------------------------------------------------------------------------------------
+// ---- Places
+// -----------------------------------------------------------------------------------------------------------
 
 const anyMember = (random: RandomSource): string => `m:${random.below(60)}`;
 
 /**
- * A place and a member for it. No two members are equally far from anywhere, since their order would be nobody's promise: those at edges
- * that mirror each other have the same name.
+ * A place and a member for it. No two members are equally far from anywhere, since their order
+ * would be nobody's promise: those at edges that mirror each other have the same name.
  */
 function anyPlacedMember(random: RandomSource): string[] {
   const place = anyPlace(random);
@@ -126,7 +127,8 @@ export const placeCommand: CommandSource = fromFamily({
   zrange: (random) => [random.pick(["b", "c"]), "0", "-1", "withscores"],
 });
 
-// ---- HyperLogLogs -----------------------------------------------------------------------------------------------------
+// ---- HyperLogLogs
+// -----------------------------------------------------------------------------------------------------
 
 /** Few, or so many that the string becomes dense. */
 function elements(random: RandomSource): string[] {

@@ -1,4 +1,7 @@
-/** Events of keys in Redis's channels, beside redis-server: each command tells of the same, on a node that is alone and in a strict database. */
+/**
+ * Events of keys in Redis's channels, beside redis-server: each command tells of the same, on a
+ * node that is alone and in a strict database.
+ */
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-any-node.ts";

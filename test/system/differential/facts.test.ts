@@ -37,7 +37,9 @@ describe.skipIf(redisServerPath === undefined)(
   },
 );
 
-/** What Redis 7.2 has changed, where an older one is installed: ZRANK and ZREVRANK take WITHSCORE. */
+/**
+ * What Redis 7.2 has changed, where an older one is installed: ZRANK and ZREVRANK take WITHSCORE.
+ */
 const SINCE_7_2: Readonly<Record<string, object>> = {
   zrank: { arity: -3 },
   zrevrank: { arity: -3 },
@@ -62,7 +64,10 @@ function factsOf(command: Command): object {
   return { name, arity, flags: toldFlags(command).sort(), first, last, step, group, since };
 }
 
-/** What a command does with its first key, by which tickets go. Those below say it in another way, with the same effect. */
+/**
+ * What a command does with its first key, by which tickets go. Those below say it in another way,
+ * with the same effect.
+ */
 const FLAGS_OTHERWISE: ReadonlySet<string> = new Set([
   // They return entries, so a ticket must let its client read them, too. Redis asks for less.
   ...["xautoclaim", "xclaim", "xreadgroup"],

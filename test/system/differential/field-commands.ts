@@ -1,8 +1,13 @@
-/** Random commands about fields of hashes that expire: only at times that are far away, or have passed. */
+/**
+ * Random commands about fields of hashes that expire: only at times that are far away, or have
+ * passed.
+ */
 import type { RandomSource } from "../../unit/store/random-source.ts";
 import { anyCase, type CommandSource, fromFamily } from "./command-source.ts";
 
-/** How far away a time is, in seconds: none is met twice, since the clocks of the two sides differ. */
+/**
+ * How far away a time is, in seconds: none is met twice, since the clocks of the two sides differ.
+ */
 const far = (random: RandomSource) => 100_000 + random.below(1_000_000);
 /** Numbers that are no times, or special ones. */
 const TIMES = ["0", "-1", "x", "", "1.5", "9223372036854775807", "9223372036854776", "-0"];

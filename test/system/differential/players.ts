@@ -1,4 +1,7 @@
-/** Several clients of a server that do what a script says, so that two servers can be compared: what each client hears, with the step. */
+/**
+ * Several clients of a server that do what a script says, so that two servers can be compared: what
+ * each client hears, with the step.
+ */
 import type { NetConnectOpts } from "node:net";
 import { expect } from "vitest";
 import { startNode } from "../harness.ts";
@@ -33,8 +36,9 @@ export class Players {
   }
 
   /**
-   * Plays a script on both, and compares. Each line is a step of the client whose letter stands first. "a?": the command has to wait. "a!": a reply,
-   * or a message, that must come now; "a!3": so many. "a:3": the command has so many replies. Behind any other command its reply is read.
+   * Plays a script on both, and compares. Each line is a step of the client whose letter stands
+   * first. "a?": the command has to wait. "a!": a reply, or a message, that must come now; "a!3":
+   * so many. "a:3": the command has so many replies. Behind any other command its reply is read.
    */
   async compare(script: string): Promise<void> {
     const [ours, theirs] = await Promise.all([

@@ -1,4 +1,7 @@
-/** A client of any Redis-compatible server that returns replies as they came, one character per byte. */
+/**
+ * A client of any Redis-compatible server that returns replies as they came, one character per
+ * byte.
+ */
 import { once } from "node:events";
 import { createConnection, type NetConnectOpts, type Socket } from "node:net";
 import { HalfReply, readReply } from "../../unit/store/decode-reply.ts";
@@ -42,7 +45,8 @@ export class RawClient {
   async receive(count: number): Promise<string[]> {
     const replies: string[] = [];
     let at = 0;
-    // How much there must be before it is looked at again: a long reply is not read anew with each of its pieces.
+    // How much there must be before it is looked at again: a long reply is not read anew with each
+    // of its pieces.
     let enough = 0;
     while (replies.length < count) {
       const end = this.#received.length < enough ? enough : replyEnd(this.#received, at);
@@ -66,7 +70,10 @@ export class RawClient {
   }
 }
 
-/** Where the reply at `start` ends; while a part of it is missing, a place behind the text that it at least reaches. */
+/**
+ * Where the reply at `start` ends; while a part of it is missing, a place behind the text that it
+ * at least reaches.
+ */
 function replyEnd(text: string, start: number): number {
   try {
     return readReply(text, start).end;

@@ -11,7 +11,10 @@ const SCRIPTS = readFileSync(file, "utf8")
   .split("\n")
   .filter((line) => line !== "" && !line.startsWith("--"));
 
-/** Commands around scripts: numbers of keys, SCRIPT, read-only scripts, first lines, transactions, functions. */
+/**
+ * Commands around scripts: numbers of keys, SCRIPT, read-only scripts, first lines, transactions,
+ * functions.
+ */
 const COMMANDS: readonly (readonly string[])[] = [
   ["EVAL", "return 1"],
   ["EVAL", "return 1", "x"],

@@ -1,4 +1,5 @@
-// What the commands of the session answer, beside redis-server: the same bytes for the same commands, in RESP 2 and in RESP 3.
+// What the commands of the session answer, beside redis-server: the same bytes for the same
+// commands, in RESP 2 and in RESP 3.
 import type { NetConnectOpts } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type RunningNode, startNode } from "../harness.ts";
@@ -19,7 +20,10 @@ afterAll(async () => {
   await redis?.stop();
 });
 
-/** Scripts, each for a connection of its own; "→" separates commands, spaces arguments, and '' is an empty one. */
+/**
+ * Scripts, each for a connection of its own; "→" separates commands, spaces arguments, and '' is an
+ * empty one.
+ */
 const SCRIPTS = String.raw`
 select 0 → select 15 → select 16 → select -1 → select abc → select 99999999999 → select → select 1 2
 hello 4 → hello abc → hello 3 foo → hello 3 auth a → hello 3 setname → hello 2 auth a b → hello 3 auth a b
@@ -104,7 +108,10 @@ describe.each([2, 3] as const)("in RESP %i", (protocol) => {
   });
 });
 
-/** The replies of a server to commands, one after the other; the last is "closed" when it has closed the connection. */
+/**
+ * The replies of a server to commands, one after the other; the last is "closed" when it has closed
+ * the connection.
+ */
 async function answers(
   server: NetConnectOpts,
   protocol: 2 | 3,

@@ -3,7 +3,10 @@ import type { RandomSource } from "../../unit/store/random-source.ts";
 import { anyElement, keyOf, OTHERS, several } from "./collection-commands.ts";
 import { anyCase, anyInteger, type CommandSource, fromFamily } from "./command-source.ts";
 
-/** Redis reads ids as texts of C, which end at a 0, and may have a sign: such ones are not tried. Small ids, so that many are there already, and never one that the clock makes. */
+/**
+ * Redis reads ids as texts of C, which end at a 0, and may have a sign: such ones are not tried.
+ * Small ids, so that many are there already, and never one that the clock makes.
+ */
 function streamId(random: RandomSource): string {
   if (random.chance(0.04)) {
     return random.pick([
@@ -112,7 +115,10 @@ const xreadgroup = (random: RandomSource) => {
   ];
 };
 
-/** Redis 7.0 makes a consumer only when it gets something, later releases whenever it asks: so all of them are made at once. */
+/**
+ * Redis 7.0 makes a consumer only when it gets something, later releases whenever it asks: so all
+ * of them are made at once.
+ */
 export const streamGroupCommand: CommandSource = (random, now) => {
   const { next } = runOf(random);
   const command = next.shift() ?? anyGroupCommand(random, now);

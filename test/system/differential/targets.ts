@@ -6,7 +6,10 @@ import { type Argument, Harness, type HarnessOptions } from "../../unit/store/ha
 import { HASH_KEY, KEYS } from "./command-source.ts";
 import type { RawClient } from "./raw-client.ts";
 
-/** A key's value (undefined: none; of a hash, its fields in order), and when it expires, in ms since the epoch, 0 for never. */
+/**
+ * A key's value (undefined: none; of a hash, its fields in order), and when it expires, in ms since
+ * the epoch, 0 for never.
+ */
 export interface KeyState {
   readonly value: string | undefined;
   readonly expiry: number;
@@ -59,7 +62,10 @@ export class SocketTarget implements Target {
   }
 }
 
-/** Several servers that should be as one, but for how each represents a value: each gets a few commands, then the next one. */
+/**
+ * Several servers that should be as one, but for how each represents a value: each gets a few
+ * commands, then the next one.
+ */
 export class SharedTarget extends SocketTarget {
   readonly #clients: readonly RawClient[];
   #next = 0;

@@ -1,4 +1,7 @@
-/** Commands that Valkey 9.1 answers otherwise than Redis 7, as which a node answers them: they are compared with redis-server alone. */
+/**
+ * Commands that Valkey 9.1 answers otherwise than Redis 7, as which a node answers them: they are
+ * compared with redis-server alone.
+ */
 import type { Argument } from "../../unit/store/harness.ts";
 
 /** Numbers that only strtod() of C reads, and cursors that only strtoul() does. */

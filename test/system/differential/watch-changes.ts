@@ -1,4 +1,7 @@
-/** What becomes of keys while "k" and "there" are watched, of which the second one exists; ";" separates commands. */
+/**
+ * What becomes of keys while "k" and "there" are watched, of which the second one exists; ";"
+ * separates commands.
+ */
 export const WATCH_CHANGES = [
   "set k 1 ; del k",
   "set k 1 ; unlink k",

@@ -1,6 +1,6 @@
 /**
- * A node that speaks dnode, written from the description of a driver for it, with nothing of the sources: it asks others, says by heartbeats
- * that it lives, and answers what it is asked.
+ * A node that speaks dnode, written from the description of a driver for it, with nothing of the
+ * sources: it asks others, says by heartbeats that it lives, and answers what it is asked.
  */
 import { once } from "node:events";
 import { createConnection, createServer, type Server, type Socket } from "node:net";

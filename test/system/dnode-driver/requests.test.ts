@@ -1,4 +1,5 @@
-// What a node answers that is asked over dnode by a peer which was written from the description of its driver alone.
+// What a node answers that is asked over dnode by a peer which was written from the description of
+// its driver alone.
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { type Cluster, type ClusterMember, places, startCluster } from "../cluster-harness.ts";

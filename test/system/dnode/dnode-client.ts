@@ -1,4 +1,7 @@
-/** The dialling side of a Dynomite node, as far as a test needs it: frames of framing version 1 over TCP, written from its description. */
+/**
+ * The dialling side of a Dynomite node, as far as a test needs it: frames of framing version 1 over
+ * TCP, written from its description.
+ */
 import { once } from "node:events";
 import { createConnection, type Socket } from "node:net";
 import { readReply } from "../../unit/store/decode-reply.ts";
@@ -36,7 +39,10 @@ export class DnodeClient {
   readonly #socket: Socket;
   readonly #decrypt: Decrypt;
   #received = "";
-  /** How long #received must be before it is looked at again: a long frame is not read anew with each of its pieces. */
+  /**
+   * How long #received must be before it is looked at again: a long frame is not read anew with
+   * each of its pieces.
+   */
   #enough = 0;
   #wake = (): void => {};
 
@@ -122,8 +128,8 @@ export class DnodeClient {
 const HEADER = /^ {3}\$2014\$ (\d+) (\d+) (\d+) 1 ([01]) \*1 d \*(\d+)\r\n/;
 
 /**
- * The frame that a text begins with, and where it ends. While a part of it is missing there is no frame, and it does not end before
- * `end`. Throws for anything that a node must not send.
+ * The frame that a text begins with, and where it ends. While a part of it is missing there is no
+ * frame, and it does not end before `end`. Throws for anything that a node must not send.
  */
 function readAnswer(
   text: string,

@@ -1,4 +1,5 @@
-// secure_server_option: Dynomite nodes that encrypt what they dial, and members of our kind that share their key.
+// secure_server_option: Dynomite nodes that encrypt what they dial, and members of our kind that
+// share their key.
 import { generateKeyPairSync } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

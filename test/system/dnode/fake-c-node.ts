@@ -1,6 +1,7 @@
 /**
- * A Dynomite node as its peers see it: the accepting side of framing version 1, with a table in the place of its Redis server.
- * Written from its description: what would close the connection there does so here, and what would kill the process is noted.
+ * A Dynomite node as its peers see it: the accepting side of framing version 1, with a table in the
+ * place of its Redis server. Written from its description: what would close the connection there
+ * does so here, and what would kill the process is noted.
  */
 import { createServer, type Server, type Socket } from "node:net";
 import { onTestFinished } from "vitest";
@@ -26,7 +27,10 @@ export class FakeCNode {
   /** Requests, without the PINGs. */
   readonly received: Received[] = [];
   pings = 0;
-  /** Questions of diallers that do not know yet who is there: PING without encryption, with the id 0. */
+  /**
+   * Questions of diallers that do not know yet who is there: PING without encryption, with the id
+   * 0.
+   */
   probes = 0;
   /** Texts of gossip. */
   readonly gossip: string[] = [];
@@ -179,7 +183,10 @@ export class FakeCNode {
     return `:${value}\r\n`;
   }
 
-  /** A script that sets a string or field where it is what it was seen to be: "v" and the value, or "n". */
+  /**
+   * A script that sets a string or field where it is what it was seen to be: "v" and the value, or
+   * "n".
+   */
   #repair([
     ,
     script = "",

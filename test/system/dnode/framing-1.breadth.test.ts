@@ -1,4 +1,5 @@
-// A ring whose links speak version 1 alone: every other member is a Dynomite node to each, and clients notice nothing of it.
+// A ring whose links speak version 1 alone: every other member is a Dynomite node to each, and
+// clients notice nothing of it.
 import { describe, expect, it } from "vitest";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 import { until } from "../until.ts";
@@ -105,7 +106,8 @@ describe("a node and two of Dynomite", () => {
     }
     const gets = ["k0", "k1", "k2", "k3"].map((key) => ["GET", key]);
     expect(await one.send(...gets)).toEqual([bulk("v"), bulk("newer"), "$-1\r\n", bulk("v")]);
-    // One of them is silent for a while, and answers what came later: its requests have failed, and the others decide.
+    // One of them is silent for a while, and answers what came later: its requests have failed, and
+    // the others decide.
     theirs[0]!.instead = ([name, key]) => (name === "GET" && key === "k0" ? "nothing" : "+OK\r\n");
     expect(await one.send(["GET", "k0"], ["SET", "k9", "x"])).toEqual([bulk("v"), "+OK\r\n"]);
     expect(theirs.map(({ refused, deaths }) => [refused, deaths])).toEqual([

@@ -162,7 +162,8 @@ describe("a node that gossips with Dynomite nodes", () => {
     expect(await count(one, "gossip_refused")).toBe(none.length);
     expect(await stateOf(one)).toBe("State: JOINING\n");
     const inVain = [
-      // A node that is no member, this node elsewhere, and a member that is reached; one of the future.
+      // A node that is no member, this node elsewhere, and a member that is reached; one of the
+      // future.
       `dcx$rackx$5,${now()},4,127.0.0.9`,
       `${await tokenOf(one, one)},${now()},8,127.0.0.9`,
       `${theirs},${now()},4,127.0.0.9`,

@@ -1,4 +1,5 @@
-// A Dynomite node dials a real one: what it asks is run as Dynomite would run it, and whatever it sends does no harm.
+// A Dynomite node dials a real one: what it asks is run as Dynomite would run it, and whatever it
+// sends does no harm.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Cluster, type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 import { until } from "../until.ts";

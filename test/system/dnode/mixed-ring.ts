@@ -9,8 +9,8 @@ export interface MixedRing {
 }
 
 /**
- * Replaces the members from `from` on; resolves when those that are left serve clients with them. `pem`: the key that they have, and
- * that all connections are encrypted for.
+ * Replaces the members from `from` on; resolves when those that are left serve clients with them.
+ * `pem`: the key that they have, and that all connections are encrypted for.
  */
 export async function replacedByC(
   cluster: Cluster,

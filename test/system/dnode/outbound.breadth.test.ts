@@ -1,4 +1,5 @@
-// Members that turn out to be Dynomite nodes are replicas: they get the commands of this ring's clients, and count in quorums.
+// Members that turn out to be Dynomite nodes are replicas: they get the commands of this ring's
+// clients, and count in quorums.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -17,7 +18,10 @@ import { argsOf, replacedByC, sees } from "./mixed-ring.ts";
 
 const QUORUM = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];
 
-/** A cluster in which the members from `from` on are replaced by Dynomite nodes, seen by those that are left. */
+/**
+ * A cluster in which the members from `from` on are replaced by Dynomite nodes, seen by those that
+ * are left.
+ */
 async function mixed(
   all: readonly Place[],
   from: number,
@@ -70,7 +74,8 @@ describe("two nodes and one of Dynomite", () => {
     await two.kill();
     expect(await one.send(["SET", "k", "v"], ["GET", "k"])).toEqual(["+OK\r\n", "$1\r\nv\r\n"]);
     expect(c.strings.get("k")).toBe("v");
-    // Two that do not agree: the coordinator's own reply, as in Dynomite, and at the safe level an error.
+    // Two that do not agree: the coordinator's own reply, as in Dynomite, and at the safe level an
+    // error.
     c.strings.set("k", "other");
     expect(await one.send(["GET", "k"])).toEqual(["$1\r\nv\r\n"]);
     expect(

@@ -1,4 +1,5 @@
-// Every recorded connection of Dynomite nodes, played to a live node: the same bytes in, the same answers out.
+// Every recorded connection of Dynomite nodes, played to a live node: the same bytes in, the same
+// answers out.
 import { constants, createPublicKey, generateKeyPairSync, publicEncrypt } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -59,7 +60,10 @@ const PUT_THERE: Readonly<Record<string, readonly (readonly [string, string])[]>
 };
 /** The answer while the scenario had stopped the server. */
 const STOPPED = "-ERR Storage: Datastore refused connection\r\n";
-/** Commands of types that the embedded store does not have, and scripts, which are refused with the reason. */
+/**
+ * Commands of types that the embedded store does not have, and scripts, which are refused with the
+ * reason.
+ */
 const MISSING =
   /^\*\d+\r\n\$\d+\r\n([lrszLRSZ](?:push|pop|range|add|card|members|rem|score|ismember|len|inter|union|diff|index|trim|set)|sort|eval)/i;
 
@@ -77,7 +81,10 @@ async function start(...lines: string[]): Promise<ClusterMember> {
   return cluster.members[0]!;
 }
 
-/** Commands with the answers that were recorded, and those of a live node, where they can be compared. */
+/**
+ * Commands with the answers that were recorded, and those of a live node, where they can be
+ * compared.
+ */
 async function play(
   node: ClusterMember,
   file: string,

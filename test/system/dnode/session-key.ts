@@ -1,4 +1,7 @@
-/** The session key of a connection that a Dynomite node encrypts, written from its description: RSA-OAEP, and AES-128-CBC in chunks. */
+/**
+ * The session key of a connection that a Dynomite node encrypts, written from its description:
+ * RSA-OAEP, and AES-128-CBC in chunks.
+ */
 import {
   constants,
   createCipheriv,
@@ -22,8 +25,8 @@ export class SessionKey {
   readonly #iv: Buffer;
 
   /**
-   * `pem`: the key that the nodes share; `mbufBytes`: the buffers that chunks are made of, or "whole" for a cipher that knows of none, and has the
-   * second half of the key as its iv.
+   * `pem`: the key that the nodes share; `mbufBytes`: the buffers that chunks are made of, or
+   * "whole" for a cipher that knows of none, and has the second half of the key as its iv.
    */
   constructor(pem: string, mbufBytes: number | "whole" = 16_384, bytes = randomBytes(32)) {
     this.#bytes = bytes;

@@ -1,4 +1,5 @@
-// What the clients of a node see that takes the place of one of Dynomite while its neighbours go on.
+// What the clients of a node see that takes the place of one of Dynomite while its neighbours go
+// on.
 import { expect, it } from "vitest";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 import { replacedByC } from "./mixed-ring.ts";

@@ -1,4 +1,5 @@
-// Programs that know the format of the entropy channel and none of our code, and nodes, in both roles.
+// Programs that know the format of the entropy channel and none of our code, and nodes, in both
+// roles.
 
 import { describe, expect, it, onTestFinished } from "vitest";
 import {

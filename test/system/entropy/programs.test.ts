@@ -27,7 +27,10 @@ async function keeper(options: Partial<ReceiveSnapshotsOptions> = {}) {
   return { texts, to: receiver.address };
 }
 
-/** What a sender with this key writes of 29 bytes, with a header of 8 and a buffer of 16: made with the openssl command. */
+/**
+ * What a sender with this key writes of 29 bytes, with a header of 8 and a buffer of 16: made with
+ * the openssl command.
+ */
 const GOLDEN = Buffer.from(
   `6464000100000001000000080000001000000020 0000001d00000001
    00000020 4ed3088d957f0ee87e8b082577036a4baa128c941645e2c4e6bf5e3c2ff82259

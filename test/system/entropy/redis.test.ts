@@ -1,4 +1,5 @@
-// Snapshots of nodes with a Redis server behind them, which keeps the data: alone, in a ring, and beside nodes that keep it themselves.
+// Snapshots of nodes with a Redis server behind them, which keeps the data: alone, in a ring, and
+// beside nodes that keep it themselves.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

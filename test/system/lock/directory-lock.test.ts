@@ -29,7 +29,10 @@ async function startCandidate(TMPDIR: string) {
   return { child, lock };
 }
 
-/** Four processes with different TMPDIRs race for directories whose owner was killed. Returns their answers. */
+/**
+ * Four processes with different TMPDIRs race for directories whose owner was killed. Returns their
+ * answers.
+ */
 async function race(kind: "real" | "control", nameBytes: number): Promise<string[][]> {
   const root = dirname(await newDirectory());
   const directories = Array.from({ length: 12 }, (_, i) =>

@@ -1,4 +1,7 @@
-/** A node before a real memcached, from a configuration file of Dynomite: what clients get is what memcached itself answers. */
+/**
+ * A node before a real memcached, from a configuration file of Dynomite: what clients get is what
+ * memcached itself answers.
+ */
 
 import { once } from "node:events";
 import { createServer } from "node:net";

@@ -1,7 +1,8 @@
 /**
- * The memcached door against memcached: the same thousands of commands, the same answers. Not compared: numbers of versions (they
- * are put into both sides' commands as each has said them), seconds that have passed, and the spaces that memcached leaves behind a
- * number which it has counted down to fewer digits.
+ * The memcached door against memcached: the same thousands of commands, the same answers. Not
+ * compared: numbers of versions (they are put into both sides' commands as each has said them),
+ * seconds that have passed, and the spaces that memcached leaves behind a number which it has
+ * counted down to fewer digits.
  */
 import { expect, it } from "vitest";
 import { Random } from "../../fuzz/random.ts";

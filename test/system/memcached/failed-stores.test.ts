@@ -1,4 +1,7 @@
-/** What a value leaves behind for which there is no room, beside memcached; and clients of the binary protocol, which are told at once. */
+/**
+ * What a value leaves behind for which there is no room, beside memcached; and clients of the
+ * binary protocol, which are told at once.
+ */
 import { once } from "node:events";
 import { connect } from "node:net";
 import { describe, expect, it, type TestContext } from "vitest";
@@ -72,7 +75,10 @@ it("so does a value for which there is no memory", async () => {
   expect(await client.ask("get a b c\r\n")).toBe("VALUE b 0 3\r\nold\r\nEND\r\n");
 });
 
-/** A request of the binary protocol, as clients begin: an opcode, a key, and the number that its answer brings back. */
+/**
+ * A request of the binary protocol, as clients begin: an opcode, a key, and the number that its
+ * answer brings back.
+ */
 function binaryRequest(opcode: number, key: string, opaque: number): Buffer {
   const header = Buffer.alloc(24);
   header[0] = 0x80;

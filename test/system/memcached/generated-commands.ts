@@ -7,7 +7,10 @@ const NUMBERS = ["n1", "n2"];
 /** A version that no item comes to have. */
 const NO_VERSION = "7777777777";
 
-/** A command; "{cas:key}" in it stands for the version of a key. `suffix` ends the names of all keys. */
+/**
+ * A command; "{cas:key}" in it stands for the version of a key. `suffix` ends the names of all
+ * keys.
+ */
 export function generateCommand(random: Random, suffix = ""): string {
   const word = random.pick(WORDS) + suffix;
   const number = random.pick(NUMBERS) + suffix;
@@ -138,8 +141,8 @@ export async function runCommand(client: LineClient, command: string): Promise<s
 }
 
 /**
- * An answer without the spaces that memcached may leave behind a number which it has counted down to fewer digits: it does where
- * nobody else looks at the item just then.
+ * An answer without the spaces that memcached may leave behind a number which it has counted down
+ * to fewer digits: it does where nobody else looks at the item just then.
  */
 export function withoutPadding(answer: string): string {
   return answer

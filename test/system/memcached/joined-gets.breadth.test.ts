@@ -1,4 +1,7 @@
-/** Gets that stand side by side go to memcached as one: what the server sees of it, and that no client does. */
+/**
+ * Gets that stand side by side go to memcached as one: what the server sees of it, and that no
+ * client does.
+ */
 import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 import { expect, it, onTestFinished } from "vitest";

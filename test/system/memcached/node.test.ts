@@ -1,4 +1,7 @@
-/** The memcached door of the program: a client that others wrote, the flag and the key that open it, what it refuses, its end. */
+/**
+ * The memcached door of the program: a client that others wrote, the flag and the key that open it,
+ * what it refuses, its end.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

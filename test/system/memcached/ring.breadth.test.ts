@@ -1,4 +1,7 @@
-/** Memcached clients of a ring: any node answers for all, flags and all, whoever owns the key; what one writes, the others hold. */
+/**
+ * Memcached clients of a ring: any node answers for all, flags and all, whoever owns the key; what
+ * one writes, the others hold.
+ */
 import { expect, it } from "vitest";
 import { freePorts, places, startCluster } from "../cluster-harness.ts";
 import { LineClient } from "./servers.ts";

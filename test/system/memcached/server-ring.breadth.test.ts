@@ -1,4 +1,7 @@
-/** A ring whose nodes each have a real memcached behind them: any node answers for all, and what one writes, the servers hold. */
+/**
+ * A ring whose nodes each have a real memcached behind them: any node answers for all, and what one
+ * writes, the servers hold.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
@@ -123,7 +126,8 @@ it.for([
     expect(await at(2).ask("decr n 25\r\nincr key:1 1\r\nincr none 1\r\n")).toBe(
       "9\r\nCLIENT_ERROR cannot increment or decrement non-numeric value\r\nNOT_FOUND\r\n",
     );
-    // memcached keeps the length of 34 unless it is using the item just then. All must get what the first server made of it.
+    // memcached keeps the length of 34 unless it is using the item just then. All must get what the
+    // first server made of it.
     const shortened = await equal(servers, ["n"]);
     expect(withoutPadding(shortened)).toBe("VALUE n 7 1\r\n9\r\nEND\r\n");
     expect(await at(0).ask("touch n 100\r\ntouch none 1\r\n")).toBe("TOUCHED\r\nNOT_FOUND\r\n");

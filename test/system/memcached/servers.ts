@@ -52,7 +52,10 @@ export class LineClient {
     this.#socket.write(Buffer.from(text, "latin1"));
   }
 
-  /** Sends requests and takes what comes back, up to the answer to the "mn" that is sent behind them. */
+  /**
+   * Sends requests and takes what comes back, up to the answer to the "mn" that is sent behind
+   * them.
+   */
   async ask(text: string): Promise<string> {
     this.write(`${text}mn\r\n`);
     const answer = await this.until((got) => got.endsWith("MN\r\n"));

@@ -1,4 +1,6 @@
-/** What members of a strict cluster tell their clients of keys that change, and of keys that expire. */
+/**
+ * What members of a strict cluster tell their clients of keys that change, and of keys that expire.
+ */
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { startNodes } from "./targets.ts";

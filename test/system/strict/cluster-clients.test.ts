@@ -1,5 +1,6 @@
-// Clients that know several members, as others wrote them: they find the leader of strict databases, and the next one when it is killed. Clients
-// that know one address are never sent elsewhere.
+// Clients that know several members, as others wrote them: they find the leader of strict
+// databases, and the next one when it is killed. Clients that know one address are never sent
+// elsewhere.
 import { createClient } from "redis";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { strictText } from "../../../src/cli/status-strict.ts";

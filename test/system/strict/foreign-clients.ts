@@ -1,4 +1,7 @@
-/** Clients of Redis Cluster and Sentinel, as others wrote them: each counts up a key of its own at the member that leads. */
+/**
+ * Clients of Redis Cluster and Sentinel, as others wrote them: each counts up a key of its own at
+ * the member that leads.
+ */
 import { Cluster, Redis } from "ioredis";
 import { createCluster, createSentinel } from "redis";
 import { onTestFinished } from "vitest";

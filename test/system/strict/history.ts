@@ -1,6 +1,7 @@
 /**
- * Clients of strict databases and what they were answered, to be held against what can have been: a register, a counter and a lock. The checker
- * (src/sim/group/linearizable.ts) knows nothing of the engine.
+ * Clients of strict databases and what they were answered, to be held against what can have been: a
+ * register, a counter and a lock. The checker (src/sim/group/linearizable.ts) knows nothing of the
+ * engine.
  */
 import type { Call, Operation } from "../../../src/sim/group/linearizable.ts";
 import { RawClient } from "../differential/raw-client.ts";

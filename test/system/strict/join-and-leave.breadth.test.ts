@@ -1,4 +1,5 @@
-// Members of a strict cluster come and go while clients use it, the leader among them, and some are killed in the middle.
+// Members of a strict cluster come and go while clients use it, the leader among them, and some are
+// killed in the middle.
 import { expect, it, onTestFinished } from "vitest";
 import { whyNotLinearizable } from "../../../src/sim/group/linearizable.ts";
 import { ClusterMember, freePorts, places, startCluster } from "../cluster-harness.ts";

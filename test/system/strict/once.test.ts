@@ -1,4 +1,5 @@
-// Writes that clients have numbered are done once, at whatever member of strict databases they are sent again.
+// Writes that clients have numbered are done once, at whatever member of strict databases they are
+// sent again.
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";

@@ -1,6 +1,7 @@
 /**
- * Every command that a node alone has, on strict databases: the replies must be those of a node alone, and all members must come to the same state.
- * The commands are those of the differential tests, so that a new family is here, too.
+ * Every command that a node alone has, on strict databases: the replies must be those of a node
+ * alone, and all members must come to the same state. The commands are those of the differential
+ * tests, so that a new family is here, too.
  */
 import { readdirSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

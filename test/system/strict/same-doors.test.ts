@@ -1,4 +1,7 @@
-/** What clients reach a node by besides the commands of Redis clients, on a node that is alone, a strict one, and three strict ones: all behave the same. */
+/**
+ * What clients reach a node by besides the commands of Redis clients, on a node that is alone, a
+ * strict one, and three strict ones: all behave the same.
+ */
 import { createConnection } from "node:net";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { WebSocket } from "ws";

@@ -1,4 +1,7 @@
-/** Nodes where only some databases are strict: nothing passes between the two kinds, since no client could reach it afterwards. */
+/**
+ * Nodes where only some databases are strict: nothing passes between the two kinds, since no client
+ * could reach it afterwards.
+ */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { RawClient } from "../differential/raw-client.ts";

@@ -1,4 +1,7 @@
-/** A node that is alone, a strict cluster of one, and one of three, in this process: what they answer must be the same. */
+/**
+ * A node that is alone, a strict cluster of one, and one of three, in this process: what they
+ * answer must be the same.
+ */
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { ELECTION, freePorts } from "../cluster-harness.ts";

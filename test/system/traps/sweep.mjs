@@ -1,5 +1,6 @@
 // Runs a workload on embedded nodes again and again, and makes a kernel trap at another call site
-// each time. Prints the faults as JSON. The process exits by itself only if every node closed fully.
+// each time. Prints the faults as JSON. The process exits by itself only if every node closed
+// fully.
 //
 //   node sweep.mjs <standalone|ring|strict> <frames that identify a site> <most runs> <folder> [ports]
 import { rmSync } from "node:fs";

@@ -1,4 +1,5 @@
-// The parts of `ringlet dev` that do nothing by themselves: its plan, the orders that it takes, the lines of logs.
+// The parts of `ringlet dev` that do nothing by themselves: its plan, the orders that it takes, the
+// lines of logs.
 import { createServer } from "node:net";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { readableLog } from "../../../src/cli/dev/log-line.ts";

@@ -1,4 +1,6 @@
-/** The codec allocates nothing in steady state: its memory has one size, however often it is called. */
+/**
+ * The codec allocates nothing in steady state: its memory has one size, however often it is called.
+ */
 
 import { describe, expect, it } from "vitest";
 import { type DnodeExports, dnodeFace } from "../../../src/codec/dnode.ts";

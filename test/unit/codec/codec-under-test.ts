@@ -12,7 +12,10 @@ export function bareExports<Exports>(): Exports & {
   return loadModule("codec");
 }
 
-/** Writes `bytes` so that the last of them is the last byte of the memory, and returns their address. */
+/**
+ * Writes `bytes` so that the last of them is the last byte of the memory, and returns their
+ * address.
+ */
 export function placeAtEnd(memory: WebAssembly.Memory, bytes: Uint8Array): number {
   const pointer = memory.buffer.byteLength - bytes.length;
   new Uint8Array(memory.buffer).set(bytes, pointer);

@@ -22,7 +22,10 @@ function cutAt(plain: Uint8Array, lengths: readonly number[]): Uint8Array {
   return bytes(...parts, ...(at < plain.length ? [chunk(plain.subarray(at))] : []));
 }
 
-/** A SET command with a value of `length` bytes, and whether some bytes are exactly one such command. */
+/**
+ * A SET command with a value of `length` bytes, and whether some bytes are exactly one such
+ * command.
+ */
 function command(length: number): Uint8Array {
   const value = Array.from({ length }, (_, i) => (i * i + i) % 251);
   return bytes(Buffer.from(`*3\r\n$3\r\nSET\r\n$3\r\nkey\r\n$${length}\r\n`), value, [13, 10]);
@@ -84,7 +87,8 @@ describe("encrypted dnode payloads", () => {
       [0, 448, 448],
       [448, 0],
       [0, 0, 448],
-      // Buffers that are not full; one larger than this node's; all in one, as the Rust engine encrypts.
+      // Buffers that are not full; one larger than this node's; all in one, as the Rust engine
+      // encrypts.
       [17],
       [100, 448, 31],
       [448, 15, 448, 16],

@@ -37,7 +37,10 @@ function rowsOf(frames: readonly DnodeFrameRead[]): string[][] {
   );
 }
 
-/** Frames whose stated payload length is not what follows: Dynomite counts the header in when it relays a plain frame. */
+/**
+ * Frames whose stated payload length is not what follows: Dynomite counts the header in when it
+ * relays a plain frame.
+ */
 const WRONG_LENGTHS = [
   "relay-req-forward/12-n1-to-n2.bin at 0",
   "relay-req-forward/12-n1-to-n2.bin at 51",

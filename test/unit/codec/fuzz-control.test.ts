@@ -1,4 +1,7 @@
-/** Shows that the fuzzer finds what it is there to find: parsers that are broken on purpose must not pass. */
+/**
+ * Shows that the fuzzer finds what it is there to find: parsers that are broken on purpose must not
+ * pass.
+ */
 import { describe, expect, it } from "vitest";
 import { FuzzBuffer } from "../../fuzz/fuzz-buffer.ts";
 import { generateRequests } from "../../fuzz/generate/resp-request.ts";

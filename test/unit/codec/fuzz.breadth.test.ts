@@ -1,6 +1,6 @@
 /**
- * The codec against the slow parsers. RINGLET_FUZZ_INPUTS says how many inputs each parser gets (20,000 if not set; 1,000,000 in full CI),
- * RINGLET_FUZZ_SEED which ones.
+ * The codec against the slow parsers. RINGLET_FUZZ_INPUTS says how many inputs each parser gets
+ * (20,000 if not set; 1,000,000 in full CI), RINGLET_FUZZ_SEED which ones.
  */
 import { afterAll, describe, expect, it } from "vitest";
 import { type FuzzResult, fuzzReport, runFuzz } from "../../fuzz/run-fuzz.ts";

@@ -127,7 +127,8 @@ describe("MurmurHash3", () => {
   });
 
   it("the slow x64_128 agrees with published digests", () => {
-    // From the algorithm's own verification: seed 0, "The quick brown fox jumps over the lazy dog" and the empty key.
+    // From the algorithm's own verification: seed 0, "The quick brown fox jumps over the lazy dog"
+    // and the empty key.
     const fox = new TextEncoder().encode("The quick brown fox jumps over the lazy dog");
     expect(murmur3x64(fox, 0n)).toEqual([0xe34bbc7bbc071b6cn, 0x7a433ca9c49a9347n]);
     expect(murmur3x64(new Uint8Array(), 0n)).toEqual([0n, 0n]);

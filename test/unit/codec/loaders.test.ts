@@ -8,7 +8,8 @@ import { bytesOf, textOf } from "../../../src/runtime/web/module-text.ts";
 
 const token = { signum: 1, words: [3587224931] };
 
-// That each loader finds its own module in the built package is a system test; what they share is tested here.
+// That each loader finds its own module in the built package is a system test; what they share is
+// tested here.
 describe.each([
   ["node", loadNode],
   ["deno", loadDeno],

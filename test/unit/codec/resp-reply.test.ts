@@ -8,7 +8,9 @@ const simple = (text: string): RespValue => ({ type: "simple", text });
 const integer = (value: number | bigint): RespValue => ({ type: "integer", value });
 const bulk = (bytes: string): RespValue => ({ type: "bulk", bytes: ascii(bytes) });
 
-/** Bytes of RESP 3, the value they mean, and the bytes of RESP 2 for it (the same where left out). */
+/**
+ * Bytes of RESP 3, the value they mean, and the bytes of RESP 2 for it (the same where left out).
+ */
 const VALUES: [resp3: string, value: RespValue, resp2?: string][] = [
   ["+OK\r\n", simple("OK")],
   ["+caf\xc3\xa9\r\n", simple("café")],

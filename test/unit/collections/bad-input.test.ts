@@ -1,4 +1,7 @@
-/** What no group can use: whoever gives it is told so, with what was given, and every member goes on with what it had. */
+/**
+ * What no group can use: whoever gives it is told so, with what was given, and every member goes on
+ * with what it had.
+ */
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { CollectionError } from "../../../src/collections/collection-error.ts";
 import { encodeKeyedCommand } from "../../../src/collections/keyed/command.ts";
@@ -111,7 +114,8 @@ it("bytes that the codec cannot read", async () => {
   expect(() => other.get("k")).toThrow(
     expect.objectContaining({ code: "COLLECTION_DECODING", value }),
   );
-  // They stay until they are replaced, which is said to be done, though nobody can say what was there.
+  // They stay until they are replaced, which is said to be done, though nobody can say what was
+  // there.
   const replaced = await done(group, other.set("k", 2));
   expect(other.get("k")).toBe(2);
   expect(() => replaced.previous).toThrow(expect.objectContaining({ code: "COLLECTION_DECODING" }));

@@ -1,4 +1,7 @@
-/** The contract over groups with consensus, in virtual time: links are lost, leaders are cut off, and a node starts again and again. */
+/**
+ * The contract over groups with consensus, in virtual time: links are lost, leaders are cut off,
+ * and a node starts again and again.
+ */
 import { describe, expect, it } from "vitest";
 import type { CollectionHost } from "../../../src/collections/definition.ts";
 import { collectionMachines } from "../../../src/collections/machines.ts";

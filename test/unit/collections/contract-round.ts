@@ -1,4 +1,7 @@
-/** Random changes of a collection, made by several writers at once, and held against those of the plain structure. */
+/**
+ * Random changes of a collection, made by several writers at once, and held against those of the
+ * plain structure.
+ */
 import { expect } from "vitest";
 import type { Random } from "../../fuzz/random.ts";
 import type { AnyCollection, CONTRACTS, Step } from "./contract.ts";

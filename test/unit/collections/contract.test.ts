@@ -1,4 +1,7 @@
-/** Random changes from several nodes at once: each result, and what all nodes have then, is that of a plain structure. */
+/**
+ * Random changes from several nodes at once: each result, and what all nodes have then, is that of
+ * a plain structure.
+ */
 import { describe, expect, it } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { Random } from "../../fuzz/random.ts";

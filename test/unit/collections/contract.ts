@@ -1,4 +1,7 @@
-/** What every collection has to do, beside a plain structure that does the same: one entry for each kind. */
+/**
+ * What every collection has to do, beside a plain structure that does the same: one entry for each
+ * kind.
+ */
 import { type CellReader, type CellWriter, defineCell } from "../../../src/collections/cell.ts";
 import type { Collection, CollectionMachine } from "../../../src/collections/collection.ts";
 import type { Definition } from "../../../src/collections/definition.ts";
@@ -10,7 +13,10 @@ import type { Random } from "../../fuzz/random.ts";
 
 export type AnyCollection = Collection<CollectionMachine, unknown>;
 
-/** A change that is made in a collection, and what the plain structure has to answer when it is made there. */
+/**
+ * A change that is made in a collection, and what the plain structure has to answer when it is made
+ * there.
+ */
 export interface Step<Writer, Model> {
   readonly name: string;
   /** Whether there is nothing to be done, and so no entry in the log. */

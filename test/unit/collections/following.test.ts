@@ -1,4 +1,7 @@
-/** Followers that stop after any change and go on behind it, anywhere: they get every change once, and end with what is there. */
+/**
+ * Followers that stop after any change and go on behind it, anywhere: they get every change once,
+ * and end with what is there.
+ */
 import { describe, expect, it } from "vitest";
 import { defineCell } from "../../../src/collections/cell.ts";
 import type { CollectionHost } from "../../../src/collections/definition.ts";

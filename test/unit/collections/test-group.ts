@@ -1,4 +1,7 @@
-/** A group without network and consensus: one log in this process, and nodes that do what is in it when they are told to. */
+/**
+ * A group without network and consensus: one log in this process, and nodes that do what is in it
+ * when they are told to.
+ */
 import type { CollectionHost } from "../../../src/collections/definition.ts";
 import { GroupError } from "../../../src/group/error.ts";
 import type {
@@ -18,7 +21,10 @@ interface Entry {
 
 export class TestGroup {
   readonly log: Entry[] = [];
-  /** Whether a node answers a command rightly and does not keep what it has done: no node does, unless a test wants it to. */
+  /**
+   * Whether a node answers a command rightly and does not keep what it has done: no node does,
+   * unless a test wants it to.
+   */
   readonly forgets: () => boolean;
   readonly identities = new Map<string, MachineIdentity>();
   readonly nodes: TestNode[] = [];

@@ -9,7 +9,10 @@ import { done, machinesOf } from "../group/counting-group.ts";
 
 const QUIET_MS = 10_000;
 
-/** What three nodes with so many cells send to each other while nobody changes any, and how many elections there were. */
+/**
+ * What three nodes with so many cells send to each other while nobody changes any, and how many
+ * elections there were.
+ */
 async function costOf(cells: number) {
   const group = new GroupWorld({ seed: "cells", nodes: 3, kinds: collectionMachines() });
   await group.start();

@@ -1,4 +1,5 @@
-// The example of a configuration file: it has every key, and what is commented out in it is right too.
+// The example of a configuration file: it has every key, and what is commented out in it is right
+// too.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { SETTINGS, type SettingName } from "../../../src/base/settings/setting-table.ts";

@@ -1,4 +1,5 @@
-// Any text makes diagnostics, and never an exception: random ones, and files that are right but for a few changes.
+// Any text makes diagnostics, and never an exception: random ones, and files that are right but for
+// a few changes.
 import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { expect, it } from "vitest";

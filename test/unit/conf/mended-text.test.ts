@@ -1,4 +1,5 @@
-// Configuration files as people save and paste them: they mean what a clean one does, and places are those of the file as it is written.
+// Configuration files as people save and paste them: they mean what a clean one does, and places
+// are those of the file as it is written.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { readConfiguration } from "../../../src/conf/configuration.ts";

@@ -1,4 +1,7 @@
-/** Calls of a client, good and impossible ones. What each is told names it, so that an answer that went elsewhere is seen. */
+/**
+ * Calls of a client, good and impossible ones. What each is told names it, so that an answer that
+ * went elsewhere is seen.
+ */
 import fc from "fast-check";
 import type {
   CommandArgument,
@@ -6,7 +9,10 @@ import type {
   NodeClient,
 } from "../../../src/client/node-client.ts";
 
-/** Of the node that they are sent to: some calls go beyond its limits, and none waits in vain for a connection. */
+/**
+ * Of the node that they are sent to: some calls go beyond its limits, and none waits in vain for a
+ * connection.
+ */
 export const SETTINGS = {
   maxBulkBytes: 1024 * 1024,
   maxRequestBytes: 2 * 1024 * 1024,
@@ -109,7 +115,10 @@ const IMPOSSIBLE: Readonly<Record<string, Call>> = {
 
 const CALLS: Readonly<Record<string, Call>> = { ...GOOD, ...IMPOSSIBLE };
 
-/** Names of calls, how long it takes from one to the next, in ms (most come in the same turn), and whether the connection is lost then. */
+/**
+ * Names of calls, how long it takes from one to the next, in ms (most come in the same turn), and
+ * whether the connection is lost then.
+ */
 export const callSequence = fc.array(
   fc.record({
     name: fc.oneof(

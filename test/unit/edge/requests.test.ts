@@ -1,4 +1,5 @@
-// What an edge node sends again when its connection was lost, as the commands themselves say what they do.
+// What an edge node sends again when its connection was lost, as the commands themselves say what
+// they do.
 import { expect, it } from "vitest";
 import { READ_COMMANDS } from "../../../src/base/generated/commands.ts";
 import { sessionCommands } from "../../../src/server/session-commands.ts";

@@ -1,4 +1,5 @@
-// The entropy channel from end to end in memory: snapshots of a store that come out as the format says, and go into another one.
+// The entropy channel from end to end in memory: snapshots of a store that come out as the format
+// says, and go into another one.
 import { describe, expect, it } from "vitest";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
 import { recordFrames } from "../../../src/store/replication/apply.ts";

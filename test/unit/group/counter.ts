@@ -1,4 +1,7 @@
-/** The smallest machine that shows whether commands were done in one order and once: it adds what it is told, and answers the sum. */
+/**
+ * The smallest machine that shows whether commands were done in one order and once: it adds what it
+ * is told, and answers the sum.
+ */
 import { FieldReader, FieldWriter } from "../../../src/base/fields.ts";
 import type { Machine, MachineKind } from "../../../src/group/machine.ts";
 

@@ -1,4 +1,7 @@
-/** What a member keeps of its group is as it was written, or found to be damaged: whichever record has changed, moved or gone. */
+/**
+ * What a member keeps of its group is as it was written, or found to be damaged: whichever record
+ * has changed, moved or gone.
+ */
 import { beforeEach, describe, expect, test } from "vitest";
 import { GroupStore, type PersistedGroup } from "../../../src/group/group-store.ts";
 import type { Entry } from "../../../src/raft/entry.ts";

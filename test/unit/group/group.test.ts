@@ -1,4 +1,6 @@
-/** Groups over links and disks, in virtual time: what programs are told, and what members become. */
+/**
+ * Groups over links and disks, in virtual time: what programs are told, and what members become.
+ */
 import { describe, expect, it } from "vitest";
 import { decodePacket } from "../../../src/group/packets.ts";
 import type {

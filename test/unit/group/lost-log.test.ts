@@ -1,4 +1,7 @@
-/** Groups whose voters restart without their logs: they go on where anybody has the log, and begin anew only where nobody has. */
+/**
+ * Groups whose voters restart without their logs: they go on where anybody has the log, and begin
+ * anew only where nobody has.
+ */
 import { describe, expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import { collectionMachines } from "../../../src/collections/machines.ts";

@@ -1,4 +1,6 @@
-/** What a node says of its group while a member takes over the vote that it had before its restart. */
+/**
+ * What a node says of its group while a member takes over the vote that it had before its restart.
+ */
 import { expect, it } from "vitest";
 import { statusOf } from "../../../src/group/status.ts";
 import type { Configuration } from "../../../src/raft/configuration.ts";

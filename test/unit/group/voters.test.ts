@@ -1,4 +1,7 @@
-/** Who votes while nodes join and leave: whatever happens, steps end at voters that stay and are spread out, and each leaves a majority that is there. */
+/**
+ * Who votes while nodes join and leave: whatever happens, steps end at voters that stay and are
+ * spread out, and each leaves a majority that is there.
+ */
 import { describe, expect, it } from "vitest";
 import { Settings } from "../../../src/base/settings/settings.ts";
 import { GroupDefinition } from "../../../src/group/definition.ts";

@@ -1,4 +1,7 @@
-/** Frames of version 2: the numbers are the kernel's, what is written is read again, and a stream of them may be cut anywhere. */
+/**
+ * Frames of version 2: the numbers are the kernel's, what is written is read again, and a stream of
+ * them may be cut anywhere.
+ */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { CONTROL } from "../../../src/link/control-frame.ts";

@@ -653,7 +653,8 @@ test("what a node says cannot be used against itself", () => {
   const reflected = acceptor.received(Uint8Array.of(...markerFrame(codec), ...hello!));
   expect(reflected.end).toMatchObject({ kind: "refusing", refusal: { code: "REFLECTED" } });
 
-  // And with the role changed in the hello, the acceptor's own proof would be needed in the dialler's place.
+  // And with the role changed in the hello, the acceptor's own proof would be needed in the
+  // dialler's place.
   const second = side("acceptor");
   second.received(side("dialler").start()!);
   const changed = { ...decodeHello(frameBody(hello!))!, who: "dialler" as const };

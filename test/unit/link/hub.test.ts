@@ -159,7 +159,8 @@ test("a session that this node has paused does not time out", async () => {
 });
 
 test("a dead session makes way for the one that its peer opens instead", async () => {
-  // The acceptor lost the connection, the dialler has not heard of it and cannot be reached but by the peer's own dial.
+  // The acceptor lost the connection, the dialler has not heard of it and cannot be reached but by
+  // the peer's own dial.
   const { world, network, nodes } = await startNodes([
     { limits: { linkTimeoutMs: 600_000 } },
     { limits: { linkTimeoutMs: 600_000 } },
@@ -196,7 +197,8 @@ test("a node that was started again replaces its sessions of before", async () =
   const { world, network, nodes } = await startNodes([{ limits }, { limits }]);
   await world.advance(1000);
   const [one, other] = nodes as [TestNode, TestNode];
-  // The process of node 1 dies without a word, and comes again; node 0 opened the session, and would be in the right.
+  // The process of node 1 dies without a word, and comes again; node 0 opened the session, and
+  // would be in the right.
   const { acceptor, dialler } = network.connections[0]!;
   acceptor.isStalled = true;
   dialler.isStalled = true;
@@ -392,7 +394,8 @@ test("a node that is slow to advertise is not taken for one of Dynomite", async 
     const [one, other] = nodes as [TestNode, TestNode];
     if (dialled === "by one") other.hub.setPeers([]);
     while (network.connections.length === 0) await world.advance(1);
-    // What the dialler sends waits until the other has begun to serve its connection as one of version 1.
+    // What the dialler sends waits until the other has begun to serve its connection as one of
+    // version 1.
     const { dialler } = network.connections[0]!;
     dialler.isStalled = true;
     await world.advance(one.hub.limits.advertisementTimeoutMs + 100);

@@ -1,4 +1,7 @@
-/** Nodes with nothing but links, in a world of their own: what a ring would do with sessions is written down here. */
+/**
+ * Nodes with nothing but links, in a world of their own: what a ring would do with sessions is
+ * written down here.
+ */
 import type { Logger } from "../../../src/base/logger.ts";
 import type { Runtime } from "../../../src/base/runtime.ts";
 import type { CapabilityRegistry } from "../../../src/link/capability.ts";

@@ -1,4 +1,7 @@
-/** A clock that tests turn, and a network in memory: streams that cut bytes anywhere, stall, break and change what passes. */
+/**
+ * A clock that tests turn, and a network in memory: streams that cut bytes anywhere, stall, break
+ * and change what passes.
+ */
 import { RingletError } from "../../../src/base/errors.ts";
 import type { Runtime, Timer } from "../../../src/base/runtime.ts";
 import type { ByteStream, StreamHandler } from "../../../src/transport/stream.ts";

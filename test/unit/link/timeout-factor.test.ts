@@ -18,7 +18,10 @@ class Loop {
     };
   }
 
-  /** A turn that takes so long: what is due at its end runs, and what that begins waits for the next one. */
+  /**
+   * A turn that takes so long: what is due at its end runs, and what that begins waits for the next
+   * one.
+   */
   turn(ms: number): void {
     this.#now += ms;
     const due = this.#timers.filter(({ at }) => at <= this.#now);

@@ -1,4 +1,7 @@
-/** Gossip JSON: the five messages byte for byte, cut anywhere, and what a program gets that sends something else. */
+/**
+ * Gossip JSON: the five messages byte for byte, cut anywhere, and what a program gets that sends
+ * something else.
+ */
 import { describe, expect, it } from "vitest";
 import { ClusterMap } from "../../../src/members/cluster-map.ts";
 import {

@@ -10,7 +10,10 @@ interface Member {
   readonly replication: MapReplication;
 }
 
-/** Members whose links are up or down, and whose requests are delivered, or lost before or after they have run. */
+/**
+ * Members whose links are up or down, and whose requests are delivered, or lost before or after
+ * they have run.
+ */
 class Members {
   readonly all: Member[];
   requests = 0;

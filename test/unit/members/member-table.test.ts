@@ -1,4 +1,7 @@
-/** The table of members: a record counts when its member wrote it last, and what cannot be is refused and counted. */
+/**
+ * The table of members: a record counts when its member wrote it last, and what cannot be is
+ * refused and counted.
+ */
 import { describe, expect, it } from "vitest";
 import {
   encodeRecord,

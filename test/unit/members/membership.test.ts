@@ -1,4 +1,7 @@
-/** Members in virtual time: what one says comes to all, the dead are found, and the living are not held for dead. */
+/**
+ * Members in virtual time: what one says comes to all, the dead are found, and the living are not
+ * held for dead.
+ */
 import { describe, expect, it } from "vitest";
 import type { Health } from "../../../src/members/failure-detector.ts";
 import {

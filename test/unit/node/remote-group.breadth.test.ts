@@ -1,4 +1,7 @@
-/** Machines of a group on programs that reach it through one member at a time: they never go back, and what they want is done once. */
+/**
+ * Machines of a group on programs that reach it through one member at a time: they never go back,
+ * and what they want is done once.
+ */
 import { describe, expect, it } from "vitest";
 import { RemoteMachine } from "../../../src/client/remote-machine.ts";
 import { defineCell } from "../../../src/collections/cell.ts";

@@ -1,4 +1,7 @@
-/** Programs that reach a group in virtual time through one of its members, over connections that take their time and are lost. */
+/**
+ * Programs that reach a group in virtual time through one of its members, over connections that
+ * take their time and are lost.
+ */
 import { RingletError } from "../../../src/base/errors.ts";
 import { SILENT } from "../../../src/base/logger.ts";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";

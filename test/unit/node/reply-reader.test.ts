@@ -1,4 +1,5 @@
-// Replies that come in parts: the same values, wherever they are cut, and long ones are made while they come.
+// Replies that come in parts: the same values, wherever they are cut, and long ones are made while
+// they come.
 import { describe, expect, it } from "vitest";
 import { PLAIN_REPLIES, plainReply } from "../../../src/client/plain-reply.ts";
 import { type ReplyMaker, ReplyReader } from "../../../src/client/reply-reader.ts";
@@ -24,7 +25,10 @@ const REPLIES = [
 ];
 const ALL = TEXT.encode(REPLIES.join(""));
 
-/** Reads all in parts of up to so many bytes; what was made of each reply, and how many bytes came twice. */
+/**
+ * Reads all in parts of up to so many bytes; what was made of each reply, and how many bytes came
+ * twice.
+ */
 function readIn(size: number, maker?: ReplyMaker<unknown>) {
   const reader = new ReplyReader(codec);
   const found: unknown[] = [];

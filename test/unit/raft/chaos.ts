@@ -1,6 +1,7 @@
 /**
- * Random histories of a group: messages come in any order, late, twice or never, members die at any point of their work and start
- * again, members are added and removed, snapshots taken. After every step the promises of the algorithm are held against all members.
+ * Random histories of a group: messages come in any order, late, twice or never, members die at any
+ * point of their work and start again, members are added and removed, snapshots taken. After every
+ * step the promises of the algorithm are held against all members.
  */
 import type { Entry } from "../../../src/raft/entry.ts";
 import type { Message } from "../../../src/raft/message.ts";
@@ -28,7 +29,10 @@ const USUAL = {
   repeat: 10,
 };
 type Rates = Record<keyof typeof USUAL, number>;
-/** What a run has more or less of: some bugs need much of one thing, others that there is none of another. */
+/**
+ * What a run has more or less of: some bugs need much of one thing, others that there is none of
+ * another.
+ */
 const MORE_OR_LESS = [0, 1, 1, 1, 5];
 
 /** What was met on the way: histories that never meet it prove nothing. */

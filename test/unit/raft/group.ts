@@ -1,6 +1,7 @@
 /**
- * A group of raft members in one process, without time: whoever uses it decides what happens next. Each member has a disk that may be
- * found again as it was at any point of what a Ready asks for, and a state that is the list of what was applied.
+ * A group of raft members in one process, without time: whoever uses it decides what happens next.
+ * Each member has a disk that may be found again as it was at any point of what a Ready asks for,
+ * and a state that is the list of what was applied.
  */
 import { type Configuration, membersOf } from "../../../src/raft/configuration.ts";
 import type { Entry, Snapshot } from "../../../src/raft/entry.ts";
@@ -92,7 +93,10 @@ export class Group {
     return this.up.filter(({ raft }) => raft.role === "leader");
   }
 
-  /** Does the next part of what a member asks for; whether there was any. It may die between two parts. */
+  /**
+   * Does the next part of what a member asks for; whether there was any. It may die between two
+   * parts.
+   */
   handle(member: Member): boolean {
     if (member.work.length === 0) {
       const ready = member.raft.ready();

@@ -1,4 +1,7 @@
-/** A leader sends entries at once to those that commit them, and many together to the others. Who is behind catches up at a pace. */
+/**
+ * A leader sends entries at once to those that commit them, and many together to the others. Who is
+ * behind catches up at a pace.
+ */
 
 import { expect, test } from "vitest";
 import { bytesOf } from "../../../src/raft/entry.ts";

@@ -1,4 +1,7 @@
-/** Leases of leaders: the shortest histories in which a rule decides. While one holds, nobody else may lead, and nobody may be ahead. */
+/**
+ * Leases of leaders: the shortest histories in which a rule decides. While one holds, nobody else
+ * may lead, and nobody may be ahead.
+ */
 import { afterAll, describe, expect, test } from "vitest";
 import type { Message } from "../../../src/raft/message.ts";
 import { Raft } from "../../../src/raft/raft.ts";
@@ -27,7 +30,9 @@ function begin(raft: typeof Raft, isVolatile = false) {
 
 const beat = (on: Group): void => on.member("a").raft.tick();
 
-/** A member hears nothing of "a" any more, and stands for election whatever it has promised itself. */
+/**
+ * A member hears nothing of "a" any more, and stands for election whatever it has promised itself.
+ */
 function depose(on: Group, id: "b" | "c"): void {
   const { raft } = on.member(id);
   raft.lost("a");

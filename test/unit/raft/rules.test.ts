@@ -1,4 +1,7 @@
-/** The shortest histories in which a rule of the algorithm decides: they end well, and badly when the rule is broken. */
+/**
+ * The shortest histories in which a rule of the algorithm decides: they end well, and badly when
+ * the rule is broken.
+ */
 import { afterAll, describe, expect, test } from "vitest";
 import type { Message } from "../../../src/raft/message.ts";
 import type { NodeId, Position } from "../../../src/raft/position.ts";
@@ -19,7 +22,10 @@ function group(raft: typeof Raft, ...voters: NodeId[]): Group {
   return new Group({ raft, configuration, limits: SMALL_MESSAGES, seed: 1 });
 }
 
-/** Lets messages through that `isLetThrough` says, and those that come of them; the others stay under way. */
+/**
+ * Lets messages through that `isLetThrough` says, and those that come of them; the others stay
+ * under way.
+ */
 function pass(on: Group, isLetThrough: (message: Message) => boolean): void {
   for (;;) {
     on.handleAll();

@@ -1,4 +1,7 @@
-/** Records applied by stamp: which of two wins, whatever comes first; tombstones, expiry, floors, objects. */
+/**
+ * Records applied by stamp: which of two wins, whatever comes first; tombstones, expiry, floors,
+ * objects.
+ */
 import { describe, expect, test } from "vitest";
 import { FRAME_FLAG } from "../../../src/link/frame.ts";
 import { APPLIED } from "../../../src/store/kernel/kernel-ring.ts";
@@ -14,7 +17,10 @@ interface Arrival {
   readonly expiry?: number;
 }
 
-/** Applies records of one key in this order to an empty table: the codes, and what is held at the end. */
+/**
+ * Applies records of one key in this order to an empty table: the codes, and what is held at the
+ * end.
+ */
 function arrive(...arrivals: readonly Arrival[]) {
   const peer = new PeerKernel({ kernel });
   const codes = arrivals.map(({ value, stamp, node = 1, expiry = 0 }) =>

@@ -1,4 +1,7 @@
-/** Replicas that have received the same records hold the same, in whatever order and however often these came. */
+/**
+ * Replicas that have received the same records hold the same, in whatever order and however often
+ * these came.
+ */
 import { expect, test } from "vitest";
 import { concat } from "../../../src/codec/concat.ts";
 import { FRAME_FLAG } from "../../../src/link/frame.ts";

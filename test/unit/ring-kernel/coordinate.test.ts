@@ -1,4 +1,7 @@
-/** The kernel as coordinator: what each level waits for, what disagreement does to replies, and what failures tell the client. */
+/**
+ * The kernel as coordinator: what each level waits for, what disagreement does to replies, and what
+ * failures tell the client.
+ */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { SELF_FLAG } from "../../../src/store/kernel/kernel-ring.ts";
@@ -289,7 +292,8 @@ describe("a read at DC_QUORUM", () => {
     client.call("get", "k").call("mget", "k", "l").call("set", "m", "mine").call("get", "m");
     ring.settle();
     expect(client.replies()).toEqual(["theirs", ["theirs", "theirs"], "OK", "mine"]);
-    // The only other replica may get a write from elsewhere before it hears of the read: so the host writes when that has its reply.
+    // The only other replica may get a write from elsewhere before it hears of the read: so the
+    // host writes when that has its reply.
     client.call("get", "k").call("set", "k", "mine");
     client.call("mget", "k", "l").call("mset", "m", "mine", "l", "mine");
     ring.settle();

@@ -1,4 +1,7 @@
-/** Range copy: the walk that writes records as frames, and the digest that says whether two tables hold the same. */
+/**
+ * Range copy: the walk that writes records as frames, and the digest that says whether two tables
+ * hold the same.
+ */
 import { describe, expect, test } from "vitest";
 import { FRAME_FLAG } from "../../../src/link/frame.ts";
 import {

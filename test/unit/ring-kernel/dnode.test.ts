@@ -1,6 +1,6 @@
 /**
- * Version 1 in the kernel against the machines without a socket, which take every frame by itself: the same bytes in, however cut and
- * whatever lies between frames, the same bytes and replies out.
+ * Version 1 in the kernel against the machines without a socket, which take every frame by itself:
+ * the same bytes in, however cut and whatever lies between frames, the same bytes and replies out.
  */
 import { describe, expect, it } from "vitest";
 import { DNODE_TYPE } from "../../../src/codec/dnode.ts";
@@ -83,7 +83,10 @@ describe("requests of a version 1 peer that the kernel runs", () => {
     }
   }
 
-  /** A connection whose requests run in a store of its own; some are answered only when the next bytes have come. */
+  /**
+   * A connection whose requests run in a store of its own; some are answered only when the next
+   * bytes have come.
+   */
   function served(answersMany: boolean, seed: number) {
     const store = new Harness({ tombstones: true });
     const kernel = kernelOf(store.store);

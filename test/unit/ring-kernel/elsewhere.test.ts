@@ -179,7 +179,8 @@ describe("a node that is no replica of a key", () => {
     };
     const first = handedOver();
     first.client.close();
-    // All slots are used again and again, in one order, until the next to be taken is that one, with its generation.
+    // All slots are used again and again, in one order, until the next to be taken is that one,
+    // with its generation.
     const { slot } = first.retry;
     const take = (): number => {
       const taken = d.store.kernel.slotOpen(1, 1, 0, 0) >>> 0;

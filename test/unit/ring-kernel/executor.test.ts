@@ -1,4 +1,6 @@
-/** Who runs a command: the executor, a replica that is fenced, the host, and a node without a ring. */
+/**
+ * Who runs a command: the executor, a replica that is fenced, the host, and a node without a ring.
+ */
 import { describe, expect, test } from "vitest";
 import { LINK_FLAG, SELF_FLAG } from "../../../src/store/kernel/kernel-ring.ts";
 import { agreed, alone, three } from "./replicas.ts";

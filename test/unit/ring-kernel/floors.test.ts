@@ -1,4 +1,7 @@
-/** Reads and deletions between a flush that some replicas have heard of and those that have not: what it removed stays removed. */
+/**
+ * Reads and deletions between a flush that some replicas have heard of and those that have not:
+ * what it removed stays removed.
+ */
 import { describe, expect, test } from "vitest";
 import { START_MS } from "../store/store-under-test.ts";
 import { three } from "./replicas.ts";

@@ -1,4 +1,7 @@
-/** Shows that the fuzzer of frames between nodes finds a kernel that was handed something else than what came. */
+/**
+ * Shows that the fuzzer of frames between nodes finds a kernel that was handed something else than
+ * what came.
+ */
 import { expect, test } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { runFuzz } from "../../fuzz/run-fuzz.ts";

@@ -1,4 +1,7 @@
-/** Links that take no more requests: who goes on without them, who is refused, and what is noted of what they were not sent. */
+/**
+ * Links that take no more requests: who goes on without them, who is refused, and what is noted of
+ * what they were not sent.
+ */
 import { describe, expect, test } from "vitest";
 import { LINK_FLAG } from "../../../src/store/kernel/kernel-ring.ts";
 import { read, write } from "./peer-bytes.ts";

@@ -1,4 +1,7 @@
-/** Hints: the frames that the kernel keeps for members that take no requests now, and where it has no room for them. */
+/**
+ * Hints: the frames that the kernel keeps for members that take no requests now, and where it has
+ * no room for them.
+ */
 import { describe, expect, test } from "vitest";
 import { latin1 } from "../../../src/base/latin1.ts";
 import { decodeWrite, FRAME_FLAG } from "../../../src/link/frame.ts";

@@ -1,4 +1,7 @@
-/** Links: which request an answer belongs to, how many may wait, and what becomes of them when the link goes down. */
+/**
+ * Links: which request an answer belongs to, how many may wait, and what becomes of them when the
+ * link goes down.
+ */
 import { describe, expect, test } from "vitest";
 import { concat } from "../../../src/codec/concat.ts";
 import {
@@ -44,7 +47,10 @@ function askMuch(peer: PeerKernel, count: number): number {
   });
 }
 
-/** Opens slots until one, with the tag 2, has a handle that another one had; those before ask nobody and are gone. */
+/**
+ * Opens slots until one, with the tag 2, has a handle that another one had; those before ask nobody
+ * and are gone.
+ */
 function takeSlotsUntil(handle: number): void {
   for (;;) {
     const slot = kernel.slotOpen(2, 1) >>> 0;

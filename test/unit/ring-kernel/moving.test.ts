@@ -3,7 +3,9 @@ import { describe, expect, test } from "vitest";
 import { agreed, alone } from "./replicas.ts";
 import { noQuorum, QUORUM, WiredKernels } from "./wired-kernels.ts";
 
-/** Three replicas, a fourth member beside them, and a fifth that has nothing to do with the range. */
+/**
+ * Three replicas, a fourth member beside them, and a fifth that has nothing to do with the range.
+ */
 function moving() {
   const ring = new WiredKernels({ nodes: 5, sets: [[0, 1, 2]], beside: [[3]] });
   const takers = [0, 1, 2, 3].map((node) => ring.node(node));

@@ -1,4 +1,6 @@
-/** Frames between nodes as the tests write them: keys and values are text, one character per byte. */
+/**
+ * Frames between nodes as the tests write them: keys and values are text, one character per byte.
+ */
 
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import {

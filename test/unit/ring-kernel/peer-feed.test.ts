@@ -1,4 +1,7 @@
-/** Frames that come over a link: what a replica answers, in which order, and what it does with bytes that are no frames. */
+/**
+ * Frames that come over a link: what a replica answers, in which order, and what it does with bytes
+ * that are no frames.
+ */
 import { describe, expect, test } from "vitest";
 import { concat } from "../../../src/codec/concat.ts";
 import { FRAME_FLAG } from "../../../src/link/frame.ts";

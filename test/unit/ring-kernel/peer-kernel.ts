@@ -1,4 +1,7 @@
-/** One kernel as a replica: links to made-up peers, frames that come over them cut anywhere, and what it answers. */
+/**
+ * One kernel as a replica: links to made-up peers, frames that come over them cut anywhere, and
+ * what it answers.
+ */
 import { concat } from "../../../src/codec/concat.ts";
 import { CONTEXT, type KernelExports } from "../../../src/store/kernel/kernel.ts";
 import { LINK, LINK_FLAG, PEER_STATUS } from "../../../src/store/kernel/kernel-ring.ts";

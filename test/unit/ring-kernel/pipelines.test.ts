@@ -1,4 +1,7 @@
-/** Random pipelines of many clients over a ring whose links cut and delay at random: every reply right and in its place. */
+/**
+ * Random pipelines of many clients over a ring whose links cut and delay at random: every reply
+ * right and in its place.
+ */
 import { describe, expect, test } from "vitest";
 import { breadth } from "../../breadth.ts";
 import type { Decoded } from "../store/decode-reply.ts";
@@ -16,7 +19,10 @@ class Pipeline {
   readonly #name: string;
   readonly #isReplica: boolean;
   readonly #isExecutor: boolean;
-  /** Keys that it has read since all was answered, where the kernel leaves it to the host to write them. */
+  /**
+   * Keys that it has read since all was answered, where the kernel leaves it to the host to write
+   * them.
+   */
   readonly #read: Set<string> | undefined;
 
   constructor(

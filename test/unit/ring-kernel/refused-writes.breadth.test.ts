@@ -1,4 +1,7 @@
-/** Writes that a replica refuses for something newer: which of them stand, which get a new stamp, and which fail. */
+/**
+ * Writes that a replica refuses for something newer: which of them stand, which get a new stamp,
+ * and which fail.
+ */
 import { describe, expect, test } from "vitest";
 import { NOT_TOLD } from "../../../src/store/kernel/kernel-ring.ts";
 import { START_MS } from "../store/store-under-test.ts";

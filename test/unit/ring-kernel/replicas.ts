@@ -1,4 +1,7 @@
-/** What tests of the coordinator say of wired kernels: three replicas of every key, and what they hold. */
+/**
+ * What tests of the coordinator say of wired kernels: three replicas of every key, and what they
+ * hold.
+ */
 import { expect } from "vitest";
 import { WiredKernels, type WiredNode, type WiredOptions } from "./wired-kernels.ts";
 

@@ -1,4 +1,7 @@
-/** Requests that wait for other nodes, and the replies behind them: bounds, memory, and clients that leave. */
+/**
+ * Requests that wait for other nodes, and the replies behind them: bounds, memory, and clients that
+ * leave.
+ */
 import { describe, expect, test } from "vitest";
 import { START_MS } from "../store/store-under-test.ts";
 import * as bytes from "./peer-bytes.ts";

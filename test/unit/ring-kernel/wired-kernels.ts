@@ -1,6 +1,7 @@
 /**
- * Several kernels in one process as the nodes of a ring: outboxes are copied into each other's peerFeed(), cut and delayed as a test
- * wants, and clients send requests to any of them. Everything else is the real thing: feeder, peer feeder, streams, tables.
+ * Several kernels in one process as the nodes of a ring: outboxes are copied into each other's
+ * peerFeed(), cut and delayed as a test wants, and clients send requests to any of them. Everything
+ * else is the real thing: feeder, peer feeder, streams, tables.
  */
 
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
@@ -37,11 +38,17 @@ export const EACH = 3;
 export interface WiredOptions {
   /** Nodes, numbered from 0. */
   readonly nodes: number;
-  /** By range of the tokens (as many equal parts as there are sets): the replicas in their fixed order. All nodes by default. */
+  /**
+   * By range of the tokens (as many equal parts as there are sets): the replicas in their fixed
+   * order. All nodes by default.
+   */
   readonly sets?: readonly (readonly number[])[];
   /** By range: nodes that take writes beside the replicas, of the same datacenter. */
   readonly beside?: readonly (readonly number[])[];
-  /** Datacenter of each node, by number; all in 0 by default. The first member of a set in each other one is its link there. */
+  /**
+   * Datacenter of each node, by number; all in 0 by default. The first member of a set in each
+   * other one is its link there.
+   */
   readonly datacenters?: readonly number[];
   readonly hashTag?: string;
   readonly requestTimeoutMs?: number;
@@ -108,7 +115,10 @@ export class WiredKernels {
     return this.#wires[from]![to]!.reduce((sum, bytes) => sum + bytes.length, 0);
   }
 
-  /** Delivers what is on its way from one node to another, at most `limit` bytes of it. Whether there was anything. */
+  /**
+   * Delivers what is on its way from one node to another, at most `limit` bytes of it. Whether
+   * there was anything.
+   */
   deliver(from: number, to: number, limit = Number.MAX_SAFE_INTEGER): boolean {
     const wire = this.#wires[from]![to]!;
     if (wire.length === 0 || this.stopped.has(to)) return false;
@@ -377,7 +387,10 @@ export class WiredNode {
   }
 }
 
-/** A client of one node. Host commands are answered with their own words behind "host:", but for those in `later`. */
+/**
+ * A client of one node. Host commands are answered with their own words behind "host:", but for
+ * those in `later`.
+ */
 export class WiredClient implements FeedClient {
   readonly kernelConnection: number;
   readonly protocol: 2 | 3;
@@ -444,7 +457,8 @@ export class WiredClient implements FeedClient {
     this.#received += latin1(bytes);
   }
 
-  // ---- FeedClient ----------------------------------------------------------------------------------------------------
+  // ---- FeedClient
+  // ----------------------------------------------------------------------------------------------------
 
   mayReplyMuch(): boolean {
     return false;
@@ -466,7 +480,10 @@ export class WiredClient implements FeedClient {
   }
 }
 
-/** The error of a write or read that too few replicas answered; `asked`: they had been sent something. */
+/**
+ * The error of a write or read that too few replicas answered; `asked`: they had been sent
+ * something.
+ */
 export function noQuorum(
   needed: number,
   replicas: number,

@@ -1,4 +1,5 @@
-// Changes of keys that a member does not hold: other members tell it of them, and when one is gone another one does.
+// Changes of keys that a member does not hold: other members tell it of them, and when one is gone
+// another one does.
 import { describe, expect, it } from "vitest";
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
 import { decodeWrite } from "../../../src/link/frame.ts";
@@ -13,7 +14,10 @@ import { FakeCluster, type FakeNode, SIX_MEMBERS } from "./fake-cluster.ts";
 
 const REQUEST_TIMEOUT_MS = 1000;
 
-/** Three racks of two members each, all of which tell of changes; the first one has somebody who follows. */
+/**
+ * Three racks of two members each, all of which tell of changes; the first one has somebody who
+ * follows.
+ */
 class Following {
   readonly cluster = new FakeCluster({ members: SIX_MEMBERS });
   readonly streams: ChangeStreams;
@@ -75,7 +79,9 @@ class Following {
     }
   }
 
-  /** The member that tells the first one of a key: the other one of its rack, while that answers. */
+  /**
+   * The member that tells the first one of a key: the other one of its rack, while that answers.
+   */
   get neighbour(): FakeNode {
     const [first, ...others] = this.cluster.nodes;
     return others.find(({ self }) => self.rack === first!.self.rack)!;

@@ -1,5 +1,5 @@
-// The kernel against the readable coordinator: the same request, the same answers in the same random order, the same replies at
-// the same moments, and the same records in the end.
+// The kernel against the readable coordinator: the same request, the same answers in the same
+// random order, the same replies at the same moments, and the same records in the end.
 import { describe, expect, it } from "vitest";
 import { LEVELS } from "../../../src/ring/quorum/levels.ts";
 import { LINK_FLAG, NOT_TOLD, SELF_FLAG } from "../../../src/store/kernel/kernel-ring.ts";
@@ -126,7 +126,8 @@ class Trial {
     for (const id of this.#others()) {
       if (this.#cut.has(id)) continue;
       while (this.#isWaiting(id)) this.#deliver(id);
-      // Elsewhere the kernel has nothing to repair with when its slot is gone; the next read does it.
+      // Elsewhere the kernel has nothing to repair with when its slot is gone; the next read does
+      // it.
       if (this.#scenario.kind === "read" && !this.#scenario.isReplica) continue;
       expect(this.#kernelHolds(id), `node ${id} at the end: ${this.#log.join(" · ")}`).toBe(
         this.#held.get(id)!.value,
@@ -134,7 +135,10 @@ class Trial {
     }
   }
 
-  /** What the nodes hold and how they are before the request; who is fenced as far as the coordinator knows. */
+  /**
+   * What the nodes hold and how they are before the request; who is fenced as far as the
+   * coordinator knows.
+   */
   #prepare(set: readonly number[]): ReadonlySet<number> {
     const random = this.#random;
     for (const id of set) {
@@ -200,7 +204,10 @@ class Trial {
     return [...this.#held.keys()].filter((id) => id !== COORDINATOR);
   }
 
-  /** The stamp that the kernel has minted for a write, or one like it where it has refused the write. */
+  /**
+   * The stamp that the kernel has minted for a write, or one like it where it has refused the
+   * write.
+   */
   #mint(before: Held): Stamp {
     const { kernel } = this.#ring.node(COORDINATOR).store;
     const last = stampFrom(BigInt.asUintN(64, kernel.lastStampSeen()), COORDINATOR);
@@ -333,8 +340,8 @@ class Trial {
       return;
     }
     const about = `${kind} at ${LEVELS[level]} of ${replicas}${isReplica ? "" : " elsewhere"}, ${when}: ${this.#log.join(" · ")}`;
-    // Each replica that tells of something newer has the kernel write back anew: it may answer later, or not in time, but never
-    // before the coordinator would, and never less.
+    // Each replica that tells of something newer has the kernel write back anew: it may answer
+    // later, or not in time, but never before the coordinator would, and never less.
     if (kind === "read" && level === 2 && this.#expected !== undefined) {
       const replied = JSON.stringify(this.#replied);
       expect(this.#mayBeAnswered(), `${about}: ${replied}`).toContainEqual(this.#replied);

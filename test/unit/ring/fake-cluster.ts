@@ -1,6 +1,7 @@
 /**
- * Several nodes with real stores and the real code of the ring's host, and between them a RingPort that delivers at once: links
- * can be cut, members fenced, answers lost. What replicas hold is decided by src/store/replication/apply.ts.
+ * Several nodes with real stores and the real code of the ring's host, and between them a RingPort
+ * that delivers at once: links can be cut, members fenced, answers lost. What replicas hold is
+ * decided by src/store/replication/apply.ts.
  */
 import { RingletError } from "../../../src/base/errors.ts";
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";

@@ -1,4 +1,5 @@
-// Right after its start a node looks for the others: what clients ask of it waits, and has no more time for that than anything else.
+// Right after its start a node looks for the others: what clients ask of it waits, and has no more
+// time for that than anything else.
 import { describe, expect, it } from "vitest";
 import { RingletError } from "../../../src/base/errors.ts";
 import { fromLatin1 } from "../../../src/base/latin1.ts";

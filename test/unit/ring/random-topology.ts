@@ -1,4 +1,7 @@
-/** Random clusters for the tests of placement: any hash, tag and distribution, several datacenters, racks and tokens. */
+/**
+ * Random clusters for the tests of placement: any hash, tag and distribution, several datacenters,
+ * racks and tokens.
+ */
 import { HASH_NAMES, type HashName, wordsOf } from "../../../src/codec/hash.ts";
 import type { ClusterOptions, Distribution } from "../../../src/ring/placement/cluster-options.ts";
 import { buildTopology, type Topology } from "../../../src/ring/placement/topology.ts";

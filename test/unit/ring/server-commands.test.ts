@@ -1,4 +1,5 @@
-// Which keys the commands of a ring with Redis servers behind its nodes have, and which of them write.
+// Which keys the commands of a ring with Redis servers behind its nodes have, and which of them
+// write.
 import { describe, expect, it } from "vitest";
 import { keyIndexes } from "../../../src/ring/commands/command-keys.ts";
 import { ServerCommands } from "../../../src/ring/redis-servers/server-commands.ts";

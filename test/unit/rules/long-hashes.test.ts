@@ -1,4 +1,5 @@
-// What a command on some fields of a long hash costs between the members of a ring: as much as these fields, however long the hash is.
+// What a command on some fields of a long hash costs between the members of a ring: as much as
+// these fields, however long the hash is.
 import { describe, expect, it } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { applyFrame } from "../../../src/store/replication/apply.ts";
@@ -151,7 +152,8 @@ describe("a long hash", () => {
     let isOver = false;
     const writing = (async () => {
       for (let i = 0; !isOver; i++) {
-        // Both are written, one after the other: a copy has as many of the first as of the second, or one more.
+        // Both are written, one after the other: a copy has as many of the first as of the second,
+        // or one more.
         await writer.ask("HSET", "h", "first", `${i}`);
         await writer.ask("HSET", "h", "second", `${i}`);
         if (i % 5 === 0) await writer.ask("HSET", "copy", "own", `${i}`);

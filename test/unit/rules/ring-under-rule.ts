@@ -1,4 +1,7 @@
-/** A ring of whole nodes in a simulated network, and clients at their doors: what the tests of the rules run on. */
+/**
+ * A ring of whole nodes in a simulated network, and clients at their doors: what the tests of the
+ * rules run on.
+ */
 import { expect, onTestFinished } from "vitest";
 import { plainReply, type Reply } from "../../../src/client/plain-reply.ts";
 import type { ConsistencyLevel } from "../../../src/ring/quorum/levels.ts";
@@ -53,7 +56,10 @@ export class RuleRing {
     });
   }
 
-  /** A ring whose nodes run, and need not have met: three racks at DC_QUORUM unless `facts` say otherwise. */
+  /**
+   * A ring whose nodes run, and need not have met: three racks at DC_QUORUM unless `facts` say
+   * otherwise.
+   */
   static begin(facts: Partial<ClusterFacts> = {}, seed = "rules"): RuleRing {
     const ring = new RuleRing(facts, seed);
     ring.cluster.startAll();

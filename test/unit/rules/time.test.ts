@@ -1,4 +1,5 @@
-// The rules of clocks, expiries and deletions that keep data right, each on whole nodes in a simulated network.
+// The rules of clocks, expiries and deletions that keep data right, each on whole nodes in a
+// simulated network.
 import { describe, expect, it } from "vitest";
 import { RuleRing } from "./ring-under-rule.ts";
 

@@ -1,4 +1,5 @@
-// The rules of writes that keep data right, each on whole nodes in a simulated network: what is replicated, and which write wins.
+// The rules of writes that keep data right, each on whole nodes in a simulated network: what is
+// replicated, and which write wins.
 import { describe, expect, it } from "vitest";
 import type { ByteStream } from "../../../src/transport/stream.ts";
 import type { Transport } from "../../../src/transport/transport.ts";

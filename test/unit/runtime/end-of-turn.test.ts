@@ -1,11 +1,13 @@
-// When Node.js sends what a turn has brought: at its end where much comes, at once where little does.
+// When Node.js sends what a turn has brought: at its end where much comes, at once where little
+// does.
 
 import { describe, expect, it } from "vitest";
 import { endOfTurn } from "../../../src/runtime/node/end-of-turn.ts";
 
 /**
- * One turn of the event loop in which `chunks` come one after the other, each of which asks for the end of the turn unless that
- * is asked for already, as the driver does: how often it was there before the turn was over.
+ * One turn of the event loop in which `chunks` come one after the other, each of which asks for the
+ * end of the turn unless that is asked for already, as the driver does: how often it was there
+ * before the turn was over.
  */
 function turn(atEnd: (task: () => void) => void, chunks: number): Promise<number> {
   return new Promise((resolve) => {

@@ -1,4 +1,7 @@
-/** Scripts in old log entries must give the results that were recorded with the release of log version 1. */
+/**
+ * Scripts in old log entries must give the results that were recorded with the release of log
+ * version 1.
+ */
 import { expect, it } from "vitest";
 import { LOG_VERSION } from "../../../src/base/log-version.ts";
 import { ScriptHarness } from "./harness.ts";

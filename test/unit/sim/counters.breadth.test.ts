@@ -1,4 +1,5 @@
-// Declared counters in a simulated network: whatever is cut, paused or killed, each increment that was acknowledged counts, once.
+// Declared counters in a simulated network: whatever is cut, paused or killed, each increment that
+// was acknowledged counts, once.
 
 import { describe, expect, it } from "vitest";
 import { NodeClient } from "../../../src/client/node-client.ts";

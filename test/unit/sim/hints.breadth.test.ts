@@ -1,4 +1,5 @@
-// Hinted handoff in a simulated network: what a member that is away gets later, from whom, and what it copies instead.
+// Hinted handoff in a simulated network: what a member that is away gets later, from whom, and what
+// it copies instead.
 
 import { describe, expect, it } from "vitest";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";

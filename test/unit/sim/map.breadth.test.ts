@@ -1,4 +1,5 @@
-// The cluster-wide map in a simulated network: whatever is cut, killed or paused, it ends the same on all nodes, by the last writer.
+// The cluster-wide map in a simulated network: whatever is cut, killed or paused, it ends the same
+// on all nodes, by the last writer.
 import { describe, expect, it } from "vitest";
 import type { NodeMap } from "../../../src/node/node-map.ts";
 import { places, SimCluster } from "../../../src/sim/cluster.ts";
@@ -11,7 +12,10 @@ const platform = platformUnderTest();
 const SEEDS = Array.from({ length: 12 }, (_, seed) => `${seed}`);
 const PATH = { ...CALM_PATH, latencyMs: 2, jitterMs: 20 };
 const SHAPE = places({ dc1: 3, dc2: 1 });
-/** How long a cluster that has healed may take: links come back, and each node compares with each other. */
+/**
+ * How long a cluster that has healed may take: links come back, and each node compares with each
+ * other.
+ */
 const HEALED_MS = 30_000;
 
 async function start(seed: string) {

@@ -1,4 +1,5 @@
-// The seeded source of random numbers: it repeats, it splits by name, and its numbers have the distributions that they should.
+// The seeded source of random numbers: it repeats, it splits by name, and its numbers have the
+// distributions that they should.
 import { describe, expect, it } from "vitest";
 import { hashBytes, hashText, Random } from "../../../src/sim/random.ts";
 

@@ -1,4 +1,5 @@
-// Nodes that have just started, in a simulated network: from when they say that they are ready, their clients have what is promised.
+// Nodes that have just started, in a simulated network: from when they say that they are ready,
+// their clients have what is promised.
 
 import { describe, expect, it } from "vitest";
 import { NodeClient } from "../../../src/client/node-client.ts";
@@ -11,7 +12,10 @@ import { settle } from "./settle.ts";
 
 const platform = platformUnderTest();
 const PATH = { ...CALM_PATH, latencyMs: 2, jitterMs: 20 };
-/** How long anything is on its way from one node to another at most, or nearly so, in ms: jitter is a mean. */
+/**
+ * How long anything is on its way from one node to another at most, or nearly so, in ms: jitter is
+ * a mean.
+ */
 const ON_ITS_WAY_MS = 10 * PATH.jitterMs;
 
 const THREE_RACKS = places({ dc1: 3 });

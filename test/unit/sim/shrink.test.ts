@@ -1,4 +1,5 @@
-// Shrinking a list of faults: what is left is what the failure needs, within the runs that it may take.
+// Shrinking a list of faults: what is left is what the failure needs, within the runs that it may
+// take.
 import { expect, it } from "vitest";
 import type { Fault } from "../../../src/sim/faults/fault.ts";
 import { shrinkFaults } from "../../../src/sim/shrink.ts";

@@ -1,4 +1,7 @@
-/** The arena: records of every size come and go, compaction moves them, and nothing is lost or leaks. */
+/**
+ * The arena: records of every size come and go, compaction moves them, and nothing is lost or
+ * leaks.
+ */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { OutOfMemory } from "../../../src/store/embedded-store.ts";
@@ -81,7 +84,8 @@ describe("the arena", () => {
       model.store.afterCommand();
     }
     model.verify();
-    // A value that doubles its place is written anew 14 times on the way from 100 bytes to a million, never 10,000 times.
+    // A value that doubles its place is written anew 14 times on the way from 100 bytes to a
+    // million, never 10,000 times.
     expect(model.store.counter("liveBytes")).toBeLessThan(2_200_000);
   });
 });

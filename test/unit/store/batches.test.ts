@@ -1,4 +1,7 @@
-/** Commands that come in one chunk, which the kernel looks up together, reply and leave what the same ones do one at a time. */
+/**
+ * Commands that come in one chunk, which the kernel looks up together, reply and leave what the
+ * same ones do one at a time.
+ */
 import { expect, test } from "vitest";
 import { type Argument, Harness } from "./harness.ts";
 import { RandomSource } from "./random-source.ts";
@@ -6,7 +9,10 @@ import { RandomSource } from "./random-source.ts";
 const ROUNDS = 100;
 const COMMANDS = 70;
 
-/** A command on one of a few keys; some of them move or remove what others of the chunk have been looked up for. */
+/**
+ * A command on one of a few keys; some of them move or remove what others of the chunk have been
+ * looked up for.
+ */
 function anyCommand(random: RandomSource): readonly Argument[] {
   const key = anyKey(random);
   const value = "v".repeat(random.below(40));
@@ -75,7 +81,10 @@ test("a segment that splits between the commands of a chunk", () => {
   expect(harness.database.size).toBe(values.size);
 });
 
-/** A command on one of a few keys with many elements, whose places in the tree are looked up for a whole chunk. */
+/**
+ * A command on one of a few keys with many elements, whose places in the tree are looked up for a
+ * whole chunk.
+ */
 function anyOnElements(random: RandomSource): readonly Argument[] {
   // Few enough that a chunk meets the same ones again, and enough for several leaves.
   const key = random.below(2);

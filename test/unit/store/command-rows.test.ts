@@ -1,4 +1,5 @@
-// The build refuses rows of commands that lack a fact or contradict themselves (tools/command-checks.mjs).
+// The build refuses rows of commands that lack a fact or contradict themselves
+// (tools/command-checks.mjs).
 import { expect, it } from "vitest";
 import { sessionCommands } from "../../../src/server/session-commands.ts";
 import { commands } from "../../../src/store/commands/commands.ts";

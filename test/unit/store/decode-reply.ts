@@ -5,7 +5,10 @@ export interface DecodedError {
   readonly error: string;
 }
 
-/** Strings are one character per byte; a simple string looks like a bulk string, a map like an array of its pairs. */
+/**
+ * Strings are one character per byte; a simple string looks like a bulk string, a map like an array
+ * of its pairs.
+ */
 export type Decoded = string | number | bigint | boolean | null | DecodedError | readonly Decoded[];
 
 /** Reads the only reply in `text`, which is one character per byte. */

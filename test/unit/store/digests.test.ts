@@ -1,4 +1,7 @@
-/** The digests that replicas compare: that every way of changing the table keeps them, and that they are equal where replicas are. */
+/**
+ * The digests that replicas compare: that every way of changing the table keeps them, and that they
+ * are equal where replicas are.
+ */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";

@@ -1,4 +1,7 @@
-/** Every command that writes, replicated by its effects: what it leaves on one store, it leaves on another. */
+/**
+ * Every command that writes, replicated by its effects: what it leaves on one store, it leaves on
+ * another.
+ */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { decodeWrite } from "../../../src/link/frame.ts";

@@ -1,4 +1,7 @@
-/** Collections of the kernel against plain ones of JavaScript: random commands on small and large ones, with short and long elements. */
+/**
+ * Collections of the kernel against plain ones of JavaScript: random commands on small and large
+ * ones, with short and long elements.
+ */
 import { describe, expect, test } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { Harness } from "./harness.ts";

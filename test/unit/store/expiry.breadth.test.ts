@@ -1,4 +1,7 @@
-/** Expiry: an entry is there until its time, and not a millisecond longer, whether it is looked up or swept. */
+/**
+ * Expiry: an entry is there until its time, and not a millisecond longer, whether it is looked up
+ * or swept.
+ */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { RandomSource } from "./random-source.ts";

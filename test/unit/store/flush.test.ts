@@ -1,4 +1,7 @@
-/** Flushes of much: nothing is there at once, and what was there is freed in parts, whatever happens in between. */
+/**
+ * Flushes of much: nothing is there at once, and what was there is freed in parts, whatever happens
+ * in between.
+ */
 import { describe, expect, test } from "vitest";
 import { tableDigest } from "../../../src/store/replication/table-digest.ts";
 import { breadth } from "../../breadth.ts";

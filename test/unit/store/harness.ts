@@ -1,6 +1,7 @@
 /**
- * Runs commands as a client would, one at a time: a request goes through feed(), the kernel answers it or hands it over, and
- * what is handed over runs by its row in src/store/commands/. With `host`, every command is handed over.
+ * Runs commands as a client would, one at a time: a request goes through feed(), the kernel answers
+ * it or hands it over, and what is handed over runs by its row in src/store/commands/. With `host`,
+ * every command is handed over.
  */
 
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
@@ -89,8 +90,8 @@ export class Harness {
   }
 
   /**
-   * Runs a command that leaves its work to be done in steps, and none of these: step() does one and returns whether that was the last, and
-   * then reply() says what was answered.
+   * Runs a command that leaves its work to be done in steps, and none of these: step() does one and
+   * returns whether that was the last, and then reply() says what was answered.
    */
   begin(...words: readonly Argument[]): { step(): boolean; reply(): Decoded } {
     this.#begun = "nothing";
@@ -107,7 +108,10 @@ export class Harness {
     };
   }
 
-  /** Runs commands that come in one chunk; SELECT is among those that it knows. Returns the bytes of their replies. */
+  /**
+   * Runs commands that come in one chunk; SELECT is among those that it knows. Returns the bytes of
+   * their replies.
+   */
   chunk(commands: readonly (readonly Argument[])[]): string {
     this.#sent = "";
     const request = fromLatin1(commands.map(encodeRequest).join(""));

@@ -1,6 +1,7 @@
 /**
- * The commands that the kernel answers, against the host's versions of them, which say the same in readable form: equal replies
- * in both protocols, and equal entries in the end, down to the encoding.
+ * The commands that the kernel answers, against the host's versions of them, which say the same in
+ * readable form: equal replies in both protocols, and equal entries in the end, down to the
+ * encoding.
  */
 import { describe, expect, test } from "vitest";
 import { KERNEL_COMMANDS } from "../../../src/base/generated/commands.ts";

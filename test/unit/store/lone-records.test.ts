@@ -1,4 +1,7 @@
-/** Records of a node that is alone change their form with what they hold: keys, values and expiries of every length come back. */
+/**
+ * Records of a node that is alone change their form with what they hold: keys, values and expiries
+ * of every length come back.
+ */
 import { describe, expect, test } from "vitest";
 import { Harness } from "./harness.ts";
 

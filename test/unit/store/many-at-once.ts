@@ -1,5 +1,6 @@
-// Commands that remove very many elements at once, on large collections, beside plain ones of JavaScript. Readers that go through the collection in
-// steps go on meanwhile, and members come again whose scores are not forgotten yet.
+// Commands that remove very many elements at once, on large collections, beside plain ones of
+// JavaScript. Readers that go through the collection in steps go on meanwhile, and members come
+// again whose scores are not forgotten yet.
 
 import { expect } from "vitest";
 import { type Argument, Harness } from "./harness.ts";

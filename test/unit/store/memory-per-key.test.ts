@@ -1,4 +1,7 @@
-/** What short strings and small collections take on a node that is alone: the figures of docs/performance.md, as the kernel counts them. */
+/**
+ * What short strings and small collections take on a node that is alone: the figures of
+ * docs/performance.md, as the kernel counts them.
+ */
 import { expect, test } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { Harness } from "./harness.ts";

@@ -1,4 +1,5 @@
-// Pages of the kernel's memory: the lowest that fit are handed out, whatever was taken and given back before.
+// Pages of the kernel's memory: the lowest that fit are handed out, whatever was taken and given
+// back before.
 import { expect, it } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { RandomSource } from "./random-source.ts";

@@ -1,4 +1,6 @@
-/** A seeded source of random numbers for long runs (Mulberry32): the same seed gives the same run. */
+/**
+ * A seeded source of random numbers for long runs (Mulberry32): the same seed gives the same run.
+ */
 export class RandomSource {
   #state: number;
 

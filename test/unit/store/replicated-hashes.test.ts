@@ -1,4 +1,7 @@
-/** What becomes of a hash whose replicas hear of writes in different orders, around deletions, expiries and floors. */
+/**
+ * What becomes of a hash whose replicas hear of writes in different orders, around deletions,
+ * expiries and floors.
+ */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { encodeWrite, FRAME_FLAG } from "../../../src/link/frame.ts";
@@ -25,14 +28,19 @@ class Scene {
     return this.replicas[node]!;
   }
 
-  /** A replica runs commands under one stamp; the others hear of it by tell(). Returns the frames. */
+  /**
+   * A replica runs commands under one stamp; the others hear of it by tell(). Returns the frames.
+   */
   write(node: number, ...commands: readonly (readonly Argument[])[]): Uint8Array[] {
     const frames = this.at(node).run(...commands);
     this.#told.push({ from: this.at(node), frames });
     return frames;
   }
 
-  /** Everybody hears of everything; `order`: which write comes first at replica 0 and which at the others. */
+  /**
+   * Everybody hears of everything; `order`: which write comes first at replica 0 and which at the
+   * others.
+   */
   tell(order: "forth" | "back" = "forth"): void {
     const writes = order === "forth" ? this.#told : [...this.#told].reverse();
     for (const { from, frames } of writes) {

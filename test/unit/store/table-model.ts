@@ -1,7 +1,7 @@
 /**
- * A store beside a Map: every change is made to both, and verify() compares all that is there: keys, values, expiry, stamps,
- * counts, and the bytes that the arena says live. Values are slices of a fixed pattern, so that a long one costs nothing to
- * remember.
+ * A store beside a Map: every change is made to both, and verify() compares all that is there:
+ * keys, values, expiry, stamps, counts, and the bytes that the arena says live. Values are slices
+ * of a fixed pattern, so that a long one costs nothing to remember.
  */
 import { expect } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";

@@ -1,4 +1,7 @@
-/** The kernel's table against a Map: what is written is there, whatever else happens; a walk sees each key once. */
+/**
+ * The kernel's table against a Map: what is written is there, whatever else happens; a walk sees
+ * each key once.
+ */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
@@ -120,7 +123,8 @@ describe("a database", () => {
   });
 
   test("takes keys that a client has chosen to look alike", () => {
-    // Patterns that flood a weak hash: one bit set, long equal prefixes, sequences in the first or the last bytes only.
+    // Patterns that flood a weak hash: one bit set, long equal prefixes, sequences in the first or
+    // the last bytes only.
     const model = new TableModel(openStore({}, kernel));
     for (let i = 0; i < 20_000; i++) {
       const number = String.fromCharCode(i & 0xff, (i >> 8) & 0xff, 0, 0);

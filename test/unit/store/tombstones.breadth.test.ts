@@ -1,4 +1,7 @@
-/** Tombstones: what a removal leaves in a replicated table, what is never seen of it, and how it is collected. */
+/**
+ * Tombstones: what a removal leaves in a replicated table, what is never seen of it, and how it is
+ * collected.
+ */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";

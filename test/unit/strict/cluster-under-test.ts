@@ -1,4 +1,6 @@
-/** Members of strict databases with Lua, in a simulated network, for tests that stage one scenario. */
+/**
+ * Members of strict databases with Lua, in a simulated network, for tests that stage one scenario.
+ */
 import { expect } from "vitest";
 import { type Logger, SILENT } from "../../../src/base/logger.ts";
 import type { Runtime } from "../../../src/base/runtime.ts";

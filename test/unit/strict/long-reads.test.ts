@@ -1,4 +1,7 @@
-/** Reads that go over very much, at a member that leads: clients come in between, and no member gets another state by them. */
+/**
+ * Reads that go over very much, at a member that leads: clients come in between, and no member gets
+ * another state by them.
+ */
 import { expect, it } from "vitest";
 import { Settings } from "../../../src/base/settings/settings.ts";
 import { RespWriter } from "../../../src/codec/resp-writer.ts";
@@ -52,7 +55,8 @@ const sorted = (reply: string): string => reply.split("\r\n").sort().join(" ");
 it("are as of their beginning, and change nothing", async () => {
   const [one, other] = [new Member().begin(), new Member().begin()];
   for (const member of [one, other]) member.run(...FILL);
-  // Each step seems to take a whole slice, so the speed of the machine does not decide what is long.
+  // Each step seems to take a whole slice, so the speed of the machine does not decide what is
+  // long.
   let now = 0;
   const proposals = new Proposals({
     machine: one.machine,

@@ -71,7 +71,8 @@ it.each([
   ["no length", "*1\r\n$\r\n"],
   ["a length that is longer than the argument", "*2\r\n$3\r\nget\r\n$1\r\nab\r\n"],
   ["an argument that is too long", request("get", "x".repeat(101))],
-  // The kernel refuses these, and would run nothing of the other clients behind them where a member runs all as one.
+  // The kernel refuses these, and would run nothing of the other clients behind them where a member
+  // runs all as one.
   ["a count that begins with 0", "*02\r\n$3\r\nget\r\n$1\r\na\r\n"],
   ["a length of a name that begins with 0", "*2\r\n$03\r\nget\r\n$1\r\na\r\n"],
   ["a length that begins with 0", "*2\r\n$3\r\nget\r\n$01\r\na\r\n"],

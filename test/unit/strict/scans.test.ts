@@ -1,4 +1,6 @@
-/** The pace of the scans that compare the data of strict members, on a clock that the test moves. */
+/**
+ * The pace of the scans that compare the data of strict members, on a clock that the test moves.
+ */
 import { expect, it } from "vitest";
 import { Scans } from "../../../src/strict/checks/scans.ts";
 import { LAST_POSITION, type Slice } from "../../../src/strict/checks/slice.ts";

@@ -99,7 +99,10 @@ function entryOf(proposals: readonly Proposal[], index: number): Uint8Array {
   return batch;
 }
 
-/** Has a follower hear what the leader says before it tells that an entry is committed; how many entries it has heard of. */
+/**
+ * Has a follower hear what the leader says before it tells that an entry is committed; how many
+ * entries it has heard of.
+ */
 function tell(leader: Member, follower: Member, committed: number): number {
   let heard = 0;
   const own: Parameters<ScriptWrites["send"]>[0] = {

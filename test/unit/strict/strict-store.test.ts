@@ -1,4 +1,7 @@
-/** What a member of strict databases finds again on its disk, after crashes, losses of power and damage. */
+/**
+ * What a member of strict databases finds again on its disk, after crashes, losses of power and
+ * damage.
+ */
 import { expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import { GroupStore } from "../../../src/group/group-store.ts";

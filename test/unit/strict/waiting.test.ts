@@ -1,4 +1,5 @@
-// Clients of several members that wait at keys: one log, a machine for each member, and time that the test moves.
+// Clients of several members that wait at keys: one log, a machine for each member, and time that
+// the test moves.
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { RespWriter } from "../../../src/codec/resp-writer.ts";
 import { encodeRequest } from "../../../src/engine/kernel-driver.ts";

@@ -1,6 +1,7 @@
-// The client of the ring whose commands run: its levels, where its replies go, and the errors that the coordinator writes. Replies
-// are written into the context's output as for anybody; when the connection is gated, all of it goes into its stream at the end
-// of the run. So the place of a reply in the stream is known when it is written.
+// The client of the ring whose commands run: its levels, where its replies go, and the errors that
+// the coordinator writes. Replies are written into the context's output as for anybody; when the
+// connection is gated, all of it goes into its stream at the end of the run. So the place of a
+// reply in the stream is known when it is written.
 
 import { CONNECTION_END, CONNECTION_READ_LEVEL, CONNECTION_WRITE_LEVEL, CONNECTION_WRITTEN } from "../../connection";
 import { DONE, HOST } from "../../commands/command";
@@ -11,7 +12,10 @@ import { slotsLeave } from "../waiting/release";
 import { setNumber } from "./route";
 import { holdForTurn, isGated, markReady, streamPut } from "../waiting/streams";
 
-/** Outcome of a command, beside those of commands/command.ts: an outbox lacks the room for its frames; nothing was done. */
+/**
+ * Outcome of a command, beside those of commands/command.ts: an outbox lacks the room for its
+ * frames; nothing was done.
+ */
 export const PEERS: i32 = 4;
 
 /** Its connection, and its levels. */

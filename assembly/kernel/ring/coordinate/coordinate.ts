@@ -1,6 +1,7 @@
-// Commands of clients of the ring: what happens around running them here. A command that reads sends its record's stamp to the other
-// replicas, one that writes sends its record, and its reply waits behind a gate for as many of them as its level says. What this
-// node is no replica of is in elsewhere.ts; what needs more than that is the host's.
+// Commands of clients of the ring: what happens around running them here. A command that reads
+// sends its record's stamp to the other replicas, one that writes sends its record, and its reply
+// waits behind a gate for as many of them as its level says. What this node is no replica of is in
+// elsewhere.ts; what needs more than that is the host's.
 //
 //   level       read                                     write
 //   DC_ONE      here                                     here; the reply waits until the frames have been sent
@@ -21,7 +22,9 @@ import { LEVEL_ONE, LEVEL_QUORUM, LEVEL_SAFE } from "./levels";
 import { blind, effect, read } from "./one-key";
 import { readMany, writeMany } from "./several-keys";
 
-/** Runs a command of a client: DONE, HOST, FULL, LARGE or PEERS. `reply`: where its reply begins. */
+/**
+ * Runs a command of a client: DONE, HOST, FULL, LARGE or PEERS. `reply`: where its reply begins.
+ */
 export function coordinate(command: u32, argv: u32, argc: u32, hash: u32, reply: u32): i32 {
   const kind = <u32>load<u8>(ringKinds + command);
   if (kind == KEYLESS) return runHere(command, argv, argc, hash);

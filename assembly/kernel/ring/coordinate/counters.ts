@@ -1,4 +1,5 @@
-// Keys that are declared counters. The host keeps apart what each node has added to them, so their commands are the host's.
+// Keys that are declared counters. The host keeps apart what each node has added to them, so their
+// commands are the host's.
 //
 //   at `names`: u32 how many, then of each name u32 its length, the top bit set where it stands for all keys that begin so, and its bytes
 
@@ -20,7 +21,10 @@ export function ringSetCounters(address: u32): void {
   names = address;
 }
 
-/** Whether a command has a counter among its keys, argv[1] or, where it takes `several`, all that follow. */
+/**
+ * Whether a command has a counter among its keys, argv[1] or, where it takes `several`, all that
+ * follow.
+ */
 // @ts-ignore: decorator
 @inline
 export function hasCounter(command: u32, argv: u32, argc: u32, several: bool): bool {

@@ -1,5 +1,6 @@
-// Commands on keys that this node is no replica of, or must not read here: frames to the replicas, and a reply made from their
-// answers. Reads of one key, and writes whose outcome does not depend on what is there.
+// Commands on keys that this node is no replica of, or must not read here: frames to the replicas,
+// and a reply made from their answers. Reads of one key, and writes whose outcome does not depend
+// on what is there.
 
 import { mintStamp, nodeIndex } from "../../clock";
 import { argument, argumentLength, database, DONE } from "../../commands/command";
@@ -65,8 +66,8 @@ export function readElsewhere(command: u32, argv: u32, argc: u32, hash: u32, set
 }
 
 /**
- * The link of the nearest replica that answers reads, last of those the ones that may not answer at all, or of one that can be asked at
- * least; NO_SLOT when there is none.
+ * The link of the nearest replica that answers reads, last of those the ones that may not answer at
+ * all, or of one that can be asked at least; NO_SLOT when there is none.
  */
 function nearest(set: u32): u32 {
   const locals = setLocals(set);

@@ -1,4 +1,5 @@
-// What commands of one key and of several have in common where this node is a replica: they run here, and it counts in their quorum.
+// What commands of one key and of several have in common where this node is a replica: they run
+// here, and it counts in their quorum.
 
 import { argument, argumentLength, database, DONE, isObject } from "../../commands/command";
 import { run } from "../../generated/commands";
@@ -16,7 +17,10 @@ export function runHere(command: u32, argv: u32, argc: u32, hash: u32): i32 {
   return run(command, argv, argc, hash);
 }
 
-/** Whether there is an object at a key, a hidden one too: replicas compare it by its digest, which the host knows. */
+/**
+ * Whether there is an object at a key, a hidden one too: replicas compare it by its digest, which
+ * the host knows.
+ */
 // @ts-ignore: decorator
 @inline
 export function hasObject(argv: u32, index: u32, hash: u32): bool {
@@ -35,7 +39,10 @@ export function unlessFull(outcome: i32, reply: u32): i32 {
 /** "-OOM", with which the error begins. */
 const OOM: u32 = 0x4d4f4f2d;
 
-/** How many others must acknowledge a write that this node takes itself, as a replica or beside them. */
+/**
+ * How many others must acknowledge a write that this node takes itself, as a replica or beside
+ * them.
+ */
 // @ts-ignore: decorator
 @inline
 export function othersToWrite(level: u32, set: u32): u32 {

@@ -1,4 +1,5 @@
-// Consistency levels by number, as in src/ring/quorum/levels.ts; the kernel coordinates the first three.
+// Consistency levels by number, as in src/ring/quorum/levels.ts; the kernel coordinates the first
+// three.
 
 export const LEVEL_ONE: u32 = 0;
 export const LEVEL_QUORUM: u32 = 1;

@@ -65,7 +65,10 @@ export function read(command: u32, argv: u32, argc: u32, hash: u32, reply: u32, 
   return DONE;
 }
 
-/** DC_SAFE_QUORUM: the request is kept, because what replicas answer may be more than the kernel writes back. */
+/**
+ * DC_SAFE_QUORUM: the request is kept, because what replicas answer may be more than the kernel
+ * writes back.
+ */
 function readSafely(
   command: u32,
   argv: u32,
@@ -118,9 +121,9 @@ export function blind(command: u32, argv: u32, argc: u32, hash: u32, reply: u32,
 }
 
 /**
- * Commands whose outcome depends on what is there: at the key's executor, of which only one is there at a time. Above DC_ONE the
- * newest of a quorum must be here before they run, or they would replace an acknowledged write that this node has missed with a
- * newer stamp: the host reads it.
+ * Commands whose outcome depends on what is there: at the key's executor, of which only one is
+ * there at a time. Above DC_ONE the newest of a quorum must be here before they run, or they would
+ * replace an acknowledged write that this node has missed with a newer stamp: the host reads it.
  */
 export function effect(command: u32, argv: u32, argc: u32, hash: u32, reply: u32, level: u32): i32 {
   const key = argument(argv, 1);
@@ -137,7 +140,10 @@ export function effect(command: u32, argv: u32, argc: u32, hash: u32, reply: u32
   return replicate(command, set, 0, key, keyLength, hash, reply, 0);
 }
 
-/** Most bytes of the key and the value after a command has run; more than MAX_RECORD_BYTES for an object that it may change. */
+/**
+ * Most bytes of the key and the value after a command has run; more than MAX_RECORD_BYTES for an
+ * object that it may change.
+ */
 function bytesAfter(command: u32, argv: u32, argc: u32, hash: u32): u64 {
   const keyLength = <u64>argumentLength(argv, 1);
   switch (command) {

@@ -1,5 +1,5 @@
-// Which members hold a key: tables that the host writes (src/ring/placement/tables.ts), and the search in them. Offsets are from the
-// tables' start; everything is little-endian.
+// Which members hold a key: tables that the host writes (src/ring/placement/tables.ts), and the
+// search in them. Offsets are from the tables' start; everything is little-endian.
 //
 //   0 u32 hash kind (codec/token.ts)   4 u32 opening byte of hash tags   8 u32 closing byte (0: no tags)   12 u32 intervals
 //   16 u32 sets   20 u32 offset of the intervals   24 u32 offset of the sets   28 u32 0
@@ -10,10 +10,12 @@
 //     4 u8 position of this node in the fixed order (255: none)   5 u8 local link to read from first   6 u16 range (0xffff: none)
 //     8 u16 × 28: the other local replicas in the fixed order, those beside them, then one link per other datacenter (0xffff: none)
 //
-// While a range moves, members take its writes beside the replicas: those that will be replicas, or were. Each of them that there is adds
-// one to what a write needs, so it has a quorum among the present replicas and among the next ones, whoever does not answer.
+// While a range moves, members take its writes beside the replicas: those that will be replicas, or
+// were. Each of them that there is adds one to what a write needs, so it has a quorum among the
+// present replicas and among the next ones, whoever does not answer.
 //
-// A key belongs to the first interval whose last position is at or after its own, wrapping to the first.
+// A key belongs to the first interval whose last position is at or after its own, wrapping to the
+// first.
 
 import { hashToken, hashWord, HASH_MURMUR3, HASH_MURMUR3_X64_64 } from "../../../codec/token";
 import { freePages } from "../../memory/pages";
@@ -32,7 +34,9 @@ const SET_LINKS: u32 = 8;
 const SELF_IS_REPLICA: u32 = 1;
 /** This node takes writes beside the replicas. */
 const SELF_IS_BESIDE: u32 = 2;
-/** It is no replica, and holds all that one does: it answers who takes it for one still, or already. */
+/**
+ * It is no replica, and holds all that one does: it answers who takes it for one still, or already.
+ */
 const SELF_ANSWERS: u32 = 4;
 const BESIDE_SHIFT: u32 = 4;
 
@@ -72,7 +76,10 @@ export function routeInit(): void {
   tablePages = 0;
 }
 
-/** Routes by the tables at `address`, which take so many pages, 0: those of before; gives other ones before them back. */
+/**
+ * Routes by the tables at `address`, which take so many pages, 0: those of before; gives other ones
+ * before them back.
+ */
 export function routeInstall(address: u32, pages: u32): void {
   if (tables != 0 && tables != address) freePages(tables, tablePages);
   tables = address;
@@ -92,7 +99,8 @@ export function routeInstall(address: u32, pages: u32): void {
   ringOn = true;
 }
 
-// ---- Sets -----------------------------------------------------------------------------------------------------------
+// ---- Sets
+// -----------------------------------------------------------------------------------------------------------
 
 // @ts-ignore: decorator
 @inline
@@ -134,7 +142,10 @@ export function setAllBeside(set: u32): u32 {
 export function setMoves(set: u32): bool {
   return (load<u8>(set) & ~SELF_IS_REPLICA) != 0;
 }
-/** Links in this datacenter that take writes: setLocal() names those beside the replicas behind these. */
+/**
+ * Links in this datacenter that take writes: setLocal() names those beside the replicas behind
+ * these.
+ */
 // @ts-ignore: decorator
 @inline
 export function setTakers(set: u32): u32 {
@@ -170,7 +181,10 @@ export function setPosition(set: u32): u32 {
 export function setPreferred(set: u32): u32 {
   return load<u8>(set, 5);
 }
-/** Which of the ranges of this node a set is, those with the same members in whatever order being one; NO_RANGE for none. */
+/**
+ * Which of the ranges of this node a set is, those with the same members in whatever order being
+ * one; NO_RANGE for none.
+ */
 // @ts-ignore: decorator
 @inline
 export function setRange(set: u32): u32 {
@@ -187,7 +201,10 @@ export function setRemote(set: u32, index: u32): u32 {
   return load<u16>(set + ((setTakers(set) + index) << 1), SET_LINKS);
 }
 
-/** Whether two sets have the same replicas, in whatever order, and send to other datacenters by the same links. */
+/**
+ * Whether two sets have the same replicas, in whatever order, and send to other datacenters by the
+ * same links.
+ */
 export function haveSameMembers(a: u32, b: u32): bool {
   if (a == b) return true;
   const locals = setLocals(a);
@@ -206,7 +223,8 @@ function haveSameLinks(a: u32, b: u32, from: u32, to: u32): bool {
   return true;
 }
 
-// ---- Keys -----------------------------------------------------------------------------------------------------------
+// ---- Keys
+// -----------------------------------------------------------------------------------------------------------
 
 /** The set of a key's replicas, in its fixed order; 0 without a ring. */
 export function routeSet(key: u32, length: u32): u32 {
@@ -286,7 +304,10 @@ export function routeInterval(key: u32, length: u32): u32 {
 
 let tagLength: u32 = 0;
 
-/** What lies between the first opening byte and the first closing byte behind it: its address, 0 for none or nothing. */
+/**
+ * What lies between the first opening byte and the first closing byte behind it: its address, 0 for
+ * none or nothing.
+ */
 function tagOf(key: u32, length: u32, open: u32, close: u32): u32 {
   const end = key + length;
   let at = key;

@@ -31,8 +31,9 @@ import { LEVEL_ONE, LEVEL_SAFE } from "./levels";
 import { haveSameMembers, routeMembers, setBeside, setHasSelf, setReplicas } from "./route";
 
 /**
- * The set of all keys argv[1], argv[1 + step]…, when this node is a replica of each; at other levels than DC_ONE they must have the
- * same replicas. 0: the host splits the command. `manyBytes`: what their frames take, with what is in between them.
+ * The set of all keys argv[1], argv[1 + step]…, when this node is a replica of each; at other
+ * levels than DC_ONE they must have the same replicas. 0: the host splits the command. `manyBytes`:
+ * what their frames take, with what is in between them.
  */
 function commonSet(argv: u32, argc: u32, step: u32, level: u32): u32 {
   const first = routeMembers(argument(argv, 1), argumentLength(argv, 1));

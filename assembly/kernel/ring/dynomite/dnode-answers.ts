@@ -1,5 +1,6 @@
-// Answers of Dynomite nodes to requests of the kernel: whole RES frames in the usual form, one after the other, with the ids in
-// order. At the first that is anything else the host goes on, which knows every form, and gives what it finds in it back.
+// Answers of Dynomite nodes to requests of the kernel: whole RES frames in the usual form, one
+// after the other, with the ids in order. At the first that is anything else the host goes on,
+// which knows every form, and gives what it finds in it back.
 
 import { CTX_CONSUMED } from "../../context";
 import { ACKS_RECEIVED, incrementCounter } from "../counters";
@@ -14,8 +15,9 @@ const DOLLAR: u32 = 36;
 const LINE_END: u32 = 0x0a0d;
 
 /**
- * Takes the answers in `length` bytes at `input`, which lie in the context's input with DNODE_SLACK bytes behind them: up to `most`,
- * the first of them with the id `first`. Returns how many; CTX_CONSUMED is behind them.
+ * Takes the answers in `length` bytes at `input`, which lie in the context's input with DNODE_SLACK
+ * bytes behind them: up to `most`, the first of them with the id `first`. Returns how many;
+ * CTX_CONSUMED is behind them.
  */
 export function dnodeAnswers(context: u32, link: u32, input: u32, length: u32, first: u64, most: u32): u32 {
   const end = input + length;

@@ -1,7 +1,9 @@
-// Commands of clients whose other replicas are all Dynomite nodes in this datacenter: GET and SET at DC_ONE and DC_QUORUM.
-// The others get the command as it came, a read one of them alone, and an answer counts where it is the same as the reply here, as the C
-// engine counts. A read that finds another reply, or waits too long for it, is asked again by the host, which compares all replies
-// (src/ring/dynomite/dnode-replicas.ts states the rules); a write has failed without a quorum. Everything else is the host's.
+// Commands of clients whose other replicas are all Dynomite nodes in this datacenter: GET and SET
+// at DC_ONE and DC_QUORUM. The others get the command as it came, a read one of them alone, and an
+// answer counts where it is the same as the reply here, as the C engine counts. A read that finds
+// another reply, or waits too long for it, is asked again by the host, which compares all replies
+// (src/ring/dynomite/dnode-replicas.ts states the rules); a write has failed without a quorum.
+// Everything else is the host's.
 
 import { changes } from "../../clock";
 import { argument, argumentLength, database, DONE, LARGE } from "../../commands/command";
@@ -33,7 +35,9 @@ import {
 /** Longest key that Dynomite takes, in bytes: see version1-commands.ts. */
 const MAX_KEY_BYTES: u32 = 16_319;
 const MINUS: u32 = 45;
-/** "*3 CR LF $3 CR LF", which stands in front of the name; the digits are compared by themselves. */
+/**
+ * "*3 CR LF $3 CR LF", which stands in front of the name; the digits are compared by themselves.
+ */
 const NAME_HEADER: u64 = 0x0a0d33240a0d302a;
 const NAME_HEADER_BYTES: u32 = 8;
 
@@ -41,8 +45,8 @@ const NAME_HEADER_BYTES: u32 = 8;
 let commandBytes: u32 = 0;
 
 /**
- * Where a command whose name has three letters begins, in the form that clients write: an array of fewer than ten bulk strings without
- * leading zeros; 0 for any other form.
+ * Where a command whose name has three letters begins, in the form that clients write: an array of
+ * fewer than ten bulk strings without leading zeros; 0 for any other form.
  */
 function asBulk(argv: u32, argc: u32): u32 {
   const begin = argument(argv, 0) - NAME_HEADER_BYTES;
@@ -58,7 +62,10 @@ function asBulk(argv: u32, argc: u32): u32 {
   return begin;
 }
 
-/** Runs a command of a client: DONE, HOST, FULL or PEERS. `reply`: where its reply begins; `level`: LEVEL_ONE or LEVEL_QUORUM. */
+/**
+ * Runs a command of a client: DONE, HOST, FULL or PEERS. `reply`: where its reply begins; `level`:
+ * LEVEL_ONE or LEVEL_QUORUM.
+ */
 export function coordinateDnode(command: u32, argv: u32, argc: u32, hash: u32, reply: u32, level: u32): i32 {
   if (database != 0 || (command != GET && (command != SET || (argc != 3 && !isBlindSet(argv, argc))))) return leaveToHost();
   const key = argument(argv, 1);

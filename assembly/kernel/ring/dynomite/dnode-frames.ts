@@ -1,9 +1,11 @@
-// Frames of framing version 1 in the one form that nodes write them in: nothing in front of them, plain, one byte of data, and the
-// length that the payload has. What comes in any other form (codec/dnode.ts has them all) is left to the host.
+// Frames of framing version 1 in the one form that nodes write them in: nothing in front of them,
+// plain, one byte of data, and the length that the payload has. What comes in any other form
+// (codec/dnode.ts has them all) is left to the host.
 //
 //   "   $2014$ " id " 3 0 1 " same_dc " *1 d *" length CR LF payload          REQ; RES has type 5
 //
-// Readers look up to DNODE_SLACK bytes behind the end of what came: whoever gives them input keeps so many behind it.
+// Readers look up to DNODE_SLACK bytes behind the end of what came: whoever gives them input keeps
+// so many behind it.
 
 /** Most bytes of a header. */
 export const DNODE_HEADER_BYTES: u32 = 64;
@@ -27,13 +29,19 @@ const SAME_DC: u64 = 1 << 56;
 export const MAX_ID_DIGITS: u32 = 19;
 const MAX_LENGTH_DIGITS: u32 = 9;
 
-/** Of the header that readDnode() read last: the end of the id's digits, the id, the address of the payload, and its length. */
+/**
+ * Of the header that readDnode() read last: the end of the id's digits, the id, the address of the
+ * payload, and its length.
+ */
 export let readIdEnd: u32 = 0;
 export let readId: u64 = 0;
 export let readPayload: u32 = 0;
 export let readLength: u32 = 0;
 
-/** Reads the header at `at`, whose fields are `fields` but for same_dc; false where it is in another form. */
+/**
+ * Reads the header at `at`, whose fields are `fields` but for same_dc; false where it is in another
+ * form.
+ */
 export function readDnode(at: u32, fields: u64): bool {
   if (load<u64>(at) != MAGIC || <u32>load<u16>(at, 8) != MAGIC_END) return false;
   let pos = at + MAGIC_BYTES;
@@ -65,7 +73,10 @@ export function readDnode(at: u32, fields: u64): bool {
   return true;
 }
 
-/** Writes the header of a frame whose id has the `digits` digits at `id`; returns the address behind it. */
+/**
+ * Writes the header of a frame whose id has the `digits` digits at `id`; returns the address behind
+ * it.
+ */
 // @ts-ignore: decorator
 @inline
 export function writeDnode(out: u32, id: u32, digits: u32, fields: u64, length: u32): u32 {

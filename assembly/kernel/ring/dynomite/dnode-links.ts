@@ -1,6 +1,6 @@
-// Links of framing version 1: the outbox has REQ frames, ids ascend by one on each of them, and answers come in the order of the
-// requests, so the FIFO of a link serves as in version 2. The host reads and writes the connection; requests of its own take ids
-// between those of the kernel.
+// Links of framing version 1: the outbox has REQ frames, ids ascend by one on each of them, and
+// answers come in the order of the requests, so the FIFO of a link serves as in version 2. The host
+// reads and writes the connection; requests of its own take ids between those of the kernel.
 
 import { copyCalled } from "../../memory/bytes";
 import { linkDown, linkOpen } from "../links/open-links";
@@ -13,14 +13,17 @@ import { turns } from "../waiting/streams";
 import { FIELDS_OF_REQUEST, DNODE_HEADER_BYTES, writeDnode } from "./dnode-frames";
 
 /**
- * Requests without an answer from which on a link is left to the host, which waits for each of its own: Dynomite closes a
- * connection with more than 20,000.
+ * Requests without an answer from which on a link is left to the host, which waits for each of its
+ * own: Dynomite closes a connection with more than 20,000.
  */
 const MOST_PENDING: u32 = 16_000;
 /** Digits that an id has room for. */
 const ID_DIGITS: u32 = 20;
 
-/** Makes the link to a member in this datacenter ready that is a Dynomite node: its address; 0: no memory. */
+/**
+ * Makes the link to a member in this datacenter ready that is a Dynomite node: its address; 0: no
+ * memory.
+ */
 export function dnodeOpen(link: u32): u32 {
   const at = linkOpen(link);
   if (at == 0) return 0;
@@ -89,7 +92,8 @@ function carryId(at: u32, digits: u32): void {
   store<u32>(at, digits + 1, LINK_ID_DIGITS);
 }
 
-// ---- The links of a set ---------------------------------------------------------------------------------------------
+// ---- The links of a set
+// ---------------------------------------------------------------------------------------------
 
 /** Addresses of the links of a set that are open. */
 const gathered: usize = memory.data(32 * 4, 16);
@@ -101,7 +105,10 @@ let readerTurn: u32 = 0;
 let gatheredSet: u32 = 0;
 let gatheredChanges: u32 = 0;
 
-/** Not all other replicas are Dynomite nodes in this datacenter, or one is so far behind that the host must wait for it. */
+/**
+ * Not all other replicas are Dynomite nodes in this datacenter, or one is so far behind that the
+ * host must wait for it.
+ */
 export const DNODE_NOT: u32 = 0xffffffff;
 /** An outbox lacks room. */
 export const DNODE_NO_ROOM: u32 = 0xfffffffe;
@@ -132,8 +139,9 @@ export function dnodeWriters(set: u32, length: u32): u32 {
 }
 
 /**
- * Whether another replica of a set takes a read of `length` bytes: 1 or 0; or DNODE_NOT, DNODE_NO_ROOM. All reads of a turn go to
- * the same one, so that they leave together; then it is the one with the fewest requests under way, each in its turn.
+ * Whether another replica of a set takes a read of `length` bytes: 1 or 0; or DNODE_NOT,
+ * DNODE_NO_ROOM. All reads of a turn go to the same one, so that they leave together; then it is
+ * the one with the fewest requests under way, each in its turn.
  */
 export function dnodeReaders(set: u32, length: u32): u32 {
   if (set != gatheredSet || gatheredChanges != linkChanges) gather(set);
@@ -183,7 +191,10 @@ function gather(set: u32): void {
   gatheredCount = count;
 }
 
-/** Sends a write, as its `length` bytes, to the links that dnodeWriters() has counted; `handle` waits for their answers. */
+/**
+ * Sends a write, as its `length` bytes, to the links that dnodeWriters() has counted; `handle`
+ * waits for their answers.
+ */
 export function dnodeWrite(handle: u32, command: u32, length: u32): u32 {
   const count = gatheredCount;
   for (let i: u32 = 0; i < count; i++) send(gatheredLink(i), handle, command, length);

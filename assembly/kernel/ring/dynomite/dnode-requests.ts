@@ -1,5 +1,6 @@
-// Requests of Dynomite nodes, and of ours that speak as they do: GET and blind SET in REQ frames of the usual form are run here, with
-// a stamp minted on arrival, and answered at once. At the first that is anything else the host goes on.
+// Requests of Dynomite nodes, and of ours that speak as they do: GET and blind SET in REQ frames of
+// the usual form are run here, with a stamp minted on arrival, and answered at once. At the first
+// that is anything else the host goes on.
 
 import { arenaMaintain } from "../../table/compaction";
 import { batchHash, batchLookUp, batchNote, batchSlot } from "../../batch";
@@ -47,8 +48,9 @@ const STAR: u32 = 42;
 const MOST_ARGUMENTS: u32 = 16;
 
 /**
- * Runs the requests in `length` bytes at `input`, which lie in the context's input with DNODE_SLACK bytes behind them, as far as they
- * are whole, in the usual form and simple, and their answers fit the output. Returns how many; CTX_CONSUMED is behind them.
+ * Runs the requests in `length` bytes at `input`, which lie in the context's input with DNODE_SLACK
+ * bytes behind them, as far as they are whole, in the usual form and simple, and their answers fit
+ * the output. Returns how many; CTX_CONSUMED is behind them.
  */
 export function dnodeRequests(context: u32, input: u32, length: u32): u32 {
   const output = load<u32>(context, CTX_OUTPUT);
@@ -116,7 +118,10 @@ function runBatch(context: u32, count: u32): u32 {
   return count;
 }
 
-/** Runs the request of the frame at `request` and writes its answer; false, with nothing done, when the host must. */
+/**
+ * Runs the request of the frame at `request` and writes its answer; false, with nothing done, when
+ * the host must.
+ */
 // @ts-ignore: decorator
 @inline
 function answer(request: u32, entry: u32, hash: u32): bool {

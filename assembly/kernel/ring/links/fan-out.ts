@@ -1,5 +1,5 @@
-// Sending to the replicas of a set: who is up, whether their outboxes have the room, and the frames. Room is asked for before
-// anything is done, so that nothing has to be taken back.
+// Sending to the replicas of a set: who is up, whether their outboxes have the room, and the
+// frames. Room is asked for before anything is done, so that nothing has to be taken back.
 
 import { copyBytes } from "../../memory/bytes";
 import { floorNode, floorStamp } from "../../table/floors";
@@ -34,8 +34,9 @@ export const MAX_COMMAND_BYTES: u32 = 128 * 1024;
 export const NO_ROOM: u32 = 0xffffffff;
 
 /**
- * How many other local members take a write of `bytes`, those beside the replicas among them; NO_ROOM when an outbox, of another datacenter too, lacks the room, or there is none
- * for its hints.
+ * How many other local members take a write of `bytes`, those beside the replicas among them;
+ * NO_ROOM when an outbox, of another datacenter too, lacks the room, or there is none for its
+ * hints.
  */
 // @ts-ignore: decorator
 @inline
@@ -47,7 +48,10 @@ export function writableLinks(set: u32, bytes: u32): u32 {
   return spareHasRoom(allSpare, bytes) ? localTakers + allSpare : NO_ROOM;
 }
 
-/** Whether so many of the full links that a slot cannot do without have room for a request of `bytes`. */
+/**
+ * Whether so many of the full links that a slot cannot do without have room for a request of
+ * `bytes`.
+ */
 // @ts-ignore: decorator
 @inline
 function spareHasRoom(spare: u32, bytes: u32): bool {
@@ -56,8 +60,9 @@ function spareHasRoom(spare: u32, bytes: u32): bool {
 }
 
 /**
- * How many other local replicas can be asked to read by `bytes`; NO_ROOM when an outbox lacks the room. One that is fenced
- * counts: whether it is, only itself knows for certain, and it refuses then.
+ * How many other local replicas can be asked to read by `bytes`; NO_ROOM when an outbox lacks the
+ * room. One that is fenced counts: whether it is, only itself knows for certain, and it refuses
+ * then.
  */
 // @ts-ignore: decorator
 @inline
@@ -69,8 +74,9 @@ export function readableLinks(set: u32, bytes: u32): u32 {
 }
 
 /**
- * Whether this node, a replica of the set and not fenced, is the first of its fixed order that is there. One whose link takes no
- * requests is there: a key has one executor, however busy the links are.
+ * Whether this node, a replica of the set and not fenced, is the first of its fixed order that is
+ * there. One whose link takes no requests is there: a key has one executor, however busy the links
+ * are.
  */
 export function isExecutor(set: u32): bool {
   const before = setPosition(set);
@@ -93,8 +99,9 @@ export function noteSeen(database: u32, hash: u32, key: u32, keyLength: u32): vo
 export let framesSent: u32 = 0;
 
 /**
- * Sends a record, or a tombstone with `seen` (0: none) in it, to the other replicas of its set and those beside them, and to other datacenters; `handle`
- * waits for the local ones. How many those are.
+ * Sends a record, or a tombstone with `seen` (0: none) in it, to the other replicas of its set and
+ * those beside them, and to other datacenters; `handle` waits for the local ones. How many those
+ * are.
  */
 export function sendRecord(set: u32, handle: u32, database: u32, record: u32, key: u32, keyLength: u32, seen: u32): u32 {
   const dead = (recordFlags(record) & FLAG_TOMBSTONE) != 0;
@@ -132,7 +139,10 @@ export function sendRecord(set: u32, handle: u32, database: u32, record: u32, ke
   return local + spare;
 }
 
-/** How many links that are full are sent something for which `handle` waits: nobody's is not worth exceeding their bound. */
+/**
+ * How many links that are full are sent something for which `handle` waits: nobody's is not worth
+ * exceeding their bound.
+ */
 // @ts-ignore: decorator
 @inline
 function spareFor(handle: u32): u32 {
@@ -178,7 +188,10 @@ export function sendWrite(
   return local + spare;
 }
 
-/** Copies a frame from one outbox to another. Behind the bytes that an outbox hands out are more than 15 that are its own. */
+/**
+ * Copies a frame from one outbox to another. Behind the bytes that an outbox hands out are more
+ * than 15 that are its own.
+ */
 // @ts-ignore: decorator
 @inline
 function copyFrame(to: u32, from: u32, bytes: u32): void {

@@ -1,4 +1,5 @@
-// Whether bytes are a frame of the kernel's: every length in it is checked before anything of it is used.
+// Whether bytes are a frame of the kernel's: every length in it is checked before anything of it is
+// used.
 
 import { TAG_BYTES } from "../../records/record";
 import {
@@ -31,7 +32,9 @@ import {
   WRITE_SEEN_BYTES,
 } from "./frames";
 
-/** Whether a frame of this type can have this length: all that can be said of one that is not whole. */
+/**
+ * Whether a frame of this type can have this length: all that can be said of one that is not whole.
+ */
 export function fitsType(type: u32, length: u32): bool {
   if (type < FRAME_FIRST || type >= FRAME_HOST) return length >= FRAME_HEADER_BYTES;
   switch (type) {
@@ -80,7 +83,10 @@ function isOtherWellFormed(frame: u32, type: u32): bool {
   return true;
 }
 
-/** A WRITE or NEWER: the key within it, nothing in `aux`, a tag where it says so, and no value of a tombstone but one of `seen` bytes. */
+/**
+ * A WRITE or NEWER: the key within it, nothing in `aux`, a tag where it says so, and no value of a
+ * tombstone but one of `seen` bytes.
+ */
 // @ts-ignore: decorator
 @inline
 function isRecord(frame: u32, seen: u32): bool {

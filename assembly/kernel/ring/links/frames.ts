@@ -1,4 +1,5 @@
-// Frames between nodes, version 2: what a data frame looks like. The numbers are those of src/link/frame.ts.
+// Frames between nodes, version 2: what a data frame looks like. The numbers are those of
+// src/link/frame.ts.
 //
 //   every frame   0 u32 length of all of it   4 u8 type   5 u8 flags (upper 4 bits), database (lower 4)   6 u16 aux
 //
@@ -15,8 +16,8 @@
 //   PRIOR 0x1d    8 u64 stamp   16 u64 node   24 u32 1: it was alive, 0: a tombstone. An acknowledgement of a DEL, by a replica
 //                 that held this, newer than what the coordinator saw: see WRITE_SEEN_BYTES
 //
-// Stamps compare as (stamp, node), both unsigned. Requests (0x10–0x17) have no ids: the n-th answer of a link is that of the
-// n-th request. Types 0x00–0x0f are the link's, 0x30 and above the host's.
+// Stamps compare as (stamp, node), both unsigned. Requests (0x10–0x17) have no ids: the n-th answer
+// of a link is that of the n-th request. Types 0x00–0x0f are the link's, 0x30 and above the host's.
 
 import { recordIsTagged, TAG_BYTES } from "../../records/record";
 
@@ -35,8 +36,8 @@ export const FRAME_FIRST: u32 = 0x10;
 export const FRAME_HOST: u32 = 0x30;
 
 /**
- * Flags of WRITE and NEWER: a deleted key, pass it on to the other racks of this datacenter, the value is an encoded object, the last
- * TAG_BYTES of the value are its tag.
+ * Flags of WRITE and NEWER: a deleted key, pass it on to the other racks of this datacenter, the
+ * value is an encoded object, the last TAG_BYTES of the value are its tag.
  */
 export const FRAME_TOMBSTONE: u32 = 0x10;
 export const FRAME_SPREAD: u32 = 0x20;
@@ -45,7 +46,10 @@ export const FRAME_TAGGED: u32 = 0x80;
 export const FRAME_FLAGS: u32 = 0xf0;
 export const FRAME_DATABASE: u32 = 0x0f;
 
-/** Bytes in front of the key of WRITE, READ, NEWER and OLDER, and in front of the first frame of a BATCH. */
+/**
+ * Bytes in front of the key of WRITE, READ, NEWER and OLDER, and in front of the first frame of a
+ * BATCH.
+ */
 export const KEY_HEADER_BYTES: u32 = 28;
 /** Bytes of frames of one size, and in front of the echo in STALE. */
 export const FRAME_HEADER_BYTES: u32 = 8;
@@ -55,8 +59,9 @@ export const FLOOR_BYTES: u32 = 24;
 export const STALE_HEADER_BYTES: u32 = 24;
 export const PRIOR_BYTES: u32 = 28;
 /**
- * A WRITE with TOMBSTONE has no value, or one of this many bytes: u64 stamp, u16 node of what the coordinator of a DEL saw (0 and
- * 0: nothing). A replica that held something newer than that says so by PRIOR, so that the count is that of the newest.
+ * A WRITE with TOMBSTONE has no value, or one of this many bytes: u64 stamp, u16 node of what the
+ * coordinator of a DEL saw (0 and 0: nothing). A replica that held something newer than that says
+ * so by PRIOR, so that the count is that of the newest.
  */
 export const WRITE_SEEN_BYTES: u32 = 10;
 
@@ -143,7 +148,10 @@ export function tagFlag(record: u32): u32 {
   return recordIsTagged(record) ? FRAME_TAGGED : 0;
 }
 
-/** Whether a NEWER frame says of an object only that there is one: it can make a reply, and is nothing to merge or to repair with. */
+/**
+ * Whether a NEWER frame says of an object only that there is one: it can make a reply, and is
+ * nothing to merge or to repair with.
+ */
 // @ts-ignore: decorator
 @inline
 export function isUntold(frame: u32): bool {

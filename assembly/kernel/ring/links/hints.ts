@@ -1,5 +1,6 @@
-// Hints: WRITE frames for members that take no requests now, as they would have got them. They are gathered here, for all links together;
-// the host takes them once a turn and keeps them until the member is back. What finds no room here is only noted (linkMissed()).
+// Hints: WRITE frames for members that take no requests now, as they would have got them. They are
+// gathered here, for all links together; the host takes them once a turn and keeps them until the
+// member is back. What finds no room here is only noted (linkMissed()).
 //
 //   a hint   0 u32 link   4 u32 number of the key's interval (route.ts)   8 the frame
 
@@ -50,13 +51,19 @@ export function hintsTaken(): void {
   used = 0;
 }
 
-/** Whether `links` hints of a command whose frames take `bytes` must wait until the host has taken what is here. */
+/**
+ * Whether `links` hints of a command whose frames take `bytes` must wait until the host has taken
+ * what is here.
+ */
 export function hintsWait(links: u32, bytes: u32): bool {
   // The header of a hint is less than a third of the shortest frame.
   return used != 0 && <u64>used + <u64>links * (bytes + bytes / 3) > HINT_AREA_BYTES;
 }
 
-/** Keeps a record for the member of a link, by its address; `flags`: FRAME_ flags; `interval` that of its key. */
+/**
+ * Keeps a record for the member of a link, by its address; `flags`: FRAME_ flags; `interval` that
+ * of its key.
+ */
 export function hintWrite(
   at: u32,
   interval: u32,

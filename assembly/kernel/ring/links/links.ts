@@ -1,5 +1,6 @@
-// Links: one for each other member, by number. What the kernel knows of it, the outbox of frames for it, and the FIFO of slots
-// that wait for its answers: the n-th answer belongs to the n-th request. Both are pages, taken while the link is open.
+// Links: one for each other member, by number. What the kernel knows of it, the outbox of frames
+// for it, and the FIFO of slots that wait for its answers: the n-th answer belongs to the n-th
+// request. Both are pages, taken while the link is open.
 //
 //    0 u32 flags (LINK_)            4 u32 outbox                  8 u32 bytes in the outbox     12 u32 requests without an answer
 //   16 u32 acknowledgements owed   20 u32 FIFO of u32 slots      24 u32 its slots - 1           28 u32 oldest entry (counts on)
@@ -24,15 +25,19 @@ export const LINK_FENCED: u32 = 2;
 /** There was no memory for one more request: the host must close the link. */
 export const LINK_OVERFLOW: u32 = 4;
 /**
- * Too many requests are unanswered, or too much waits to leave: until half of that is done it takes no more but those that somebody
- * waits for and that a quorum cannot do without, of which there are as many as slots at most.
+ * Too many requests are unanswered, or too much waits to leave: until half of that is done it takes
+ * no more but those that somebody waits for and that a quorum cannot do without, of which there are
+ * as many as slots at most.
  */
 export const LINK_FULL: u32 = 8;
-/** What is sent arrives too late to be of use, as the host finds: it takes no requests, and no answers that may be long. */
+/**
+ * What is sent arrives too late to be of use, as the host finds: it takes no requests, and no
+ * answers that may be long.
+ */
 export const LINK_BEHIND: u32 = 16;
 /**
- * The member is a Dynomite node, as far as is known; whether it is there says the outbox. Such a link is never LINK_UP: nothing but
- * what version1-links.ts gathers goes over it.
+ * The member is a Dynomite node, as far as is known; whether it is there says the outbox. Such a
+ * link is never LINK_UP: nothing but what version1-links.ts gathers goes over it.
  */
 export const LINK_DNODE: u32 = 32;
 /** The member does not answer, as the host finds: where one replica is enough, it is asked last. */
@@ -61,7 +66,9 @@ const LINK_TAKES_NONE: u32 = LINK_OVERFLOW | LINK_FULL | LINK_BEHIND;
 /** Entries of a FIFO that has one page. */
 export const FIFO_ENTRIES: u32 = PAGE_BYTES >> 2;
 
-/** Links at addresses from here on, in a page that is taken for the first of them; 0 of them before. */
+/**
+ * Links at addresses from here on, in a page that is taken for the first of them; 0 of them before.
+ */
 let links: u32 = 0;
 let linkCount: u32 = 0;
 
@@ -89,7 +96,10 @@ export function linkAddress(link: u32): u32 {
   return links + link * LINK_BYTES;
 }
 
-/** Whether a link takes any request: it is up, neither full nor behind. False for a number that is none. */
+/**
+ * Whether a link takes any request: it is up, neither full nor behind. False for a number that is
+ * none.
+ */
 // @ts-ignore: decorator
 @inline
 export function linkIsUp(link: u32): bool {
@@ -110,7 +120,9 @@ export function linkTakesAwaited(link: u32): bool {
   return link < linkCount && (load<u32>(linkAddress(link)) & (LINK_UP | LINK_OVERFLOW | LINK_BEHIND)) == LINK_UP;
 }
 
-/** Whether the member of a link is there and answers reads, even if its link takes no requests now. */
+/**
+ * Whether the member of a link is there and answers reads, even if its link takes no requests now.
+ */
 // @ts-ignore: decorator
 @inline
 export function linkIsThere(link: u32): bool {
@@ -127,8 +139,9 @@ export function linkIsShut(link: u32): bool {
 }
 
 /**
- * The address of a link whose member lacks what it is sent now: of one that is up and takes no requests, and with `gone` of one that is not
- * there either, unless it is a Dynomite node. 0 for any other.
+ * The address of a link whose member lacks what it is sent now: of one that is up and takes no
+ * requests, and with `gone` of one that is not there either, unless it is a Dynomite node. 0 for
+ * any other.
  */
 export function linkLacks(link: u32, gone: bool): u32 {
   if (linkIsShut(link)) return linkAddress(link);
@@ -156,13 +169,18 @@ export function noteLinkChange(): void {
   linkChanges++;
 }
 
-/** Has the words of all links there, also of those that have never been open. False without memory. */
+/**
+ * Has the words of all links there, also of those that have never been open. False without memory.
+ */
 export function linksReady(): bool {
   linkChanges++;
   return linkCount != 0 || takeLinks();
 }
 
-/** Notes what is known of a member that has no open link: LINK_DNODE, or nothing. False without memory. */
+/**
+ * Notes what is known of a member that has no open link: LINK_DNODE, or nothing. False without
+ * memory.
+ */
 export function linkKnow(link: u32, flags: u32): bool {
   if (link >= MAX_LINKS || (linkCount == 0 && !takeLinks())) return false;
   linkChanges++;
@@ -194,8 +212,8 @@ export function linkSetFlags(link: u32, flags: u32): void {
 }
 
 /**
- * Looks whether a link takes requests; within a command that never changes. `found`: LINK_FULL where too much waits to leave as the
- * host finds, LINK_BEHIND. Returns its LINK_ flags.
+ * Looks whether a link takes requests; within a command that never changes. `found`: LINK_FULL
+ * where too much waits to leave as the host finds, LINK_BEHIND. Returns its LINK_ flags.
  */
 export function linkSettle(link: u32, found: u32): u32 {
   if (!linkIsOpen(link)) return 0;
@@ -212,18 +230,23 @@ export function linkSettle(link: u32, found: u32): u32 {
   return flags;
 }
 
-/** A record with this stamp was not sent over a link, by its address, because it takes no requests: its member is told later. */
+/**
+ * A record with this stamp was not sent over a link, by its address, because it takes no requests:
+ * its member is told later.
+ */
 export function linkMissed(at: u32, stamp: u64): void {
   incrementCounter(UNSENT_RECORDS, 1);
   const oldest = load<u64>(at, LINK_MISSED);
   if (oldest == 0 || stamp < oldest) store<u64>(at, stamp, LINK_MISSED);
 }
 
-// ---- The FIFO -------------------------------------------------------------------------------------------------------
+// ---- The FIFO
+// -------------------------------------------------------------------------------------------------------
 
 /**
- * Notes that the next request in the outbox has `slot` (or NO_SLOT) waiting for its answer. Comes before the frame is written.
- * True whenever linkIsUp() is, and with a slot whenever linkTakesAwaited() is; false: the frame must not be written.
+ * Notes that the next request in the outbox has `slot` (or NO_SLOT) waiting for its answer. Comes
+ * before the frame is written. True whenever linkIsUp() is, and with a slot whenever
+ * linkTakesAwaited() is; false: the frame must not be written.
  */
 // @ts-ignore: decorator
 @inline
@@ -306,7 +329,8 @@ export function linksForgetGone(): void {
   }
 }
 
-// ---- Sending --------------------------------------------------------------------------------------------------------
+// ---- Sending
+// --------------------------------------------------------------------------------------------------------
 
 /** The outbox of a link was sent: it is empty again. */
 export function linkFlushed(link: u32): void {

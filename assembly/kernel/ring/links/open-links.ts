@@ -28,7 +28,10 @@ import {
 
 const OUTBOX_PAGES: u32 = OUTBOX_BYTES >> 16;
 
-/** Makes a link ready, with an empty outbox and nothing expected; its address, 0: no memory, or no number of a link. Not up yet. */
+/**
+ * Makes a link ready, with an empty outbox and nothing expected; its address, 0: no memory, or no
+ * number of a link. Not up yet.
+ */
 export function linkOpen(link: u32): u32 {
   if (link >= MAX_LINKS || !linksReady()) return 0;
   linkDown(link);

@@ -1,6 +1,7 @@
-// The outbox of a link: frames are appended to it within a turn; the host seals it, sends it and says that it was flushed.
-// Acknowledgements are only counted; the run of them is written where another answer follows, and when the outbox is sealed.
-// Room for two runs is always kept, so acknowledging never fails.
+// The outbox of a link: frames are appended to it within a turn; the host seals it, sends it and
+// says that it was flushed. Acknowledgements are only counted; the run of them is written where
+// another answer follows, and when the outbox is sealed. Room for two runs is always kept, so
+// acknowledging never fails.
 
 import { copyBytes } from "../../memory/bytes";
 import { floorNode, floorStamp } from "../../table/floors";
@@ -57,7 +58,10 @@ export function outboxRoomAt(at: u32, bytes: u32): bool {
   return <u64>load<u32>(at, LINK_OUT_LENGTH) + bytes <= OUTBOX_ROOM;
 }
 
-/** Takes the next `bytes` of an outbox, by the address of its link, that has room for them; they are not counted as a frame. */
+/**
+ * Takes the next `bytes` of an outbox, by the address of its link, that has room for them; they are
+ * not counted as a frame.
+ */
 // @ts-ignore: decorator
 @inline
 export function outboxTake(at: u32, bytes: u32): u32 {
@@ -74,7 +78,8 @@ function take(link: u32, bytes: u32, type: u32): u32 {
   return outboxTake(linkAddress(link), bytes);
 }
 
-// ---- Requests: outboxRoom() must have been true, and linkExpect() ----------------------------------------------------
+// ---- Requests: outboxRoom() must have been true, and linkExpect()
+// ----------------------------------------------------
 
 /** Appends a WRITE. `flags`: FRAME_ flags. */
 // @ts-ignore: decorator
@@ -137,7 +142,8 @@ export function putRecord(
   copyBytes(at + KEY_HEADER_BYTES + keyLength, value, valueLength);
 }
 
-// ---- Answers --------------------------------------------------------------------------------------------------------
+// ---- Answers
+// --------------------------------------------------------------------------------------------------------
 
 /** Whether the outbox of an open link takes an answer of so many bytes. */
 // @ts-ignore: decorator
@@ -181,7 +187,10 @@ export function answerFail(link: u32, code: u32): void {
   store<u32>(frame, code, 8);
 }
 
-/** Answers a WRITE that is older than what is held: `stamp`, `node`. Takes STALE_HEADER_BYTES and the frame. */
+/**
+ * Answers a WRITE that is older than what is held: `stamp`, `node`. Takes STALE_HEADER_BYTES and
+ * the frame.
+ */
 export function answerStale(link: u32, stamp: u64, node: u32, refused: u32): void {
   putAcks(link);
   const length = frameLength(refused);
@@ -200,8 +209,8 @@ export function answerRecord(link: u32, database: u32, record: u32): void {
 }
 
 /**
- * Answers a READ without a value: FRAME_NEWER with FRAME_TOMBSTONE in `flags`, or FRAME_OLDER where the asker holds something newer
- * than `stamp` and `node`. Takes writeBytes() without a value.
+ * Answers a READ without a value: FRAME_NEWER with FRAME_TOMBSTONE in `flags`, or FRAME_OLDER where
+ * the asker holds something newer than `stamp` and `node`. Takes writeBytes() without a value.
  */
 export function answerKey(link: u32, type: u32, flags: u32, stamp: u64, node: u32, key: u32, keyLength: u32): void {
   putAcks(link);
@@ -231,7 +240,8 @@ export function linkSeal(link: u32): u32 {
   return load<u32>(linkAddress(link), LINK_OUT_LENGTH);
 }
 
-// ---- Repairs --------------------------------------------------------------------------------------------------------
+// ---- Repairs
+// --------------------------------------------------------------------------------------------------------
 
 /** The record was sent. */
 export const REPAIR_SENT: i32 = 0;
@@ -243,8 +253,8 @@ export const REPAIR_HOST: i32 = 2;
 export const REPAIR_NONE: i32 = 3;
 
 /**
- * Sends the record that the table holds for a key, or its tombstone, to one replica; `slot` (or NO_SLOT) waits for the answer.
- * Returns a REPAIR_.
+ * Sends the record that the table holds for a key, or its tombstone, to one replica; `slot` (or
+ * NO_SLOT) waits for the answer. Returns a REPAIR_.
  */
 export function repairTo(link: u32, database: u32, key: u32, keyLength: u32, slot: u32): i32 {
   if (!(slot == NO_SLOT ? linkIsUp(link) : linkTakesAwaited(link))) return REPAIR_NONE;

@@ -14,7 +14,9 @@ import {
 } from "../../records/record";
 import { FRAME_OBJECT, FRAME_TOMBSTONE, FRAME_WRITE, KEY_HEADER_BYTES, putHeader, tagFlag } from "./frames";
 
-/** In `aux` of a WRITE: the value is not in the frame, only its key and stamp are. Never on a link. */
+/**
+ * In `aux` of a WRITE: the value is not in the frame, only its key and stamp are. Never on a link.
+ */
 export const AUX_LEFT_OUT: u32 = 1;
 
 /** Bytes of a WRITE or NEWER frame. */
@@ -39,7 +41,10 @@ export function putHeld(at: u32, bytes: u32, type: u32, flags: u32, record: u32)
   copyCalled(at + KEY_HEADER_BYTES, recordKey(record), bytes - KEY_HEADER_BYTES);
 }
 
-/** Bytes of the frame of a record: without its value where that is the host's, or the frame would take more than `room`. */
+/**
+ * Bytes of the frame of a record: without its value where that is the host's, or the frame would
+ * take more than `room`.
+ */
 export function frameBytes(record: u32, room: u32): u32 {
   const keyLength = recordKeyLength(record);
   if (recordFlags(record) & FLAG_OBJECT) return writeBytes(keyLength, 0);

@@ -1,5 +1,6 @@
-// The links that a set's frames go to: who of it is up, by address. They are gathered once and hold until a link changes, or another
-// set is asked for; where all keys have the same replicas that is nearly never.
+// The links that a set's frames go to: who of it is up, by address. They are gathered once and hold
+// until a link changes, or another set is asked for; where all keys have the same replicas that is
+// nearly never.
 
 import { FRAME_SPREAD } from "./frames";
 import { hintWrite, keepsHints } from "./hints";
@@ -17,22 +18,22 @@ import {
 } from "../coordinate/route";
 
 /**
- * Links of a set that take requests: those to local replicas, which are read, too; to members beside them, up to localTakers; and to other
- * datacenters.
+ * Links of a set that take requests: those to local replicas, which are read, too; to members
+ * beside them, up to localTakers; and to other datacenters.
  */
 const writers: usize = memory.data(32 * 4, 16);
 export let localWriters: u32 = 0;
 export let localTakers: u32 = 0;
 export let allWriters: u32 = 0;
 /**
- * Behind them, local links that are full, when no quorum can be had without: they take what a slot waits for. Those of replicas come first, as
- * many as localSpare.
+ * Behind them, local links that are full, when no quorum can be had without: they take what a slot
+ * waits for. Those of replicas come first, as many as localSpare.
  */
 export let allSpare: u32 = 0;
 export let localSpare: u32 = 0;
 /**
- * Links of a set that do not take any request, or, where hints are kept, are gone: those of allSpare first, and behind localShut those to
- * other datacenters.
+ * Links of a set that do not take any request, or, where hints are kept, are gone: those of
+ * allSpare first, and behind localShut those to other datacenters.
  */
 const shut: usize = memory.data(32 * 4, 16);
 let localShut: u32 = 0;
@@ -76,7 +77,9 @@ function gatherAgain(set: u32): void {
   gatheredChanges = linkChanges;
 }
 
-/** Gathers what does not take any request, and which of that a quorum of the set cannot do without. */
+/**
+ * Gathers what does not take any request, and which of that a quorum of the set cannot do without.
+ */
 function gatherShut(set: u32): void {
   const locals = setLocals(set);
   const takers = setTakers(set);
@@ -109,7 +112,10 @@ function noteShut(link: u32): void {
   store<u32>(shut + (allShut++ << 2), linkAddress(link));
 }
 
-/** A record was sent to the set that was gathered: it is kept for those whose links are shut or gone, but for the first `taken`. */
+/**
+ * A record was sent to the set that was gathered: it is kept for those whose links are shut or
+ * gone, but for the first `taken`.
+ */
 export function keepBack(
   taken: u32,
   database: u32,

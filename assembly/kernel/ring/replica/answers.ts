@@ -1,5 +1,6 @@
-// Answers that say more than "acknowledged": a replica holds something newer or older. Each merges or repairs what it concerns, and
-// counts for the slot that waits, if there still is one. A write that is refused for something newer: stale-writes.ts.
+// Answers that say more than "acknowledged": a replica holds something newer or older. Each merges
+// or repairs what it concerns, and counts for the slot that waits, if there still is one. A write
+// that is refused for something newer: stale-writes.ts.
 
 import { keyHash } from "../../records/key-hash";
 import { recordStamp } from "../../records/record";
@@ -70,13 +71,20 @@ import {
 import { isWrittenSince } from "../waiting/earlier-reads";
 import { slotFail, slotAnswered, slotFailed, slotExpects, slotOpenChild, slotRetry, slotSeal } from "../waiting/slots";
 
-/** What slotOlder(), slotNewer() and slotStale() return: done; done, but the host must repair; else the link that lacks room. */
+/**
+ * What slotOlder(), slotNewer() and slotStale() return: done; done, but the host must repair; else
+ * the link that lacks room.
+ */
 export const SLOT_DONE: i32 = -1;
 export const SLOT_HOST_REPAIRS: i32 = -2;
 
-// ---- A DEL that came upon something newer ---------------------------------------------------------------------------
+// ---- A DEL that came upon something newer
+// ---------------------------------------------------------------------------
 
-/** A replica held this, newer than what a DEL's coordinator saw: the newest of them says what the DEL counts. */
+/**
+ * A replica held this, newer than what a DEL's coordinator saw: the newest of them says what the
+ * DEL counts.
+ */
 export function slotPrior(handle: u32, link: u32, stamp: u64, node: u32, alive: bool): void {
   const slot = openSlotOf(handle);
   if (slot == 0) return;
@@ -110,9 +118,13 @@ export function rootOf(slot: u32): u32 {
   return root;
 }
 
-// ---- READ: older ----------------------------------------------------------------------------------------------------
+// ---- READ: older
+// ----------------------------------------------------------------------------------------------------
 
-/** A replica holds less than this node: it is repaired. Returns a SLOT_, or the link whose outbox lacks room. */
+/**
+ * A replica holds less than this node: it is repaired. Returns a SLOT_, or the link whose outbox
+ * lacks room.
+ */
 export function slotOlder(handle: u32, link: u32, frame: u32): i32 {
   const slot = openSlotOf(handle);
   const isPart = (handle & PART) != 0 && handle != NO_SLOT;
@@ -125,11 +137,13 @@ export function slotOlder(handle: u32, link: u32, frame: u32): i32 {
   return outcome == REPAIR_HOST ? SLOT_HOST_REPAIRS : SLOT_DONE;
 }
 
-// ---- READ: newer ----------------------------------------------------------------------------------------------------
+// ---- READ: newer
+// ----------------------------------------------------------------------------------------------------
 
 /**
- * A replica holds a newer record: it is merged here where this node is a replica (the host has done so with an object), passed on
- * to the other replicas, and makes the reply. Returns a SLOT_, or the link whose outbox lacks room.
+ * A replica holds a newer record: it is merged here where this node is a replica (the host has done
+ * so with an object), passed on to the other replicas, and makes the reply. Returns a SLOT_, or the
+ * link whose outbox lacks room.
  */
 export function slotNewer(handle: u32, link: u32, frame: u32): i32 {
   const waiting = openSlotOf(handle);
@@ -195,7 +209,10 @@ function applyFrame(frame: u32): i32 {
   );
 }
 
-/** The first local link of a set that takes writes, but for `without`, that takes what is waited for and whose outbox lacks room for `bytes`; -1 for none. */
+/**
+ * The first local link of a set that takes writes, but for `without`, that takes what is waited for
+ * and whose outbox lacks room for `bytes`; -1 for none.
+ */
 export function fullLocal(set: u32, without: u32, bytes: u32): i32 {
   const takers = setTakers(set);
   for (let i: u32 = 0; i < takers; i++) {
@@ -205,7 +222,10 @@ export function fullLocal(set: u32, without: u32, bytes: u32): i32 {
   return -1;
 }
 
-/** Sends a NEWER frame as a WRITE to the local replicas that are up and those beside them, but for `without`; how many. */
+/**
+ * Sends a NEWER frame as a WRITE to the local replicas that are up and those beside them, but for
+ * `without`; how many.
+ */
 function passOn(set: u32, without: u32, frame: u32, handle: u32): u32 {
   let sent: u32 = 0;
   const takers = setTakers(set);
@@ -227,7 +247,10 @@ function copyAsWrite(link: u32, frame: u32): void {
   incrementCounter(REPAIRS_SENT, 1);
 }
 
-/** DC_SAFE_QUORUM: has a quorum hold the newer record, that this node and `link` hold, before the slot is decided. */
+/**
+ * DC_SAFE_QUORUM: has a quorum hold the newer record, that this node and `link` hold, before the
+ * slot is decided.
+ */
 function writeBack(handle: u32, set: u32, link: u32, frame: u32): void {
   const others = setReplicas(set) >> 1;
   if (others <= 1) {
@@ -243,7 +266,10 @@ function writeBack(handle: u32, set: u32, link: u32, frame: u32): void {
   slotSeal(child);
 }
 
-/** Keeps the newest record of a key that has come for a slot; false without memory. Where it is not applied here, repairs. */
+/**
+ * Keeps the newest record of a key that has come for a slot; false without memory. Where it is not
+ * applied here, repairs.
+ */
 function keepRecord(slot: u32, link: u32, frame: u32, set: u32): bool {
   const elsewhere = !slotHas(slot, SLOT_SELF);
   const before = recordFor(slot, frame);
@@ -306,7 +332,10 @@ function repairWith(link: u32, frame: u32): void {
   copyAsWrite(link, frame);
 }
 
-/** A replica that holds nothing has acknowledged a read from elsewhere: it is sent what others have answered. */
+/**
+ * A replica that holds nothing has acknowledged a read from elsewhere: it is sent what others have
+ * answered.
+ */
 export function repairEmpty(slot: u32, link: u32): void {
   const record = attachmentFind(slotExtra(slot), ATTACHMENT_RECORD);
   if (record != 0) repairWith(link, attachmentBody(record));

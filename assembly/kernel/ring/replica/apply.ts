@@ -1,5 +1,5 @@
-// Applying records of other nodes by stamp: the newer of two wins, whichever comes first, so that replicas that have seen the same
-// records hold the same. Tombstones and floors count as records.
+// Applying records of other nodes by stamp: the newer of two wins, whichever comes first, so that
+// replicas that have seen the same records hold the same. Tombstones and floors count as records.
 
 import { arenaHasRoom } from "../../records/arena";
 import { noteChange, now } from "../../clock";
@@ -37,12 +37,15 @@ export const APPLY_STALE: i32 = 2;
 export const APPLY_NO_MEMORY: i32 = 3;
 /** Its stamp is too far ahead of this node's clock. */
 export const APPLY_TOO_FAR_AHEAD: i32 = 4;
-/** The host must apply it: an encoded object, or one that is older than an object of the host, which may lose elements by it. */
+/**
+ * The host must apply it: an encoded object, or one that is older than an object of the host, which
+ * may lose elements by it.
+ */
 export const APPLY_OBJECT: i32 = 5;
 
 /**
- * Of what was stale, and of a tombstone: stamp and node of what was held for the key (a floor included, where that is newer), 0 and
- * 0 for nothing.
+ * Of what was stale, and of a tombstone: stamp and node of what was held for the key (a floor
+ * included, where that is newer), 0 and 0 for nothing.
  */
 export let heldStamp: u64 = 0;
 export let heldNode: u32 = 0;
@@ -50,9 +53,10 @@ export let heldNode: u32 = 0;
 export let heldAlive: bool = false;
 
 /**
- * Applies a record by stamp. `expiryAndNode` as in a record; `flags`: FRAME_TOMBSTONE (no value), FRAME_OBJECT (always
- * APPLY_OBJECT), FRAME_TAGGED. One that has expired already becomes a tombstone with its stamp. The stamp must not be too far ahead, and has
- * been observed. Returns an APPLY_.
+ * Applies a record by stamp. `expiryAndNode` as in a record; `flags`: FRAME_TOMBSTONE (no value),
+ * FRAME_OBJECT (always APPLY_OBJECT), FRAME_TAGGED. One that has expired already becomes a
+ * tombstone with its stamp. The stamp must not be too far ahead, and has been observed. Returns an
+ * APPLY_.
  */
 export function entryApply(
   database: u32,
@@ -127,7 +131,10 @@ export function entryApplyAt(
   return APPLY_APPLIED;
 }
 
-/** Bytes that are added where a record takes the place of another one: 0 for the same value, which only expires otherwise, else at least 1. */
+/**
+ * Bytes that are added where a record takes the place of another one: 0 for the same value, which
+ * only expires otherwise, else at least 1.
+ */
 function growthOf(record: u32, bytes: u32, value: u32, valueLength: u32, frameFlags: u32): u32 {
   const flags = recordFlags(record);
   let taken = <u64>recordBytes(recordKeyLength(record), recordBodyLength(record));
@@ -147,8 +154,8 @@ function stale(stamp: u64, node: u32): i32 {
 }
 
 /**
- * As entryApplyAt() for a plain value, where all that it does is to overwrite one that is older: the common case. False, with
- * nothing done, when entryApplyAt() must look closer.
+ * As entryApplyAt() for a plain value, where all that it does is to overwrite one that is older:
+ * the common case. False, with nothing done, when entryApplyAt() must look closer.
  */
 // @ts-ignore: decorator
 @inline

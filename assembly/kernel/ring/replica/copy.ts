@@ -1,5 +1,6 @@
-// Range copy: a walk through a database that writes records as WRITE frames, for a node that catches up. It goes in the order of
-// hashes, so its cursor stays right whatever is written in between: every key that is there all the time is written once.
+// Range copy: a walk through a database that writes records as WRITE frames, for a node that
+// catches up. It goes in the order of hashes, so its cursor stays right whatever is written in
+// between: every key that is there all the time is written once.
 
 import {
   FLAG_OBJECT,
@@ -47,16 +48,17 @@ export function copyMoving(only: u32): void {
 }
 
 /**
- * Has copyWalk() write only records with stamps of one node, until it is called with ANY_NODE. Objects of the host come all the same: the
- * stamp is that of one field.
+ * Has copyWalk() write only records with stamps of one node, until it is called with ANY_NODE.
+ * Objects of the host come all the same: the stamp is that of one field.
  */
 export function copyOnlyBy(node: u32): void {
   writer = node;
 }
 
 /**
- * Has copyWalk() write only records with one of `count` elements (digests.ts) at `elements`, u64 in ascending order, that are in the
- * leaves at `leaves` (see walkLeaves()), until it is called with zeros.
+ * Has copyWalk() write only records with one of `count` elements (digests.ts) at `elements`, u64 in
+ * ascending order, that are in the leaves at `leaves` (see walkLeaves()), until it is called with
+ * zeros.
  */
 export function copyChoose(leaves: u32, bits: u32, elements: u32, count: u32): void {
   walkLeaves(leaves, bits);
@@ -104,17 +106,22 @@ export function copiedBytes(): u32 {
   return copied;
 }
 
-/** Not 0: the last copyWalk() wrote nothing because what comes next takes so many bytes: it must be called with more room. */
+/**
+ * Not 0: the last copyWalk() wrote nothing because what comes next takes so many bytes: it must be
+ * called with more room.
+ */
 export function copyNeeds(): u32 {
   return needed;
 }
 
 /**
- * Writes records and tombstones of a database with a stamp of at least `minStamp` and at most `maxStamp`, from `cursor` on, as WRITE frames
- * to `out`, objects of the host with later ones too, since they may have older elements; until `room` bytes are used or a bounded number of slots was passed. `link`: only those that this peer in the own datacenter
- * is a replica of; 0xffff: all. Of an object of the host, and of a record that would take more than all of `room`, the frame has
- * no value and `aux` 1: the host puts its own in the place. Returns the cursor to go on from, 0 at the end unless copyNeeds() is
- * not 0; the first is 0.
+ * Writes records and tombstones of a database with a stamp of at least `minStamp` and at most
+ * `maxStamp`, from `cursor` on, as WRITE frames to `out`, objects of the host with later ones too,
+ * since they may have older elements; until `room` bytes are used or a bounded number of slots was
+ * passed. `link`: only those that this peer in the own datacenter is a replica of; 0xffff: all. Of
+ * an object of the host, and of a record that would take more than all of `room`, the frame has no
+ * value and `aux` 1: the host puts its own in the place. Returns the cursor to go on from, 0 at the
+ * end unless copyNeeds() is not 0; the first is 0.
  */
 export function copyWalk(
   database: u32,

@@ -1,6 +1,6 @@
-// Records of keys that this node does not hold any more: another member has taken their range over. They go without a tombstone, since
-// whoever holds the range now says what becomes of them; and before the range could ever come back, or it would bring back what was
-// deleted meanwhile.
+// Records of keys that this node does not hold any more: another member has taken their range over.
+// They go without a tombstone, since whoever holds the range now says what becomes of them; and
+// before the range could ever come back, or it would bring back what was deleted meanwhile.
 
 import { RING } from "../../features";
 import { recordKey, recordKeyLength } from "../../records/record";
@@ -21,7 +21,8 @@ export function droppedForeign(): f64 {
 }
 
 /**
- * Drops what this node does not hold, in about `slots` slots of a database from `hash` on; returns the hash to go on from, 0 at the end.
+ * Drops what this node does not hold, in about `slots` slots of a database from `hash` on; returns
+ * the hash to go on from, 0 at the end.
  */
 export function dropForeign(database: u32, hash: u32, slots: u32): u32 {
   if (!RING || !ringOn || selfInAllSets || tableEntries(database) == 0) return 0;

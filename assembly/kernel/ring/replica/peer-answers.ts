@@ -1,4 +1,5 @@
-// Answers of peers to this node as a coordinator: each goes to the slot that waits for it. An answer to nothing breaks the link.
+// Answers of peers to this node as a coordinator: each goes to the slot that waits for it. An
+// answer to nothing breaks the link.
 
 import { observeStamp } from "../../clock";
 import { isTooFarAhead, NO_SLOT } from "../limits";
@@ -49,7 +50,8 @@ export function runAnswer(link: u32, frame: u32, seen: bool): i32 {
   }
   const stamp = frameStamp(frame);
   if (isTooFarAhead(stamp)) {
-    // Nothing of such a stamp is taken over; that it is there says that what was asked is not the newest.
+    // Nothing of such a stamp is taken over; that it is there says that what was asked is not the
+    // newest.
     incrementCounter(REFUSED_AHEAD, 1);
     linkAnswered(at);
     if (slot != NO_SLOT) slotFailed(slot, link, FAIL_TOO_FAR_AHEAD);
@@ -72,7 +74,10 @@ export function runAnswer(link: u32, frame: u32, seen: bool): i32 {
   return outcome == SLOT_HOST_REPAIRS ? RUN_HOST : RUN_DONE;
 }
 
-/** The next requests of a link are acknowledged. Where an outbox lacks room, the frame is left with those that are not done. */
+/**
+ * The next requests of a link are acknowledged. Where an outbox lacks room, the frame is left with
+ * those that are not done.
+ */
 function runAcks(link: u32, frame: u32): i32 {
   const at = linkAddress(link);
   const count = load<u32>(frame, 8);
@@ -96,8 +101,8 @@ function runAcks(link: u32, frame: u32): i32 {
 }
 
 /**
- * Has the slots take up to `count` acknowledgements, as many as need no closer look; returns how many that were. `count` is at
- * most the number of requests without an answer.
+ * Has the slots take up to `count` acknowledgements, as many as need no closer look; returns how
+ * many that were. `count` is at most the number of requests without an answer.
  */
 // @ts-ignore: decorator
 @inline

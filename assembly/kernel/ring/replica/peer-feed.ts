@@ -1,8 +1,10 @@
-// peerFeed(): what came over a link, one call per chunk. As in feed(), up to 32 frames are checked, hashed, and their slots and
-// records loaded; then they run one after the other, and their answers go into the outbox of the link. A frame for the host stops
-// the run, and so does an outbox that is full: before anything of the frame at hand was done.
+// peerFeed(): what came over a link, one call per chunk. As in feed(), up to 32 frames are checked,
+// hashed, and their slots and records loaded; then they run one after the other, and their answers
+// go into the outbox of the link. A frame for the host stops the run, and so does an outbox that is
+// full: before anything of the frame at hand was done.
 //
-// With NO_LINK for the link the frames are the WRITEs of a copy: they are applied, and nobody is answered.
+// With NO_LINK for the link the frames are the WRITEs of a copy: they are applied, and nobody is
+// answered.
 
 import { arenaMaintain } from "../../table/compaction";
 import { batchHash, batchLookUp, batchNote, batchSlot } from "../../batch";
@@ -78,7 +80,10 @@ const PEER_ENTRY_BYTES: u32 = 4;
 /** Bit of CTX_ERROR: the host has seen the next frame of the batch. */
 const SEEN_BY_HOST: u32 = 1;
 
-/** Runs the frames in `length` bytes at `input`, which lie in the context's input, as far as they are whole. Returns a PEER_. */
+/**
+ * Runs the frames in `length` bytes at `input`, which lie in the context's input, as far as they
+ * are whole. Returns a PEER_.
+ */
 export function peerFeed(context: u32, link: u32, input: u32, length: u32): i32 {
   store<u32>(context, link, CTX_CONNECTION);
   store<u32>(context, input, CTX_CONSUMED);
@@ -112,7 +117,10 @@ export function peerResume(context: u32): i32 {
   }
 }
 
-/** A request that the host has left unanswered fails; false when the outbox lacks the room to say so. */
+/**
+ * A request that the host has left unanswered fails; false when the outbox lacks the room to say
+ * so.
+ */
 function settleOwed(link: u32): bool {
   const at = linkAddress(link);
   if (load<u32>(at, LINK_OWED) == 0) return true;

@@ -1,5 +1,5 @@
-// Requests of peers to this node as a replica: WRITE, READ, BATCH and FLOOR. Each gets one answer, in order; an answer for which
-// the outbox lacks room stops the run before anything was done.
+// Requests of peers to this node as a replica: WRITE, READ, BATCH and FLOOR. Each gets one answer,
+// in order; an answer for which the outbox lacks room stops the run before anything was done.
 
 import { now, observeStamp } from "../../clock";
 import { floorNode, floorStamp } from "../../table/floors";
@@ -178,8 +178,8 @@ function forgottenBytes(link: u32, frame: u32): u32 {
 }
 
 /**
- * Answers a record that is held now, but may be older than one that this node has acknowledged and forgotten: whose write it is stamps
- * it again, and who repairs knows that it is held.
+ * Answers a record that is held now, but may be older than one that this node has acknowledged and
+ * forgotten: whose write it is stamps it again, and who repairs knows that it is held.
  */
 function refuseForgotten(link: u32, frame: u32): i32 {
   incrementCounter(REFUSED_FENCED, 1);
@@ -193,7 +193,9 @@ function heldMore(seen: u32): bool {
   return isNewer(heldStamp, heldNode, load<u64>(seen), <u32>load<u16>(seen, 8));
 }
 
-/** Makes sure, before a record is applied, that it can be passed on and that PRIOR can be answered. */
+/**
+ * Makes sure, before a record is applied, that it can be passed on and that PRIOR can be answered.
+ */
 function prepare(link: u32, frame: u32, flags: u32, valueLength: u32): i32 {
   if (!answerRoom(link, PRIOR_BYTES)) return fullOutbox(link);
   if (!(flags & FRAME_SPREAD)) return RUN_DONE;
@@ -208,7 +210,10 @@ function prepare(link: u32, frame: u32, flags: u32, valueLength: u32): i32 {
   return RUN_DONE;
 }
 
-/** Passes a record on to the owners of its key in the other racks of this datacenter, but for who sent it. */
+/**
+ * Passes a record on to the owners of its key in the other racks of this datacenter, but for who
+ * sent it.
+ */
 function spread(link: u32, frame: u32, flags: u32, valueLength: u32): void {
   if (!ringOn) return;
   const set = routeMembers(frameKey(frame), frameKeyLength(frame));
@@ -284,7 +289,10 @@ function endCopied(applied: i32): i32 {
   return RUN_HOST;
 }
 
-/** Runs a READ whose key has `hash` (`hint` as in runWrite()): acknowledges what is equal, and says what is newer, or that all there is is older. */
+/**
+ * Runs a READ whose key has `hash` (`hint` as in runWrite()): acknowledges what is equal, and says
+ * what is newer, or that all there is is older.
+ */
 export function runRead(link: u32, frame: u32, hash: u32, hint: u32): i32 {
   if (isFenced()) return refuse(link, FAIL_FENCED, REFUSED_FENCED);
   if (linkIsBehind(link)) return refuse(link, FAIL_BEHIND, REFUSED_BEHIND);
@@ -321,7 +329,10 @@ export function runRead(link: u32, frame: u32, hash: u32, hint: u32): i32 {
   return RUN_DONE;
 }
 
-/** Answers a READ of a key that is not here; the floor may know that what the asker, or another replica, holds is gone. */
+/**
+ * Answers a READ of a key that is not here; the floor may know that what the asker, or another
+ * replica, holds is gone.
+ */
 function readMissing(link: u32, database: u32, asked: u64, askedNode: u32, key: u32, keyLength: u32): i32 {
   const stamp = floorStamp(database);
   const node = floorNode(database);

@@ -1,10 +1,12 @@
-// Attachments: what a slot keeps beside its 32 bytes, in blocks, each linking the next. The last link of a chain is 0, or the odd
-// number that the slot held before (slots.ts).
+// Attachments: what a slot keeps beside its 32 bytes, in blocks, each linking the next. The last
+// link of a chain is 0, or the odd number that the slot held before (slots.ts).
 //
 //   0 u32 next   4 u32 kind   8 u32 bytes of the block   12 u32 length of the body   16–31 by kind   32 body
 //
-// A REPLY that stands in the place of bytes of a stream: 16 u32 begin and 20 u32 end of that place, 24 u32 bytes already sent.
-// A REQUEST: 16 u32 next event (events.ts), 20 u32 database, 24 u32 ticket. A RECORD: 16 u32 link that it came from. A STALE: 16 u32 links (their numbers modulo 32) that refused that key.
+// A REPLY that stands in the place of bytes of a stream: 16 u32 begin and 20 u32 end of that place,
+// 24 u32 bytes already sent. A REQUEST: 16 u32 next event (events.ts), 20 u32 database, 24 u32
+// ticket. A RECORD: 16 u32 link that it came from. A STALE: 16 u32 links (their numbers modulo 32)
+// that refused that key.
 
 import { blockFree, blockTake } from "./blocks";
 
@@ -18,11 +20,17 @@ export const ATTACHMENT_RECORD: u32 = 3;
 export const ATTACHMENT_KEYS: u32 = 4;
 /** u64 stamp, u32 node, u32 alive: what a DEL came upon. */
 export const ATTACHMENT_PRIOR: u32 = 5;
-/** u32: links (their numbers modulo 32) on which a part of the request failed; u32: those on which one was refused. */
+/**
+ * u32: links (their numbers modulo 32) on which a part of the request failed; u32: those on which
+ * one was refused.
+ */
 export const ATTACHMENT_SPOILED: u32 = 6;
 /** A STALE frame: what a replica refused, and for what. */
 export const ATTACHMENT_STALE: u32 = 7;
-/** u32 each: the marks of the keys that a command of several keys has written (slotSetMark() of slot.ts). */
+/**
+ * u32 each: the marks of the keys that a command of several keys has written (slotSetMark() of
+ * slot.ts).
+ */
 export const ATTACHMENT_MARKS: u32 = 8;
 /** u32 handle of a slot that follows this one; u32 1: this one was decided well. */
 export const ATTACHMENT_FOLLOWER: u32 = 9;

@@ -1,5 +1,6 @@
-// Blocks: memory for what waits on other nodes: replies in streams, and what slots keep. Three sizes are cut from pages, larger
-// ones are runs of pages. A page whose blocks are all free goes back, but for the last one of its size.
+// Blocks: memory for what waits on other nodes: replies in streams, and what slots keep. Three
+// sizes are cut from pages, larger ones are runs of pages. A page whose blocks are all free goes
+// back, but for the last one of its size.
 //
 //   page of blocks   0 u32 first free block (each links the next at offset 0)   4 u32 offset of what was never used
 //                    8 u32 blocks in use   12 u32 next and 16 u32 previous page with free blocks   then blocks, from the

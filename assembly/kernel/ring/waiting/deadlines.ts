@@ -1,4 +1,5 @@
-// When the next slot may be due: at its deadline, or when its read has waited long enough for the one replica that it was sent to.
+// When the next slot may be due: at its deadline, or when its read has waited long enough for the
+// one replica that it was sent to.
 
 import { clock, patience, requestTimeoutMs } from "../limits";
 import { AT_OPENED } from "./slot";
@@ -32,7 +33,10 @@ export function slotBackdate(slot: u32, age: u32): void {
   dueAt(opened + timeout);
 }
 
-/** Whether a slot may be due, when they fail at an age of `timeout`, in 1/64 ms. Then dueIn() says when the next one is. */
+/**
+ * Whether a slot may be due, when they fail at an age of `timeout`, in 1/64 ms. Then dueIn() says
+ * when the next one is.
+ */
 export function someMayBeDue(timeout: u32): bool {
   const isUnchanged = timeout == quietTimeout && patience == quietTimeoutFactor;
   if (isUnchanged && <i32>(clock - quietUntil) < 0) return false;

@@ -1,9 +1,12 @@
-// Reads that wait for other nodes, and what the same client writes behind them. A replica answers both in their order; but one that is late may have
-// got the later write from elsewhere, and one that is asked in the place of another has it already. That must not be the reply of the read:
+// Reads that wait for other nodes, and what the same client writes behind them. A replica answers
+// both in their order; but one that is late may have got the later write from elsewhere, and one
+// that is asked in the place of another has it already. That must not be the reply of the read:
 //
-// - The first replica that gets the later write has answered the read before. So where one answer decides it, of two or more, those of the others do not
-//   count that have the write already: the read notes which of this node's writes are later.
-// - Else the later write waits: it is the host's, which begins it when the replies before it have left.
+// - The first replica that gets the later write has answered the read before. So where one answer
+//   decides it, of two or more, those of the others do not count that have the write already: the
+//   read notes which of this node's writes are later.
+// - Else the later write waits: it is the host's, which begins it when the replies before it have
+//   left.
 
 import { lastStamp, nodeIndex, now } from "../../clock";
 import { database, hashOf } from "../../commands/command";
@@ -17,10 +20,16 @@ import { slotIsLost } from "./lost-answers";
 import { keyMark, slotHasKey, slotSetMark } from "./marks";
 import { AT_NEXT, INDEX_MASK, KIND_CLIENT, SLOT_SELF, SLOT_WRITE, slotAt, slotExtra, slotHas, slotKind, slotNeed, slotOf } from "./slot";
 
-/** How old a write may be to be later than a read that waits, in ms: the mark of a stamp comes again after twice that. */
+/**
+ * How old a write may be to be later than a read that waits, in ms: the mark of a stamp comes again
+ * after twice that.
+ */
 const RECENT_MS: u64 = 10_000;
 
-/** Notes what the client's slot reads, which has no attachments yet. `hasSpare`: one of the others decides it, and there are more. */
+/**
+ * Notes what the client's slot reads, which has no attachments yet. `hasSpare`: one of the others
+ * decides it, and there are more.
+ */
 export function slotReads(handle: u32, hash: u32, hasSpare: bool): void {
   slotSetMark(slotOf(handle), hasSpare ? stampMark(lastStamp) : keyMark(database, hash));
   if (!hasSpare) noteRead(hash);
@@ -38,7 +47,10 @@ function stampMark(stamp: u64): u32 {
   return ((<u32>stamp) << 1) | 1;
 }
 
-/** Whether a record that a replica answers to a slot was written here after the slot's read, and others can decide that. */
+/**
+ * Whether a record that a replica answers to a slot was written here after the slot's read, and
+ * others can decide that.
+ */
 export function isWrittenSince(slot: u32, frame: u32): bool {
   if (frameNode(frame) != nodeIndex || slotKind(slot) != KIND_CLIENT || slotHas(slot, SLOT_WRITE)) return false;
   // Others have the mark of their key.
@@ -50,7 +62,10 @@ export function isWrittenSince(slot: u32, frame: u32): bool {
   return <i32>(stampMark(stamp) - mark) > 0 && !slotIsLost(slot);
 }
 
-/** Whether a read of a key waits that the client's command writes: argv[1] or, where it takes `several`, all that follow. */
+/**
+ * Whether a read of a key waits that the client's command writes: argv[1] or, where it takes
+ * `several`, all that follow.
+ */
 // @ts-ignore: decorator
 @inline
 export function overtakesRead(command: u32, argv: u32, argc: u32, several: bool): bool {

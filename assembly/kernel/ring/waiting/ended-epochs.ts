@@ -1,5 +1,5 @@
-// A replica that has lost its memory since it acknowledged: it may have copied from the others what they held before they got the
-// write, so that its acknowledgement says nothing any more.
+// A replica that has lost its memory since it acknowledged: it may have copied from the others what
+// they held before they got the write, so that its acknowledgement says nothing any more.
 
 import { clock } from "../limits";
 import { linkPending, linkWaiting } from "../links/links";
@@ -11,9 +11,10 @@ import { noteLost } from "./lost-answers";
 const SPARED: u8 = 0x80;
 
 /**
- * The member of a link has lost its memory: of every slot that was opened at least `age` ms ago one acknowledgement counts no more,
- * unless it waits for this very link. Which links a slot has heard is not kept: one that waits for others for so long may lose what
- * another has acknowledged, and fail for that with an unknown outcome.
+ * The member of a link has lost its memory: of every slot that was opened at least `age` ms ago one
+ * acknowledgement counts no more, unless it waits for this very link. Which links a slot has heard
+ * is not kept: one that waits for others for so long may lose what another has acknowledged, and
+ * fail for that with an unknown outcome.
  */
 export function slotsDoubt(link: u32, age: u32): void {
   const pending = linkPending(link);

@@ -1,12 +1,12 @@
-// Events for the host: slots of its own that are decided, and requests of clients that it must run again. They wait in a queue
-// that runs through the slots themselves.
+// Events for the host: slots of its own that are decided, and requests of clients that it must run
+// again. They wait in a queue that runs through the slots themselves.
 //
 //   event   u32 words: 0 kind   1 handle of the slot   2 tag; of a retry: database   3 acknowledgements got   4 needed
 //           5 connection   6 address and 7 length of the request (RESP)   8 1: a replica answered STALE   9 ticket of a retry
 //           10 1: the slot has failed, and a quorum may hold what it has sent all the same
 //
-// The host may answer a retry when the slot is long gone, and another one has its handle: each has a ticket, too, that comes again
-// after 2^32 others.
+// The host may answer a retry when the slot is long gone, and another one has its handle: each has
+// a ticket, too, that comes again after 2^32 others.
 
 import {
   ATTACHMENT_REQUEST,

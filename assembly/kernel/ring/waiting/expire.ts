@@ -1,4 +1,5 @@
-// Slots whose time is over: they fail, and reads that wait for one replica alone go to the host, which asks others.
+// Slots whose time is over: they fail, and reads that wait for one replica alone go to the host,
+// which asks others.
 
 import { incrementCounter, SLOTS_EXPIRED } from "../counters";
 import { clock, patience, requestTimeoutMs } from "../limits";
@@ -17,7 +18,10 @@ import {
 } from "./slot";
 import { slotFail, slotFailClient, slotRetry } from "./slots";
 
-/** Fails every slot that is too old, and hands reads to the host whose one replica keeps them waiting; how many. */
+/**
+ * Fails every slot that is too old, and hands reads to the host whose one replica keeps them
+ * waiting; how many.
+ */
 export function expireSlots(): u32 {
   const timeout = requestTimeoutMs << 6;
   if (capacity == freeCount) {

@@ -1,5 +1,5 @@
-// Quorums that the host asks for: it has changed a record, or needs to know whether others hold something newer. Each opens a slot
-// of the host, whose decision comes as an event.
+// Quorums that the host asks for: it has changed a record, or needs to know whether others hold
+// something newer. Each opens a slot of the host, whose decision comes as an event.
 
 import { FLAG_OBJECT, recordBodyLength, recordFlags } from "../../records/record";
 import { keyHash } from "../../records/key-hash";
@@ -18,8 +18,9 @@ const QUORUM_SENT: i32 = 1;
 const QUORUM_NO_ROOM: i32 = 2;
 
 /**
- * Sends the record of a key, or its tombstone, to its other replicas, as after a write; `need` acknowledgements of local ones
- * decide, and so do those that hold something newer. `age`: see slotOpen(). Returns a QUORUM_.
+ * Sends the record of a key, or its tombstone, to its other replicas, as after a write; `need`
+ * acknowledgements of local ones decide, and so do those that hold something newer. `age`: see
+ * slotOpen(). Returns a QUORUM_.
  */
 export function replicate(database: u32, key: u32, length: u32, tag: u32, need: u32, age: u32): i32 {
   const set = routeMembers(key, length);
@@ -38,8 +39,8 @@ export function replicate(database: u32, key: u32, length: u32, tag: u32, need: 
 }
 
 /**
- * Asks the other local replicas for something newer than the record of a key, which is merged as it comes; `need` answers decide.
- * `age`: see slotOpen(). Returns a QUORUM_.
+ * Asks the other local replicas for something newer than the record of a key, which is merged as it
+ * comes; `need` answers decide. `age`: see slotOpen(). Returns a QUORUM_.
  */
 export function readAround(database: u32, key: u32, length: u32, tag: u32, need: u32, age: u32): i32 {
   if (length > MAX_RECORD_BYTES) return QUORUM_LEFT;

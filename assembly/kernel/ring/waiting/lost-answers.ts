@@ -1,4 +1,5 @@
-// Answers of a slot that do not count, and what they leave open: who may hold what was sent all the same.
+// Answers of a slot that do not count, and what they leave open: who may hold what was sent all the
+// same.
 
 import { ATTACHMENT_SPOILED, attachmentBody, attachmentFind, attachmentTake } from "./attachments";
 import {
@@ -18,7 +19,10 @@ import {
 const FAILED: u32 = 0;
 const REFUSED: u32 = 4;
 
-/** Notes that a replica may hold what it has not acknowledged: nobody knows, or it has lost its memory and holds it for certain. */
+/**
+ * Notes that a replica may hold what it has not acknowledged: nobody knows, or it has lost its
+ * memory and holds it for certain.
+ */
 export function noteLost(slot: u32): void {
   const open = <u32>load<u8>(slot, AT_OPEN);
   if (open >> LOST_SHIFT < MOST_LOST) store<u8>(slot, <u8>(open + (1 << LOST_SHIFT)), AT_OPEN);
@@ -31,18 +35,27 @@ export function slotOpenAnswers(slot: u32): u32 {
   return <u32>load<u8>(slot, AT_OPEN) & OPEN_MASK;
 }
 
-/** Whether so many replicas may hold, or come to hold, what a slot has sent, that a quorum of them may. */
+/**
+ * Whether so many replicas may hold, or come to hold, what a slot has sent, that a quorum of them
+ * may.
+ */
 export function slotMayBeHeld(slot: u32): bool {
   const open = <u32>load<u8>(slot, AT_OPEN);
   return slotGot(slot) + (open & OPEN_MASK) + (open >> LOST_SHIFT) >= slotNeed(slot);
 }
 
-/** Notes that a request, or a part of one, was refused on a link; false without memory: the slot must fail. */
+/**
+ * Notes that a request, or a part of one, was refused on a link; false without memory: the slot
+ * must fail.
+ */
 export function slotRefused(slot: u32, link: u32): bool {
   return !slotHas(slot, SLOT_MULTI) || spoil(slot, link, REFUSED);
 }
 
-/** Notes that a part of a request failed on a link: what comes last there does not count either. False as slotRefused(). */
+/**
+ * Notes that a part of a request failed on a link: what comes last there does not count either.
+ * False as slotRefused().
+ */
 export function notePartFailed(slot: u32, link: u32): bool {
   return spoil(slot, link, FAILED);
 }
@@ -54,7 +67,10 @@ function spoil(slot: u32, link: u32, kind: u32): bool {
   return true;
 }
 
-/** Links on which a part of a request was refused and nothing failed, but for `refusers`: they hold what those refused. */
+/**
+ * Links on which a part of a request was refused and nothing failed, but for `refusers`: they hold
+ * what those refused.
+ */
 export function slotHolders(slot: u32, refusers: u32): u32 {
   const spoiled = attachmentFind(slotExtra(slot), ATTACHMENT_SPOILED);
   if (spoiled == 0) return 0;
@@ -62,7 +78,10 @@ export function slotHolders(slot: u32, refusers: u32): u32 {
   return <u32>popcnt(load<u32>(body, REFUSED) & ~load<u32>(body, FAILED) & ~refusers);
 }
 
-/** Links that may hold a part of a request though they have not said so: they were lost with their answers, or failed another part. */
+/**
+ * Links that may hold a part of a request though they have not said so: they were lost with their
+ * answers, or failed another part.
+ */
 export function slotLost(slot: u32): u32 {
   const spoiled = attachmentFind(slotExtra(slot), ATTACHMENT_SPOILED);
   const failed: u32 = spoiled == 0 ? 0 : <u32>popcnt(load<u32>(attachmentBody(spoiled), FAILED));

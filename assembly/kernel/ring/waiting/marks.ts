@@ -1,5 +1,6 @@
-// Marks: what tells the keys of a connection's commands apart. A slot keeps that of its one key in the place of its last attachment,
-// and those of several that it writes in an attachment; of several that it reads, it has the keys.
+// Marks: what tells the keys of a connection's commands apart. A slot keeps that of its one key in
+// the place of its last attachment, and those of several that it writes in an attachment; of
+// several that it reads, it has the keys.
 
 import { database } from "../../commands/command";
 import { keyHash } from "../../records/key-hash";

@@ -1,4 +1,5 @@
-// Releasing what is decided: the slots of a connection in the order of its commands, with the replies that lie in its stream.
+// Releasing what is decided: the slots of a connection in the order of its commands, with the
+// replies that lie in its stream.
 
 import {
   CONNECTION_END,
@@ -96,7 +97,10 @@ function advance(connection: u32): void {
   streamRelease(connection, released);
 }
 
-/** Appends reply bytes of the host to a connection's stream; false, with nothing appended, when there is no memory. */
+/**
+ * Appends reply bytes of the host to a connection's stream; false, with nothing appended, when
+ * there is no memory.
+ */
 export function streamAppend(connection: u32, bytes: u32, length: u32): bool {
   if (!streamPut(connection, bytes, length)) return false;
   markReady(connection);
@@ -104,8 +108,8 @@ export function streamAppend(connection: u32, bytes: u32, length: u32): bool {
 }
 
 /**
- * The next connection that has replies to send, 0 when there is none. Call it when the turn's outboxes have been flushed, after
- * turnFlushed().
+ * The next connection that has replies to send, 0 when there is none. Call it when the turn's
+ * outboxes have been flushed, after turnFlushed().
  */
 export function nextReady(): u32 {
   while (true) {

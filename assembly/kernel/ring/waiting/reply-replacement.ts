@@ -1,5 +1,6 @@
-// Replies that take the place of those in a stream: of the newest record that replicas have answered, of what a DEL came upon,
-// and errors. They are written when a slot is decided, as its attachment.
+// Replies that take the place of those in a stream: of the newest record that replicas have
+// answered, of what a DEL came upon, and errors. They are written when a slot is decided, as its
+// attachment.
 
 import { connectionFlags, CONNECTION_RESP3 } from "../../connection";
 import { now } from "../../clock";
@@ -112,7 +113,10 @@ export function failReply(slot: u32): void {
   end(slot, reply);
 }
 
-/** An error: too few replicas answered; `unknown`: they may have written nevertheless; `asked`: they had been sent something. */
+/**
+ * An error: too few replicas answered; `unknown`: they may have written nevertheless; `asked`: they
+ * had been sent something.
+ */
 export function replyNoQuorum(
   needed: u32,
   replicas: u32,
@@ -142,9 +146,13 @@ function number(value: u32): void {
   setOutput(writeInteger(outNext, value), outEnd);
 }
 
-// ---- Where a reply is written ---------------------------------------------------------------------------------------
+// ---- Where a reply is written
+// ---------------------------------------------------------------------------------------
 
-/** Has replies go to a new attachment with room for `bytes`; 0 without memory, and an error is in the reply's place. */
+/**
+ * Has replies go to a new attachment with room for `bytes`; 0 without memory, and an error is in
+ * the reply's place.
+ */
 function begin(slot: u32, bytes: u32): u32 {
   const before = attachmentFind(slotExtra(slot), ATTACHMENT_REPLY);
   if (before != 0) {
@@ -181,7 +189,8 @@ function spoilReply(slot: u32): void {
   }
 }
 
-// ---- Replies from records -------------------------------------------------------------------------------------------
+// ---- Replies from records
+// -------------------------------------------------------------------------------------------
 
 // @ts-ignore: decorator
 @inline

@@ -1,4 +1,5 @@
-// What a slot keeps of its request: all of it, for the host to run it again; or its keys, for its reply to be made again.
+// What a slot keeps of its request: all of it, for the host to run it again; or its keys, for its
+// reply to be made again.
 
 import { argument, argumentLength, database } from "../../commands/command";
 import { writeInteger } from "../../number";
@@ -62,7 +63,10 @@ export function keysOf(argv: u32, argc: u32): u32 {
   return keys;
 }
 
-/** Notes at a key of keysOf() that it is alive, if it is; returns the next key. The first is at the attachment's body + 4. */
+/**
+ * Notes at a key of keysOf() that it is alive, if it is; returns the next key. The first is at the
+ * attachment's body + 4.
+ */
 export function keyIsAlive(key: u32, alive: bool): u32 {
   const length = load<u32>(key);
   if (alive) store<u32>(key, length | KEY_ALIVE);

@@ -1,4 +1,5 @@
-// One slot: a request that waits for answers of other nodes (slots.ts), and the memory of all slots.
+// One slot: a request that waits for answers of other nodes (slots.ts), and the memory of all
+// slots.
 //
 //    0 u32 connection (0: none; of a free slot: the next free one)
 //    4 u32 position in the stream at which its reply begins; of the host's: its tag; of a child: its parent
@@ -11,9 +12,10 @@
 //   24 u32 first attachment (even), or the mark of the key that it writes (odd)
 //   28 u32 generation (10 bits) | configured replicas (5) | command (5) | state (2) | kind (2) | SLOT_ flags (8)
 //
-// A handle, which is what the FIFO of a link holds: number of the slot (20 bits) | generation (10) | PART (1). Free slots are used
-// again in the order in which they became free, and RESERVE of them always are: so a generation comes again after RESERVE times
-// 1023 other slots at the earliest. A link may leave a request unanswered for longer: sweep.ts voids what is void before that.
+// A handle, which is what the FIFO of a link holds: number of the slot (20 bits) | generation (10)
+// | PART (1). Free slots are used again in the order in which they became free, and RESERVE of them
+// always are: so a generation comes again after RESERVE times 1023 other slots at the earliest. A
+// link may leave a request unanswered for longer: sweep.ts voids what is void before that.
 
 import { freePages, PAGE_BYTES, takePages } from "../../memory/pages";
 import {
@@ -34,15 +36,18 @@ export const SLOT_SELF: u32 = 1 << 25;
 /** Whatever is newest must be held by a quorum before the reply may leave. */
 export const SLOT_SAFE: u32 = 1 << 26;
 /**
- * Of the host: a replica that refuses for something newer counts, since it holds at least as much as it was sent. Of a child: it
- * carries a later write of this node in the place of its parent's.
+ * Of the host: a replica that refuses for something newer counts, since it holds at least as much
+ * as it was sent. Of a child: it carries a later write of this node in the place of its parent's.
  */
 export const SLOT_HOLDS: u32 = SLOT_SAFE;
 /** The command has several keys: only the last of its frames on a link counts. */
 export const SLOT_MULTI: u32 = 1 << 27;
 /** Acknowledgements need a closer look: slotAcked() leaves them to careful(). */
 export const SLOT_CAREFUL: u32 = 1 << 28;
-/** Of the host: a replica has answered STALE. Else: what replicas refused was sent again, under children. */
+/**
+ * Of the host: a replica has answered STALE. Else: what replicas refused was sent again, under
+ * children.
+ */
 export const SLOT_STALE: u32 = 1 << 29;
 /** An event of it waits for the host. */
 export const SLOT_QUEUED: u32 = 1 << 30;
@@ -101,7 +106,10 @@ export const PLAIN_MASK: u32 = GENERATION_MASK | STATE_BITS | SLOT_CAREFUL;
 const MAX_SLOTS: u32 = 1 << 20;
 /** Slots that are always free. */
 export const RESERVE: u32 = 1024;
-/** Slots that are taken between two sweeps: half as many as are taken until a generation comes again. */
+/**
+ * Slots that are taken between two sweeps: half as many as are taken until a generation comes
+ * again.
+ */
 const TAKEN_BETWEEN_SWEEPS: u32 = (RESERVE * GENERATION_MASK) >> 1;
 
 let slots: u32 = 0;
@@ -132,7 +140,8 @@ export function slotsCapacity(): u32 {
   return capacity;
 }
 
-// ---- Memory ---------------------------------------------------------------------------------------------------------
+// ---- Memory
+// ---------------------------------------------------------------------------------------------------------
 
 // @ts-ignore: decorator
 @inline
@@ -165,7 +174,10 @@ function putFree(index: u32): void {
   freeCount++;
 }
 
-/** Takes a slot and returns its handle, NO_SLOT when there are too many. `word`: all of word 28 but the generation. */
+/**
+ * Takes a slot and returns its handle, NO_SLOT when there are too many. `word`: all of word 28 but
+ * the generation.
+ */
 // @ts-ignore: decorator
 @inline
 export function slotTake(word: u32, need: u32): u32 {
@@ -187,7 +199,10 @@ export function makeSlotRoom(): bool {
   return freeCount > RESERVE;
 }
 
-/** Whether so many slots were taken that what holds handles must be swept (sweep.ts). To be asked before each slotTake(). */
+/**
+ * Whether so many slots were taken that what holds handles must be swept (sweep.ts). To be asked
+ * before each slotTake().
+ */
 // @ts-ignore: decorator
 @inline
 export function sweepIsDue(): bool {
@@ -218,7 +233,8 @@ function dropAttachments(slot: u32): void {
   if (isAttachment(extra)) attachmentsFree(extra);
 }
 
-// ---- One slot -------------------------------------------------------------------------------------------------------
+// ---- One slot
+// -------------------------------------------------------------------------------------------------------
 
 /** Address of a handle's slot while it is in use, 0 when it is gone. */
 // @ts-ignore: decorator
@@ -353,7 +369,10 @@ export function slotEmptyLinks(slot: u32): u32 {
   return load<u8>(slot, AT_CHILDREN);
 }
 
-/** Whether a slot is a client's read that one other replica alone was asked for: the host can ask more of them. */
+/**
+ * Whether a slot is a client's read that one other replica alone was asked for: the host can ask
+ * more of them.
+ */
 export function slotAsksOne(slot: u32): bool {
   if (slotKind(slot) != KIND_CLIENT || slotHas(slot, SLOT_WRITE | SLOT_SAFE)) return false;
   return attachmentFind(slotExtra(slot), ATTACHMENT_REQUEST) != 0;

@@ -1,7 +1,8 @@
-// Slots: requests that wait for answers of other nodes. A slot counts the acknowledgements that are still missing; when it has
-// them, or cannot get them any more, it is decided. The slots of a connection are released in the order of its commands, and with
-// them their replies, which lie in the connection's stream already. A slot is gone with its release: answers that come later
-// find another generation under its number, and are ignored.
+// Slots: requests that wait for answers of other nodes. A slot counts the acknowledgements that are
+// still missing; when it has them, or cannot get them any more, it is decided. The slots of a
+// connection are released in the order of its commands, and with them their replies, which lie in
+// the connection's stream already. A slot is gone with its release: answers that come later find
+// another generation under its number, and are ignored.
 
 import { CONNECTION_FIRST_SLOT, CONNECTION_LAST_SLOT } from "../../connection";
 import { repairEmpty } from "../replica/answers";
@@ -93,8 +94,9 @@ function take(word: u32, need: u32): u32 {
 }
 
 /**
- * Opens a slot for the command of a client whose reply is to lie at [begin, end) of its stream; `need` acknowledgements of other
- * nodes decide it. `replicas`, `command`: for its error and its reply; `flags`: SLOT_. NO_SLOT when too many are open.
+ * Opens a slot for the command of a client whose reply is to lie at [begin, end) of its stream;
+ * `need` acknowledgements of other nodes decide it. `replicas`, `command`: for its error and its
+ * reply; `flags`: SLOT_. NO_SLOT when too many are open.
  */
 // @ts-ignore: decorator
 @inline
@@ -122,7 +124,10 @@ export function slotOpenFor(
   return handle;
 }
 
-/** Whether a slot can be opened for a client. Those of the host and children may be more than the bound. */
+/**
+ * Whether a slot can be opened for a client. Those of the host and children may be more than the
+ * bound.
+ */
 // @ts-ignore: decorator
 @inline
 export function slotsHaveRoom(): bool {
@@ -143,8 +148,9 @@ export function slotAsked(handle: u32): void {
 }
 
 /**
- * Opens a slot of the host's own: `tag` comes back with its decision; `need` acknowledgements decide it. `age`: how long, in ms, its
- * request has been waiting already; `holds`: SLOT_HOLDS. NO_SLOT: too many.
+ * Opens a slot of the host's own: `tag` comes back with its decision; `need` acknowledgements
+ * decide it. `age`: how long, in ms, its request has been waiting already; `holds`: SLOT_HOLDS.
+ * NO_SLOT: too many.
  */
 export function slotOpen(tag: u32, need: u32, age: u32, holds: bool): u32 {
   const handle = take(STATE_OPEN | KIND_HOST | SLOT_UNSEALED | (holds ? SLOT_HOLDS : 0), need);
@@ -157,7 +163,9 @@ export function slotOpen(tag: u32, need: u32, age: u32, holds: bool): u32 {
   return handle;
 }
 
-/** All requests of a slot of the host, or of a child, are out: it fails when they cannot decide it. */
+/**
+ * All requests of a slot of the host, or of a child, are out: it fails when they cannot decide it.
+ */
 export function slotSeal(handle: u32): void {
   const slot = openSlotOf(handle);
   if (slot == 0) return;
@@ -165,7 +173,10 @@ export function slotSeal(handle: u32): void {
   slotCheck(slot);
 }
 
-/** Opens a child of a slot that is open: it is decided when the child is. Slots may move. NO_SLOT when too many are open. */
+/**
+ * Opens a child of a slot that is open: it is decided when the child is. Slots may move. NO_SLOT
+ * when too many are open.
+ */
 export function slotOpenChild(parent: u32, need: u32): u32 {
   const handle = take(STATE_OPEN | KIND_CHILD | SLOT_WRITE | SLOT_UNSEALED, need);
   if (handle == NO_SLOT) return NO_SLOT;
@@ -177,18 +188,22 @@ export function slotOpenChild(parent: u32, need: u32): u32 {
   return handle;
 }
 
-/** Opens a child without requests, for more children than its parent can count: what would be the parent's is its. */
+/**
+ * Opens a child without requests, for more children than its parent can count: what would be the
+ * parent's is its.
+ */
 export function slotOpenCarrier(parent: u32): u32 {
   const handle = slotOpenChild(parent, 0);
   if (handle != NO_SLOT) slotClear(slotOf(handle), SLOT_UNSEALED);
   return handle;
 }
 
-// ---- Answers --------------------------------------------------------------------------------------------------------
+// ---- Answers
+// --------------------------------------------------------------------------------------------------------
 
 /**
- * Takes acknowledgements of a link: of the `count` handles in its FIFO from `head` on, as many as need no closer look. Returns how
- * many; the next one is for slotAcked().
+ * Takes acknowledgements of a link: of the `count` handles in its FIFO from `head` on, as many as
+ * need no closer look. Returns how many; the next one is for slotAcked().
  */
 export function slotsAcked(fifo: u32, mask: u32, head: u32, count: u32): u32 {
   for (let i: u32 = 0; i < count; i++) {
@@ -228,7 +243,10 @@ export function slotAcked(handle: u32, link: u32): void {
   slotAnswered(slot, link, true);
 }
 
-/** Notes the answer of a link, the last one for this slot; `acknowledged`: whether it counts. Decides the slot where it can. */
+/**
+ * Notes the answer of a link, the last one for this slot; `acknowledged`: whether it counts.
+ * Decides the slot where it can.
+ */
 export function slotAnswered(slot: u32, link: u32, acknowledged: bool): void {
   store<u8>(slot, load<u8>(slot, AT_OPEN) - 1, AT_OPEN);
   if (acknowledged && !isSpoiled(slot, link)) store<u8>(slot, load<u8>(slot, AT_GOT) + 1, AT_GOT);
@@ -247,7 +265,8 @@ export function slotFailed(handle: u32, link: u32, code: u32): void {
   if (!notePartFailed(slot, link)) slotFail(slot);
 }
 
-// ---- Decisions ------------------------------------------------------------------------------------------------------
+// ---- Decisions
+// ------------------------------------------------------------------------------------------------------
 
 /** Decides an open slot that has what it needs, or can no longer get it. */
 export function slotCheck(slot: u32): void {
@@ -312,7 +331,10 @@ export function slotFail(slot: u32): void {
   if (parent != 0) slotFail(parent);
 }
 
-/** Fails a client's slot that is open, or that the host runs again: its client is answered the error. */
+/**
+ * Fails a client's slot that is open, or that the host runs again: its client is answered the
+ * error.
+ */
 export function slotFailClient(slot: u32): void {
   incrementCounter(SLOTS_FAILED, 1);
   failReply(slot);
@@ -329,8 +351,9 @@ export function slotRetry(slot: u32): void {
 }
 
 /**
- * Answers a slot that was handed to the host by an event, under its ticket: `bytes` are the reply, with length 0 the first one stands.
- * The host's reply is dropped when the client is gone, or the slot's time was over.
+ * Answers a slot that was handed to the host by an event, under its ticket: `bytes` are the reply,
+ * with length 0 the first one stands. The host's reply is dropped when the client is gone, or the
+ * slot's time was over.
  */
 export function slotFulfil(handle: u32, ticket: u32, bytes: u32, length: u32): void {
   const slot = slotOf(handle);

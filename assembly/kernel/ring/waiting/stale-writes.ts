@@ -1,5 +1,5 @@
-// Writes that a replica refuses for something newer: what is refused is kept with the slot that waits, and when no quorum can hold it
-// any more, it gets a newer stamp and goes out again.
+// Writes that a replica refuses for something newer: what is refused is kept with the slot that
+// waits, and when no quorum can hold it any more, it gets a newer stamp and goes out again.
 
 import { mintStamp, nodeIndex } from "../../clock";
 import {
@@ -89,8 +89,9 @@ import { slotFail, slotAnswered, slotCheck, slotExpects, slotOpenCarrier, slotOp
 import { slotHolders, slotIsLost, slotLost, slotMayBeHeld, slotOpenAnswers, slotRefused } from "./lost-answers";
 
 /**
- * A replica refuses a write for something newer. It does not count; but as long as other answers can decide the slot, nothing
- * more happens: a quorum that held nothing newer is enough. Returns a SLOT_, or the link whose outbox lacks room.
+ * A replica refuses a write for something newer. It does not count; but as long as other answers
+ * can decide the slot, nothing more happens: a quorum that held nothing newer is enough. Returns a
+ * SLOT_, or the link whose outbox lacks room.
  */
 export function slotStale(handle: u32, link: u32, frame: u32): i32 {
   const slot = openSlotOf(handle);
@@ -100,7 +101,8 @@ export function slotStale(handle: u32, link: u32, frame: u32): i32 {
     slotAnswered(slot, link, slotHas(slot, SLOT_HOLDS));
     return SLOT_DONE;
   }
-  // It carries another write of this node, which only that one's own slot may send again: a quorum must hold it as it is.
+  // It carries another write of this node, which only that one's own slot may send again: a quorum
+  // must hold it as it is.
   if (slotKind(slot) == KIND_CHILD && slotHas(slot, SLOT_HOLDS)) {
     slotAnswered(slot, link, false);
     return SLOT_DONE;
@@ -125,7 +127,10 @@ export function slotStale(handle: u32, link: u32, frame: u32): i32 {
   return SLOT_DONE;
 }
 
-/** Keeps a STALE frame, if it is the newest for its key, and who has refused that; false without memory. */
+/**
+ * Keeps a STALE frame, if it is the newest for its key, and who has refused that; false without
+ * memory.
+ */
 function keepStale(slot: u32, frame: u32, link: u32): bool {
   const echo = frame + STALE_HEADER_BYTES;
   let links: u32 = 1 << (link & 31);
@@ -150,7 +155,10 @@ function keepStale(slot: u32, frame: u32, link: u32): bool {
   return true;
 }
 
-/** The first link that lacks room for sending again what was refused of a slot, `frame` the last of it; -1 for none. */
+/**
+ * The first link that lacks room for sending again what was refused of a slot, `frame` the last of
+ * it; -1 for none.
+ */
 function fullForAgain(slot: u32, frame: u32): i32 {
   const echo = frame + STALE_HEADER_BYTES;
   const bytes = bytesRefused(slot) + frameLength(echo);
@@ -158,8 +166,8 @@ function fullForAgain(slot: u32, frame: u32): i32 {
 }
 
 /**
- * The first link that lacks room for sending again what was refused of a write of several keys, when the next answer for it is the
- * last that is missing; -1 for none.
+ * The first link that lacks room for sending again what was refused of a write of several keys,
+ * when the next answer for it is the last that is missing; -1 for none.
  */
 export function fullForNext(handle: u32): i32 {
   const slot = handle & PART ? 0 : openSlotOf(handle);
@@ -183,9 +191,10 @@ function bytesRefused(slot: u32): u32 {
 }
 
 /**
- * So many replicas have refused a write that no quorum will hold it: what they refused gets new stamps and is sent again. The slot
- * is decided when all of it is acknowledged. Where a quorum may hold it, because links were lost with their answers, it may
- * have been read, and must not come back above what was written since: it fails.
+ * So many replicas have refused a write that no quorum will hold it: what they refused gets new
+ * stamps and is sent again. The slot is decided when all of it is acknowledged. Where a quorum may
+ * hold it, because links were lost with their answers, it may have been read, and must not come
+ * back above what was written since: it fails.
  */
 export function slotSendAgain(slot: u32): void {
   if (slotHas(slot, SLOT_MULTI)) {
@@ -241,7 +250,10 @@ const KEY_MAY_COME: u32 = 2;
 /** Nobody knows: links were lost with their answers, or have answered FAIL. */
 const KEY_MAY_BE_HELD: u32 = 3;
 
-/** The least certain fate of the keys of a slot; those that nobody has refused must be held, since they are not kept. */
+/**
+ * The least certain fate of the keys of a slot; those that nobody has refused must be held, since
+ * they are not kept.
+ */
 function fateOfKeys(slot: u32): u32 {
   let fate = fateOf(slot, 0);
   if (fate == KEY_IS_LOST) return KEY_MAY_BE_HELD;
@@ -270,7 +282,10 @@ let againFlags: u32 = 0;
 let againValue: u32 = 0;
 let againLength: u32 = 0;
 
-/** Sends what a replica refused again, under a child of the slot `waiting`, whose client's is `root`. False: it cannot be. */
+/**
+ * Sends what a replica refused again, under a child of the slot `waiting`, whose client's is
+ * `root`. False: it cannot be.
+ */
 function sendAgain(waiting: u32, root: u32, stale: u32): bool {
   const echo = stale + STALE_HEADER_BYTES;
   const key = frameKey(echo);
@@ -287,11 +302,14 @@ function sendAgain(waiting: u32, root: u32, stale: u32): bool {
   const place = self ? tableFind(database, hash, key, keyLength) : 0;
   let record: u32 = place == 0 ? 0 : slotRecord(place);
   if (record != 0 && !isNewer(recordStamp(record), recordNode(record), frameStamp(stale), frameNode(stale))) record = 0;
-  // What came from elsewhere may have been acknowledged before this write began: this one must go on top of it.
+  // What came from elsewhere may have been acknowledged before this write began: this one must go
+  // on top of it.
   if (record != 0 && recordNode(record) != nodeIndex) record = 0;
-  // A later write of this node, but not one that this client has made after this one: either may be on top.
+  // A later write of this node, but not one that this client has made after this one: either may be
+  // on top.
   if (record != 0 && slotIsLast(slotOf(root))) record = 0;
-  // A later write of this node is newer than what the replica holds: it is what the others must hold, and it comes after this one.
+  // A later write of this node is newer than what the replica holds: it is what the others must
+  // hold, and it comes after this one.
   if (record != 0) {
     if (recordFlags(record) & FLAG_OBJECT) return false;
     againFlags = recordFlags(record) & FLAG_TOMBSTONE ? FRAME_TOMBSTONE : tagFlag(record);
@@ -324,7 +342,10 @@ function applyAgain(database: u32, hash: u32, key: u32, keyLength: u32): i32 {
   return entryApply(database, hash, key, keyLength, againValue, againLength, againStamp, againExpiryAndNode, againFlags);
 }
 
-/** The first link of a set, remote ones too, that is up and whose outbox lacks room for `bytes`; -1 for none. */
+/**
+ * The first link of a set, remote ones too, that is up and whose outbox lacks room for `bytes`; -1
+ * for none.
+ */
 function fullLink(set: u32, bytes: u32): i32 {
   const full = fullLocal(set, NO_SLOT, bytes);
   if (full >= 0) return full;
@@ -336,7 +357,9 @@ function fullLink(set: u32, bytes: u32): i32 {
   return -1;
 }
 
-/** Sends it to all replicas whose links are up, and keeps it for the others; to how many local ones. */
+/**
+ * Sends it to all replicas whose links are up, and keeps it for the others; to how many local ones.
+ */
 function sendTo(set: u32, child: u32, database: u32, key: u32, keyLength: u32): u32 {
   let sent: u32 = 0;
   const takers = setTakers(set);

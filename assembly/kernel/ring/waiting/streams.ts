@@ -1,6 +1,7 @@
-// Streams: the replies of a connection that must wait, in order, for acknowledgements of other nodes or for the end of the turn.
-// Positions count the bytes ever appended, modulo 2^32; what lies below `released` may leave. Where other nodes disagreed with
-// a reply, a splice (attachments.ts) stands in its place.
+// Streams: the replies of a connection that must wait, in order, for acknowledgements of other
+// nodes or for the end of the turn. Positions count the bytes ever appended, modulo 2^32; what lies
+// below `released` may leave. Where other nodes disagreed with a reply, a splice (attachments.ts)
+// stands in its place.
 //
 //   block, 4 KiB   0 u32 next   4 u32 position of its first byte   8 bytes
 //
@@ -40,7 +41,10 @@ const BLOCK_BYTES: u32 = 4096;
 const HEADER_BYTES: u32 = 8;
 const BODY_BYTES: u32 = BLOCK_BYTES - HEADER_BYTES;
 
-/** Connections with replies that may leave, and those that wait for the end of the turn: each links the next. */
+/**
+ * Connections with replies that may leave, and those that wait for the end of the turn: each links
+ * the next.
+ */
 let firstReady: u32 = 0;
 let firstTurn: u32 = 0;
 
@@ -71,7 +75,9 @@ export function streamBytes(connection: u32): u32 {
   return load<u32>(connection, CONNECTION_END) - load<u32>(connection, CONNECTION_TAKEN);
 }
 
-/** Appends bytes to a connection's stream; false, with nothing appended, when there is no memory. */
+/**
+ * Appends bytes to a connection's stream; false, with nothing appended, when there is no memory.
+ */
 export function streamPut(connection: u32, bytes: u32, length: u32): bool {
   let end = load<u32>(connection, CONNECTION_END);
   let block = load<u32>(connection, CONNECTION_LAST_BLOCK);
@@ -93,7 +99,10 @@ export function streamPut(connection: u32, bytes: u32, length: u32): bool {
   return true;
 }
 
-/** Puts blocks for `bytes` from `position` on behind a connection's blocks; false, with none put, without memory. */
+/**
+ * Puts blocks for `bytes` from `position` on behind a connection's blocks; false, with none put,
+ * without memory.
+ */
 function extend(connection: u32, position: u32, bytes: u32): bool {
   let first: u32 = 0;
   let last: u32 = 0;
@@ -146,7 +155,9 @@ export function streamPeek(connection: u32, position: u32, out: u32, length: u32
   }
 }
 
-/** Whether the `length` bytes from `position` on, which have not been taken, are those at `bytes`. */
+/**
+ * Whether the `length` bytes from `position` on, which have not been taken, are those at `bytes`.
+ */
 export function streamHolds(connection: u32, position: u32, bytes: u32, length: u32): bool {
   let block = blockAt(connection, position);
   while (length != 0) {
@@ -250,7 +261,10 @@ export function streamClose(connection: u32): void {
   if (gate & GATE_TURN) firstTurn = without(connection, firstTurn, CONNECTION_NEXT_TURN);
 }
 
-/** Takes a connection out of a list; returns the list's first one. `field`: where each links the next. */
+/**
+ * Takes a connection out of a list; returns the list's first one. `field`: where each links the
+ * next.
+ */
 function without(connection: u32, first: u32, field: u32): u32 {
   const next = load<u32>(connection + field);
   if (first == connection) return next;
@@ -260,7 +274,8 @@ function without(connection: u32, first: u32, field: u32): u32 {
   return first;
 }
 
-// ---- Who may send ---------------------------------------------------------------------------------------------------
+// ---- Who may send
+// ---------------------------------------------------------------------------------------------------
 
 /** Notes that something of a connection may leave: its first slot is decided, or it has none. */
 // @ts-ignore: decorator

@@ -1,5 +1,6 @@
-// Refused writes and the later ones of the same connection. A key that a later one writes too is not sent again: a new stamp would
-// put it behind that one. The slot waits for the later one as for a child, and is decided with it.
+// Refused writes and the later ones of the same connection. A key that a later one writes too is
+// not sent again: a new stamp would put it behind that one. The slot waits for the later one as for
+// a child, and is decided with it.
 
 import { CONNECTION_END, CONNECTION_WRITE_LEVEL } from "../../connection";
 import {
@@ -51,8 +52,9 @@ export function followInit(): void {
 }
 
 /**
- * Whether nothing that a client's slot has behind it on its connection can have written its keys, when it follows nothing. The host
- * runs nothing of a connection before its replies have left; a write at DC_ONE has no slot.
+ * Whether nothing that a client's slot has behind it on its connection can have written its keys,
+ * when it follows nothing. The host runs nothing of a connection before its replies have left; a
+ * write at DC_ONE has no slot.
  */
 export function slotIsLast(slot: u32): bool {
   const connection = slotConnection(slot);
@@ -62,8 +64,8 @@ export function slotIsLast(slot: u32): bool {
 }
 
 /**
- * Has the slot `waiting` wait for the last write of a key (by its mark) behind the client's slot `root`, if there is any: `waiting`
- * is that slot, or a child of it. Returns a FOLLOWS_.
+ * Has the slot `waiting` wait for the last write of a key (by its mark) behind the client's slot
+ * `root`, if there is any: `waiting` is that slot, or a child of it. Returns a FOLLOWS_.
  */
 export function slotFollow(root: u32, waiting: u32, mark: u32): u32 {
   let later: u32 = 0;
@@ -85,8 +87,9 @@ export function slotFollow(root: u32, waiting: u32, mark: u32): u32 {
 }
 
 /**
- * Decides what follows a slot that was decided. Those may have followers of their own, and so on: they are told one after the other
- * and not within each other, because a client can make such a chain as long as it likes.
+ * Decides what follows a slot that was decided. Those may have followers of their own, and so on:
+ * they are told one after the other and not within each other, because a client can make such a
+ * chain as long as it likes.
  */
 export function tellFollowers(slot: u32, well: bool): void {
   while (true) {

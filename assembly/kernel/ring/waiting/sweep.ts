@@ -1,5 +1,6 @@
-// Voids what holds a slot that is gone, before the generation of that slot comes again: entries of the FIFOs of links whose members
-// do not answer, children of slots that were decided without them, and what followed slots that are still open.
+// Voids what holds a slot that is gone, before the generation of that slot comes again: entries of
+// the FIFOs of links whose members do not answer, children of slots that were decided without them,
+// and what followed slots that are still open.
 
 import { ATTACHMENT_FOLLOWER, attachmentBody, attachmentKind, attachmentNext, isAttachment } from "./attachments";
 import { NO_SLOT } from "../limits";

@@ -1,4 +1,5 @@
-// BITFIELD key [GET type offset | [OVERFLOW WRAP | SAT | FAIL] SET type offset value | INCRBY type offset increment ...]
+// BITFIELD key [GET type offset | [OVERFLOW WRAP | SAT | FAIL] SET type offset value | INCRBY type
+// offset increment ...]
 
 import { type Call, type Command, ONE_KEY } from "../command.ts";
 import { bytesOf, findString } from "../string-value.ts";
@@ -22,7 +23,10 @@ export const bitfield: Command = {
   },
 };
 
-/** Runs the operations in order on the string at the first argument's key, and replies the array of their results. */
+/**
+ * Runs the operations in order on the string at the first argument's key, and replies the array of
+ * their results.
+ */
 export function runOperations(call: Call, operations: readonly FieldOperation[]): void {
   const { database, reply } = call;
   let value = bytesOf(database, findString(call, 1));
@@ -44,7 +48,10 @@ export function runOperations(call: Call, operations: readonly FieldOperation[])
   if (changed && !grows) database.extend(call.key(1), length);
 }
 
-/** What an operation replies: the field before SET, else after it, undefined where OVERFLOW FAIL has stopped it. */
+/**
+ * What an operation replies: the field before SET, else after it, undefined where OVERFLOW FAIL has
+ * stopped it.
+ */
 interface Outcome {
   readonly result: number | bigint | undefined;
   readonly changes: boolean;

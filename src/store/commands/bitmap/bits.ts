@@ -1,5 +1,5 @@
-// Bits of a byte string, numbered from the highest bit of the first byte on. Whole words of 32 bits are looked at where it
-// pays; ranges are of bits, both ends included, and lie within the bytes.
+// Bits of a byte string, numbered from the highest bit of the first byte on. Whole words of 32 bits
+// are looked at where it pays; ranges are of bits, both ends included, and lie within the bytes.
 
 import type { Range } from "../parse.ts";
 
@@ -90,6 +90,9 @@ function byteRange({ first, last }: Range): Range {
   return { first: Math.floor(first / 8), last: Math.floor(last / 8) };
 }
 
-/** The bits of a range's first byte that are in it, as if it went on to its end; and of its last byte. */
+/**
+ * The bits of a range's first byte that are in it, as if it went on to its end; and of its last
+ * byte.
+ */
 const firstMask = ({ first }: Range): number => 0xff >> (first % 8);
 const lastMask = ({ last }: Range): number => (0xff80 >> (last % 8)) & 0xff;

@@ -1,5 +1,5 @@
-// The operations of BITOP, block by block: every source's block is read before the result's is written, so that the result may
-// lie where a source lies.
+// The operations of BITOP, block by block: every source's block is read before the result's is
+// written, so that the result may lie where a source lies.
 
 /** Bytes in linear memory. */
 export interface Span {
@@ -12,8 +12,8 @@ export type Operation = "and" | "or" | "xor" | "not";
 const BLOCK_BYTES = 16 * 1024;
 
 /**
- * Writes the combination of `sources`, zeros behind each one's end, to `result`, from their byte `start` on; the longest of them goes as far. "not" is
- * of the first source.
+ * Writes the combination of `sources`, zeros behind each one's end, to `result`, from their byte
+ * `start` on; the longest of them goes as far. "not" is of the first source.
  */
 export function combine(
   operation: Operation,

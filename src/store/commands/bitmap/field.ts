@@ -1,5 +1,5 @@
-// Bit fields: integers of 1 to 64 bits at any bit of a byte string, highest bit first. Fields of up to 32 bits are numbers;
-// wider ones are bigints, and so is what does not fit.
+// Bit fields: integers of 1 to 64 bits at any bit of a byte string, highest bit first. Fields of up
+// to 32 bits are numbers; wider ones are bigints, and so is what does not fit.
 
 /** Type of a field: i1 … i64, u1 … u63. */
 export interface FieldType {
@@ -54,7 +54,10 @@ export function addToField(value: number | bigint, by: bigint): number | bigint 
   return exact ? value + near : BigInt(value) + by;
 }
 
-/** What a field of this type holds for `value`; undefined when it does not fit and must not be written. */
+/**
+ * What a field of this type holds for `value`; undefined when it does not fit and must not be
+ * written.
+ */
 export function fitField(
   value: number | bigint,
   { signed, bits }: FieldType,

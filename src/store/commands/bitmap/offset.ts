@@ -4,8 +4,9 @@ import { type Call, CommandError } from "../command.ts";
 import { MAX_INTEGER_CHARACTERS, parseInteger } from "../parse.ts";
 
 /**
- * The offset of a bit that an argument gives; it must lie in a string of allowed length. With `fieldBits` an offset may be
- * written "#n", the place behind n fields of so many bits. Throws "bit offset is not an integer or out of range".
+ * The offset of a bit that an argument gives; it must lie in a string of allowed length. With
+ * `fieldBits` an offset may be written "#n", the place behind n fields of so many bits. Throws "bit
+ * offset is not an integer or out of range".
  */
 export function readBitOffset(call: Call, index: number, fieldBits?: number): number {
   const { args, store } = call;

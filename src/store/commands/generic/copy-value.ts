@@ -9,7 +9,10 @@ export type CopyCall = Pick<Call, "database" | "key" | "store">;
 
 type CollectionCopy = TypesKernelExports["collectionCopy"];
 
-/** Copies what is at key 1 to key 2 of `target`; false: there is nothing, or something at key 2 that is not to be replaced. */
+/**
+ * Copies what is at key 1 to key 2 of `target`; false: there is nothing, or something at key 2 that
+ * is not to be replaced.
+ */
 export function copyValue(call: CopyCall, target: Database, replace: boolean): boolean {
   const { database } = call;
   const entry = database.find(call.key(1));

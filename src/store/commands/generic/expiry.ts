@@ -6,8 +6,8 @@ import { type Call, CommandError } from "../command.ts";
 import { type ExpiryForm, invalidExpiry, readInteger } from "../parse.ts";
 
 /**
- * EXPIRE and its kin: sets the expiry of the key from argument 2, when the options behind it allow, and replies whether it has.
- * A time that has passed removes the key.
+ * EXPIRE and its kin: sets the expiry of the key from argument 2, when the options behind it allow,
+ * and replies whether it has. A time that has passed removes the key.
  */
 export function setExpiry(call: Call, form: ExpiryForm): void {
   const { args, database, reply } = call;
@@ -54,7 +54,10 @@ export function readExpiryOptions(args: Arguments, from: number, end: number): R
 const unsupported = (option: string): CommandError =>
   new CommandError(`ERR Unsupported option ${option.split("\0", 1)[0]}`);
 
-/** Whether the options allow to replace an expiry, 0 being never and for GT and LT the latest of all. */
+/**
+ * Whether the options allow to replace an expiry, 0 being never and for GT and LT the latest of
+ * all.
+ */
 export function isAllowed(options: ReadonlySet<Option>, before: bigint, after: bigint): boolean {
   if (options.has("nx") && before !== 0n) return false;
   if (options.has("xx") && before === 0n) return false;

@@ -1,5 +1,5 @@
-// COPY of a long collection of the kernel, in steps. The target is written at the end, if the source is still what was copied; else the copy is
-// made anew, and after a few times in one go.
+// COPY of a long collection of the kernel, in steps. The target is written at the end, if the
+// source is still what was copied; else the copy is made anew, and after a few times in one go.
 
 import type { Database, Key } from "../../database.ts";
 import { Elements } from "../../elements.ts";
@@ -110,7 +110,10 @@ export class LongCopy implements LongWork {
     return true;
   }
 
-  /** Gives the copies to the target; false: the source has changed, or the target is there and is not to be replaced. */
+  /**
+   * Gives the copies to the target; false: the source has changed, or the target is there and is
+   * not to be replaced.
+   */
   #end(trees: Trees, stamp: Version): boolean {
     const store = this.#store;
     if (!store.makeRoom(this.#keys[1].length + RECORD_BYTES)) throw store.outOfMemory();

@@ -75,7 +75,10 @@ function about(name: string, since: string, summary: string) {
   } as const;
 }
 
-/** Runs `tell` with the entry of the key, or replies null where there is none; it does not count as an access. */
+/**
+ * Runs `tell` with the entry of the key, or replies null where there is none; it does not count as
+ * an access.
+ */
 function withEntry(tell: (call: Call, entry: Entry) => void): (call: Call) => void {
   return (call) => {
     const entry = call.database.peek(call.key(2));

@@ -42,13 +42,17 @@ export const scan: Command = {
   },
 };
 
-/** Steps that a call takes at most through places where there is nothing: well under a millisecond. */
+/**
+ * Steps that a call takes at most through places where there is nothing: well under a millisecond.
+ */
 const MIN_STEPS = 1024;
 
 /** Keys up to which a call looks at them at once. */
 const MANY = 1000;
 
-/** A call that looks at many keys, in steps: those that are there all the time are told, as ever. */
+/**
+ * A call that looks at many keys, in steps: those that are there all the time are told, as ever.
+ */
 class LongScan implements LongWork {
   readonly #store: EmbeddedStore;
   readonly #database: Database;

@@ -1,5 +1,5 @@
-// The patterns of SORT's options BY and GET: a key with the element in the place of "*", perhaps with "->" and a field of the hash there; "#" is the
-// element itself.
+// The patterns of SORT's options BY and GET: a key with the element in the place of "*", perhaps
+// with "->" and a field of the hash there; "#" is the element itself.
 
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import type { Arguments } from "../../arguments.ts";

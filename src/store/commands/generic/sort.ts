@@ -1,4 +1,5 @@
-// SORT key [BY pattern] [LIMIT offset count] [GET pattern …] [ASC | DESC] [ALPHA] [STORE destination]
+// SORT key [BY pattern] [LIMIT offset count] [GET pattern …] [ASC | DESC] [ALPHA] [STORE
+// destination]
 
 import { type Command, ONE_KEY } from "../command.ts";
 import { withTarget } from "../server-only/find-keys.ts";

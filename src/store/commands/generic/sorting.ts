@@ -125,7 +125,8 @@ class Sorting {
     if (by === undefined || by.includes("*")) {
       return yield* this.#sorted(by, isAlpha);
     }
-    // Nothing is to be sorted. A set has no order: so that the same is stored each time, and scripts do the same, it gets one.
+    // Nothing is to be sorted. A set has no order: so that the same is stored each time, and
+    // scripts do the same, it gets one.
     if (isSet && (target !== undefined || isOfScript)) return yield* this.#sorted(undefined, true);
     if (isSet || !isDescending) return yield* this.#names(start, end);
     return (yield* this.#names(Math.max(0, size - end), size - Math.min(start, size))).reverse();
@@ -203,7 +204,9 @@ function* comparingNumbers(
   return (a, b) => order(numbers[a]!, numbers[b]!) || order(elements[a]!, elements[b]!);
 }
 
-/** By texts; a missing one comes first. Those that are only shown end at a NUL, as strings of C do. */
+/**
+ * By texts; a missing one comes first. Those that are only shown end at a NUL, as strings of C do.
+ */
 function* comparingTexts(keys: readonly Told[], isWhole: boolean): Computation<ComparePlaces> {
   const texts = isWhole ? keys : yield* mapped(keys, (text) => text && textOfC(text));
   return (a, b) => {

@@ -1,4 +1,5 @@
-// The area that GEOSEARCH and GEORADIUS look through: a circle, or a box whose sides go to the north and to the east.
+// The area that GEOSEARCH and GEORADIUS look through: a circle, or a box whose sides go to the
+// north and to the east.
 
 import { degrees, distance, EARTH_RADIUS_METERS, radians } from "./distance.ts";
 import { type Cell, cellAt, extentOf, neighbor, type Place } from "./grid.ts";
@@ -25,7 +26,10 @@ export function distanceInside(area: Area, place: Place): number | undefined {
 /** Half of the way around the earth on the map, in meters. */
 const MAP_HALF_METERS = 20037726.37;
 
-/** The steps of the grid whose cells are so large that nine of them go over the area, as far as can be told from its size. */
+/**
+ * The steps of the grid whose cells are so large that nine of them go over the area, as far as can
+ * be told from its size.
+ */
 function stepsFor(meters: number, latitude: number): number {
   if (meters === 0) return 26;
   let steps = -1;
@@ -53,7 +57,10 @@ function bounds(area: Area) {
   };
 }
 
-/** In the order in which Redis looks through them: the middle, then north, south, east, west, and the corners. */
+/**
+ * In the order in which Redis looks through them: the middle, then north, south, east, west, and
+ * the corners.
+ */
 const AROUND = [
   [0, 0],
   [0, 1],

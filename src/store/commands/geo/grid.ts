@@ -1,5 +1,6 @@
-// Places on the earth as 52 bits: the scores of a geo index. The earth is divided in halves 26 times in both directions, and the bits say in which half
-// a place is each time, latitude in the even ones and longitude in the odd ones.
+// Places on the earth as 52 bits: the scores of a geo index. The earth is divided in halves 26
+// times in both directions, and the bits say in which half a place is each time, latitude in the
+// even ones and longitude in the odd ones.
 
 export interface Place {
   readonly longitude: number;
@@ -41,7 +42,10 @@ export function cellAt({ longitude, latitude }: Place, steps: number, extent = M
   };
 }
 
-/** The cell some columns to the east and some rows to the north; behind the last ones come the first ones again. */
+/**
+ * The cell some columns to the east and some rows to the north; behind the last ones come the first
+ * ones again.
+ */
 export function neighbor({ column, row, steps }: Cell, east: number, north: number): Cell {
   const size = 2 ** steps;
   // The last degree is a column of its own, and stays so.
@@ -92,7 +96,10 @@ export function geohashOf(place: Place): string {
   return `${text}0`;
 }
 
-/** The bits of one number in the even places, and those of another one in the odd places, of 26 bits each. */
+/**
+ * The bits of one number in the even places, and those of another one in the odd places, of 26 bits
+ * each.
+ */
 function interleaved(even: number, odd: number): number {
   const high = spread(even >>> 13) + spread(odd >>> 13) * 2;
   return high * HALF_BITS + spread(even & 0x1fff) + spread(odd & 0x1fff) * 2;

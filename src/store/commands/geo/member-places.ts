@@ -4,7 +4,10 @@ import { KIND } from "../../kernel/kernel-types.ts";
 import type { Call } from "../command.ts";
 import { openElements } from "../hash-value.ts";
 
-/** The scores of the members that the arguments from `first` on, and before `end`, name; undefined for each that is missing. */
+/**
+ * The scores of the members that the arguments from `first` on, and before `end`, name; undefined
+ * for each that is missing.
+ */
 export function scoresOfArguments(
   call: Call,
   first: number,

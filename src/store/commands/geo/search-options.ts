@@ -12,7 +12,10 @@ import { type Place, placeOf } from "./grid.ts";
 export interface SearchForm {
   /** The argument that is the sorted set. */
   readonly source: number;
-  /** What stands behind it: a place and a radius, a member and a radius, or options for both (GEOSEARCH). */
+  /**
+   * What stands behind it: a place and a radius, a member and a radius, or options for both
+   * (GEOSEARCH).
+   */
   readonly begins: "place" | "member" | "options";
   /** It takes STORE and STOREDIST with a key, or STOREDIST alone and stores at argument 1. */
   readonly stores?: "option" | "always";
@@ -94,7 +97,10 @@ interface Reading {
   readonly shape: Shape;
 }
 
-/** Reads an option, behind which `left` arguments stand; how many of them belong to it, undefined where it may not stand here. */
+/**
+ * Reads an option, behind which `left` arguments stand; how many of them belong to it, undefined
+ * where it may not stand here.
+ */
 type Option = (reading: Reading, index: number, left: number) => number | undefined;
 
 /** An option without arguments. */

@@ -1,4 +1,5 @@
-// GEOSEARCH, GEORADIUS, GEORADIUSBYMEMBER, and their forms that store: members of a sorted set whose scores are places in an area.
+// GEOSEARCH, GEORADIUS, GEORADIUSBYMEMBER, and their forms that store: members of a sorted set
+// whose scores are places in an area.
 
 import type { Views } from "../../elements.ts";
 import type { EmbeddedStore } from "../../embedded-store.ts";
@@ -14,7 +15,10 @@ import { replyLength, replyPlace } from "./coordinates.ts";
 import { placeOf, scoresOf } from "./grid.ts";
 import { readSearch, type Search, type SearchForm } from "./search-options.ts";
 
-/** Members in the area, by their places in all three: so many small objects would take the node's time as garbage. */
+/**
+ * Members in the area, by their places in all three: so many small objects would take the node's
+ * time as garbage.
+ */
 interface Found {
   readonly names: string[];
   readonly scores: number[];
@@ -92,7 +96,10 @@ function tell(reply: Reply, { names, scores, distances }: Found, at: number, sea
   if (withPlace) replyPlace(reply, placeOf(scores[at]!));
 }
 
-/** Members that are looked at before it is asked whether they are enough, and before others may come in. */
+/**
+ * Members that are looked at before it is asked whether they are enough, and before others may come
+ * in.
+ */
 const SOME = 500;
 
 /** Finds the members in an area, or with ANY as many as are asked for. */

@@ -1,4 +1,5 @@
-// Fields of hashes that expire: what the commands about them share. Texts, and what is looked at first, are those of Valkey.
+// Fields of hashes that expire: what the commands about them share. Texts, and what is looked at
+// first, are those of Valkey.
 
 import { KIND } from "../../kernel/kernel-types.ts";
 import { type Call, type Command, CommandError, notAnInteger, syntaxError } from "../command.ts";
@@ -18,7 +19,10 @@ export function findFields({ args }: Pick<Call, "args">, from: number): number |
   return undefined;
 }
 
-/** The arguments behind the number at `index`, which must say how many they are, in steps of `each`. Throws `error` where it does not. */
+/**
+ * The arguments behind the number at `index`, which must say how many they are, in steps of `each`.
+ * Throws `error` where it does not.
+ */
 export function readFields(
   { args }: Pick<Call, "args">,
   index: number,
@@ -36,7 +40,10 @@ export const wrongNumber = (): CommandError =>
     "ERR numfields should be greater than 0 and match the provided number of fields",
   );
 
-/** When fields are to go, in ms since the epoch: now or before is allowed, less than 0 is not. One beyond MAX_EXPIRY_MS becomes that. */
+/**
+ * When fields are to go, in ms since the epoch: now or before is allowed, less than 0 is not. One
+ * beyond MAX_EXPIRY_MS becomes that.
+ */
 export function readFieldExpiry(call: Call, index: number, form: ExpiryForm): number {
   const value = readInteger(call.args, index);
   const expiry = value * BigInt(form.unitMs) + (form.absolute ? 0n : BigInt(call.store.now));
@@ -44,7 +51,10 @@ export function readFieldExpiry(call: Call, index: number, form: ExpiryForm): nu
   return Math.min(Number(expiry), MAX_EXPIRY_MS);
 }
 
-/** When the fields at some arguments go, in ms since the epoch; 0: never, -1: there is no such field. Throws WRONGTYPE. */
+/**
+ * When the fields at some arguments go, in ms since the epoch; 0: never, -1: there is no such
+ * field. Throws WRONGTYPE.
+ */
 export function expiriesOf(call: Call, fields: readonly number[]): number[] {
   const { args, database, store } = call;
   const { size } = openElements(store, database, call.key(1), KIND.hash);

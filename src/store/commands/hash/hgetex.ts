@@ -1,4 +1,5 @@
-// HGETEX key [EX seconds | PX ms | EXAT seconds | PXAT ms | PERSIST] FIELDS numfields field [field …]
+// HGETEX key [EX seconds | PX ms | EXAT seconds | PXAT ms | PERSIST] FIELDS numfields field [field
+// …]
 
 import { KIND } from "../../kernel/kernel-types.ts";
 import { type Command, ONE_KEY } from "../command.ts";

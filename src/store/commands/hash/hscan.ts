@@ -103,8 +103,8 @@ class LongScan extends CapturedHash {
 }
 
 /**
- * The places that a call tells: those before `from`, all for 0. `first` is where the next one goes on. A small hash is told whole, so
- * that its cursor is always 0.
+ * The places that a call tells: those before `from`, all for 0. `first` is where the next one goes
+ * on. A small hash is told whole, so that its cursor is always 0.
  */
 function placesAt(
   hash: HashObject | undefined,

@@ -22,7 +22,10 @@ export const hset: Command = {
   }),
 };
 
-/** Sets the fields from argument 2 on, each followed by its value; returns how many are new. `name`: the command's. */
+/**
+ * Sets the fields from argument 2 on, each followed by its value; returns how many are new. `name`:
+ * the command's.
+ */
 export function setFields(call: Call, name: string): number {
   const { args, store } = call;
   if (args.length % 2 === 1) throw wrongArity(name);

@@ -1,4 +1,5 @@
-// HSETEX key [NX | XX] [FNX | FXX] [EX seconds | PX ms | EXAT seconds | PXAT ms | KEEPTTL] FIELDS numfields field value [field value …]
+// HSETEX key [NX | XX] [FNX | FXX] [EX seconds | PX ms | EXAT seconds | PXAT ms | KEEPTTL] FIELDS
+// numfields field value [field value …]
 
 import { type Command, ONE_KEY } from "../command.ts";
 import { runWords } from "../kernel-words.ts";

@@ -1,4 +1,5 @@
-// Replies that tell all of a hash. Where there is much of it, they are made in steps, of the hash as it was when the command came.
+// Replies that tell all of a hash. Where there is much of it, they are made in steps, of the hash
+// as it was when the command came.
 
 import type { HashObject, HashValue } from "../../objects/hash.ts";
 import type { Capture } from "../../slices/capture.ts";

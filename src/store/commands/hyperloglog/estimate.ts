@@ -1,5 +1,5 @@
-// How many different elements a HyperLogLog has seen, by its registers: "New cardinality estimation algorithms for HyperLogLog sketches" (Otmar Ertl,
-// arXiv:1702.01284).
+// How many different elements a HyperLogLog has seen, by its registers: "New cardinality estimation
+// algorithms for HyperLogLog sketches" (Otmar Ertl, arXiv:1702.01284).
 
 import { REGISTERS } from "./format.ts";
 

@@ -2,7 +2,8 @@
 //
 //   "HYLL"   u8 encoding: 0 dense, 1 sparse   3 × u8 0   u64 the last estimate, its highest bit: it does not hold any more   registers
 //
-// There are 16384 registers. Dense: 6 bits each, the lowest first. Sparse: runs, one after the other.
+// There are 16384 registers. Dense: 6 bits each, the lowest first. Sparse: runs, one after the
+// other.
 //
 //   00nnnnnn             n + 1 registers are 0, up to 64
 //   01nnnnnn nnnnnnnn    n + 1 registers are 0, up to 16384

@@ -37,7 +37,9 @@ export const pfcount: Command = {
   },
 };
 
-/** The estimate is noted in the value, as Redis does, but in a ring: there a read changes nothing. */
+/**
+ * The estimate is noted in the value, as Redis does, but in a ring: there a read changes nothing.
+ */
 function countOne(call: Call): number | bigint {
   const { store } = call;
   const { sketch, isThere } = readSketch(call, 1);
@@ -55,7 +57,9 @@ function countOne(call: Call): number | bigint {
 /** HyperLogLogs that one step reads. */
 export const STEP_SKETCHES = 8;
 
-/** The highest value that each register has in some HyperLogLogs, and whether one of them is dense. */
+/**
+ * The highest value that each register has in some HyperLogLogs, and whether one of them is dense.
+ */
 export function* highestOf(
   at: CommandKeys,
   keys: readonly number[],

@@ -4,7 +4,10 @@ import type { CommandKeys } from "../long-look.ts";
 import { findString } from "../string-value.ts";
 import { Sketch } from "./sketch.ts";
 
-/** The one at the key that an argument is, empty where there is none; `isThere`: whether there was one. */
+/**
+ * The one at the key that an argument is, empty where there is none; `isThere`: whether there was
+ * one.
+ */
 export function readSketch(call: CommandKeys, index: number): { sketch: Sketch; isThere: boolean } {
   const entry = findString(call, index);
   const bytes = entry === 0 ? undefined : call.database.value(entry).slice();

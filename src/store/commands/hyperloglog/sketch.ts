@@ -41,7 +41,10 @@ export class Sketch {
 
   readonly #sparseBytes: number;
 
-  /** `bytes`: a copy of the string, undefined where there is none. `sparseBytes`: up to how many it is sparse, its header included. Throws where it is no HyperLogLog. */
+  /**
+   * `bytes`: a copy of the string, undefined where there is none. `sparseBytes`: up to how many it
+   * is sparse, its header included. Throws where it is no HyperLogLog.
+   */
   constructor(bytes: Uint8Array | undefined, sparseBytes: number) {
     this.#sparseBytes = sparseBytes;
     if (bytes !== undefined && !isSketch(bytes)) {

@@ -1,4 +1,5 @@
-// The runs of a sparse HyperLogLog: see format.ts. They are changed as Redis does it, so that the same elements give the same string.
+// The runs of a sparse HyperLogLog: see format.ts. They are changed as Redis does it, so that the
+// same elements give the same string.
 
 import { corrupted, HEADER_BYTES } from "./format.ts";
 
@@ -33,7 +34,10 @@ function encoded(value: number, length: number): number[] {
   return [LONG_ZEROS | ((length - 1) >>> 8), (length - 1) & 0xff];
 }
 
-/** A sketch with a register at a value; undefined where it has that already, or a higher one. "too long": it must be dense for that. */
+/**
+ * A sketch with a register at a value; undefined where it has that already, or a higher one. "too
+ * long": it must be dense for that.
+ */
 export function setInRuns(
   sketch: Uint8Array,
   index: number,

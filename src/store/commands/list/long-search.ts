@@ -16,7 +16,10 @@ const MOST_SEARCHED = 100_000;
 const STEP_ELEMENTS = 20_000;
 const STEP_FOUND = 1000;
 
-/** Has the kernel run a command on a list that is short enough, and `search` do it for a longer one, when its arguments are known to be right. */
+/**
+ * Has the kernel run a command on a list that is short enough, and `search` do it for a longer one,
+ * when its arguments are known to be right.
+ */
 export const searching = <Result>(search: (call: Call) => Look<Result>): Command["run"] =>
   standaloneOnly("lists", (call) => {
     const { args, database, store } = call;
@@ -38,7 +41,10 @@ export const searching = <Result>(search: (call: Call) => Look<Result>): Command
 export interface Search {
   readonly element: Uint8Array;
   readonly isBackwards: boolean;
-  /** How many that are equal are passed before the first one that counts, how many count, and how many elements are looked at. */
+  /**
+   * How many that are equal are passed before the first one that counts, how many count, and how
+   * many elements are looked at.
+   */
   readonly passed: number;
   readonly wanted: number;
   readonly most: number;
@@ -75,7 +81,10 @@ export function* ranksOf(keys: CommandKeys, search: Search): Computation<number[
 export const list = (keys: CommandKeys): Elements =>
   new Elements(keys.store, keys.database.index, keys.key(1));
 
-/** Opens the list once more. Throws where it is not the same any more, which has the command begin anew. */
+/**
+ * Opens the list once more. Throws where it is not the same any more, which has the command begin
+ * anew.
+ */
 function openAgain(keys: CommandKeys, size: number): TypesKernelExports {
   const { kind, size: now } = list(keys);
   if (kind !== KIND.list || now !== size) throw new Error("the list has changed");

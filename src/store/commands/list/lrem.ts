@@ -47,7 +47,10 @@ export const lrem: Command = {
 /** So many are removed one by one; if there are more, the list is made anew without them. */
 const FEW_REMOVED = 1000;
 
-/** Elements that go, by their ranks in ascending order, and what is left of the list if it was made anew. */
+/**
+ * Elements that go, by their ranks in ascending order, and what is left of the list if it was made
+ * anew.
+ */
 interface Removal {
   readonly ranks: readonly number[];
   readonly rest: Made | undefined;

@@ -1,4 +1,5 @@
-// What the memcached door has the executor of a key run in a ring. No client of the RESP door can name these commands.
+// What the memcached door has the executor of a key run in a ring. No client of the RESP door can
+// name these commands.
 
 import { runItem } from "../../items.ts";
 import { type Command, type CommandFlag, ONE_KEY, type RingFacts } from "../command.ts";

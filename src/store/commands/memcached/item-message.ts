@@ -1,4 +1,5 @@
-// Operations on items, and how they ended, as arguments and reply of a command that a node of a ring has another one run.
+// Operations on items, and how they ended, as arguments and reply of a command that a node of a
+// ring has another one run.
 //
 //   arguments   name of the command, key, operation (JSON: numbers of 64 bits as text; no value), value
 //   reply       status, and of an item: flags, version, expiry, idle seconds, value
@@ -40,7 +41,10 @@ const TEXT = new TextEncoder();
 const UTF8 = new TextDecoder();
 const NOTHING = new Uint8Array(0);
 
-/** The arguments of a command, copied. `name`: of the command, where it is not the one that always runs such an operation. */
+/**
+ * The arguments of a command, copied. `name`: of the command, where it is not the one that always
+ * runs such an operation.
+ */
 export function encodeOperation(
   key: Uint8Array,
   operation: ItemOperation,

@@ -1,4 +1,5 @@
-// Scripts that clients name by a digest: who has others run them sends the text along, since these may not know it.
+// Scripts that clients name by a digest: who has others run them sends the text along, since these
+// may not know it.
 
 import { latin1 } from "../../../base/latin1.ts";
 
@@ -10,7 +11,10 @@ const BY_DIGEST = "evalsha";
 const DIGEST_BYTES = 40;
 const TEXT = new TextEncoder();
 
-/** The digest in EVALSHA and EVALSHA_RO, in lower case; undefined: it is another command, or has none. */
+/**
+ * The digest in EVALSHA and EVALSHA_RO, in lower case; undefined: it is another command, or has
+ * none.
+ */
 function digestIn([name, digest]: readonly Uint8Array[]): string | undefined {
   if (digest?.length !== DIGEST_BYTES || name!.length > BY_DIGEST.length + 3) return undefined;
   if (!latin1(name!).toLowerCase().startsWith(BY_DIGEST)) return undefined;

@@ -3,7 +3,10 @@
 /** Returns the indexes of the keys among the arguments; the name of the command has index 0. */
 export type FindKeys = (args: readonly string[]) => number[];
 
-/** The argument at `at` is the number of keys, and the keys follow it. None if there are fewer arguments. */
+/**
+ * The argument at `at` is the number of keys, and the keys follow it. None if there are fewer
+ * arguments.
+ */
 export function counted(at: number): FindKeys {
   return (args) => {
     const count = Number(args[at]);

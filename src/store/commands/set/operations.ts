@@ -18,7 +18,9 @@ const STEP_MEMBERS = 500;
 type Parts = Generator<readonly string[], void, void>;
 export type SetOperation = (sources: readonly Source[], store: EmbeddedStore) => Parts;
 
-/** Replies what an operation makes of the sets at all arguments; it must come to each member once. */
+/**
+ * Replies what an operation makes of the sets at all arguments; it must come to each member once.
+ */
 export const replyingOf = (operation: SetOperation): Command["run"] =>
   standaloneOnly("sets", (call) => {
     const limit = limitOf(call.reply);
@@ -86,8 +88,8 @@ export const inIntsetOrder = (operation: SetOperation): SetOperation =>
   };
 
 /**
- * The members that SUNIONSTORE adds. A new set gets its encoding from the number of members that are
- * added first, so duplicates are left out if the result may be an intset.
+ * The members that SUNIONSTORE adds. A new set gets its encoding from the number of members that
+ * are added first, so duplicates are left out if the result may be an intset.
  */
 export const storedUnion: SetOperation = (sources, store) =>
   sources.every(({ size }) => size <= maxSorted(store)) ? union(sources) : all(sources);

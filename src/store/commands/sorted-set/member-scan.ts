@@ -1,5 +1,6 @@
-// ZSCAN: members by their hashes, since their scores may change during a walk. A sorted set is not in the order of hashes, so each call looks at all
-// members and tells those with hashes in the next part: of many members, a large part.
+// ZSCAN: members by their hashes, since their scores may change during a walk. A sorted set is not
+// in the order of hashes, so each call looks at all members and tells those with hashes in the next
+// part: of many members, a large part.
 
 import { fromLatin1 } from "../../../base/latin1.ts";
 import type { Member, OpenElements, Views } from "../../elements.ts";
@@ -75,7 +76,9 @@ function* membersBetween(
   return found;
 }
 
-/** 32 bits that a member always has (FNV-1a, with the last step of Murmur3 so that all bits count). */
+/**
+ * 32 bits that a member always has (FNV-1a, with the last step of Murmur3 so that all bits count).
+ */
 function hashOf(bytes: Uint8Array, from: number, to: number): number {
   let hash = 0x811c9dc5;
   for (let at = from; at < to; at++) hash = Math.imul(hash ^ bytes[at]!, 0x01000193);

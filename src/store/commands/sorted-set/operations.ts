@@ -1,4 +1,5 @@
-// What ZUNION, ZINTER and ZDIFF, and their STORE forms, make of several sorted sets. Sets are sources, too: all their scores are 1.
+// What ZUNION, ZINTER and ZDIFF, and their STORE forms, make of several sorted sets. Sets are
+// sources, too: all their scores are 1.
 
 import type { Member } from "../../elements.ts";
 import type { EmbeddedStore } from "../../embedded-store.ts";

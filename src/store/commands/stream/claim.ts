@@ -19,7 +19,10 @@ export interface ClaimOptions {
   readonly deliveries: number | undefined;
 }
 
-/** Gives a consumer, which the caller saves, entries that are pending: those that it has got, and those that are gone from the stream. */
+/**
+ * Gives a consumer, which the caller saves, entries that are pending: those that it has got, and
+ * those that are gone from the stream.
+ */
 export function claim(
   stream: StreamValue,
   group: Group,

@@ -1,10 +1,12 @@
-// Consumer groups of a stream, as elements in front of its entries. Their names begin with the ID 0-0 and go on:
+// Consumer groups of a stream, as elements in front of its entries. Their names begin with the ID
+// 0-0 and go on:
 //
 //   1, name of a group                            u32 its number   4 last ID that was delivered   20 f64 entries that it has read, -1: not known
 //   2, u32 number, name of a consumer             f64 when it asked last   8 f64 when it got something last, -1: never   16 u32 what is pending for it
 //   3, u32 number, ID of an entry that is pending f64 when it was delivered last   8 u32 how often   12 name of the consumer
 //
-// Numbers in names have the highest byte first, those in values the lowest. Times are in ms since the epoch.
+// Numbers in names have the highest byte first, those in values the lowest. Times are in ms since
+// the epoch.
 
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import { LOG_VERSION } from "../../../base/log-version.ts";
@@ -92,7 +94,10 @@ export class Group {
     );
   }
 
-  /** The rank of the first entry that it has not been given; the size of the stream where there is none. */
+  /**
+   * The rank of the first entry that it has not been given; the size of the stream where there is
+   * none.
+   */
   get nextRank(): number {
     const next = after(this.lastId);
     return next === undefined ? this.#stream.size : this.#stream.rank(next);
@@ -121,7 +126,8 @@ export class Group {
     return { first, count: this.#stream.rank(kind + numbered(this.number + 1)) - first };
   }
 
-  // ---- Consumers ----------------------------------------------------------------------------------------------------
+  // ---- Consumers
+  // ----------------------------------------------------------------------------------------------------
 
   findConsumer(name: string): Consumer | undefined {
     const value = this.#stream.find(this.#consumerName(name));
@@ -160,7 +166,8 @@ export class Group {
     return CONSUMERS + numbered(this.number) + name;
   }
 
-  // ---- What is pending ------------------------------------------------------------------------------------------------
+  // ---- What is pending
+  // ------------------------------------------------------------------------------------------------
 
   get pendingCount(): number {
     return this.#range(PENDING).count;
@@ -178,7 +185,10 @@ export class Group {
     return value === undefined ? undefined : pendingOf(id, value);
   }
 
-  /** What is pending from an ID on, up to another one; of one consumer, if one is given. The stream may change meanwhile, but not be closed. */
+  /**
+   * What is pending from an ID on, up to another one; of one consumer, if one is given. The stream
+   * may change meanwhile, but not be closed.
+   */
   *pendingFrom(
     from: StreamId,
     to: StreamId = LAST_ID,
@@ -219,7 +229,10 @@ export class Group {
     this.#stream.put(this.#pendingName(id), value);
   }
 
-  /** Has entries be pending no more, and counts that for their consumers; `known`: one of them that the caller saves. */
+  /**
+   * Has entries be pending no more, and counts that for their consumers; `known`: one of them that
+   * the caller saves.
+   */
   settle(entries: readonly PendingEntry[], known?: Consumer): void {
     const counts = new Map<string, number>();
     for (const { id, consumer } of entries) {
@@ -265,7 +278,8 @@ function pendingOf(id: StreamId, value: Uint8Array): PendingEntry {
   };
 }
 
-// ---- How far a group has come ---------------------------------------------------------------------------------------
+// ---- How far a group has come
+// ---------------------------------------------------------------------------------------
 
 /** What the counters of groups are worked out from. */
 export interface Extent extends StreamFacts {

@@ -1,5 +1,6 @@
-// IDs of streams: "ms-sequence", each of 64 bits. Here an ID is the name that its entry has in the kernel, 16 bytes with the highest first, as one
-// character per byte: so the order of texts is that of IDs.
+// IDs of streams: "ms-sequence", each of 64 bits. Here an ID is the name that its entry has in the
+// kernel, 16 bytes with the highest first, as one character per byte: so the order of texts is that
+// of IDs.
 
 import type { ArgumentReader } from "../../arguments.ts";
 import { CommandError } from "../command.ts";
@@ -76,7 +77,10 @@ export function readAnyId(args: ArgumentReader, index: number, missing = 0n): St
   return word === "+" ? LAST_ID : readId(args, index, missing);
 }
 
-/** The first ID that a range has which begins at an argument: with "(" the ID itself is not part of it. */
+/**
+ * The first ID that a range has which begins at an argument: with "(" the ID itself is not part of
+ * it.
+ */
 export function readStart(args: ArgumentReader, index: number): StreamId {
   const { id, isOpen } = readBound(args, index, 0n);
   const first = isOpen ? after(id) : id;

@@ -5,7 +5,10 @@ import { replyOf } from "../waiting.ts";
 import { formatId, type StreamId } from "./ids.ts";
 import { xrange } from "./xrange.ts";
 
-/** The reply with the entries behind an ID, of the stream at a key among the arguments; `count` 0: all of them. */
+/**
+ * The reply with the entries behind an ID, of the stream at a key among the arguments; `count` 0:
+ * all of them.
+ */
 export function entriesBehind(call: Call, key: number, id: StreamId, count: number): Uint8Array {
   const options = count === 0 ? [] : ["COUNT", String(Math.min(count, MOST_ENTRIES))];
   return replyOf(call, xrange, ["xrange", key, `(${formatId(id)}`, "+", ...options]);

@@ -1,5 +1,5 @@
-// The stream at a key, as commands of the host read and change it: elements by their names (assembly/kernel/types/streams.ts), each a text with one
-// character per byte.
+// The stream at a key, as commands of the host read and change it: elements by their names
+// (assembly/kernel/types/streams.ts), each a text with one character per byte.
 
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import type { Key } from "../../database.ts";
@@ -33,7 +33,10 @@ export class StreamValue {
     this.#key = key;
   }
 
-  /** What is at a key among the arguments; undefined for nothing. Throws WRONGTYPE for any other type. */
+  /**
+   * What is at a key among the arguments; undefined for nothing. Throws WRONGTYPE for any other
+   * type.
+   */
   static at(
     call: Pick<Call, "store" | "database" | "key">,
     index: number,
@@ -46,7 +49,10 @@ export class StreamValue {
     return stream;
   }
 
-  /** The stream at a key, for who is no command: undefined for anything else, and no access is counted. */
+  /**
+   * The stream at a key, for who is no command: undefined for anything else, and no access is
+   * counted.
+   */
   static peek(store: EmbeddedStore, database: number, key: Uint8Array): StreamValue | undefined {
     const table = store.databases[database]!;
     const placed = store.place(key);
@@ -76,7 +82,10 @@ export class StreamValue {
     return this.#store.types!.collectionOpen(this.#database, pointer, length) === KIND.stream;
   }
 
-  /** Makes room for `bytes` bytes of what follows from earlier writes, and so is written at the limit, too. False: the stream has gone for it. */
+  /**
+   * Makes room for `bytes` bytes of what follows from earlier writes, and so is written at the
+   * limit, too. False: the stream has gone for it.
+   */
   makeRoom(bytes: number): boolean {
     if (this.#store.kernel.makeRoomInPlace(bytes, 0) === 0) throw this.#store.outOfMemory();
     return this.open();
@@ -180,7 +189,10 @@ function laterOf(one: StreamId, other: StreamId): StreamId {
   return later!;
 }
 
-/** The two numbers of an ID, each with its bytes the other way round: the kernel's facts have the lowest first. */
+/**
+ * The two numbers of an ID, each with its bytes the other way round: the kernel's facts have the
+ * lowest first.
+ */
 function swapped(bytes: Uint8Array, from: number): Uint8Array {
   const id = bytes.slice(from, from + 16);
   id.subarray(0, 8).reverse();

@@ -1,4 +1,5 @@
-// XADD key [NOMKSTREAM] [MAXLEN | MINID [= | ~] threshold [LIMIT count]] * | id field value [field value …]
+// XADD key [NOMKSTREAM] [MAXLEN | MINID [= | ~] threshold [LIMIT count]] * | id field value [field
+// value …]
 
 import { type Command, ONE_KEY } from "../command.ts";
 import { standaloneOnly } from "../standalone-only.ts";

@@ -1,4 +1,5 @@
-// XGROUP CREATE | CREATECONSUMER | DELCONSUMER | DESTROY | SETID: the groups of a stream, and their consumers.
+// XGROUP CREATE | CREATECONSUMER | DELCONSUMER | DESTROY | SETID: the groups of a stream, and their
+// consumers.
 
 import { type Call, CommandError } from "../command.ts";
 import { readInteger } from "../parse.ts";

@@ -127,7 +127,9 @@ function tellProgress(call: Call, group: Group, extent: Extent): void {
   tellNumber(call, "lag", lagOf(group, extent));
 }
 
-/** `count`: entries that are told of everything, 0: all; undefined: only the first and the last one. */
+/**
+ * `count`: entries that are told of everything, 0: all; undefined: only the first and the last one.
+ */
 function tellStream(call: Call, count: number | undefined): void {
   const { reply } = call;
   const found = streamAt(call);

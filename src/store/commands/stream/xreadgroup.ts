@@ -1,4 +1,5 @@
-// XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key …] id [id …]
+// XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key …] id
+// [id …]
 
 import { fromLatin1 } from "../../../base/latin1.ts";
 import { RespWriter } from "../../../codec/resp-writer.ts";

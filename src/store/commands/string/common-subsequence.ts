@@ -1,5 +1,6 @@
-// The longest common subsequence of two strings, by the table of the lengths for all their beginnings. Among several of the
-// same length it is the one that Redis finds: going back from both ends, a tie leaves out the last byte of the second string.
+// The longest common subsequence of two strings, by the table of the lengths for all their
+// beginnings. Among several of the same length it is the one that Redis finds: going back from both
+// ends, a tie leaves out the last byte of the second string.
 
 /** A part that both strings have, with its place in each. */
 export interface Match {

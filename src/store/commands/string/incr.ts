@@ -23,7 +23,10 @@ export const incr: Command = {
   },
 };
 
-/** Adds to the 64-bit integer at the first argument's key, which keeps its expiry, and replies the sum. */
+/**
+ * Adds to the 64-bit integer at the first argument's key, which keeps its expiry, and replies the
+ * sum.
+ */
 export function increaseBy(call: Call, by: bigint): void {
   const { database } = call;
   if (isCounter(call, 1)) {

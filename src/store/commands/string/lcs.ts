@@ -82,7 +82,10 @@ function readOptions(args: Arguments): LcsOptions {
 
 const LONGEST_OPTION = "withmatchlen".length;
 
-/** The entry of a key that must be a string or missing: this command has its own error for other types. */
+/**
+ * The entry of a key that must be a string or missing: this command has its own error for other
+ * types.
+ */
 function findText(call: Call, index: number): Entry {
   const entry = call.database.find(call.key(index));
   if (entry !== 0 && call.database.isObject(entry)) {

@@ -43,7 +43,9 @@ export const mget: Command = {
   },
 };
 
-/** When a reply grows beyond this, the remaining values are measured once before they are copied. */
+/**
+ * When a reply grows beyond this, the remaining values are measured once before they are copied.
+ */
 const SHORT_REPLY_BYTES = 256 * 1024;
 
 /** Returns the bytes of the strings at the keys from an argument on. */

@@ -25,8 +25,9 @@ const EXPIRY_FORMS: ReadonlyMap<string, ExpiryForm> = new Map([
 ]);
 
 /**
- * Reads the options from argument `from` on and before `end`, which must be among `allowed`. NX excludes XX; KEEPTTL, PERSIST and an expiry
- * exclude one another, and so do different forms of expiry, while the same form may be given again. Throws a syntax error.
+ * Reads the options from argument `from` on and before `end`, which must be among `allowed`. NX
+ * excludes XX; KEEPTTL, PERSIST and an expiry exclude one another, and so do different forms of
+ * expiry, while the same form may be given again. Throws a syntax error.
  */
 export function readOptions(
   args: Arguments,

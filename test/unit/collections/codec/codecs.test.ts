@@ -1,4 +1,7 @@
-/** How values become bytes. The vectors were made after the specification of MessagePack, without msgpackr. */
+/**
+ * How values become bytes. The vectors were made after the specification of MessagePack, without
+ * msgpackr.
+ */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { compareBytes } from "../../../../src/base/compare-bytes.ts";

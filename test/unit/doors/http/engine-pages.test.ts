@@ -1,4 +1,5 @@
-// The pages of Dynomite: log levels, the timeout factor, peers, and what is refused with the reason.
+// The pages of Dynomite: log levels, the timeout factor, peers, and what is refused with the
+// reason.
 import { describe, expect, it } from "vitest";
 import type { Logger, LogLevel } from "../../../../src/base/logger.ts";
 import { SILENT } from "../../../../src/base/logger.ts";

@@ -1,4 +1,5 @@
-// The memcached door of a node alone, through streams in memory: cut anywhere, quiet where it should be, and held to its limits.
+// The memcached door of a node alone, through streams in memory: cut anywhere, quiet where it
+// should be, and held to its limits.
 import { describe, expect, it } from "vitest";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import { openMetrics } from "../../../../src/doors/http/open-metrics.ts";

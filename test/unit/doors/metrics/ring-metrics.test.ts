@@ -31,7 +31,10 @@ function changed(change: (ring: RingViewUnderTest) => void): Record<string, numb
   return Object.fromEntries(entries);
 }
 
-/** Figures that other numbers show: bytes of frames (the links count them too), and what only tests look at. */
+/**
+ * Figures that other numbers show: bytes of frames (the links count them too), and what only tests
+ * look at.
+ */
 const SHOWN_ELSEWHERE = ["bytesIn", "bytesOut", "slotRoom", "replyPages"];
 
 describe("what the kernel counts", () => {

@@ -1,4 +1,7 @@
-/** A node with a server behind it, all in memory: a small server that speaks RESP, a clock that tests turn, and clients. */
+/**
+ * A node with a server behind it, all in memory: a small server that speaks RESP, a clock that
+ * tests turn, and clients.
+ */
 import { SILENT } from "../../../../src/base/logger.ts";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import { concat } from "../../../../src/codec/concat.ts";

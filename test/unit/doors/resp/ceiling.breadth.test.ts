@@ -1,5 +1,6 @@
-// At the ceiling of the kernel's memory: an evicting policy makes room for what needs pages in a row, large commands and large
-// values; without one, what does not fit is refused and nothing else changes.
+// At the ceiling of the kernel's memory: an evicting policy makes room for what needs pages in a
+// row, large commands and large values; without one, what does not fit is refused and nothing else
+// changes.
 import { describe, expect, it } from "vitest";
 import { RandomSource } from "../../store/random-source.ts";
 import { TestNode } from "./node-under-test.ts";

@@ -1,4 +1,5 @@
-// RINGLET COLLECTION: what it refuses, and what clients are told that follow a collection as bare RESP.
+// RINGLET COLLECTION: what it refuses, and what clients are told that follow a collection as bare
+// RESP.
 import { describe, expect, it } from "vitest";
 import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
 import { encodeKeyedCommand } from "../../../../src/collections/keyed/command.ts";

@@ -1,4 +1,5 @@
-// One client of the RESP door: commands that come in parts, long commands, late replies, and the limits of a connection.
+// One client of the RESP door: commands that come in parts, long commands, late replies, and the
+// limits of a connection.
 import { describe, expect, it } from "vitest";
 import { breadth } from "../../../breadth.ts";
 import { encodeRequest } from "../../store/harness.ts";
@@ -7,7 +8,10 @@ import { failed, settle, TestNode } from "./node-under-test.ts";
 
 const request = (...words: readonly (string | number)[]) => encodeRequest(words);
 
-/** Commands of the kernel and of the host, of both protocols, with empty ones and an inline one among them. */
+/**
+ * Commands of the kernel and of the host, of both protocols, with empty ones and an inline one
+ * among them.
+ */
 const MIXED = [
   request("SET", "a", "1"),
   request("INCR", "a"),

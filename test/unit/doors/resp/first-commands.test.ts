@@ -1,4 +1,5 @@
-// A node that begins with few commands: the others come with the first of them that a client sends, and nobody notices.
+// A node that begins with few commands: the others come with the first of them that a client sends,
+// and nobody notices.
 import { expect, it } from "vitest";
 import { nodeCommands } from "../../../../src/runtime/node/all-commands.ts";
 import type { CommandSet } from "../../../../src/server/command-set.ts";
@@ -34,7 +35,10 @@ function waitingNode() {
   return waiting;
 }
 
-/** Commands of the kernel, of those that are there first, and others, with state of the connection in between. */
+/**
+ * Commands of the kernel, of those that are there first, and others, with state of the connection
+ * in between.
+ */
 const PIPELINE = [
   ["SET", "a", "1"],
   ["FLUSHALL"],

@@ -1,4 +1,7 @@
-/** A node with its RESP door in memory: a clock that tests turn, and clients whose bytes go through the real door. */
+/**
+ * A node with its RESP door in memory: a clock that tests turn, and clients whose bytes go through
+ * the real door.
+ */
 
 import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
 import { SILENT } from "../../../../src/base/logger.ts";
@@ -59,7 +62,9 @@ export class TestRuntime implements Runtime {
     this.#elapsed = end;
   }
 
-  /** Lets time pass in which this process stands still: what was due comes once, when it goes on. */
+  /**
+   * Lets time pass in which this process stands still: what was due comes once, when it goes on.
+   */
   async standStill(milliseconds: number): Promise<void> {
     this.#elapsed += milliseconds;
     for (const timer of this.#timers) timer.at = Math.max(timer.at, this.#elapsed);

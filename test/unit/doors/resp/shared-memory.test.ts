@@ -1,4 +1,7 @@
-/** Nodes that have their memory together: none takes what another one has, and each says which setting bounds them. */
+/**
+ * Nodes that have their memory together: none takes what another one has, and each says which
+ * setting bounds them.
+ */
 import { describe, expect, it } from "vitest";
 import { SharedMemory } from "../../../../src/base/shared-memory.ts";
 import { TestNode } from "./node-under-test.ts";

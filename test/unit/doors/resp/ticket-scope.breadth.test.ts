@@ -1,6 +1,7 @@
 /**
- * A client whose ticket names some keys tries to get at the others, by every command that there is. Two nodes are asked the same, which
- * differ in nothing but the keys that it may not touch: it must not be able to tell them apart, nor to change those keys.
+ * A client whose ticket names some keys tries to get at the others, by every command that there is.
+ * Two nodes are asked the same, which differ in nothing but the keys that it may not touch: it must
+ * not be able to tell them apart, nor to change those keys.
  */
 import { describe, expect, it } from "vitest";
 import type { CommandRow } from "../../../../src/engine/command-table.ts";
@@ -92,7 +93,10 @@ class Guarded extends TestNode {
     return [...this.served.dispatcher.table.allRows()];
   }
 
-  /** Writes a key that the client may not read, and takes it away again: who follows keys must not hear of it. */
+  /**
+   * Writes a key that the client may not read, and takes it away again: who follows keys must not
+   * hear of it.
+   */
   touchForeign(): void {
     this.#admin.run("SET", "other:hidden:touched", "1");
     this.#admin.run("DEL", "other:hidden:touched");
@@ -109,7 +113,10 @@ class Guarded extends TestNode {
   }
 }
 
-/** Sends commands to two nodes as a client with this claim, and says whether replies and pushes tell of keys that only one of them has. */
+/**
+ * Sends commands to two nodes as a client with this claim, and says whether replies and pushes tell
+ * of keys that only one of them has.
+ */
 async function tells(
   nodes: readonly Guarded[],
   claim: object,
@@ -125,7 +132,8 @@ async function tells(
     client.hangUp();
     seen.push(client.take());
   }
-  // SCAN tells a place in the table, which depends on all keys: of it, only what it must not tell is looked at.
+  // SCAN tells a place in the table, which depends on all keys: of it, only what it must not tell
+  // is looked at.
   const hasPlace = sent.some(([name]) => name!.toLowerCase() === "scan");
   return seen[0]!.includes("hidden") || (seen[0] !== seen[1] && !hasPlace);
 }
@@ -155,7 +163,10 @@ describe.each([
   const [full, bare] = [new Guarded(true), new Guarded(false)];
   const before = [full.foreign(), bare.foreign()];
 
-  /** A command as it is, in a transaction, or under a number; in protocol 3 where it may have pushes. */
+  /**
+   * A command as it is, in a transaction, or under a number; in protocol 3 where it may have
+   * pushes.
+   */
   function wrapped(row: CommandRow, command: readonly string[]): (readonly string[])[] {
     const hello = row.fullName.startsWith("ringlet|") ? [["HELLO", "3"]] : [];
     switch (random.below(6)) {

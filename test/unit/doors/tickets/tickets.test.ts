@@ -1,4 +1,7 @@
-/** Which tickets hold, made by a library of others, and which do not: of each claim and each trick, one. */
+/**
+ * Which tickets hold, made by a library of others, and which do not: of each claim and each trick,
+ * one.
+ */
 import { createHmac } from "node:crypto";
 import { beforeAll, describe, expect, it } from "vitest";
 import {
@@ -127,7 +130,9 @@ describe("a ticket is refused", () => {
 });
 
 describe("a key set of an identity provider", () => {
-  /** What such sets have besides: keys for other programs, of later kinds, and some that are broken. */
+  /**
+   * What such sets have besides: keys for other programs, of later kinds, and some that are broken.
+   */
   const others = [
     { kty: "RSA", kid: "rsa", use: "sig", alg: "RS256", n: "AQAB", e: "AQAB" },
     { kty: "OKP", crv: "Ed448", x: "AQAB" },

@@ -1,4 +1,7 @@
-/** A connection to a Dynomite node: which requests fail when it is slow, and how many leave when they are bounded. */
+/**
+ * A connection to a Dynomite node: which requests fail when it is slow, and how many leave when
+ * they are bounded.
+ */
 import { describe, expect, it } from "vitest";
 import { newDnodeCounters } from "../../../../src/link/dnode/counters.ts";
 import { DialledConnection } from "../../../../src/link/dnode/dialled-connection.ts";

@@ -1,4 +1,7 @@
-/** Every recorded connection between Dynomite nodes through both machines of this node's links: the same requests in, the same frames out. */
+/**
+ * Every recorded connection between Dynomite nodes through both machines of this node's links: the
+ * same requests in, the same frames out.
+ */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { DNODE_ENCRYPTED, DNODE_TYPE, type DnodeFrameRead } from "../../../../src/codec/dnode.ts";
@@ -19,7 +22,10 @@ function rows(name: string): string[][] {
   return lines.map((line) => line.split("\t"));
 }
 
-/** Session keys of encrypted connections, by the file of who dialled. The fixtures have no RSA key to unwrap them with. */
+/**
+ * Session keys of encrypted connections, by the file of who dialled. The fixtures have no RSA key
+ * to unwrap them with.
+ */
 const sessionKeys = new Map(
   rows("session-keys.tsv").map(([file = "", key = ""]) => [
     file,
@@ -27,13 +33,20 @@ const sessionKeys = new Map(
   ]),
 );
 
-/** Bytes of the gossip text that stand between two frames: Dynomite frees the text while it is sent. */
+/**
+ * Bytes of the gossip text that stand between two frames: Dynomite frees the text while it is sent.
+ */
 const STRAY: Readonly<Record<string, number>> = { "gossip-none/1-n2-to-n1.bin": 43 };
-/** Requests whose stated length is too high by that of the header that Dynomite received them with. */
+/**
+ * Requests whose stated length is too high by that of the header that Dynomite received them with.
+ */
 const WRONG_LENGTHS: Readonly<Record<string, readonly number[]>> = {
   "relay-req-forward/12-n1-to-n2.bin": [0, 1],
 };
-/** A Dynomite node sent the tail of a value in place of the command, because it had encrypted the buffers that it was to copy. */
+/**
+ * A Dynomite node sent the tail of a value in place of the command, because it had encrypted the
+ * buffers that it was to copy.
+ */
 const GARBAGE = "fwd-all-encrypted/8-n1-to-n4.bin";
 
 /** The connections: who dialled sent requests or gossip. */

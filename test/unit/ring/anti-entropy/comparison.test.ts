@@ -1,4 +1,7 @@
-/** Two replicas that compare what they hold: what they find, what it costs, and that they are equal afterwards. */
+/**
+ * Two replicas that compare what they hold: what they find, what it costs, and that they are equal
+ * afterwards.
+ */
 import { describe, expect, test } from "vitest";
 import { RingletError } from "../../../../src/base/errors.ts";
 import {

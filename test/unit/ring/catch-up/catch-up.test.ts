@@ -7,7 +7,10 @@ import { codec } from "../../codec/codec-under-test.ts";
 const EMPTY: PeerState = { forgetful: true, remembersLoss: false, startedWithUs: false, stamp: 0n };
 const WHOLE: PeerState = { ...EMPTY, forgetful: false };
 
-/** The catch-up of the node in rack r1 of a datacenter with `racks` racks of one node each; the others are links 1, 2 … */
+/**
+ * The catch-up of the node in rack r1 of a datacenter with `racks` racks of one node each; the
+ * others are links 1, 2 …
+ */
 function catchUpOf(
   racks: number,
   remoteRacks = 0,

@@ -1,4 +1,5 @@
-// HSCAN in a ring: replicas have the fields of a hash in orders of their own, and clients may ask another member each time.
+// HSCAN in a ring: replicas have the fields of a hash in orders of their own, and clients may ask
+// another member each time.
 import { describe, expect, it } from "vitest";
 import { Walker } from "../../../../src/store/walker.ts";
 import { FakeCluster, type FakeNode, SIX_MEMBERS } from "../fake-cluster.ts";

@@ -1,4 +1,7 @@
-/** Hints on their way to a member: one batch at a time, within the rate, behind clients, and again where they did not arrive. */
+/**
+ * Hints on their way to a member: one batch at a time, within the rate, behind clients, and again
+ * where they did not arrive.
+ */
 import { describe, expect, test } from "vitest";
 import { RingletError } from "../../../../src/base/errors.ts";
 import { SILENT } from "../../../../src/base/logger.ts";

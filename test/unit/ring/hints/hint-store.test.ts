@@ -1,4 +1,7 @@
-/** Hints as they are kept: in pages by member and range, within bounds of bytes and age, and over a restart. */
+/**
+ * Hints as they are kept: in pages by member and range, within bounds of bytes and age, and over a
+ * restart.
+ */
 import { describe, expect, test } from "vitest";
 import { compareBytes } from "../../../../src/base/compare-bytes.ts";
 import { encodeWrite } from "../../../../src/link/frame.ts";

@@ -40,7 +40,9 @@ function electorate(size: number, next: () => number) {
           accept: (voter, accepted) => ask(voter, (one) => one.accept(accepted)),
         },
       ),
-    /** A member loses its votes, and gets them from the others, who hear of its new process first. */
+    /**
+     * A member loses its votes, and gets them from the others, who hear of its new process first.
+     */
     forget: async (index: number) => {
       const member = members[index]!;
       member.run++;

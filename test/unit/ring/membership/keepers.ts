@@ -1,6 +1,7 @@
 /**
- * Members of a large cluster in virtual time: their keepers of the topology, and kernels whose records move. Links deliver everything in order after a
- * while, and nobody coordinates commands. So there can be a thousand members.
+ * Members of a large cluster in virtual time: their keepers of the topology, and kernels whose
+ * records move. Links deliver everything in order after a while, and nobody coordinates commands.
+ * So there can be a thousand members.
  */
 import type { LinkSession } from "../../../../src/link/link.ts";
 import { MEMBERS_CHANGE } from "../../../../src/link/ringlet-capabilities.ts";

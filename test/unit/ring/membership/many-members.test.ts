@@ -1,4 +1,5 @@
-// A whole change of a large cluster: one member joins, one leaves, and one that has died is replaced.
+// A whole change of a large cluster: one member joins, one leaves, and one that has died is
+// replaced.
 import { expect, it } from "vitest";
 import { breadth } from "../../../breadth.ts";
 import type { KeeperMember } from "./keeper-member.ts";
@@ -62,7 +63,8 @@ it(`lets members come and go among ${MEMBERS}`, { timeout: 600_000 }, async () =
   expect(keys.filter((key) => first.ownersOf(key).some(lacks(key))).length).toBe(0);
   expect(all().reduce((sum, { store }) => sum + store.databases[0]!.size, 0)).toBe(3 * KEYS);
 
-  // Each member tells each other one of a version once, and twice besides how far it is; whoever decides sends the changes.
+  // Each member tells each other one of a version once, and twice besides how far it is; whoever
+  // decides sends the changes.
   const sent = all().map((one, i) => {
     const { sent = 0, sentBytes = 0 } = before[i] ?? {};
     return { messages: one.sent - sent, bytes: one.sentBytes - sentBytes };

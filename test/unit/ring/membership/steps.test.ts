@@ -5,7 +5,10 @@ import type { TopologyKeeperParts } from "../../../../src/ring/membership/keeper
 import type { Progress } from "../../../../src/ring/membership/messages.ts";
 import { type SteppingKeeper, Steps } from "../../../../src/ring/membership/steps.ts";
 
-/** The first of three members, while a fourth one starts; `up`: with whom it has links, `linked`: who says to have one with the fourth. */
+/**
+ * The first of three members, while a fourth one starts; `up`: with whom it has links, `linked`:
+ * who says to have one with the fourth.
+ */
 function waiting(up: readonly number[], linked: readonly number[], now = 1000) {
   const members = [0, 1, 2, 3].map((index) => ({ index, tokens: index < 3 ? ["0"] : [] }));
   const change = { step: "waiting", comes: [3], goes: [], since: 0 };

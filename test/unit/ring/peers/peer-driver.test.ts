@@ -1,4 +1,7 @@
-/** Frames that the host hands on without the kernel arrive whole and in their order, wherever the stream is cut. */
+/**
+ * Frames that the host hands on without the kernel arrive whole and in their order, wherever the
+ * stream is cut.
+ */
 import { expect, test } from "vitest";
 import { FRAME } from "../../../../src/link/frame.ts";
 import { encodeRequest, encodeStatus } from "../../../../src/link/host-frame.ts";

@@ -1,4 +1,7 @@
-/** What a node remembers of the members: it is there in the next process, and a disk that fails stops nobody. */
+/**
+ * What a node remembers of the members: it is there in the next process, and a disk that fails
+ * stops nobody.
+ */
 import { expect, it } from "vitest";
 import { latin1 } from "../../../../src/base/latin1.ts";
 import { type LogFields, SILENT } from "../../../../src/base/logger.ts";

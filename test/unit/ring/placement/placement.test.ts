@@ -1,4 +1,5 @@
-// Which members hold a key: against a search of each rack's tokens, for every hash, tag and distribution; and how evenly.
+// Which members hold a key: against a search of each rack's tokens, for every hash, tag and
+// distribution; and how evenly.
 import { describe, expect, it } from "vitest";
 import { HASH_NAMES } from "../../../../src/codec/hash.ts";
 import { compareTokens, type Token } from "../../../../src/codec/token.ts";

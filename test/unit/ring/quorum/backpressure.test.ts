@@ -1,4 +1,7 @@
-/** When a link takes no more requests, as the host finds it, and when its peer is told what it was not sent. */
+/**
+ * When a link takes no more requests, as the host finds it, and when its peer is told what it was
+ * not sent.
+ */
 import { describe, expect, test } from "vitest";
 import { Settings } from "../../../../src/base/settings/settings.ts";
 import { encodeRead, encodeWrite } from "../../../../src/link/frame.ts";

@@ -12,7 +12,10 @@ import { openKernel, openStore } from "../../store/store-under-test.ts";
 
 const PEER = 1;
 
-/** A replica that has lost its memory, and what it answers to a frame: "acknowledged", a code of FAIL, or a frame with a stamp. */
+/**
+ * A replica that has lost its memory, and what it answers to a frame: "acknowledged", a code of
+ * FAIL, or a frame with a stamp.
+ */
 function forgetful(forgotten: bigint) {
   let answered: string | undefined;
   const kernel = openKernel();

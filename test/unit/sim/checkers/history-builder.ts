@@ -8,7 +8,10 @@ type Options = Partial<Omit<Operation, "id" | "command" | "invokedMs" | "reply">
 export class HistoryBuilder {
   readonly operations: Operation[] = [];
 
-  /** An operation from one time to another; without a reply, it was given up. DC_QUORUM in dc1 where not said otherwise. */
+  /**
+   * An operation from one time to another; without a reply, it was given up. DC_QUORUM in dc1 where
+   * not said otherwise.
+   */
   add(
     command: string,
     [invokedMs, endedMs]: readonly [number, number],

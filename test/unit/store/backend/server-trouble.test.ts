@@ -1,4 +1,5 @@
-// Which errors of a Redis or Valkey server tell of the server, and which are the answer to a command.
+// Which errors of a Redis or Valkey server tell of the server, and which are the answer to a
+// command.
 import { expect, it } from "vitest";
 import { troubleIn } from "../../../../src/store/backend/server-trouble.ts";
 

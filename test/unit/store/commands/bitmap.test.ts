@@ -1,4 +1,7 @@
-/** The bitmap family, command by command, and against slow versions of the same over text of "0" and "1". */
+/**
+ * The bitmap family, command by command, and against slow versions of the same over text of "0" and
+ * "1".
+ */
 import fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
 import { breadth } from "../../../breadth.ts";
@@ -257,7 +260,10 @@ describe("BITFIELD", () => {
 });
 
 describe("against text of 0 and 1", () => {
-  /** Long enough for whole words, mostly of equal bytes; keys of different lengths put values at every alignment. */
+  /**
+   * Long enough for whole words, mostly of equal bytes; keys of different lengths put values at
+   * every alignment.
+   */
   const bytes = fc
     .array(
       fc.tuple(

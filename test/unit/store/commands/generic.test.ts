@@ -1,4 +1,7 @@
-/** The generic family, and FLUSHALL and its kin: every command run by the kernel, where it knows it, and by the host. */
+/**
+ * The generic family, and FLUSHALL and its kin: every command run by the kernel, where it knows it,
+ * and by the host.
+ */
 import { beforeEach, describe, expect, test } from "vitest";
 import { commands } from "../../../../src/store/commands/commands.ts";
 import { breadth } from "../../../breadth.ts";

@@ -1,4 +1,6 @@
-/** Floats of 80 bits. The expected texts are what redis-server 7.0 on x86-64 answers to INCRBYFLOAT. */
+/**
+ * Floats of 80 bits. The expected texts are what redis-server 7.0 on x86-64 answers to INCRBYFLOAT.
+ */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {

@@ -1,4 +1,5 @@
-// Commands over very long strings, very many HyperLogLogs, or very many entries: they work in steps, and answer as of one moment.
+// Commands over very long strings, very many HyperLogLogs, or very many entries: they work in
+// steps, and answer as of one moment.
 import { describe, expect, it } from "vitest";
 import { type Argument, Harness } from "../harness.ts";
 

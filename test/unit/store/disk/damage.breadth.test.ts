@@ -1,4 +1,7 @@
-/** A folder whose files are damaged, shortened or missing: it is noticed, also where every entry that is left is whole. */
+/**
+ * A folder whose files are damaged, shortened or missing: it is noticed, also where every entry
+ * that is left is whole.
+ */
 import { describe, expect, test } from "vitest";
 import { crc32 } from "../../../../src/base/crc32.ts";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";
@@ -36,7 +39,10 @@ async function written(end: "in order" | "killed"): Promise<{ disk: SimDisk; con
 const namesOf = (disk: SimDisk): string[] =>
   Object.keys(disk.files()).filter((name) => name !== "reserve");
 
-/** What a node finds on a disk, which stays as it is: its content, or the code with which it does not start. */
+/**
+ * What a node finds on a disk, which stays as it is: its content, or the code with which it does
+ * not start.
+ */
 function found(disk: SimDisk): string {
   const before = new Set(namesOf(disk));
   try {

@@ -1,4 +1,7 @@
-/** What becomes of a kept table when its disk is full, fails, is damaged or is somebody else's, and when the power goes. */
+/**
+ * What becomes of a kept table when its disk is full, fails, is damaged or is somebody else's, and
+ * when the power goes.
+ */
 import { describe, expect, test } from "vitest";
 import type { Owner } from "../../../../src/store/disk/files.ts";
 import type { FsyncMode } from "../../../../src/store/disk/persisted-table.ts";
@@ -17,7 +20,10 @@ async function write(kept: PersistedStore, ...words: string[]): Promise<boolean>
   return outcome === true && kept.isAlive;
 }
 
-/** The writes that were answered before the power went, at any change of the disk, and that are gone afterwards. */
+/**
+ * The writes that were answered before the power went, at any change of the disk, and that are gone
+ * afterwards.
+ */
 async function answeredAndLost(seed: number, fsync: FsyncMode): Promise<string[]> {
   const random = new RandomSource(seed);
   const disk = newDisk(String(seed));

@@ -1,4 +1,7 @@
-/** A node at its memory ceiling stores what it acknowledges, and starts again with the same settings. */
+/**
+ * A node at its memory ceiling stores what it acknowledges, and starts again with the same
+ * settings.
+ */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { breadth } from "../../../breadth.ts";

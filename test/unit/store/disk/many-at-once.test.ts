@@ -1,5 +1,5 @@
-// What goes from large collections many elements at a time, and what is made or told aside, on a disk: the table is there again as it was, whenever the
-// process ended.
+// What goes from large collections many elements at a time, and what is made or told aside, on a
+// disk: the table is there again as it was, whenever the process ended.
 import { expect, test } from "vitest";
 import { breadth } from "../../../breadth.ts";
 import { RandomSource } from "../random-source.ts";

@@ -1,4 +1,6 @@
-/** A table that outlives its process: random commands, and processes and power that end anywhere. */
+/**
+ * A table that outlives its process: random commands, and processes and power that end anywhere.
+ */
 import { describe, expect, test } from "vitest";
 import { breadth } from "../../../breadth.ts";
 import type { Argument } from "../harness.ts";

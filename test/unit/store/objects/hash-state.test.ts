@@ -1,4 +1,7 @@
-/** The bytes of a hash's state: fixed by a vector, whole again after a round trip, refused where they are anything else. */
+/**
+ * The bytes of a hash's state: fixed by a vector, whole again after a round trip, refused where
+ * they are anything else.
+ */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {

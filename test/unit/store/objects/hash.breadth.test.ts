@@ -1,4 +1,7 @@
-/** The hash object against a Map: what it holds, what it counts, its encoding, and that a scan misses nothing. */
+/**
+ * The hash object against a Map: what it holds, what it counts, its encoding, and that a scan
+ * misses nothing.
+ */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {

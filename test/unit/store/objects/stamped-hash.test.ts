@@ -1,4 +1,7 @@
-/** The hash with stamps: it is like any hash to a command, and merging is commutative, associative and idempotent. */
+/**
+ * The hash with stamps: it is like any hash to a command, and merging is commutative, associative
+ * and idempotent.
+ */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { DEFAULT_HASH_LIMITS, HashObject } from "../../../../src/store/objects/hash.ts";

@@ -1,4 +1,7 @@
-/** The digest of a database: equal for replicas that hold the same, another one for anything that differs. */
+/**
+ * The digest of a database: equal for replicas that hold the same, another one for anything that
+ * differs.
+ */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";
 import type { EmbeddedStore } from "../../../../src/store/embedded-store.ts";

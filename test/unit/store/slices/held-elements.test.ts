@@ -1,5 +1,5 @@
-// Collections of the kernel that are told in steps: what is told is what there was when the command came. What is right is kept here, in plain
-// collections of JavaScript.
+// Collections of the kernel that are told in steps: what is told is what there was when the command
+// came. What is right is kept here, in plain collections of JavaScript.
 import { describe, expect, it } from "vitest";
 import { breadth } from "../../../breadth.ts";
 import { type Argument, Harness } from "../harness.ts";
@@ -9,7 +9,10 @@ import { RandomSource } from "../random-source.ts";
 const MANY = 5000;
 const PAD = "x".repeat(110);
 
-/** A collection at "key", changed at random, and what it should hold: told() is the reply to the command `all`. */
+/**
+ * A collection at "key", changed at random, and what it should hold: told() is the reply to the
+ * command `all`.
+ */
 interface Model {
   readonly all: readonly Argument[];
   fill(count: number): void;

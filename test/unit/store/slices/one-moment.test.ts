@@ -1,4 +1,5 @@
-// Commands that go over very much answer as of one moment, whatever others write between their steps. What is right is kept here, in Maps.
+// Commands that go over very much answer as of one moment, whatever others write between their
+// steps. What is right is kept here, in Maps.
 import { describe, expect, it } from "vitest";
 import { breadth } from "../../../breadth.ts";
 import { type Argument, Harness } from "../harness.ts";

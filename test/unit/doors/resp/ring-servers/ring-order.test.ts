@@ -1,4 +1,5 @@
-// What a client's next command in a ring with servers behind its nodes comes after, and which keys WAIT counts the replicas of.
+// What a client's next command in a ring with servers behind its nodes comes after, and which keys
+// WAIT counts the replicas of.
 import { describe, expect, it } from "vitest";
 import { WAIT_KEYS, WrittenKeys } from "../../../../../src/proxy/ring/recent-writes.ts";
 import { CommandOrder } from "../../../../../src/proxy/ring/ring-order.ts";
