@@ -1,4 +1,5 @@
-// codec.wasm: the pure functions that read and write messages, over one scratch region that the host asks for with reserve().
+// Entry point of codec.wasm: pure functions that parse and encode messages. They work on a single
+// scratch region, which the host obtains with reserve().
 
 export { parseRequest, requestLeft, requestPos, requestResume, requestWanted, respIndex } from "./codec/resp-request";
 export { crc32, crc32Lowercase } from "./codec/crc32";

@@ -1,5 +1,6 @@
-// relay.wasm: where whole commands and replies end, for what passes them on as they came. A module of its own, so that programs which
-// only read and write messages need not load it.
+// Entry point of relay.wasm, which finds the boundaries of commands and replies so that they can be
+// forwarded unchanged. It is a separate module so that applications that only parse and encode
+// messages do not have to load it.
 
 export {
   commandRest,

@@ -1,5 +1,6 @@
-// scripts.wasm: what Redis adds to Lua. It shares the memory of an instance of Lua, and its functions stand in the table of that; the host
-// names them in src/scripts/.
+// Entry point of scripts.wasm, which implements the Redis extensions to Lua. The module shares the
+// memory of a Lua instance, and its functions are placed in that instance's function table. The
+// host code in src/scripts/ gives them their Lua names.
 
 export { allocate, limitMemory, usedMemory } from "./scripts/memory";
 export { limitBuffers, replyRoom, requestRoom, textAt, textLength } from "./scripts/buffers";

@@ -1,4 +1,5 @@
-// types.wasm: the table and feed() for a node that is alone, with every type of value.
+// Entry point of types.wasm, the kernel of a standalone node: the key table and feed(), with all
+// data types.
 
 import { blockBytes, blocksInit } from "./kernel/collections/blocks";
 import { readersInit } from "./kernel/collections/readers";
@@ -107,8 +108,9 @@ export {
 } from "./kernel/table/room";
 
 /**
- * Makes the kernel empty, for its first use or for another: no entry, no connection, no context. `ceilingBytes`: most bytes of
- * linear memory it will use; `seed`: 128 secret bits for the hash of the table. Removals leave no tombstones here.
+ * Resets the kernel for first use or reuse, removing all entries, connections and contexts.
+ * `ceilingBytes` limits the linear memory. `seedLow` and `seedHigh` are the secret 128-bit seed of
+ * the table's hash function. In this kernel, deletions leave no tombstones.
  */
 export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, _: u32): void {
   pagesInit(ceilingBytes);
@@ -143,18 +145,18 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, _: u32): v
   setNow(0);
 }
 
-/** Sets the longest argument and the longest value, in bytes. */
+/** Sets the maximum length of an argument and of a value, in bytes. */
 export function setLimits(maxBulk: u32): void {
   setMaxBulkBytes(maxBulk);
   setMaxValueBytes(maxBulk);
 }
 
-/** Has arguments of any length be read, whatever setLimits() has said of values. */
+/** Lifts the limit on argument length. The limit that setLimits() set for values still applies. */
 export function readAnyLength(): void {
   setMaxBulkBytes(u32.MAX_VALUE);
 }
 
-/** One figure by number: see src/store/kernel/kernel.ts. */
+/** Returns a counter by index. The indexes are listed in src/store/kernel/kernel.ts. */
 export function counter(index: u32): f64 {
   switch (index) {
     case 0:
@@ -193,17 +195,17 @@ export function counter(index: u32): f64 {
   return NaN;
 }
 
-/** Tombstones of a database: there are none. */
+/** Returns the number of tombstones in a database, which is always 0 in this kernel. */
 export function tombstoneCount(_: u32): u32 {
   return 0;
 }
 
-/** Hashes of a database with fields that expire. */
+/** Returns the number of hashes in a database that have expiring fields. */
 export function withFieldsCount(database: u32): u32 {
   return tableWithFields(database);
 }
 
-/** Entries of a database that expire. */
+/** Returns the number of keys in a database that have an expiry time. */
 export function volatileCount(database: u32): u32 {
   return tableVolatile(database);
 }

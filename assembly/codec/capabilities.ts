@@ -1,26 +1,26 @@
-// Capability advertisement, format CAP version 1. All integers little-endian.
+// Validates capability advertisements (format CAP, version 1). All integers are little-endian.
 //
 //   advertisement   "CAP"   u8 version = 1   u32 number of entries   entries
 //   entry           u16 name length   name (ASCII)   u16 number of values   values
 //   value           u32 length   bytes
 //
-// Bytes behind the last entry are ignored: an advertisement may be followed by something else.
+// Bytes after the last entry are ignored, so other data may follow an advertisement.
 
-/** Status of capabilitiesCheck(): a whole advertisement. */
+/** Status of capabilitiesCheck(): the advertisement is complete and valid. */
 export const CAP_OK: i32 = 0;
-/** It ends in the middle of something. */
+/** The input ends before the advertisement does. */
 export const CAP_TRUNCATED: i32 = 1;
-/** It does not begin with "CAP". */
+/** The input does not start with "CAP". */
 export const CAP_BAD_MAGIC: i32 = 2;
-/** Its version is not 1. */
+/** The version is not 1. */
 export const CAP_BAD_VERSION: i32 = 3;
-/** More than CAP_MAX_ENTRIES entries. */
+/** There are more than CAP_MAX_ENTRIES entries. */
 export const CAP_TOO_MANY_ENTRIES: i32 = 4;
-/** A name of more than CAP_MAX_NAME_BYTES. */
+/** A name is longer than CAP_MAX_NAME_BYTES. */
 export const CAP_NAME_TOO_LONG: i32 = 5;
-/** A name with a byte above 0x7f. */
+/** A name contains a byte above 0x7f. */
 export const CAP_NON_ASCII_NAME: i32 = 6;
-/** A value of more than CAP_MAX_VALUE_BYTES. */
+/** A value is longer than CAP_MAX_VALUE_BYTES. */
 export const CAP_VALUE_TOO_LONG: i32 = 7;
 
 export const CAP_MAX_ENTRIES: u32 = 1024;
@@ -36,8 +36,9 @@ let position: u32 = 0;
 let offender: u32 = 0;
 
 /**
- * Checks the advertisement of `length` bytes at `pointer` as far as its last entry and returns a CAP_ status. Writes to `out`:
- * u32 where it stopped reading, relative to `pointer`; u32 the number that breaks a limit, or the version found.
+ * Validates the advertisement in the `length` bytes at `pointer`, up to its last entry, and returns
+ * a CAP_ status. Writes two u32 values to `out`: the offset from `pointer` at which reading
+ * stopped, and the number that exceeded a limit or the unsupported version.
  */
 export function capabilitiesCheck(pointer: u32, length: u32, out: u32): i32 {
   position = pointer;

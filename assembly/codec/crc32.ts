@@ -1,7 +1,9 @@
-// CRC-32 (ISO 3309, reflected polynomial 0xEDB88320, as in zlib), eight bytes a step with eight tables.
+// CRC-32 (ISO 3309, reflected polynomial 0xEDB88320, as in zlib), computed eight bytes at a time
+// with eight tables (slicing-by-8).
 //
-// Table n holds the checksum of a byte followed by n zero bytes, so that eight bytes can be looked up independently of each
-// other (M. Kounavis, F. Berry: "A Systematic Approach to Building High Performance, Software-based, CRC Generators").
+// Table n holds the checksum of a byte followed by n zero bytes, so the eight lookups are
+// independent of each other (M. Kounavis, F. Berry: "A Systematic Approach to Building High
+// Performance, Software-based, CRC Generators").
 
 const POLYNOMIAL: u32 = 0xedb88320;
 
@@ -18,12 +20,18 @@ for (let i: u32 = 256; i < 8 * 256; i++) {
   store<u32>(TABLES + (i << 2), (crc >> 8) ^ table(0, crc));
 }
 
-/** CRC-32 of `length` bytes; `previous` is the checksum of the bytes before them, 0 at the beginning. */
+/**
+ * Returns the CRC-32 of `length` bytes. `previous` is the checksum of the preceding bytes, or 0 at
+ * the start.
+ */
 export function crc32(pointer: u32, length: u32, previous: u32): u32 {
   return run(pointer, length, previous, false);
 }
 
-/** The same with every byte taken through C's tolower() first: the checksum by which a C quorum compares replies. */
+/**
+ * Like crc32(), but first passes every byte through C's tolower(). This is the checksum that the C
+ * engine uses to compare the replies of a quorum.
+ */
 export function crc32Lowercase(pointer: u32, length: u32, previous: u32): u32 {
   return run(pointer, length, previous, true);
 }
@@ -66,7 +74,10 @@ function table(n: u32, index: u32): u32 {
   return load<u32>(TABLES + (n << 10) + ((index & 0xff) << 2));
 }
 
-/** ASCII lower case of eight bytes at once: bit 7 of each byte says whether it lies between "A" and "Z". */
+/**
+ * Converts eight ASCII bytes to lower case at once. Bit 7 of each byte of `upper` is set if the
+ * byte is in the range "A" to "Z".
+ */
 // @ts-ignore: decorator
 @inline
 function lower(bytes: u64): u64 {

@@ -1,20 +1,25 @@
-// dnode frames, framing version 1: what Dynomite nodes say to each other.
+// Parses and writes dnode frames (framing version 1), the protocol between Dynomite nodes.
 //
 //   "   $2014$ " id SP type SP flags SP version SP same_dc SP "*" data_length SP data SP "*" payload_length CR LF payload
 //
-// Numbers are decimal. Exactly one space stands between the fields up to the data; the star before data_length may be missing,
-// and before the second star there may be any number of spaces up to MAX_SPACES. A reader passes over everything in front of
-// the magic, and over a header that does not read as one. Three spaces in front of the magic belong to the frame.
+// Numbers are decimal. The fields up to the data are separated by exactly one space. The star
+// before data_length is optional, and up to MAX_SPACES spaces may precede the second star. The
+// parser skips everything before the magic string, and skips malformed headers. The three spaces
+// before the magic string are part of the frame.
 //
-// The stated payload length of a plain REQ, REQ_FORWARD or RES is not used: Dynomite states a wrong one when it relays a
-// frame. There the payload's end is that of the request or reply in it. It is used for all other frames.
+// The declared payload length of an unencrypted REQ, REQ_FORWARD or RES frame is ignored, because
+// Dynomite declares a wrong length when it relays a frame. Such a payload ends where the request or
+// reply in it ends. All other frames use the declared length.
 //
-// What parseDnode() must know to go on later stands in a state of DNODE_STATE_BYTES bytes, all zero on a new connection.
-// Offsets count from the first byte of the frame, so the bytes may move between two calls.
+// parseDnode() saves its progress in a state of DNODE_STATE_BYTES bytes, which is all zero on a new
+// connection. Offsets are relative to the first byte of the frame, so the input may move between
+// calls.
 //
-//   0 phase   4 bytes passed over in front of this frame   8 id (u64)   16 type   20 flags   24 version   28 same_dc (1 or 0)
-//   32 offset of the data   36 its length   40 stated payload length   44 offset of the payload   48 length of the frame
-//   52 offset of the next byte to read   56 arguments left, or the memcached group   60 status of the payload's own parser
+//   0 phase   4 bytes skipped before this frame   8 id (u64)
+//   16 type   20 flags   24 version   28 same_dc (1 or 0)
+//   32 data offset   36 data length   40 declared payload length   44 payload offset
+//   48 frame length   52 offset of the next byte to read
+//   56 remaining arguments, or the memcached group   60 status of the payload parser
 //   64… state of scanReply()
 
 import { memcachedReply, memcachedReplyGroup, memcachedReplyPos, memcachedReplyWanted, MEMCACHED_REPLY_TOO_LARGE } from "./memcached-reply";
@@ -23,38 +28,41 @@ import { replyPos, replyWanted, REPLY_STATE_BYTES, scanReply } from "./resp-repl
 import { parseRequest, requestArgc, requestLeft, requestPos, requestResume, requestWanted } from "./resp-request";
 import { decimal, findByte, readDecimal } from "./text";
 
-/** Status of parseDnode(): a whole frame was read. */
+/** Status of parseDnode(): a complete frame was read. */
 export const DNODE_COMPLETE: i32 = 0;
-/** The frame goes on behind `end`; at least `dnodeWanted` more bytes are needed. */
+/** The frame continues past `end`. At least `dnodeWanted` more bytes are needed. */
 export const DNODE_INCOMPLETE: i32 = 1;
 /** The data field is longer than MAX_DNODE_DATA_BYTES. */
 export const DNODE_LONG_DATA: i32 = 2;
-/** The payload is longer than allowed. */
+/** The payload exceeds the size limit. */
 export const DNODE_LONG_PAYLOAD: i32 = 3;
-/** The payload of a plain request or response is none; its parser's status is at 60 in the state. */
+/**
+ * The payload of an unencrypted request or response is malformed. The status of the payload parser
+ * is at offset 60 of the state.
+ */
 export const DNODE_BAD_PAYLOAD: i32 = 4;
 
-/** Payload of plain requests and responses: RESP. */
+/** Unencrypted requests and responses carry RESP. */
 export const DNODE_REDIS: i32 = 0;
-/** Payload of plain requests and responses: the memcached text protocol. */
+/** Unencrypted requests and responses carry the memcached text protocol. */
 export const DNODE_MEMCACHED: i32 = 1;
 
 export const DNODE_REQ: u32 = 3;
 export const DNODE_REQ_FORWARD: u32 = 4;
 export const DNODE_RES: u32 = 5;
 
-/** Longest data field, in bytes. */
+/** Maximum length of the data field, in bytes. */
 export const MAX_DNODE_DATA_BYTES: u32 = 64 * 1024;
-/** Most digits of a number of the header, and most spaces in front of the second star. */
+/** Maximum number of digits in a header field, and of spaces before the second star. */
 const MAX_DIGITS: u32 = 20;
 const MAX_SPACES: u32 = 20;
 
 /** Size of the state of parseDnode(). */
 export const DNODE_STATE_BYTES: u32 = 64 + REPLY_STATE_BYTES;
 
-/** First byte of the frame: what lies in front of it is not needed any more. */
+/** Address of the first byte of the frame. Earlier bytes are no longer needed. */
 export let dnodeStart: u32 = 0;
-/** With DNODE_INCOMPLETE: how many bytes behind `end` are needed at least. */
+/** After DNODE_INCOMPLETE, the minimum number of bytes needed past `end`. */
 export let dnodeWanted: u32 = 0;
 
 const SEEKING: u32 = 0;
@@ -82,8 +90,9 @@ const REASON: usize = 60;
 const REPLY: u32 = 64;
 
 /**
- * Reads one frame from `start` to `end` and returns a DNODE_ status. `start` is where the last frame ended, or `dnodeStart` of the
- * last call on the same bytes. `kind` is DNODE_REDIS or DNODE_MEMCACHED. After an error the state means nothing.
+ * Reads one frame between `start` and `end` and returns a DNODE_ status. `start` is the end of the
+ * previous frame, or `dnodeStart` from the previous call on the same bytes. `kind` is DNODE_REDIS
+ * or DNODE_MEMCACHED. The state is invalid after an error.
  */
 export function parseDnode(start: u32, end: u32, state: u32, kind: i32, maxPayloadBytes: u32): i32 {
   let phase = load<u32>(state);
@@ -130,7 +139,8 @@ export function parseDnode(start: u32, end: u32, state: u32, kind: i32, maxPaylo
     status = DNODE_COMPLETE;
     readEnd = payload + stated;
   } else {
-    // Nothing behind the longest payload is looked at, so that the answer does not depend on what has come.
+    // Ignore bytes past the payload limit, so that the result does not depend on how much input has
+    // arrived.
     const limit = end - payload > maxPayloadBytes ? payload + maxPayloadBytes : end;
     status =
       kind == DNODE_REDIS
@@ -148,11 +158,14 @@ export function parseDnode(start: u32, end: u32, state: u32, kind: i32, maxPaylo
   return status;
 }
 
-// ---- The header ---------------------------------------------------------------------------------------------------
+// ---- Header ----
 
 let magicAt: u32 = 0;
 
-/** Finds the magic from `pos` on and sets magicAt, and dnodeStart to what is kept: at most three spaces, `from` at the lowest. */
+/**
+ * Searches for the magic string from `pos` and sets magicAt. Sets dnodeStart to the first byte to
+ * retain: at most three spaces before the magic string, and not before `from`.
+ */
 function findMagic(pos: u32, end: u32, from: u32): i32 {
   while (true) {
     pos = findByte(pos, end, 36 /* $ */);
@@ -161,7 +174,7 @@ function findMagic(pos: u32, end: u32, from: u32): i32 {
     let same: u32 = 0;
     while (same < have && <u64>load<u8>(pos + same) == ((MAGIC >> (<u64>same << 3)) & 0xff)) same++;
     if (same == have) {
-      // Either the magic, or its beginning at the end of the bytes, or nothing at all.
+      // This is the magic string, a prefix of it at the end of the input, or the end of the input.
       magicAt = pos;
       let kept = pos;
       while (kept > from && pos - kept < 3 && load<u8>(kept - 1) == 32) kept--;
@@ -176,7 +189,10 @@ const HEADER_BAD: i32 = -1;
 
 let fieldEnd: u32 = 0;
 
-/** Reads the header whose magic is at magicAt. Returns DNODE_COMPLETE, DNODE_INCOMPLETE, DNODE_LONG_DATA or HEADER_BAD. */
+/**
+ * Reads the header whose magic string is at magicAt. Returns DNODE_COMPLETE, DNODE_INCOMPLETE,
+ * DNODE_LONG_DATA or HEADER_BAD.
+ */
 function readHeader(state: u32, end: u32): i32 {
   const start = dnodeStart;
   let pos = magicAt + MAGIC_BYTES;
@@ -202,7 +218,7 @@ function readHeader(state: u32, end: u32): i32 {
   status = readField(pos, end, 32, 0xffffffff);
   if (status != 0) return status;
   const length = <u32>decimal;
-  // Dynomite never ends a frame without data.
+  // Dynomite never completes a frame whose data field is empty.
   if (length == 0) return HEADER_BAD;
   if (length > MAX_DNODE_DATA_BYTES) return DNODE_LONG_DATA;
   store<u32>(state, fieldEnd - start, DATA);
@@ -229,7 +245,10 @@ function readHeader(state: u32, end: u32): i32 {
   return DNODE_COMPLETE;
 }
 
-/** Reads digits and the byte `behind` them into `decimal` and fieldEnd. Returns 0, DNODE_INCOMPLETE or HEADER_BAD. */
+/**
+ * Reads a number followed by the delimiter `behind`, and sets `decimal` and fieldEnd. Returns 0,
+ * DNODE_INCOMPLETE or HEADER_BAD.
+ */
 function readField(pos: u32, end: u32, behind: u32, max: u64): i32 {
   const first = pos;
   while (pos < end && <u32>load<u8>(pos) - 48 < 10) {
@@ -242,9 +261,9 @@ function readField(pos: u32, end: u32, behind: u32, max: u64): i32 {
   return 0;
 }
 
-// ---- The payload --------------------------------------------------------------------------------------------------
+// ---- Payload ----
 
-/** Where the payload's parser stopped. */
+/** The address at which the payload parser stopped. */
 let readEnd: u32 = 0;
 
 function readRedis(pos: u32, end: u32, state: u32, type: u32, payload: u32): i32 {
@@ -259,7 +278,8 @@ function readRedis(pos: u32, end: u32, state: u32, type: u32, payload: u32): i32
     dnodeWanted = 1;
     return DNODE_INCOMPLETE;
   }
-  // Of the inline commands only PING goes between nodes: anything else that is no array is a broken stream.
+  // PING is the only inline command that nodes exchange. Any other payload that is not an array
+  // means that the stream is corrupt.
   const inline = load<u8>(payload) != 42;
   if (inline && !beginsPing(payload, end)) return DNODE_BAD_PAYLOAD;
   requestResume(pos, load<u32>(state, LEFT));
@@ -267,12 +287,15 @@ function readRedis(pos: u32, end: u32, state: u32, type: u32, payload: u32): i32
   readEnd = requestPos;
   dnodeWanted = requestWanted;
   if (status == DNODE_INCOMPLETE) store<u32>(state, requestLeft, LEFT);
-  // A count below 1, or an empty line, is a request to nobody: it would never be answered.
+  // Reject an argument count below 1 and an empty line, because they would never get a reply.
   if (status == DNODE_COMPLETE && requestArgc == 0 && load<u32>(state, LEFT) == 0) return DNODE_BAD_PAYLOAD;
   return outcome(status, state);
 }
 
-/** Whether what there is of [pos, end) begins as PING in either case, with white space behind it. */
+/**
+ * Returns true if the bytes in [pos, end) match, as far as they go, PING in any letter case
+ * followed by whitespace.
+ */
 function beginsPing(pos: u32, end: u32): bool {
   let have = end - pos;
   if (have > 4) {
@@ -301,19 +324,24 @@ function readMemcached(pos: u32, end: u32, state: u32, type: u32, maxBytes: u32)
   return outcome(status, state);
 }
 
-/** A payload parser's status as one of this one: 0 and 1 mean the same in all of them. */
+/**
+ * Converts the status of a payload parser to a DNODE_ status. 0 and 1 mean the same in all parsers.
+ */
 function outcome(status: i32, state: u32): i32 {
   if (status <= DNODE_INCOMPLETE) return status;
   store<u32>(state, status, REASON);
   return DNODE_BAD_PAYLOAD;
 }
 
-// ---- Writing ------------------------------------------------------------------------------------------------------
+// ---- Writing ----
 
-/** Most bytes that writeDnodeHeader() writes beside the data. */
+/** Maximum number of bytes that writeDnodeHeader() writes, excluding the data field. */
 export const MAX_DNODE_HEADER_BYTES: u32 = 96;
 
-/** Writes the header of a frame to `out` and returns the address behind it. The data are copied from `data`. */
+/**
+ * Writes a frame header to `out` and returns the address after it. The data field is copied from
+ * `data`.
+ */
 export function writeDnodeHeader(
   out: u32,
   id: u64,
@@ -343,7 +371,9 @@ export function writeDnodeHeader(
   return out + 1;
 }
 
-/** Writes `value` and the byte `behind` it; returns the address behind both. */
+/**
+ * Writes `value` followed by the delimiter `behind`, and returns the address after the delimiter.
+ */
 function writeDecimal(out: u32, value: u64, behind: u32): u32 {
   let digits: u32 = 1;
   for (let rest = value; rest > 9; rest /= 10) digits++;

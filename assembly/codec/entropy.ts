@@ -1,11 +1,13 @@
-// Headers of the entropy channel, which carries a snapshot from one node to another. All integers u32, big-endian.
+// Validates the headers of the entropy channel, which transfers a snapshot from one node to
+// another. All integers are big-endian u32.
 //
 //   negotiation       magic 0x64640001   command = 1 (send)   header size   buffer size   cipher size      20 bytes
 //   snapshot header   total length   encrypted (0 or 1)   zeros                                            header size bytes
-//   chunk             length   bytes                                                 until total length bytes have come
+//   chunk             length   bytes                                                 repeated up to the total length
 //
-// Buffer size is the most plain bytes of a chunk, cipher size the most bytes behind its length. The bytes of an encrypted chunk are
-// AES-128-CBC with PKCS#7 padding, each chunk by itself under the same key and iv.
+// The buffer size is the maximum plaintext size of a chunk. The cipher size is the maximum number
+// of bytes after a chunk's length field. Encrypted chunks use AES-128-CBC with PKCS#7 padding. Each
+// chunk is encrypted separately, with the same key and IV.
 
 export const ENTROPY_OK: i32 = 0;
 export const ENTROPY_BAD_MAGIC: i32 = 1;
@@ -26,7 +28,9 @@ const MAX_BUFFER_BYTES: u32 = 5 * 1024 * 1024;
 const MAX_CIPHER_BYTES: u32 = 5 * 1024 * 1024;
 const MAX_SNAPSHOT_BYTES: u32 = 0xfffffffe;
 
-/** Checks the 20 bytes of a negotiation in place: its five fields are little-endian afterwards. */
+/**
+ * Validates the 20 bytes of a negotiation, and converts its five fields to little-endian in place.
+ */
 export function entropyNegotiation(pointer: u32): i32 {
   for (let at: u32 = 0; at < 20; at += 4) toHost(pointer + at);
   if (load<u32>(pointer) != MAGIC) return ENTROPY_BAD_MAGIC;
@@ -38,7 +42,10 @@ export function entropyNegotiation(pointer: u32): i32 {
   return ENTROPY_OK;
 }
 
-/** Checks the first 8 bytes of a snapshot header in place. The zeros behind them are not looked at. */
+/**
+ * Validates the first 8 bytes of a snapshot header, and converts them to little-endian in place.
+ * The zeros that follow are not checked.
+ */
 export function entropySnapshotHeader(pointer: u32): i32 {
   toHost(pointer);
   toHost(pointer + 4);
@@ -47,7 +54,10 @@ export function entropySnapshotHeader(pointer: u32): i32 {
   return ENTROPY_OK;
 }
 
-/** Checks the 4 bytes of a chunk's length in place against the negotiated cipher size. */
+/**
+ * Converts the 4-byte length of a chunk to little-endian in place, and checks it against the
+ * negotiated cipher size.
+ */
 export function entropyChunkLength(pointer: u32, cipherBytes: u32): i32 {
   toHost(pointer);
   const length = load<u32>(pointer);

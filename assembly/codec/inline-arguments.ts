@@ -1,14 +1,17 @@
-// The arguments of an inline command: words and quoted texts.
+// Splits an inline Redis command into its arguments, which are bare words or quoted strings.
 
 
-/** What separates arguments. */
+/** Returns true if the byte is whitespace between arguments. */
 // @ts-ignore: decorator
 @inline
 function isSpace(byte: u32): bool {
   return byte == 32 || byte - 9 < 5;
 }
 
-/** What ends an argument outside quotes: not the vertical tab and the form feed, which only separate. */
+/**
+ * Returns true if the byte ends an unquoted argument. Vertical tab and form feed are skipped
+ * between arguments, but do not end one.
+ */
 // @ts-ignore: decorator
 @inline
 function endsWord(byte: u32): bool {
@@ -22,8 +25,9 @@ function hexValue(byte: u32): i32 {
 }
 
 /**
- * Splits a line at white space; double and single quotes and their escapes as redis-cli writes them. Returns the number of
- * arguments, or -1 for unbalanced quotes. `index` 0: counts only, and writes nothing.
+ * Splits a line at whitespace, handling double quotes, single quotes and escapes as redis-cli
+ * writes them. Returns the number of arguments, or -1 if the quotes are unbalanced. If `index` is
+ * 0, only counts the arguments and writes nothing.
  */
 export function splitLine(pos: u32, stop: u32, index: u32): i32 {
   let argc: u32 = 0;

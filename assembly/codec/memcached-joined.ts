@@ -1,17 +1,20 @@
-// Gets of one key that stand side by side, joined into one get of many keys, and its reply parted into theirs. memcached writes the
-// reply of each get by itself, which costs it and its reader ten times what a key of a long get does.
+// Merges consecutive single-key memcached gets into one multi-key get, and splits the reply again.
+// memcached writes the reply to each get separately, which costs the server and the reader ten
+// times as much as one key of a multi-key get.
 //
-//   get a CR LF get b CR LF get c CR LF     VALUE a …     END     VALUE c … END        what the client sends and gets
-//   get a b c CR LF                         VALUE a …             VALUE c … END        what passes between node and server
+//   client to node    get a CR LF get b CR LF get c CR LF     VALUE a … END   END   VALUE c … END
+//   node to server    get a b c CR LF                         VALUE a …             VALUE c … END
 //
-// memcached answers the keys of a get in their order and leaves out what it does not have: a key that is passed over is a miss. That
-// holds for different keys only, since of two equal ones nobody could say which was missed: a key that comes again begins another
-// get. A get is answered when the line behind its value has come.
+// memcached returns keys in request order and omits missing keys, so a skipped key is a miss. This
+// only works for distinct keys: with duplicates, it is impossible to know which one missed. A
+// repeated key therefore starts a new group. A get is answered once the line after its value has
+// arrived.
 //
-// Groups of gets are records of 6 words at memcachedJoinedGroups(), their number is the last word of memcachedRun():
+// Each group is a record of 6 words at memcachedJoinedGroups(). The last result word of
+// memcachedRun() is the number of groups.
 //
-//   0 offset where it begins   1 offset behind it   2 its gets   3 requests in front of it that want an answer
-//   4 address of the line that asks for all   5 its length
+//   0 start offset   1 end offset   2 number of gets   3 preceding requests that expect a reply
+//   4 address of the merged request line   5 length of that line
 
 import {
   blockOf,
@@ -22,22 +25,28 @@ import {
 } from "./memcached-reply";
 import { findByte, MAX_LINE_BYTES } from "./text";
 
-/** Most groups of a run: what follows is sent as it came. */
+/** Maximum number of groups in a run. Further requests are forwarded unchanged. */
 const MAX_GROUPS: u32 = 64;
 const GROUP_BYTES: u32 = 24;
 const GROUPS: usize = memory.data(1536, 16);
 
-/** Longest line, its line end included: memcached reads longer ones, but not as fast. */
+/**
+ * Maximum length of a merged line, including its line ending. memcached reads longer lines more
+ * slowly.
+ */
 const MAX_JOINED_BYTES: u32 = 2048;
-/** Most gets of a group. */
+/** Maximum number of gets in a group. */
 const MAX_JOINED_GETS: u32 = 256;
 
-/** Keys of the group, to find one that comes again: four times as many places as keys, each a generation and a hash. */
+/**
+ * Size of the hash set that detects repeated keys in a group: four slots per key. Each slot holds a
+ * generation and a hash.
+ */
 const PLACES: u32 = 1024;
 const SEEN: usize = memory.data(8192, 16);
 const MULTIPLIER: u64 = 0x9e3779b97f4a7c15;
 
-/** Its number; places of other generations are free. */
+/** Identifies the current group. Slots with any other generation are free. */
 let generation: u32 = 0;
 let groups: u32 = 0;
 let gets: u32 = 0;
@@ -51,7 +60,10 @@ export function memcachedJoinedGroups(): u32 {
   return <u32>GROUPS;
 }
 
-/** Begins a run. Lines are written from `out` on, together no longer than the requests that they stand for and 16 bytes. */
+/**
+ * Starts a run. Merged lines are written from `out`. They take at most 16 bytes more than the
+ * requests that they replace.
+ */
 export function startJoining(out: u32): void {
   groups = 0;
   gets = 0;
@@ -59,7 +71,10 @@ export function startJoining(out: u32): void {
   lineAt = out;
 }
 
-/** Takes a get (`command` 0) or gets (1) of the key [key, keyEnd) that begins at `at`, behind `before` requests that want an answer. */
+/**
+ * Adds a get (`command` 0) or gets (`command` 1) for the key [key, keyEnd). The request starts at
+ * `at` and follows `before` requests that expect a reply.
+ */
 export function joinGet(command: i32, at: u32, key: u32, keyEnd: u32, before: u32): void {
   const length = keyEnd - key;
   const hasRoom = gets != 0 && gets < MAX_JOINED_GETS && command == groupCommand && lineAt - line + length + 3 <= MAX_JOINED_BYTES;
@@ -79,7 +94,7 @@ export function joinGet(command: i32, at: u32, key: u32, keyEnd: u32, before: u3
   gets++;
 }
 
-/** Ends the group, if there is one, at the request that begins at `at`. Returns how many groups there are. */
+/** Closes the current group, if any, before the request at `at`. Returns the number of groups. */
 export function endJoining(at: u32): u32 {
   if (gets > 1 && groups < MAX_GROUPS) {
     store<u16>(lineAt, 0x0a0d);
@@ -98,7 +113,10 @@ export function endJoining(at: u32): u32 {
   return groups;
 }
 
-/** Whether the key is one of the group, or, once in four thousand million, seems to be; it is one from now on. */
+/**
+ * Adds the key to the group's set, and returns true if it was already there. False positives occur
+ * about once in four billion.
+ */
 function hasCome(key: u32, end: u32): bool {
   let hash: u64 = end - key;
   for (; key + 8 <= end; key += 8) {
@@ -120,21 +138,30 @@ function hasCome(key: u32, end: u32): bool {
   }
 }
 
-// ---- The reply ----------------------------------------------------------------------------------------------------
+// ---- Splitting the reply ----
 
-/** Status of memcachedJoinedReplies(): a line that is no value ends the reply, and is that of every get without one. */
+/**
+ * Status of memcachedPartReply(): the reply ended with a line that is not a value. That line is
+ * the reply to every get that has no value.
+ */
 const JOINED_ERROR: i32 = 64;
 
-/** "END" and its line end as a word. */
+/** "END" and its line ending as a little-endian word. */
 const END_: u64 = 0x0a0d444e45;
 const FIVE_BYTES: u64 = 0xffffffffff;
 
 /**
- * Parts the reply, or what there is of it in the `length` bytes at `input`, behind which 8 bytes are read too. `keys`: the line that was sent; `left`:
- * gets that have not been answered. Their replies are written at `out`: at most `length` bytes and 5 for each get, and 8 are
- * written behind them. `result` and `state` are those of memcachedReplyRun(), with one word more: where in the line the key stands
- * that is to be answered. The third word of the state says that its value has come. With JOINED_ERROR what was read ends in front
- * of the line, and the second word of the result is its length.
+ * Splits the reply to a merged get, or the part of it that is in the `length` bytes at `input`.
+ * Reads up to 8 bytes past the input. `keys` is the line that was sent, and `left` is the number of
+ * unanswered gets.
+ *
+ * The individual replies are written at `out`. They take at most `length` bytes plus 5 per get, and
+ * up to 8 further bytes are overwritten.
+ *
+ * `result` and `state` are as for memcachedReplyRun(), with one extra state word: the offset in
+ * `keys` of the next key to answer. The third state word is set if that key's value has arrived.
+ * With JOINED_ERROR, reading stops before the error line, and the second result word is the length
+ * of that line.
  */
 export function memcachedPartReply(input: u32, length: u32, keys: u32, left: u32, out: u32, state: u32, result: u32): i32 {
   const end = input + length;
@@ -220,13 +247,13 @@ function writeEnds(to: u32, count: u32): u32 {
   return to;
 }
 
-/** The word behind the one at `key`. */
+/** Returns the address of the word after the word at `key`. */
 function afterKey(key: u32): u32 {
   while (load<u8>(key) > 32) key++;
   return key + 1;
 }
 
-/** Whether the word at `key` is [name, nameEnd). */
+/** Returns true if the word at `key` equals [name, nameEnd). */
 function isKey(key: u32, name: u32, nameEnd: u32): bool {
   for (; name + 8 <= nameEnd; name += 8) {
     if (load<u64>(key) != load<u64>(name)) return false;

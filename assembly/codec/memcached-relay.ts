@@ -1,25 +1,34 @@
-// The memcached text protocol passed on as it came, for a node that has a memcached server behind it: how many whole requests or
-// replies a chunk holds, and where they end.
+// Finds message boundaries in the memcached text protocol, so that a node in proxy mode can forward
+// the bytes unchanged. Reports how many complete requests or replies a chunk contains, and where
+// they end.
 //
-// Replies have no number, so what comes back must be told apart by counting. Of some requests nobody can say before how many replies
-// they get: those with noreply and with the meta flag q may get none, or an error all the same, and stats answers in lines of many
-// kinds. A run with such a request in it is *marked*: a "version" is sent behind it, and what comes up to the answer to that is the
-// run's. Nothing may be sent that the server frames otherwise than we do, because the rest of it would be taken for requests: such a
-// request stops the run.
+// Replies carry no id, so they are matched to requests by counting. For some requests the number of
+// replies is unpredictable: a request with noreply or the meta flag q may get no reply or an error,
+// and stats replies with many kinds of lines. A run (a sequence of requests) that contains such a
+// request is *marked*: a "version" request is sent after it, and everything up to the reply to that
+// request belongs to the run.
 //
-// A result is words at memcachedRelayResult():
+// A request that the server would frame differently than this parser must not be sent, because the
+// server would interpret its remainder as further requests. Such a request stops the run.
 //
-//   memcachedRun()       0 status   1 bytes of the run   2 its requests that want an answer   3 bytes wanted
-//                        4 MEMCACHED_STOP: why   5 MEMCACHED_STOP: bytes up to the end of that request, which may be behind the input
-//                        6 requests of the run that are "version"   7 1: the run is to be marked
-//                        MEMCACHED_INCOMPLETE in a data block, of the request in progress:
-//                        8 1: it wants an answer   9 1: it is to be marked   10 1: all but its data block has been read
-//                        11 groups of gets that can go as one: see memcached-joined.ts
-//   memcachedReplyRun()  0 status   1 bytes of the whole replies   2 whole replies, or marks   3 bytes read, those of a reply in
-//                        progress included   4 bytes that are the reply's: all that were read but the last mark
+// Results are words at memcachedRelayResult():
 //
-// State of a reply in progress: u32 bytes of its data block that are missing, CR LF included; u32 1: it ends behind the block;
-// u32 1: a line of it has been read; u32 of memcachedPartReply().
+//   memcachedRun()       0 status   1 bytes in the run   2 requests that expect a reply
+//                        3 bytes still needed
+//                        With MEMCACHED_STOP:
+//                        4 reason   5 offset of the end of that request, possibly past the input
+//                        6 "version" requests in the run   7 1 if the run must be marked
+//                        With MEMCACHED_INCOMPLETE in a data block, for the partial request:
+//                        8 1 if it expects a reply   9 1 if it must be marked
+//                        10 1 if everything but its data block has been read
+//                        11 groups of gets that can be merged (see memcached-joined.ts)
+//   memcachedReplyRun()  0 status   1 bytes in complete replies   2 complete replies, or marks
+//                        3 bytes read, including a partial reply
+//                        4 reply bytes: all bytes read except the last mark
+//
+// The state of a partial reply is four u32 values: the missing bytes of its data block, including
+// CR LF; 1 if the reply ends after that block; 1 if one of its lines has been read; and a word for
+// memcachedPartReply().
 
 import { endJoining, joinGet, startJoining } from "./memcached-joined";
 import {
@@ -47,24 +56,29 @@ import {
 } from "./memcached-request";
 import { findByte, MAX_LINE_BYTES } from "./text";
 
-/** Status of memcachedRun(): behind the run is a request that cannot be passed on. */
+/** Status of memcachedRun(): the run is followed by a request that cannot be forwarded. */
 export const MEMCACHED_STOP: i32 = 32;
 
-/** Reasons to stop, beside the errors of memcachedRequest(): quit. */
+/** Stop reason: the request is quit. The errors of memcachedRequest() are also stop reasons. */
 const STOP_QUIT: u32 = 33;
-/** A line that the server may close the connection on. */
+/** Stop reason: the line may make the server close the connection. */
 const STOP_SERVER_LINE: u32 = 34;
-/** An ms whose flags are so many that the server takes its data for requests. */
+/**
+ * Stop reason: an ms request has so many flags that the server would parse its data as requests.
+ */
 const STOP_MANY_FLAGS: u32 = 35;
-/** gat or gats in such a line: it can go in parts. */
+/** Stop reason: a gat or gats line is too long for the server, but can be sent in parts. */
 const STOP_LONG_GAT: u32 = 36;
 
-/** Longest line, its line end included, of other requests than get and gets that memcached reads however it comes. */
+/**
+ * Maximum line length, including the line ending, that memcached accepts regardless of how the
+ * bytes arrive. It does not apply to get and gets.
+ */
 const MAX_SERVER_LINE_BYTES: u32 = 2048;
-/** Most flags of ms that memcached takes; above, it reads the data as requests. */
+/** Maximum number of ms flags that memcached accepts. With more, it parses the data as requests. */
 const MAX_MS_FLAGS: u32 = 16;
 
-/** Places of COMMANDS in memcached-request.ts. */
+/** Indexes into COMMANDS in memcached-request.ts. */
 const GETS: i32 = 1;
 const GATS: i32 = 3;
 const VERSION: i32 = 15;
@@ -80,12 +94,12 @@ export function memcachedRelayResult(): u32 {
   return <u32>RESULT;
 }
 
-/** Where the state of the reply in progress is: all zero between two replies. */
+/** Returns the address of the state of the partial reply. The state is all zero between replies. */
 export function memcachedReplyState(): u32 {
   return <u32>STATE;
 }
 
-/** Whether the line from `pos` on has a word that begins with q. */
+/** Returns true if the line at `pos` contains a word that starts with q. */
 function hasQuietFlag(pos: u32, end: u32): bool {
   while (pos < end) {
     pos = findByte(pos, end, 32) + 1;
@@ -94,7 +108,10 @@ function hasQuietFlag(pos: u32, end: u32): bool {
   return false;
 }
 
-/** Why the request that begins at `pos` and was read last cannot be passed on; 0: it can. */
+/**
+ * Returns the reason why the request just parsed, which starts at `pos`, cannot be forwarded, or 0
+ * if it can.
+ */
 function reasonToStop(pos: u32): u32 {
   const command = memcachedCommand;
   if (command == QUIT) return STOP_QUIT;
@@ -104,16 +121,20 @@ function reasonToStop(pos: u32): u32 {
   return command == MS && memcachedWords - 1 > MAX_MS_FLAGS ? STOP_MANY_FLAGS : 0;
 }
 
-/** Whether the request that begins at `pos` and was read last may get any number of replies. */
+/**
+ * Returns true if the request just parsed, which starts at `pos`, gets an unpredictable number of
+ * replies.
+ */
 function isUnsure(pos: u32): bool {
   const command = memcachedCommand;
   return memcachedNoreply || command == STATS || (command >= FIRST_META && hasQuietFlag(pos, memcachedLineEnd));
 }
 
 /**
- * Reads whole requests of the `length` bytes at `input` up to the first one that is not passed on. Returns the status:
- * MEMCACHED_COMPLETE when all was read, MEMCACHED_INCOMPLETE, or MEMCACHED_STOP. A data block above `maxBytes` is not passed on.
- * Lines of gets that can go as one are written at `lines`, see startJoining(); 0: none are.
+ * Reads complete requests from the `length` bytes at `input`, up to the first request that cannot
+ * be forwarded. Returns MEMCACHED_COMPLETE if all input was read, MEMCACHED_INCOMPLETE or
+ * MEMCACHED_STOP. A data block larger than `maxBytes` is not forwarded. Merged get lines are
+ * written at `lines` (see startJoining()), unless `lines` is 0.
  */
 export function memcachedRun(input: u32, length: u32, maxBytes: u32, lines: u32): i32 {
   const end = input + length;
@@ -139,7 +160,8 @@ export function memcachedRun(input: u32, length: u32, maxBytes: u32, lines: u32)
         store<u32>(result, 1, 40);
         break;
       }
-      // A long line with a data block ends the connection: where the block ends does not matter.
+      // An overlong line with a data block closes the connection, so the end of the block is
+      // irrelevant.
     } else {
       reason = <u32>status;
       stopEnd = <u64>memcachedPos + (status == 9 /* MEMCACHED_TOO_LARGE */ ? memcachedDiscard : 0);
@@ -174,9 +196,10 @@ export function memcachedRun(input: u32, length: u32, maxBytes: u32, lines: u32)
 const VERSION_: u64 = 0x204e4f4953524556;
 
 /**
- * Reads at most `most` replies of the `length` bytes at `input`, the first being the one that the state belongs to; with `most`
- * below 0, the replies up to the -most-th answer to "version". 8 bytes behind the input are read too. On
- * MEMCACHED_REPLY_INCOMPLETE bytes behind what was read (of a line that is cut) must be given again.
+ * Reads at most `most` replies from the `length` bytes at `input`, starting with the reply that the
+ * state describes. If `most` is negative, reads until -most replies to "version" have been seen.
+ * Reads up to 8 bytes past the input. After MEMCACHED_REPLY_INCOMPLETE, the caller must pass the
+ * unread bytes (a partial line) again.
  */
 export function memcachedReplyRun(input: u32, length: u32, most: i32): i32 {
   const state = <u32>STATE;

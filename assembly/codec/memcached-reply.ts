@@ -1,43 +1,46 @@
-// Replies of the memcached text protocol (memcached, doc/protocol.txt).
+// Parses replies of the memcached text protocol (doc/protocol.txt in memcached).
 //
-//   VALUE <key> <flags> <bytes> [<cas>] CR LF <data> CR LF … END CR LF      STAT <name> <value> CR LF … END CR LF
-//   VA <bytes> <flags>* CR LF <data> CR LF                                  any other line, and a number: one line
+//   VALUE <key> <flags> <bytes> [<cas>] CR LF <data> CR LF … END CR LF
+//   STAT <name> <value> CR LF … END CR LF
+//   VA <bytes> <flags>* CR LF <data> CR LF
+//   any other reply, including a number, is a single line
 //
-// A line ends with LF, with or without CR. memcachedReply() reads one reply, that is up to END after a VALUE or a STAT. It holds
-// no state but what its caller gives back to it: where it stopped and whether it stands behind a VALUE or a STAT. Per line it
-// writes a record of 8 words:
+// Lines end with LF or CR LF. memcachedReply() reads one reply, which extends to END if it starts
+// with VALUE or STAT. The parser is stateless: to resume, the caller passes back the position and
+// whether a VALUE or STAT line came before. Each line produces a record of 8 words:
 //
-//   0 word (its place in WORDS, or NUMBER)   1 offset of the text: the key of a VALUE, else what follows the word   2 its length
-//   3 offset of the data   4 its length   5 client flags   6, 7 cas, or the number (low, high word)
+//   0 keyword (position in WORDS, or NUMBER)
+//   1 text offset (the key of a VALUE, otherwise the rest of the line)   2 text length
+//   3 data offset   4 data length   5 client flags   6, 7 cas or number (low, high word)
 //
-// A cas that was not sent is 0, which memcached never gives out.
+// An absent cas is recorded as 0, a value that memcached never issues.
 
 import { decimal, findByte, findWord, MAX_LINE_BYTES, readDecimal } from "./text";
 
-/** Status of memcachedReply(): a whole reply was read. */
+/** Status of memcachedReply(): a complete reply was read. */
 export const MEMCACHED_REPLY_COMPLETE: i32 = 0;
-/** The reply goes on behind `end`; at least `memcachedReplyWanted` more bytes are needed. */
+/** The reply continues past `end`. At least `memcachedReplyWanted` more bytes are needed. */
 export const MEMCACHED_REPLY_INCOMPLETE: i32 = 1;
-/** No reply begins with this word, or not here. */
+/** The keyword is unknown, or not allowed at this point of the reply. */
 export const MEMCACHED_REPLY_BAD_WORD: i32 = 2;
-/** A VALUE, VA or number line that does not read as one. */
+/** A VALUE, VA or number line is malformed. */
 export const MEMCACHED_REPLY_BAD_LINE: i32 = 3;
 /** A data block is not followed by CR LF. */
 export const MEMCACHED_REPLY_NO_CRLF: i32 = 4;
-/** A data block above the limit. */
+/** A data block exceeds the size limit. */
 export const MEMCACHED_REPLY_TOO_LARGE: i32 = 5;
 /** A line is longer than MAX_LINE_BYTES. */
 export const MEMCACHED_REPLY_LONG_LINE: i32 = 6;
-/** No room for the next record. */
+/** The output buffer has no space for the next record. */
 export const MEMCACHED_REPLY_FULL: i32 = 7;
 
-/** Where memcachedReply() goes on, or the first byte behind the reply. */
+/** The position at which memcachedReply() resumes, or the first byte after a complete reply. */
 export let memcachedReplyPos: u32 = 0;
-/** VALUE or STAT when the reply goes on after one of them, else 0. */
+/** VALUE or STAT if the reply continues after such a line, otherwise 0. */
 export let memcachedReplyGroup: i32 = 0;
-/** With MEMCACHED_REPLY_INCOMPLETE: how many bytes behind `end` are needed at least. */
+/** After MEMCACHED_REPLY_INCOMPLETE, the minimum number of bytes needed past `end`. */
 export let memcachedReplyWanted: u32 = 0;
-/** First byte behind the last record. */
+/** Address of the first byte after the last record. */
 export let memcachedReplyOut: u32 = 0;
 
 const RECORD_BYTES: u32 = 32;
@@ -46,16 +49,19 @@ const VALUE: i32 = 1;
 const STAT: i32 = 2;
 const END: i32 = 3;
 const VA: i32 = 4;
-/** Replies that are their word alone are those from here on to LAST_BARE. */
+/** Replies from FIRST_BARE to LAST_BARE consist only of their keyword. */
 const FIRST_BARE: i32 = 5;
 const LAST_BARE: i32 = 13;
 const CLIENT_ERROR: i32 = 15;
 const SERVER_ERROR: i32 = 16;
 const WORD_COUNT: i32 = 24;
-/** A reply that is a number. */
+/** A numeric reply. */
 const NUMBER: i32 = 25;
 
-/** Filled up to 16 bytes; the first one is number 1. Their order is that of the names in src/codec/memcached.ts. */
+/**
+ * Reply keywords, zero-padded to 16 bytes and numbered from 1. The order must match the names in
+ * src/codec/memcached.ts.
+ */
 const WORDS: usize = memory.data<u8>([
   86, 65, 76, 85, 69, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, // VALUE
   83, 84, 65, 84, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, // STAT
@@ -84,9 +90,10 @@ const WORDS: usize = memory.data<u8>([
 ]);
 
 /**
- * Reads one reply from `pos` to `end` and returns a MEMCACHED_REPLY_ status. `group` is 0 at its beginning, else what
- * `memcachedReplyGroup` was. Records go to `out` (0: none are written), where nothing is written at or behind `outEnd`; their
- * offsets are relative to `base`. A data block above `maxBytes` is an error.
+ * Reads one reply between `pos` and `end` and returns a MEMCACHED_REPLY_ status. `group` is 0 at
+ * the start of a reply, otherwise the previous `memcachedReplyGroup`. Records are written to [out,
+ * outEnd), unless `out` is 0, with offsets relative to `base`. A data block larger than `maxBytes`
+ * is an error.
  */
 export function memcachedReply(pos: u32, end: u32, group: i32, maxBytes: u32, out: u32, outEnd: u32, base: u32): i32 {
   while (true) {
@@ -111,7 +118,7 @@ export function memcachedReply(pos: u32, end: u32, group: i32, maxBytes: u32, ou
 
     let word = findWord(memcachedReplyPos, wordEnd, WORDS, WORD_COUNT) + 1;
     if (word == 0) {
-      // incr and decr answer with the number, which may be filled up with spaces.
+      // incr and decr reply with a number, which may be padded with spaces.
       if (group != 0 || memcachedReplyPos == wordEnd || <u32>load<u8>(memcachedReplyPos) - 48 > 9) return MEMCACHED_REPLY_BAD_WORD;
       if (!readDecimal(memcachedReplyPos, wordEnd, 0xffffffffffffffff)) return MEMCACHED_REPLY_BAD_LINE;
       while (text < lineEnd && load<u8>(text) == 32) text++;
@@ -179,13 +186,15 @@ export function memcachedReply(pos: u32, end: u32, group: i32, maxBytes: u32, ou
   }
 }
 
-// ---- A whole chunk in one call ------------------------------------------------------------------------------------
+// ---- Parsing a whole chunk in one call ----
 
 /**
- * Writes the records of the whole replies among the `length` bytes at `input`, `most` replies at most. `out` (`capacity` words):
+ * Writes the records of at most `most` complete replies in the `length` bytes at `input`. `out`
+ * holds `capacity` words:
  *
- *   0 status (MEMCACHED_REPLY_COMPLETE: nothing left over or `most` reached; MEMCACHED_REPLY_INCOMPLETE; an error)
- *   1 bytes of the whole replies   2 replies   3 bytes wanted   4 words used   5… the records
+ *   0 status: MEMCACHED_REPLY_COMPLETE if all input was read or `most` was reached,
+ *     MEMCACHED_REPLY_INCOMPLETE, or an error
+ *   1 bytes in complete replies   2 replies   3 bytes still needed   4 words used   5… records
  */
 export function memcachedReplyIndex(input: u32, length: u32, maxBytes: u32, most: u32, out: u32, capacity: u32): i32 {
   const end = input + length;
@@ -209,20 +218,20 @@ export function memcachedReplyIndex(input: u32, length: u32, maxBytes: u32, most
   return status;
 }
 
-// ---- A VALUE line by itself ---------------------------------------------------------------------------------------
+// ---- Parsing a single VALUE line ----
 
 /** "VALUE " as a little-endian word. */
 const VALUE_: u64 = 0x2045554c4156;
 const SIX_BYTES: u64 = 0xffffffffffff;
 
-/** Whether a line that begins with these 8 bytes is a VALUE. */
+/** Returns true if a line that starts with these 8 bytes is a VALUE line. */
 export function isValueLine(word: u64): bool {
   return (word & SIX_BYTES) == VALUE_;
 }
 
 /**
- * Bytes of the data block, CR LF included, that a VALUE or VA line announces behind so many fields from `pos` on; 0: it does not read
- * as such a line.
+ * Returns the size of the data block, including CR LF, that a VALUE or VA line declares. The size
+ * field comes `fields` fields after `pos`. Returns 0 if the line is malformed.
  */
 export function blockOf(pos: u32, lineEnd: u32, fields: i32): u32 {
   for (; fields > 0; fields--) {

@@ -1,27 +1,30 @@
-// Requests of the memcached text protocol (memcached, doc/protocol.txt), the classic commands and the meta commands.
+// Parses requests of the memcached text protocol (doc/protocol.txt in memcached), both classic and
+// meta commands.
 //
 //   set <key> <flags> <exptime> <bytes> [noreply] CR LF <data> CR LF          mg <key> <flags>* CR LF
 //
-// A line ends with LF, with or without CR. memcachedRequest() reads one request and writes what it found as a record:
+// Lines end with LF or CR LF. memcachedRequest() reads one request and writes a record:
 //
-//   0 words of this record   1 command (its place in COMMANDS); a line in error: IN_ERROR | status   2 1: noreply
-//   3 client flags, or the level of verbosity   4, 5 exptime or delay (low, high word)   6, 7 cas or delta (low, high word)
-//   8 offset of the data block, or of a line in error   9 its length   10 words of the line   11… per word: offset, length
+//   0 record size in words   1 command (index in COMMANDS), or IN_ERROR | status for a bad line
+//   2 1 for noreply   3 client flags, or verbosity level
+//   4, 5 exptime or delay (low, high word)   6, 7 cas or delta (low, high word)
+//   8 offset of the data block, or of the bad line   9 its length
+//   10 number of arguments   11… offset and length of each argument
 //
-// The words are those behind the command name: keys first, then (meta commands, stats) whatever followed. Numbers that were
-// read, and noreply, are not among them.
+// The arguments are the words after the command name: the keys first, then any remaining words of a
+// meta command or stats. Parsed numbers and noreply are not included.
 
 import { decimal, findByte, findWord, MAX_LINE_BYTES, readDecimal, readSigned, signed } from "./text";
 
-/** Status of memcachedRequest(): a whole request was read. */
+/** Status of memcachedRequest(): a complete request was read. */
 export const MEMCACHED_COMPLETE: i32 = 0;
-/** The request goes on behind `end`; at least `memcachedWanted` more bytes are needed. */
+/** The request continues past `end`. At least `memcachedWanted` more bytes are needed. */
 export const MEMCACHED_INCOMPLETE: i32 = 1;
-/** "ERROR": no such command, or too few or too many words for it. */
+/** "ERROR": the command is unknown, or has the wrong number of arguments. */
 export const MEMCACHED_BAD_COMMAND: i32 = 2;
 /** "CLIENT_ERROR bad command line format" */
 export const MEMCACHED_BAD_LINE: i32 = 3;
-/** The same, for a key that is too long or has control characters. */
+/** Same reply as MEMCACHED_BAD_LINE, for a key that is too long or contains control characters. */
 export const MEMCACHED_BAD_KEY: i32 = 4;
 /** "CLIENT_ERROR bad command line format.  Usage: delete <key> [noreply]" */
 export const MEMCACHED_BAD_DELETE: i32 = 5;
@@ -31,44 +34,56 @@ export const MEMCACHED_BAD_DELTA: i32 = 6;
 export const MEMCACHED_BAD_EXPTIME: i32 = 7;
 /** "CLIENT_ERROR bad data chunk": the data block is not followed by CR LF. */
 export const MEMCACHED_BAD_CHUNK: i32 = 8;
-/** "SERVER_ERROR object too large for cache"; `memcachedDiscard` bytes behind the line are the data block. */
+/**
+ * "SERVER_ERROR object too large for cache". The `memcachedDiscard` bytes after the line are the
+ * data block.
+ */
 export const MEMCACHED_TOO_LARGE: i32 = 9;
-/** A line is longer than MAX_LINE_BYTES: the connection cannot go on. */
+/** A line is longer than MAX_LINE_BYTES. The connection must be closed. */
 export const MEMCACHED_LONG_LINE: i32 = 10;
-/** No room for the record. */
+/** The output buffer has no space for the record. */
 export const MEMCACHED_RECORD_FULL: i32 = 11;
 
-/** Longest key, in bytes. */
+/** Maximum key length, in bytes. */
 export const MAX_MEMCACHED_KEY_BYTES: u32 = 250;
 
-/** First byte behind the request; after an error that is confined to its line, where the next one begins. */
+/**
+ * The first byte after the request. After an error that affects only one line, the start of the
+ * next line.
+ */
 export let memcachedPos: u32 = 0;
-/** With MEMCACHED_INCOMPLETE: how many bytes behind `end` are needed at least. */
+/** After MEMCACHED_INCOMPLETE, the minimum number of bytes needed past `end`. */
 export let memcachedWanted: u32 = 0;
-/** With MEMCACHED_TOO_LARGE: how many bytes from `memcachedPos` on belong to the refused data block. */
+/**
+ * After MEMCACHED_TOO_LARGE, the number of bytes at `memcachedPos` that belong to the rejected data
+ * block.
+ */
 export let memcachedDiscard: u64 = 0;
-/** Of the line that was read last: the place of its command in COMMANDS, */
+/** The index in COMMANDS of the command in the last line read. */
 export let memcachedCommand: i32 = 0;
-/** whether it says noreply, */
+/** True if the last line read contains noreply. */
 export let memcachedNoreply: bool = false;
-/** the words behind the command that are no numbers (keys, flags of meta commands), */
+/** The number of non-numeric arguments (keys, meta flags) in the last line read. */
 export let memcachedWords: u32 = 0;
-/** the first of them, */
+/** The start and end of the first non-numeric argument. */
 export let memcachedKey: u32 = 0;
 export let memcachedKeyEnd: u32 = 0;
-/** the first byte behind its line feed, */
+/** The first byte after the line feed of the last line read. */
 export let memcachedLineEnd: u32 = 0;
-/** and the length of its data block, -1 where it has none. */
+/** The data block length of the last line read, or -1 if it has no data block. */
 export let memcachedDataBytes: i64 = 0;
 
-/** Bytes of a record before its words. */
+/** Size of the fixed part of a record, in bytes. */
 const RECORD_BYTES: u32 = 44;
-/** Set in the command word of a line in error. */
+/** Set in the command field of the record for a bad line. */
 const IN_ERROR: u32 = 0x80;
 
 const COMMAND_COUNT: i32 = 25;
 
-/** Names, filled up to 16 bytes. Their order is that of the kinds below and of the names in src/codec/memcached.ts. */
+/**
+ * Command names, zero-padded to 16 bytes. The order must match SHAPES and the names in
+ * src/codec/memcached.ts.
+ */
 const COMMANDS: usize = memory.data<u8>([
   103, 101, 116, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, // get
   103, 101, 116, 115, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, // gets
@@ -98,11 +113,11 @@ const COMMANDS: usize = memory.data<u8>([
 ]);
 
 /**
- * What the words of a command must be, eight bytes per command: one letter per word, read from left to right.
+ * The argument syntax of each command, in eight bytes: one letter per argument, from left to right.
  *
- *   k key   K one or more keys   f client flags   b length of the data   c cas   d delta   l level   0 the digit 0
- *   x exptime or delay   X the same where a mistake is a bad line   * anything, any number of words
- *   ? the next one may be left out   n noreply may stand here
+ *   k key   K one or more keys   f client flags   b data length   c cas   d delta   l level
+ *   0 the digit 0   x exptime or delay   X like x, but an invalid value is reported as a bad line
+ *   * any number of arbitrary words   ? the next argument is optional   n optional noreply
  */
 const SHAPES: usize = memory.data<u8>([
   75, 0, 0, 0, 0, 0, 0, 0, // get K
@@ -132,14 +147,15 @@ const SHAPES: usize = memory.data<u8>([
   42, 0, 0, 0, 0, 0, 0, 0, // mn *
 ]);
 
-/** Most bytes of a data block that a line may announce, as in memcached: more is a bad line. */
+/** The largest data block that a line may declare, as in memcached. A larger size is a bad line. */
 const MAX_ANNOUNCED_BYTES: u64 = 0x7ffffffd;
-/** Highest exptime, in seconds, of either sign: what a JavaScript number holds exactly. */
+/** Maximum absolute exptime, in seconds: the largest safe integer in JavaScript. */
 const MAX_EXPTIME: i64 = 0x1fffffffffffff;
 
 /**
- * Reads one request from `pos` to `end` and returns a MEMCACHED_ status. The record goes to `out` (0: none is written), where
- * nothing is written at or behind `outEnd`; its offsets are relative to `base`. A data block above `maxBytes` is refused.
+ * Reads one request between `pos` and `end` and returns a MEMCACHED_ status. The record is written
+ * to [out, outEnd), unless `out` is 0, with offsets relative to `base`. A data block larger than
+ * `maxBytes` is rejected.
  */
 export function memcachedRequest(pos: u32, end: u32, maxBytes: u32, out: u32, outEnd: u32, base: u32): i32 {
   memcachedNoreply = false;
@@ -275,7 +291,7 @@ function findSpace(pos: u32, end: u32): u32 {
   return pos;
 }
 
-/** Whether [pos, end) has no control character. */
+/** Returns true if [pos, end) contains no control characters. */
 function isPrintable(pos: u32, end: u32): bool {
   for (; pos < end; pos++) {
     const byte = <u32>load<u8>(pos);
@@ -288,14 +304,15 @@ function isNoreply(pos: u32, end: u32): bool {
   return end - pos == 7 && load<u32>(pos) == 0x65726f6e && load<u32>(pos, 3) == 0x796c7065;
 }
 
-// ---- A whole chunk in one call ------------------------------------------------------------------------------------
+// ---- Parsing a whole chunk in one call ----
 
 /**
- * Writes a record per whole request among the `length` bytes at `input`, one for each line in error too. `out` (`capacity` words):
+ * Writes a record for each complete request and each bad line in the `length` bytes at `input`.
+ * `out` holds `capacity` words:
  *
- *   0 status (MEMCACHED_COMPLETE, MEMCACHED_INCOMPLETE, MEMCACHED_LONG_LINE or MEMCACHED_RECORD_FULL)   1 bytes of the whole requests
- *   2 records   3 bytes wanted   4 words used   5 bytes to be passed over behind `length`: the rest of a refused data block
- *   6… the records
+ *   0 status: MEMCACHED_COMPLETE, MEMCACHED_INCOMPLETE, MEMCACHED_LONG_LINE or MEMCACHED_RECORD_FULL
+ *   1 bytes in complete requests   2 records   3 bytes still needed   4 words used
+ *   5 bytes to skip after the input (the rest of a rejected data block)   6… records
  */
 export function memcachedIndex(input: u32, length: u32, maxBytes: u32, most: u32, out: u32, capacity: u32): i32 {
   const end = input + length;

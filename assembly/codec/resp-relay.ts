@@ -1,15 +1,18 @@
-// RESP passed on as it came, for a node that has a server behind it: how many whole commands or replies a chunk holds, and where
-// they end. Nothing is taken apart but the name of a command, because some commands cannot go the common way.
+// Finds message boundaries in RESP, so that a node in proxy mode can forward the bytes unchanged.
+// Reports how many complete commands or replies a chunk contains, and where they end. Only the
+// command name is examined, because some commands need special handling.
 //
-// The names that stop a run are noted once with relayName(). A result is RESULT_WORDS words at relayResult():
+// The names that stop a run (a sequence of forwarded commands) are registered once with
+// relayName(). Results are words at relayResult():
 //
-//   commandRun()   0 status   1 bytes of the run   2 its commands that are answered   3 bytes wanted
-//                  4 RELAY_NAMED: the number of the name   5 RELAY_NAMED: bytes up to the end of that command
-//                  6, 7 REQUEST_INCOMPLETE: where the command in progress is to be read on, and how many arguments it lacks
-//   replyRun()     0 status   1 bytes of the whole replies   2 whole replies   3, 4 bytes read, those of a reply in progress included
+//   commandRun()   0 status   1 bytes in the run   2 commands that get a reply   3 bytes still needed
+//                  With RELAY_NAMED:   4 number of the name   5 offset of the end of that command
+//                  With REQUEST_INCOMPLETE:   6 offset at which to resume   7 missing arguments
+//   replyRun()     0 status   1 bytes in complete replies   2 complete replies
+//                  3, 4 bytes read, including a partial reply
 //
-// Name table: NAME_SLOTS slots of 24 bytes: 16 bytes of the name in lower case with zeros behind it (of a longer name the first and the last
-// 8 bytes), u32 length (0: free), u32 number.
+// The name table has NAME_SLOTS slots of 24 bytes: the lower-case name zero-padded to 16 bytes (the
+// first and last 8 bytes of a longer name), a u32 length (0 for a free slot), and a u32 number.
 
 import { REPLY_COMPLETE, REPLY_INCOMPLETE, REPLY_STATE_BYTES, replyPos, scanReply } from "./resp-reply";
 import {
@@ -23,17 +26,20 @@ import {
   requestWanted,
 } from "./resp-request";
 
-/** Status of commandRun(): the run ends in front of a whole command that goes another way. */
+/** Status of commandRun(): the run ends before a complete command that needs special handling. */
 export const RELAY_NAMED: i32 = 32;
 
-/** Number of a command that has no name of the table, where each command is stopped at. */
+/**
+ * The number reported for a command that is not in the name table, when the run stops at every
+ * command.
+ */
 export const NAME_NONE: u32 = 0;
-/** Number of a command that came inline. */
+/** The number reported for an inline command. */
 export const NAME_INLINE: u32 = 0xff;
 
-/** Longest name that the table takes, in bytes. */
+/** Maximum length of a name in the table, in bytes. */
 export const MAX_NAME_BYTES: u32 = 32;
-/** A power of two, some times the number of names. */
+/** Must be a power of two, and several times the number of names. */
 export const NAME_SLOTS: u32 = 256;
 
 const SLOT_BYTES: u32 = 24;
@@ -41,12 +47,15 @@ const NAMES: usize = memory.data(6144, 16);
 const RESULT: usize = memory.data(32, 16);
 const STATE: usize = memory.data(272, 16);
 
-/** Where the result of the last call is. */
+/** Returns the address of the result of the last call. */
 export function relayResult(): u32 {
   return <u32>RESULT;
 }
 
-/** Where the state of the reply in progress is: REPLY_STATE_BYTES bytes, all zero between two replies. */
+/**
+ * Returns the address of the state of the partial reply: REPLY_STATE_BYTES bytes, all zero between
+ * replies.
+ */
 export function relayState(): u32 {
   return <u32>STATE;
 }
@@ -58,7 +67,10 @@ export function relayStateBytes(): u32 {
 let low: u64 = 0;
 let high: u64 = 0;
 
-/** Reads a name of at most MAX_NAME_BYTES into `low` and `high`, in lower case. At least 16 bytes from `at` on are read. */
+/**
+ * Loads a name of at most MAX_NAME_BYTES into `low` and `high`, in lower case. 16 bytes at `at`
+ * must be readable.
+ */
 // @ts-ignore: decorator
 @inline
 function readName(at: u32, length: u32): void {
@@ -81,7 +93,10 @@ function firstSlot(length: u32): u32 {
   return <u32>(((low ^ (high << 7) ^ <u64>length) * 0x9e3779b97f4a7c15) >> 56) & (NAME_SLOTS - 1);
 }
 
-/** Notes a name of 1 to MAX_NAME_BYTES bytes under a number from 1 to 254; noting it again changes its number. */
+/**
+ * Registers a name of 1 to MAX_NAME_BYTES bytes under a number from 1 to 254. Registering the name
+ * again replaces its number.
+ */
 export function relayName(name: u32, length: u32, number: u32): void {
   readName(name, length);
   let slot = firstSlot(length);
@@ -99,7 +114,7 @@ export function relayName(name: u32, length: u32, number: u32): void {
   }
 }
 
-/** The number of a name, or NAME_NONE. */
+/** Returns the number registered for a name, or NAME_NONE. */
 // @ts-ignore: decorator
 @inline
 function numberOf(at: u32, length: u32): u32 {
@@ -115,9 +130,12 @@ function numberOf(at: u32, length: u32): u32 {
   }
 }
 
-/** The number of the command that begins at `at`, an array of one argument at least whose first is whole. */
+/**
+ * Returns the number for the command at `at`, which must be an array whose first argument is
+ * complete.
+ */
 function commandNumber(at: u32): u32 {
-  // "*" digits CR LF "$": the two lines are well formed, or parseRequest() had said so.
+  // Skip "*" digits CR LF "$". parseRequest() has already validated both lines.
   let pos = at + 2;
   while (load<u8>(pos) != 10) pos++;
   pos += 2;
@@ -131,15 +149,19 @@ function commandNumber(at: u32): u32 {
   return numberOf(pos + 2, length);
 }
 
-/** The number of the command whose first bytes, its whole name among them or more than MAX_NAME_BYTES of it, are at `input`. */
+/**
+ * Returns the number for the partial command at `input`. The input must include the whole command
+ * name, or more than MAX_NAME_BYTES of it.
+ */
 export function relayNumber(input: u32): u32 {
   return commandNumber(input);
 }
 
 /**
- * Reads whole commands of the `length` bytes at `input` up to the first one that has a name of the table, or came inline; with
- * `each` up to the first one at all. 16 bytes behind the input are read too. Returns the status: REQUEST_COMPLETE when all was
- * read, REQUEST_INCOMPLETE, RELAY_NAMED, or the error of a command, which begins behind the run.
+ * Reads complete commands from the `length` bytes at `input`, and stops at the first command that
+ * is inline or has a registered name. With `each`, stops at the first command of any kind. Reads up
+ * to 16 bytes past the input. Returns REQUEST_COMPLETE if all input was read, REQUEST_INCOMPLETE,
+ * RELAY_NAMED, or the error status of the command that follows the run.
  */
 export function commandRun(input: u32, length: u32, each: bool, unauthenticated: bool): i32 {
   const end = input + length;
@@ -162,7 +184,7 @@ export function commandRun(input: u32, length: u32, each: bool, unauthenticated:
       }
       commands++;
     } else if (inline) {
-      // An empty line: nothing answers it, and nothing needs to pass it on.
+      // An empty line gets no reply and does not need to be forwarded.
       store<u32>(result, NAME_INLINE, 16);
       store<u32>(result, requestPos - input, 20);
       status = RELAY_NAMED;
@@ -181,7 +203,10 @@ export function commandRun(input: u32, length: u32, each: bool, unauthenticated:
   return status;
 }
 
-/** Reads on in a command that lacks `left` arguments, the next of which begins at `input`. The words are those of commandRun(). */
+/**
+ * Resumes a command that is missing `left` arguments, the next of which starts at `input`. The
+ * result has the same layout as for commandRun().
+ */
 export function commandRest(input: u32, length: u32, left: u32): i32 {
   const result = <u32>RESULT;
   requestResume(input, left);
@@ -195,8 +220,9 @@ export function commandRest(input: u32, length: u32, left: u32): i32 {
 }
 
 /**
- * Reads at most `most` replies of the `length` bytes at `input`, the first being the one that the state belongs to. On
- * REPLY_INCOMPLETE bytes behind what was read (of a line that is cut) must be given again.
+ * Reads at most `most` replies from the `length` bytes at `input`, starting with the reply that the
+ * state describes. After REPLY_INCOMPLETE, the caller must pass the unread bytes (a partial line)
+ * again.
  */
 export function replyRun(input: u32, length: u32, most: u32): i32 {
   const state = <u32>STATE;

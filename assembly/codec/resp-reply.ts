@@ -1,79 +1,91 @@
-// RESP replies of both versions (redis-specifications, protocol/RESP2.md and RESP3.md).
+// Parses RESP2 and RESP3 replies (protocol/RESP2.md and RESP3.md in redis-specifications).
 //
-//   line    +text  -error  :integer  ,double  (big number  #t  #f  _            each with CR LF
-//   bulk    $length  !length  =length         CR LF bytes CR LF                 $-1: null
-//   chunks  $? CR LF  ;length CR LF bytes CR LF …  ;0 CR LF
-//   many    *count  ~count  %pairs  >count  |pairs  CR LF values                *-1: null; ? as the count of * ~ %: until . CR LF
+//   line       +text  -error  :integer  ,double  (big number  #t  #f  _      each followed by CR LF
+//   bulk       $length  !length  =length       CR LF bytes CR LF             $-1 is null
+//   chunks     $? CR LF  ;length CR LF bytes CR LF …  ;0 CR LF
+//   aggregate  *count  ~count  %pairs  >count  |pairs  CR LF values          *-1 is null
+//              with ? as the count of * ~ %, the values continue until . CR LF
 //
-// scanReply() finds the end of one reply. What it must know to go on later stands in a state of REPLY_STATE_BYTES bytes, all
-// zero before a reply and again behind it: a reply may be cut anywhere, and no byte but those of a cut line is read twice.
+// scanReply() finds the end of one reply. It saves its progress in a state of REPLY_STATE_BYTES
+// bytes, which is all zero before and after each reply. A reply may be split at any byte, and only
+// the bytes of a partial line are read twice.
 //
-//   0 bytes still to come of a bulk, its CR LF counted   4 open aggregates   8 flags   12 unused
-//   16… per open aggregate: elements left (of a streamed one: 1 after an odd number of them), its first byte | STREAMED
+//   0 remaining bytes of a bulk string, including CR LF   4 open aggregates   8 flags   12 unused
+//   16… for each open aggregate: remaining elements (if streamed, 1 after an odd number of
+//       elements), and its type byte | STREAMED
 //
-// With an `out` it also writes a token of three u32 per value, in the order of the bytes (offsets are relative to `base`):
+// If `out` is given, scanReply() also writes a token of three u32 for each value, in input order.
+// Offsets are relative to `base`.
 //
-//   + - , ( $ ! = ;   offset, length       :   low, high word       #   1 or 0       _   1 for a null array, else 0
-//   * ~ % > |         count as sent        $ * ~ % with STREAMED set: open until a ; of length 0, or a .
+//   + - , ( $ ! = ;   offset, length
+//   :                 low word, high word
+//   #                 1 or 0
+//   _                 1 for a null array, otherwise 0
+//   * ~ % > |         the count as sent
+//   $ * ~ %           with STREAMED set: open until a ; of length 0, or a .
 
 import { decimal, findLineBreak, MAX_LINE_BYTES, readDecimal, readSigned, signed } from "./text";
 
-/** Status of scanReply(): a whole reply was read. */
+/** Status of scanReply(): a complete reply was read. */
 export const REPLY_COMPLETE: i32 = 0;
-/** The reply goes on behind `end`; at least `replyWanted` more bytes are needed. */
+/** The reply continues past `end`. At least `replyWanted` more bytes are needed. */
 export const REPLY_INCOMPLETE: i32 = 1;
-/** No type begins with this byte. */
+/** The type byte is unknown. */
 export const REPLY_BAD_TYPE: i32 = 2;
-/** A line has a CR or an LF without the other. */
+/** A line contains a CR or LF that is not part of a CR LF pair. */
 export const REPLY_BAD_LINE: i32 = 3;
 /** A line is longer than MAX_LINE_BYTES. */
 export const REPLY_LONG_LINE: i32 = 4;
-/** An integer that is none, or needs more than 64 bits. */
+/** An integer is malformed or does not fit in 64 bits. */
 export const REPLY_BAD_INTEGER: i32 = 5;
 export const REPLY_BAD_DOUBLE: i32 = 6;
 export const REPLY_BAD_BIG_NUMBER: i32 = 7;
 export const REPLY_BAD_BOOLEAN: i32 = 8;
 export const REPLY_BAD_NULL: i32 = 9;
-/** The length of a bulk is no number. */
+/** The length of a bulk string is not a number. */
 export const REPLY_BAD_LENGTH: i32 = 10;
-/** A bulk is longer than MAX_REPLY_BULK_BYTES. */
+/** A bulk string is longer than MAX_REPLY_BULK_BYTES. */
 export const REPLY_LONG_BULK: i32 = 11;
-/** The count of an aggregate is no number. */
+/** The count of an aggregate is not a number. */
 export const REPLY_BAD_COUNT: i32 = 12;
 /** An aggregate has more than MAX_REPLY_ELEMENTS elements. */
 export const REPLY_LONG_COUNT: i32 = 13;
 /** More than MAX_REPLY_DEPTH aggregates are open. */
 export const REPLY_TOO_DEEP: i32 = 14;
-/** A bulk is not followed by CR LF. */
+/** A bulk string is not followed by CR LF. */
 export const REPLY_NO_CRLF: i32 = 15;
-/** A verbatim string without its three letters and colon. */
+/** A verbatim string does not start with a three-letter format and a colon. */
 export const REPLY_BAD_VERBATIM: i32 = 16;
-/** A chunk outside of a streamed string, or anything else inside of one. */
+/** A chunk appears outside a streamed string, or another type appears inside a streamed string. */
 export const REPLY_BAD_CHUNK: i32 = 17;
-/** An end without its beginning, behind a map's key, or behind an attribute. */
+/**
+ * An end marker has no matching streamed aggregate, or directly follows a map key or an attribute.
+ */
 export const REPLY_BAD_END: i32 = 18;
-/** A push inside of another value. */
+/** A push message is nested in another value. */
 export const REPLY_NESTED_PUSH: i32 = 19;
-/** No room for the next token. */
+/** The output buffer has no space for the next token. */
 export const REPLY_TOKENS_FULL: i32 = 20;
 
-/** Longest bulk string, error or chunk, in bytes. */
+/** Maximum length of a bulk string, bulk error or chunk, in bytes. */
 export const MAX_REPLY_BULK_BYTES: u32 = 512 * 1024 * 1024;
-/** Highest count of an aggregate. */
+/** Maximum element count of an aggregate. */
 export const MAX_REPLY_ELEMENTS: u32 = 16 * 1024 * 1024;
-/** Most aggregates inside one another. */
+/** Maximum nesting depth of aggregates. */
 export const MAX_REPLY_DEPTH: u32 = 32;
 
 /** Size of the state of scanReply(). */
 export const REPLY_STATE_BYTES: u32 = 16 + 8 * MAX_REPLY_DEPTH;
-/** Set in the first word of a token of unknown length. */
+/** Set in the first word of a token whose length is unknown. */
 export const STREAMED: u32 = 0x100;
 
-/** Where scanReply() goes on, or on REPLY_COMPLETE the first byte behind the reply. */
+/**
+ * The position at which scanReply() resumes. After REPLY_COMPLETE, the first byte after the reply.
+ */
 export let replyPos: u32 = 0;
-/** With REPLY_INCOMPLETE: how many bytes behind `end` are needed at least. */
+/** After REPLY_INCOMPLETE, the minimum number of bytes needed past `end`. */
 export let replyWanted: u32 = 0;
-/** First byte behind the last token. */
+/** Address of the first byte after the last token. */
 export let replyOut: u32 = 0;
 
 const DEPTH: usize = 4;
@@ -82,16 +94,19 @@ const STACK: u32 = 16;
 
 /** Flag: a streamed string is open. */
 const IN_CHUNKS: u32 = 1;
-/** Flag: an attribute is read, and what it describes has not begun. */
+/** Flag: an attribute has been read, and the value that it describes has not started. */
 const AFTER_ATTRIBUTE: u32 = 2;
 
-/** The first bytes of a value as bits: ! # $ % ( * + , - . : ; = > in the first word, _ | ~ in the second. */
+/**
+ * Bitmap of valid type bytes: ! # $ % ( * + , - . : ; = > in the first word, _ | ~ in the second.
+ */
 const TYPES_BELOW_64: u64 = 0x6c007d3a00000000;
 const TYPES_ABOVE_63: u64 = 0x5000000080000000;
 
 /**
- * Reads on in the reply that `state` belongs to, from `pos` to `end`, and returns a REPLY_ status. Nothing at `out` (0: writes
- * no tokens) is written at or behind `outEnd`. After an error the state means nothing.
+ * Continues parsing the reply described by `state`, from `pos` to `end`, and returns a REPLY_
+ * status. Tokens are written to [out, outEnd), unless `out` is 0. The state is invalid after an
+ * error.
  */
 export function scanReply(pos: u32, end: u32, state: u32, out: u32, outEnd: u32, base: u32): i32 {
   let need = load<u32>(state);
@@ -99,7 +114,7 @@ export function scanReply(pos: u32, end: u32, state: u32, out: u32, outEnd: u32,
   let flags = load<u32>(state, FLAGS);
   while (true) {
     if (need == 0) {
-      // ---- The line that a value begins with --------------------------------------------------------------------
+      // Parse the first line of a value.
       if (pos >= end) return pause(state, pos, 0, depth, flags, 1);
       const type = <u32>load<u8>(pos);
       if (type > 127 || (((type < 64 ? TYPES_BELOW_64 : TYPES_ABOVE_63) >> (type & 63)) & 1) == 0) return REPLY_BAD_TYPE;
@@ -159,7 +174,8 @@ export function scanReply(pos: u32, end: u32, state: u32, out: u32, outEnd: u32,
             }
             if (type == 61) {
               if (b < 4) return REPLY_BAD_VERBATIM;
-              // The letters and their colon are read together with the line: no state for them.
+              // The format and its colon are read together with the line, so they need no saved
+              // state.
               if (end - next < 4) return pause(state, pos, 0, depth, flags, next + b + 2 - end);
               if (load<u8>(next + 3) != 58 /* : */) return REPLY_BAD_VERBATIM;
             }
@@ -235,11 +251,11 @@ export function scanReply(pos: u32, end: u32, state: u32, out: u32, outEnd: u32,
       }
       if (!ends) continue;
     }
-    // ---- The bytes of a bulk ------------------------------------------------------------------------------------
+    // Skip the body of a bulk string.
     if (need != 0) {
       const have = end - pos;
       if (have < need) {
-        // The CR may have come without its LF.
+        // The CR may have arrived without its LF.
         if (have == need - 1 && have != 0 && load<u8>(end - 1) != 13) return REPLY_NO_CRLF;
         return pause(state, end, need - have, depth, flags, need - have);
       }
@@ -248,7 +264,7 @@ export function scanReply(pos: u32, end: u32, state: u32, out: u32, outEnd: u32,
       need = 0;
       if ((flags & IN_CHUNKS) != 0) continue;
     }
-    // ---- A value ends, and with it what it was the last element of -------------------------------------------------
+    // A value is complete. Close every aggregate that this value completes.
     while (depth != 0) {
       const entry = state + STACK + ((depth - 1) << 3);
       const open = load<u32>(entry, 4);
@@ -274,7 +290,7 @@ export function scanReply(pos: u32, end: u32, state: u32, out: u32, outEnd: u32,
   return REPLY_COMPLETE;
 }
 
-/** Keeps what scanReply() needs to go on. */
+/** Saves the state that scanReply() needs in order to resume. */
 function pause(state: u32, pos: u32, need: u32, depth: u32, flags: u32, wanted: u32): i32 {
   store<u32>(state, need);
   store<u32>(state, depth, DEPTH);
@@ -288,7 +304,10 @@ const SIZE_BAD: i64 = -3;
 const SIZE_OPEN: i64 = -2;
 const SIZE_NULL: i64 = -1;
 
-/** Reads a length or count: decimal without leading zeros; or one of SIZE_NULL for -1, SIZE_OPEN for ?, SIZE_BAD. */
+/**
+ * Parses a length or count, which is a decimal without leading zeros. Returns SIZE_NULL for -1,
+ * SIZE_OPEN for ?, and SIZE_BAD for anything else.
+ */
 function readSize(first: u32, last: u32): i64 {
   const length = last - first;
   if (length == 1) {
@@ -307,19 +326,22 @@ function skipSign(pos: u32, end: u32): u32 {
   return byte == 43 || byte == 45 ? pos + 1 : pos;
 }
 
-/** Address behind the digits at `pos`, or `none` where there is not one. */
+/** Returns the address after the digits at `pos`, or `none` + 1 if there are no digits. */
 function skipDigits(pos: u32, end: u32, none: u32): u32 {
   const first = pos;
   while (pos < end && <u32>load<u8>(pos) - 48 < 10) pos++;
   return pos == first ? none + 1 : pos;
 }
 
-/** Whether the letters at `pos` are the three of `word`, in either case. */
+/** Returns true if the three letters at `pos` match `word`, ignoring case. */
 function isWord(pos: u32, end: u32, word: u32): bool {
   return end - pos >= 3 && ((<u32>load<u16>(pos) | ((<u32>load<u8>(pos, 2)) << 16)) | 0x202020) == word;
 }
 
-/** [sign] digits [. digits] [e [sign] digits], inf, or nan as C libraries write it: any case, a sign, (characters) behind it. */
+/**
+ * Returns true for [sign] digits [. digits] [e [sign] digits], and for inf and nan as C libraries
+ * print them: in any case, with an optional sign, and with optional (characters) after nan.
+ */
 function isDouble(pos: u32, end: u32): bool {
   pos = skipSign(pos, end);
   if (isWord(pos, end, 0x666e69 /* inf */)) return end - pos == 3;
@@ -332,15 +354,17 @@ function isDouble(pos: u32, end: u32): bool {
   return pos == end;
 }
 
-// ---- A whole chunk in one call ------------------------------------------------------------------------------------
+// ---- Parsing a whole chunk in one call ----
 
 const INDEX_STATE: usize = memory.data(272, 16);
 
 /**
- * Writes the tokens of the whole replies among the `length` bytes at `input`, `most` replies at most. `out` (`capacity` words):
+ * Writes the tokens of at most `most` complete replies in the `length` bytes at `input`. `out`
+ * holds `capacity` words:
  *
- *   0 status (REPLY_COMPLETE: nothing left over or `most` reached; REPLY_INCOMPLETE; an error)   1 bytes of the whole replies
- *   2 replies   3 bytes wanted   4 words used   5… the tokens
+ *   0 status: REPLY_COMPLETE if all input was read or `most` was reached, REPLY_INCOMPLETE,
+ *     or an error
+ *   1 bytes in complete replies   2 replies   3 bytes still needed   4 words used   5… tokens
  */
 export function replyIndex(input: u32, length: u32, out: u32, capacity: u32, most: u32): i32 {
   const state = <u32>INDEX_STATE;

@@ -1,21 +1,23 @@
-// RESP requests: an array of bulk strings, or an inline command (RESP specification, "Sending commands to a Redis server").
+// Parses RESP requests. A request is an array of bulk strings or an inline command (see "Sending
+// commands to a Redis server" in the RESP specification).
 //
 //   *2 CR LF $3 CR LF GET CR LF $3 CR LF key CR LF          GET key CR LF
 //
-// parseRequest() reads one command. It holds no state between calls but what its caller gives back to it, so a command may be
-// cut at any byte: a caller that has only a part of a long command keeps `requestPos` (as a distance) and `requestLeft`, and
-// goes on from there when more has come, instead of reading it all again.
+// parseRequest() reads one command, which may be split at any byte. The parser retains no state
+// between calls. A caller that has only part of a long command saves `requestPos` (as an offset)
+// and `requestLeft`, and resumes there when more input arrives instead of parsing from the start.
 //
-// An index entry is 8 bytes: u32 address of the argument, u32 its length. Arguments are not copied. Only the arguments of an
-// inline command are rewritten, in place and never growing, and only once it is certain that the command is returned: whatever
-// else the answer is, the bytes are as they were, so that the command can be read again.
+// An index entry is 8 bytes: the u32 address and the u32 length of an argument. Arguments are not
+// copied. The arguments of an inline command are unescaped in place, which never makes them longer.
+// This happens only once the command is certain to be returned. With any other status the input is
+// unchanged, so the command can be parsed again.
 
 import { splitLine } from "./inline-arguments";
 import { findByte } from "./text";
 
-/** Status of parseRequest(): a whole command was read. */
+/** Status of parseRequest(): a complete command was read. */
 export const REQUEST_COMPLETE: i32 = 0;
-/** The command goes on behind `end`; at least `requestWanted` more bytes are needed. */
+/** The command continues past `end`. At least `requestWanted` more bytes are needed. */
 export const REQUEST_INCOMPLETE: i32 = 1;
 /** "Protocol error: invalid multibulk length" */
 export const REQUEST_BAD_COUNT: i32 = 2;
@@ -40,40 +42,48 @@ export const REQUEST_UNAUTHENTICATED_LENGTH: i32 = 11;
 /** The index is full; `requestArgc` entries are needed. */
 export const REQUEST_INDEX_FULL: i32 = 12;
 
-/** Most arguments of one command. */
+/** Maximum number of arguments in a command. */
 export const MAX_ARGUMENTS: u32 = 1024 * 1024;
-/** Longest inline command, and longest header line, in bytes, the line end not counted. */
+/** Maximum length of an inline command or a header line, in bytes, excluding the line ending. */
 export const MAX_INLINE_BYTES: u32 = 64 * 1024;
-/** Most arguments before AUTH where a password is set. */
+/** Maximum number of arguments before AUTH, if a password is set. */
 export const MAX_UNAUTHENTICATED_ARGUMENTS: u32 = 10;
-/** Longest argument, in bytes, before AUTH where a password is set. */
+/** Maximum argument length before AUTH, in bytes, if a password is set. */
 export const MAX_UNAUTHENTICATED_BYTES: u32 = 16384;
 
-/** Where the next byte to read lies (in and out). */
+/** Address of the next byte to read (input and output). */
 export let requestPos: u32 = 0;
-/** Arguments still to come of the command in progress; 0 at the beginning of a command (in and out). */
+/**
+ * Remaining arguments of the partial command, or 0 at the start of a command (input and output).
+ */
 export let requestLeft: u32 = 0;
-/** Arguments read in this call. */
+/** Number of arguments read by the last call. */
 export let requestArgc: u32 = 0;
-/** With REQUEST_INCOMPLETE: how many bytes behind `end` are needed at least. */
+/** After REQUEST_INCOMPLETE, the minimum number of bytes needed past `end`. */
 export let requestWanted: u32 = 0;
-/** With REQUEST_NO_DOLLAR: the byte found. */
+/** After REQUEST_NO_DOLLAR, the unexpected byte. */
 export let requestByte: u32 = 0;
 
-/** The limit of maxBulkBytes that Redis has too. */
+/** The default for maxBulkBytes, which is the same as in Redis. */
 const DEFAULT_MAX_BULK_BYTES: u32 = 512 * 1024 * 1024;
-/** Longest argument, in bytes; larger ones are REQUEST_BAD_LENGTH. */
+/** Maximum argument length, in bytes. A longer argument yields REQUEST_BAD_LENGTH. */
 let maxBulkBytes: u32 = DEFAULT_MAX_BULK_BYTES;
 
-/** Highest limit of an argument's length: an address that many bytes further on, and two more, still fits into 32 bits. */
+/**
+ * Upper bound for maxBulkBytes. It ensures that an address plus the length plus two still fits in
+ * 32 bits.
+ */
 const HIGHEST_BULK_LIMIT: u32 = 0x7fffffff;
 
-/** Sets the longest argument, in bytes; at most 2 GiB - 1. */
+/** Sets the maximum argument length, in bytes, capped at 2 GiB - 1. */
 export function setMaxBulkBytes(bytes: u32): void {
   maxBulkBytes = bytes < HIGHEST_BULK_LIMIT ? bytes : HIGHEST_BULK_LIMIT;
 }
 
-/** Sets where parseRequest() goes on: at `pos`, with `left` arguments missing (0: a new command). */
+/**
+ * Makes parseRequest() resume at `pos` with `left` arguments remaining. A `left` of 0 starts a new
+ * command.
+ */
 // @ts-ignore: decorator
 @inline
 export function requestResume(pos: u32, left: u32): void {
@@ -95,9 +105,10 @@ const STAR: u32 = 42;
 const DOLLAR: u32 = 36;
 
 /**
- * Reads one command from `requestPos` (see requestResume) up to `end`, and writes its arguments to `index`
- * (`capacity` entries; 0 as `index`: reads on without writing). Returns a REQUEST_ status; on REQUEST_COMPLETE
- * `requestPos` is behind the command and `requestArgc` counts its arguments (0: nothing to execute).
+ * Reads one command from `requestPos` (see requestResume) up to `end`, and returns a REQUEST_
+ * status. The arguments are written to `index`, which holds `capacity` entries, unless `index` is
+ * 0. After REQUEST_COMPLETE, `requestPos` points past the command and `requestArgc` is its number
+ * of arguments. A count of 0 means that there is nothing to execute.
  */
 export function parseRequest(end: u32, index: u32, capacity: u32, unauthenticated: bool): i32 {
   let pos = requestPos;
@@ -130,7 +141,7 @@ export function parseRequest(end: u32, index: u32, capacity: u32, unauthenticate
   while (left > 0) {
     let length: u32 = NO_DIGIT;
     let start: u32 = 0;
-    // One digit, and two: the length of nearly every argument.
+    // Fast path: nearly every argument has a length of one or two digits.
     if (pos + 8 <= end) {
       const head = load<u64>(pos);
       length = shortHeader(<u32>head, DOLLAR);
@@ -146,7 +157,8 @@ export function parseRequest(end: u32, index: u32, capacity: u32, unauthenticate
         requestByte = load<u8>(pos);
         return REQUEST_NO_DOLLAR;
       }
-      // Before AUTH what is too long for that is told before what is too long for the limit.
+      // Before AUTH, the error for the unauthenticated limit takes precedence over the error for
+      // the configured limit.
       const longest = unauthenticated ? max(maxBulkBytes, DEFAULT_MAX_BULK_BYTES) : maxBulkBytes;
       const status = readLength(pos + 1, end, <i64>longest);
       if (status != 0) {
@@ -189,9 +201,9 @@ function incomplete(pos: u32, left: u32, wanted: u32): i32 {
   return REQUEST_INCOMPLETE;
 }
 
-// ---- A decimal length and its CR LF -------------------------------------------------------------------------------
+// ---- Length headers ----
 
-/** What shortHeader() and twoDigits() return for other headers. */
+/** Returned by shortHeader() and twoDigits() for headers that they do not handle. */
 const NO_DIGIT: u32 = 0xffffffff;
 
 const LENGTH_INCOMPLETE: i32 = 1;
@@ -201,14 +213,20 @@ const LENGTH_BAD: i32 = 3;
 let lengthValue: i64 = 0;
 let lengthEnd: u32 = 0;
 
-/** The digit of a header of one (`*3` CR LF), whose first four bytes are `head`; more than 9 for any other header. */
+/**
+ * Returns the value of a one-digit header (`*3` CR LF) whose four bytes are `head`. Returns more
+ * than 9 for any other header.
+ */
 // @ts-ignore: decorator
 @inline
 function shortHeader(head: u32, first: u32): u32 {
   return (head & 0xffff00ff) == (0x0a0d0000 | first) ? ((head >> 8) & 0xff) - 48 : NO_DIGIT;
 }
 
-/** The number of an argument's header of two digits (`$16` CR LF), the first not 0; NO_DIGIT for any other header. */
+/**
+ * Returns the value of a two-digit argument header (`$16` CR LF) without a leading zero, or
+ * NO_DIGIT for any other header.
+ */
 // @ts-ignore: decorator
 @inline
 function twoDigits(head: u64): u32 {
@@ -218,7 +236,10 @@ function twoDigits(head: u64): u32 {
   return isShort && tens <= 8 && ones <= 9 ? tens * 10 + 10 + ones : NO_DIGIT;
 }
 
-/** Reads a decimal of at most `max` (or any negative one) and CR LF from `pos` on into lengthValue and lengthEnd. */
+/**
+ * Reads a decimal and CR LF at `pos`, and sets lengthValue and lengthEnd. Accepts values up to
+ * `max`, including any negative value.
+ */
 function readLength(pos: u32, end: u32, max: i64): i32 {
   const start = pos;
   if (pos >= end) return LENGTH_INCOMPLETE;
@@ -229,7 +250,7 @@ function readLength(pos: u32, end: u32, max: i64): i32 {
   while (pos < end) {
     const digit = <u32>load<u8>(pos) - 48;
     if (digit > 9) break;
-    // No leading zeros, and nothing that 64 bits with a sign do not hold, as Redis's own reader has it.
+    // Like Redis, reject leading zeros and values that do not fit in a signed 64-bit integer.
     if (pos > digits && value == 0) return findEnd(pos, end, start);
     if (value >= 922337203685477580 && (value > 922337203685477580 || digit > 7 + <u32>negative)) return findEnd(pos, end, start);
     value = value * 10 + <u64>digit;
@@ -241,13 +262,16 @@ function readLength(pos: u32, end: u32, max: i64): i32 {
   if (load<u8>(pos + 1) != LF) return LENGTH_BAD;
   if (negative && value == 0) return LENGTH_BAD;
   if (!negative && value > <u64>max) return LENGTH_BAD;
-  // Of a negative number only the sign matters.
+  // Only the sign of a negative number matters.
   lengthValue = negative ? -1 : <i64>value;
   lengthEnd = pos + 2;
   return 0;
 }
 
-/** A header that is no number: it is bad as soon as its line ends, and too long if it does not within the limit. */
+/**
+ * Handles a header that is not a number. The header is invalid as soon as its line ends, and too
+ * long if the line does not end within the limit.
+ */
 function findEnd(pos: u32, end: u32, start: u32): i32 {
   while (pos < end) {
     if (load<u8>(pos) == CR) return LENGTH_BAD;
@@ -257,16 +281,19 @@ function findEnd(pos: u32, end: u32, start: u32): i32 {
   return LENGTH_INCOMPLETE;
 }
 
-// ---- Inline commands ----------------------------------------------------------------------------------------------
+// ---- Inline commands ----
 
-/** Reads one line: counts its arguments first, and rewrites and indexes them only when all is well. */
+/**
+ * Parses one line. Counts the arguments first, and unescapes and indexes them only if there is no
+ * error.
+ */
 function parseInline(start: u32, end: u32, index: u32, capacity: u32): i32 {
   const limit = end - start > MAX_INLINE_BYTES ? start + MAX_INLINE_BYTES + 1 : end;
   const lineFeed = findByte(start, limit, LF);
   if (lineFeed == limit) {
     return limit - start > MAX_INLINE_BYTES ? REQUEST_LONG_INLINE : incomplete(start, 0, 1);
   }
-  // As in Redis, a NUL ends the command, and what follows it on the line is passed over.
+  // As in Redis, a NUL byte ends the command, and the rest of the line is ignored.
   let stop = findByte(start, lineFeed, 0);
   if (stop == lineFeed && stop > start && load<u8>(stop - 1) == CR) stop--;
   const argc = splitLine(start, stop, 0);
@@ -281,19 +308,21 @@ function parseInline(start: u32, end: u32, index: u32, capacity: u32): i32 {
   return REQUEST_COMPLETE;
 }
 
-// ---- A whole chunk in one call ------------------------------------------------------------------------------------
+// ---- Parsing a whole chunk in one call ----
 
-/** Set in the argc word of a command that came inline: its arguments stand rewritten in the input. */
+/** Set in the argc word of an inline command, whose arguments have been rewritten in the input. */
 const INLINE: u32 = 0x80000000;
 
 /**
- * Indexes every whole command of `length` bytes at `input`. Writes to `out` (`capacity` u32 words):
+ * Indexes every complete command in the `length` bytes at `input`. `out` holds `capacity` words:
  *
- *   0 status (REQUEST_COMPLETE: nothing left over; REQUEST_INCOMPLETE; or an error)   1 bytes consumed by whole commands
- *   2 commands   3 bytes wanted   4 offending byte, or with REQUEST_INDEX_FULL the arguments of the next command
- *   5 words used   6… per command: argc (its top bit set for an inline command), then argc × (offset, length)
+ *   0 status: REQUEST_COMPLETE if all input was read, REQUEST_INCOMPLETE, or an error
+ *   1 bytes in complete commands   2 commands   3 bytes still needed
+ *   4 the unexpected byte, or with REQUEST_INDEX_FULL the argument count of the next command
+ *   5 words used   6… for each command: argc (top bit set if inline), then argc × (offset, length)
  *
- * Offsets are relative to `input`. Stops with REQUEST_INDEX_FULL when the next command does not fit into `out`.
+ * Offsets are relative to `input`. Stops with REQUEST_INDEX_FULL if the next command does not fit
+ * in `out`.
  */
 export function respIndex(input: u32, length: u32, out: u32, capacity: u32, unauthenticated: bool): i32 {
   const end = input + length;

@@ -1,11 +1,12 @@
-// The memory that a module of pure functions lends to the host.
+// The scratch memory through which the host exchanges data with a module of pure functions.
 
-/** First byte that the host may use. */
+/** The first address that the host may use. */
 const SCRATCH: u32 = (<u32>__heap_base + 15) & ~15;
 
 /**
- * Makes sure that `bytes` bytes can be written from the returned address on, and returns it (16-byte aligned).
- * Returns 0 when the memory cannot grow that far. The address never changes; views of the memory may have to be made anew.
+ * Ensures that the scratch region holds `bytes` bytes, and returns its 16-byte aligned address.
+ * Returns 0 if the memory cannot grow that far. The address never changes, but the host may have to
+ * recreate its views of the memory.
  */
 export function reserve(bytes: u32): u32 {
   const end = <u64>SCRATCH + <u64>bytes;

@@ -1,9 +1,10 @@
-// What the text protocols share: line ends, words and decimal numbers, each read from a field whose end is known.
+// Helpers shared by the text protocol parsers. They find line endings and keywords and parse
+// decimal numbers, always in a field whose end is known.
 
-/** Longest line of a text protocol, in bytes, its line end not counted. */
+/** Maximum line length in a text protocol, in bytes, excluding the line ending. */
 export const MAX_LINE_BYTES: u32 = 64 * 1024;
 
-/** Address of the first CR or LF in [pos, end), or `end`. */
+/** Returns the address of the first CR or LF in [pos, end), or `end` if there is none. */
 export function findLineBreak(pos: u32, end: u32): u32 {
   const cr = i8x16.splat(13);
   const lf = i8x16.splat(10);
@@ -21,7 +22,7 @@ export function findLineBreak(pos: u32, end: u32): u32 {
   return pos;
 }
 
-/** Address of the first `byte` in [pos, end), or `end`. */
+/** Returns the address of the first `byte` in [pos, end), or `end` if there is none. */
 export function findByte(pos: u32, end: u32, byte: u32): u32 {
   const wanted = i8x16.splat(<i8>byte);
   while (pos + 16 <= end) {
@@ -33,17 +34,20 @@ export function findByte(pos: u32, end: u32, byte: u32): u32 {
   return pos;
 }
 
-/** The number that readDecimal() read. */
+/** The result of readDecimal(). */
 export let decimal: u64 = 0;
 
-/** Reads [pos, end) as decimal digits, leading zeros allowed. False: no number, or above `max`. */
+/**
+ * Parses [pos, end) as decimal digits, allowing leading zeros. Returns false if the field is not a
+ * number or exceeds `max`.
+ */
 export function readDecimal(pos: u32, end: u32, max: u64): bool {
   if (pos >= end) return false;
   let value: u64 = 0;
   do {
     const digit = <u64>(<u32>load<u8>(pos) - 48);
     if (digit > 9) return false;
-    // 1844674407370955161 is the highest number that can take one more digit.
+    // 1844674407370955161 is the largest number that can take another digit without overflow.
     if (value >= 1844674407370955161 && (value > 1844674407370955161 || digit > 5)) return false;
     value = value * 10 + digit;
   } while (++pos < end);
@@ -51,10 +55,13 @@ export function readDecimal(pos: u32, end: u32, max: u64): bool {
   return value <= max;
 }
 
-/** The number that readSigned() read. */
+/** The result of readSigned(). */
 export let signed: i64 = 0;
 
-/** Reads [pos, end) as an optional sign and decimal digits that fit 64 bits. False: no such number. `plus`: whether + is a sign. */
+/**
+ * Parses [pos, end) as a signed 64-bit decimal, and returns false if it is not one. A leading + is
+ * accepted only if `plus` is true.
+ */
 export function readSigned(pos: u32, end: u32, plus: bool): bool {
   if (pos >= end) return false;
   const first = <u32>load<u8>(pos);
@@ -66,11 +73,12 @@ export function readSigned(pos: u32, end: u32, plus: bool): bool {
 }
 
 /**
- * Place of the word [pos, end) in a table of `count` words of at most 16 bytes, each filled up with zeros to 16, or -1.
+ * Returns the index of the word [pos, end) in a table of `count` words, each zero-padded to 16
+ * bytes, or -1 if it is not found.
  */
 export function findWord(pos: u32, end: u32, table: usize, count: i32): i32 {
   const length = end - pos;
-  // A NUL at the end would be taken for what the table's words are filled up with.
+  // A trailing NUL would be indistinguishable from the table's padding.
   if (length - 1 > 15 || load<u8>(end - 1) == 0) return -1;
   let low: u64 = 0;
   let high: u64 = 0;

@@ -1,7 +1,8 @@
-// Tokens: the place of a key on the ring. One algorithm a file in hash/; a new one is a file there and a line here.
+// Computes tokens, which are the positions of keys on the ring. Each hash algorithm has its own
+// file in hash/. To add an algorithm, add a file there and a case here.
 //
 //   token   u32 signum (0, 1, or 0xffffffff for a configured negative token)   u32 number of words
-//           4 × u32 words, most significant first, unused ones 0
+//           4 × u32 words, most significant first; unused words are 0
 
 import { crc16 } from "./hash/crc16";
 import { crc32a, crc32Memcached } from "./hash/crc32";
@@ -56,7 +57,10 @@ export function hashToken(kind: u32, pointer: u32, length: u32, out: u32): void 
   store<u64>(out, <u64>hash, 8);
 }
 
-/** Writes the tokens of `count` keys, given as pairs of u32 (address, length) at `keys`, one behind the other to `out`. */
+/**
+ * Writes the tokens of `count` keys consecutively to `out`. `keys` points to pairs of u32 (address,
+ * length).
+ */
 export function hashTokens(kind: u32, keys: u32, count: u32, out: u32): void {
   const end = keys + (count << 3);
   while (keys < end) {
@@ -66,7 +70,7 @@ export function hashTokens(kind: u32, keys: u32, count: u32, out: u32): void {
   }
 }
 
-/** The one word of a token of a 32-bit kind. */
+/** Returns the single token word for a 32-bit hash algorithm. */
 export function hashWord(kind: u32, pointer: u32, length: u32): u32 {
   switch (kind) {
     case HASH_ONE_AT_A_TIME:

@@ -1,10 +1,10 @@
-// The library `bit`: operations on 32 bits, as LuaBitOp has them.
+// The Lua `bit` library: 32-bit bitwise operations, compatible with LuaBitOp.
 
 import { gettop, isnumber, pushlstring, pushnumber, tonumber, typerror } from "./lua";
 import { cString } from "./text";
 import { spend } from "./work";
 
-/** Added to a number, it leaves the number modulo 2^32 in the lowest bits. */
+/** Adding this constant to a double leaves its value modulo 2^32 in the low bits. */
 const MAGIC: f64 = 6755399441055744;
 const HEX: usize = memory.data(8, 4);
 

@@ -1,19 +1,20 @@
-// Areas in Lua's memory that grow: what a script sends to a command, the reply, and texts that are put together.
+// Growable buffers in Lua's memory: one for the command that a script sends, one for its reply, and
+// a text buffer for building strings.
 
 import { noteUnrepeatable } from "./control";
 import { error, free, pushlstring, realloc } from "./lua";
 import { spend } from "./work";
 
-/** Where each area begins, and how many bytes it has. */
+/** Each buffer is described by its start address and its capacity in bytes. */
 const REQUEST: usize = memory.data(8, 4);
 const REPLY: usize = memory.data(8, 4);
 const TEXT: usize = memory.data(8, 4);
 
 const FIRST_BYTES: u32 = 16 * 1024;
-/** An area that has grown beyond this is given back when the script is over. */
+/** A buffer that has grown beyond this size is freed when the script ends. */
 const KEPT_BYTES: u32 = 1024 * 1024;
 
-/** Bytes that all areas may take together. */
+/** The limit on the total size of all buffers, in bytes. */
 let most: u32 = 0;
 let total: u32 = 0;
 
@@ -21,7 +22,7 @@ export function limitBuffers(bytes: u32): void {
   most = bytes;
 }
 
-/** The state that an error is raised in where there is no memory. */
+/** The Lua state in which out-of-memory errors are raised. */
 let raiser: u32 = 0;
 
 export function setRaiser(state: u32): void {
@@ -52,17 +53,17 @@ export function noMemory(): void {
   error(raiser);
 }
 
-/** Where a request of so many bytes goes. */
+/** Returns the request buffer, grown to hold at least `bytes` bytes. */
 export function requestRoom(bytes: u32): u32 {
   return roomIn(REQUEST, bytes);
 }
 
-/** Where a reply of so many bytes goes. */
+/** Returns the reply buffer, grown to hold at least `bytes` bytes. */
 export function replyRoom(bytes: u32): u32 {
   return roomIn(REPLY, bytes);
 }
 
-/** Gives back what has grown long. */
+/** Frees the buffers that are larger than KEPT_BYTES. */
 export function shrinkBuffers(): void {
   shrink(REQUEST);
   shrink(REPLY);
@@ -77,9 +78,9 @@ function shrink(area: usize): void {
   store<u64>(area, 0);
 }
 
-// ---- Text ---------------------------------------------------------------------------------------------------------------
+// ---- Text buffer ----
 
-/** Where the text begins, where its next byte goes, and the end of the room for it. */
+/** The start of the text buffer, its write position, and the end of its capacity. */
 export let textStart: u32 = 0;
 export let textNext: u32 = 0;
 let textEnd: u32 = 0;
@@ -90,7 +91,7 @@ export function beginText(): void {
   textEnd = textStart + load<u32>(TEXT, 4);
 }
 
-/** For the host. */
+/** Returns the address of the text, for the host. */
 export function textAt(): u32 {
   return textStart;
 }
@@ -99,7 +100,7 @@ export function textLength(): u32 {
   return textNext - textStart;
 }
 
-/** Makes sure that so many bytes more have room. */
+/** Ensures that the text buffer has space for `bytes` more bytes. */
 // @ts-ignore: decorator
 @inline
 export function expect(bytes: u32): void {
@@ -127,24 +128,24 @@ export function putBytes(from: u32, length: u32): void {
   textNext += length;
 }
 
-/** Puts ASCII characters. */
+/** Appends an ASCII string. */
 export function putText(text: string): void {
   expect(text.length);
   for (let i = 0; i < text.length; i++) store<u8>(textNext++, <u8>text.charCodeAt(i));
 }
 
-/** What so many bytes that expect() has made room for end at. */
+/** Sets the write position, after the caller has filled space reserved with expect(). */
 // @ts-ignore: decorator
 @inline
 export function putTo(end: u32): void {
   textNext = end;
 }
 
-/** Copies bytes, which are few as a rule, where up to 32 more may be read and written. */
+/** Copies bytes, optimized for short lengths. May read and write up to 32 bytes past the end. */
 // @ts-ignore: decorator
 @inline
 export function copyOver(to: u32, from: u32, length: u32): void {
-  // Nothing is read behind the end of the memory.
+  // Never read past the end of linear memory.
   if (length > 32 || (from + 32) >> 16 >= <u32>memory.size()) {
     memory.copy(to, from, length);
     return;

@@ -1,6 +1,8 @@
-// redis.call() and redis.pcall(): the arguments go to the kernel in one block, as it has them, and the reply comes back as RESP.
+// Implements redis.call() and redis.pcall(). The arguments are passed to the kernel as one block in
+// the kernel's own layout, and the reply comes back as RESP.
 //
-//   request   address and length of each argument (u32), as they will be in the kernel's memory, then their bytes, with one between two
+// A request contains the address and length (u32) of each argument, followed by the argument bytes
+// with a one-byte gap between arguments. The addresses refer to the kernel's memory.
 
 import { beginText, copyOver, requestRoom, setRaiser, textLength, textStart } from "./buffers";
 import { runInKernel, wasSlow } from "./kernel-call";
@@ -9,17 +11,23 @@ import { pushReply } from "./replies-in";
 import { fail, push, putNumber, setField } from "./text";
 import { reportWork, spend, VALUE_WORK } from "./work";
 
-/** Runs the command in `bytes` bytes at `request`, and returns where its reply is. */
+/** Runs the command in the `bytes` bytes at `request`, and returns the address of its reply. */
 // @ts-ignore: decorator
 @external("host", "runCommand")
 declare function runCommand(count: i32, request: u32, bytes: u32): u32;
 
-/** Where in the kernel's memory the host puts a request of so many bytes; 0: there is no room. */
+/**
+ * Returns the address in the kernel's memory at which the host will place a request of this size,
+ * or 0 if there is not enough memory.
+ */
 // @ts-ignore: decorator
 @external("host", "placeRequest")
 declare function placeRequest(bytes: u32): u32;
 
-/** Whether the client may run the command in a request: 1 or 0; -1: there is no such command. */
+/**
+ * Returns 1 if the client may run the command in a request, 0 if not, and -1 if the command is
+ * unknown.
+ */
 // @ts-ignore: decorator
 @external("host", "mayRun")
 declare function mayRun(count: i32, request: u32, bytes: u32): i32;
@@ -29,20 +37,23 @@ declare function mayRun(count: i32, request: u32, bytes: u32): i32;
 @external("host", "commandWork")
 declare function commandWork(count: i32, request: u32, bytes: u32): i32;
 
-/** The work of a command whose time does not depend on the size of its keys. */
+/** The work charged for a command whose running time does not depend on the size of its keys. */
 const COMMAND_WORK: i32 = 300;
-/** Such commands between two reports. Even they may have to move a large value. */
+/**
+ * The number of constant-time commands between two work reports. Even these commands may copy a
+ * large value.
+ */
 const REPORT_COMMANDS: i32 = 32;
-/** Any other command counts as so many of them. */
+/** Any other command counts as this many constant-time commands. */
 const SLOW_WEIGHT: i32 = 8;
 let commandsLeft: i32 = REPORT_COMMANDS;
 
-/** What an error begins with. */
+/** The first byte of an error reply. */
 const MINUS: u8 = 45;
-/** Bytes behind a request that are copied with it. */
+/** Extra bytes after a request that are copied along with it. */
 const SPARE_BYTES: u32 = 32;
 
-/** Where requests go that are no longer than this. */
+/** The kernel address for requests of at most `targetBytes` bytes. */
 let target: u32 = 0;
 let targetBytes: u32 = 0;
 
@@ -70,7 +81,7 @@ function call(state: u32, raises: bool): i32 {
   const mayBeSlow = reply == 0 || wasSlow;
   if (reply == 0) reply = runCommand(count, request, bytes);
   spend(mayBeSlow ? commandWork(count, request, bytes) : COMMAND_WORK);
-  // The clock knows better than any estimate how long commands take.
+  // Report regularly, because the host's clock measures commands better than any estimate.
   commandsLeft -= mayBeSlow ? SLOW_WEIGHT : 1;
   if (commandsLeft <= 0) {
     commandsLeft = REPORT_COMMANDS;
@@ -91,7 +102,10 @@ export function mayRunCommand(state: u32): i32 {
   return 1;
 }
 
-/** Puts the arguments together; how many bytes that takes, 0 where one is neither string nor number. */
+/**
+ * Builds the request from the arguments and returns its size in bytes. Returns 0 if an argument is
+ * neither a string nor a number.
+ */
 function gather(state: u32, count: i32): u32 {
   setRaiser(state);
   let at: u32 = count << 3;
@@ -106,7 +120,7 @@ function gather(state: u32, count: i32): u32 {
       text = stringText(value);
       length = stringLength(value);
     } else if (kind == NUMBER) {
-      // Lua itself would write fewer digits.
+      // Lua's own conversion would write fewer digits.
       beginText();
       putNumber(tonumber(state, index + 1), 0);
       text = textStart;
@@ -121,7 +135,8 @@ function gather(state: u32, count: i32): u32 {
     store<u32>(pair, target + at);
     store<u32>(pair, length, 4);
     copyOver(request + at, text, length);
-    // An address tells which argument is meant (readNumber() of the host), so none begins where another ends.
+    // The host's readNumber() identifies an argument by its address, so no argument may start where
+    // another ends.
     at += length + 1;
   }
   const bytes = (at + 3) & ~3;
@@ -129,7 +144,7 @@ function gather(state: u32, count: i32): u32 {
   return bytes;
 }
 
-/** A long request goes to another place in the kernel's memory. */
+/** Relocates the addresses of a large request to another area of the kernel's memory. */
 function moveTo(state: u32, count: i32, bytes: u32): void {
   const address = placeRequest(bytes);
   if (address == 0) fail(state, "the node has no memory for the arguments of this command");

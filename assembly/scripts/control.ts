@@ -1,4 +1,5 @@
-// Words of memory that this module shares with the patches of Lua (tools/lua-patches.mjs).
+// Control words in memory that this module shares with the patched Lua interpreter (see
+// tools/lua-patches.mjs).
 
 /** The work that a script may do before the host is notified: see work.ts. */
 export const WORK_LEFT: usize = 16;

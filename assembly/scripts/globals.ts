@@ -1,4 +1,4 @@
-// The functions of Lua that Redis has changed: those that write to tables, and loading code.
+// The standard Lua functions that Redis modifies: those that write to tables or load code.
 
 import { beginText, putBytes, putText } from "./buffers";
 import { noteUnrepeatable } from "./control";
@@ -37,7 +37,7 @@ export function readOnly(state: u32): i32 {
   return fail(state, READ_ONLY);
 }
 
-/** Somebody reads a global that is not there. */
+/** Raises the error for reading an undefined global variable. */
 export function missingGlobal(state: u32): i32 {
   beginText();
   putText("Script attempted to access nonexistent global variable '");

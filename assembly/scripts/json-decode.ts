@@ -1,4 +1,4 @@
-// cjson.decode(), with the messages of lua-cjson 2.1.
+// Implements cjson.decode(), with the error messages of lua-cjson 2.1.
 
 import { beginText, expect, putText, putTo, setRaiser, textLength, textNext, textStart } from "./buffers";
 import { isDigit, numberLength, numberOf } from "./json-numbers";
@@ -22,7 +22,7 @@ import { spend, VALUE_WORK } from "./work";
 
 const LENGTH: usize = memory.data(4, 4);
 
-/** Where the text begins, and what comes next of it. */
+/** The start of the input and the current read position. */
 let start: u32 = 0;
 let at: u32 = 0;
 
@@ -49,7 +49,7 @@ function skip(): void {
   while (byte == 32 || byte - 9 < 2 || byte == 13) byte = load<u8>(++at);
 }
 
-/** Reads the value that comes next, and puts it on top. */
+/** Parses the next value and pushes it onto the Lua stack. */
 function pushValue(state: u32, depth: i32): void {
   spend(VALUE_WORK);
   switch (load<u8>(at)) {
@@ -156,9 +156,9 @@ function pushList(state: u32, depth: i32): void {
   }
 }
 
-// ---- Strings ------------------------------------------------------------------------------------------------------------
+// ---- Strings ----
 
-/** `wanted`: what an error says that there should be. */
+/** Parses a string and pushes it. `wanted` names the expected token in error messages. */
 function pushString(state: u32, wanted: string): void {
   const first = ++at;
   let byte = load<u8>(at);
@@ -182,7 +182,7 @@ function pushString(state: u32, wanted: string): void {
   pushlstring(state, textStart, textLength());
 }
 
-/** Takes over what is between an address and the place that is reached. */
+/** Appends the input between `from` and the read position to the text buffer. */
 function copyTo(from: u32): void {
   const length = at - from;
   expect(length + 4);
@@ -258,7 +258,7 @@ function readCodePoint(state: u32, wanted: string): void {
   at += length;
 }
 
-/** Four hexadecimal digits; -1 where there are none. */
+/** Parses four hexadecimal digits. Returns -1 if they are invalid. */
 function hexAt(from: u32): i32 {
   let value = 0;
   for (let i: u32 = 0; i < 4; i++) {
@@ -271,7 +271,7 @@ function hexAt(from: u32): i32 {
   return value;
 }
 
-// ---- Errors -------------------------------------------------------------------------------------------------------------
+// ---- Errors ----
 
 function refuse(state: u32, wanted: string, found: string): void {
   const place = at - start + 1;
@@ -285,7 +285,7 @@ function refuse(state: u32, wanted: string, found: string): void {
   failWithText(state);
 }
 
-/** Says what came instead of what should. */
+/** Raises an error that names the expected token and the token that was found. */
 function unexpected(state: u32, wanted: string): void {
   const byte = load<u8>(at);
   let found = "invalid token";

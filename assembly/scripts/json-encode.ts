@@ -1,4 +1,4 @@
-// cjson.encode(), with the forms and messages of lua-cjson 2.1.
+// Implements cjson.encode(), with the output format and error messages of lua-cjson 2.1.
 
 import { beginText, expect, putByte, putText, putTo, setRaiser, textLength, textNext, textStart } from "./buffers";
 import { isOriginal } from "./control";
@@ -41,7 +41,7 @@ export function jsonEncode(state: u32): i32 {
   return 1;
 }
 
-/** Writes the value on top. */
+/** Encodes the value on top of the Lua stack. */
 function put(state: u32, depth: i32): void {
   spend(VALUE_WORK);
   switch (type(state, -1)) {
@@ -93,7 +93,10 @@ function refuse(state: u32, index: i32, reason: string): void {
   failWithText(state);
 }
 
-/** Whether the table on top has a metatable like those of cjson.decode_array_with_array_mt(). */
+/**
+ * Returns true if the table on top of the stack has the array metatable of
+ * cjson.decode_array_with_array_mt().
+ */
 function isMarkedAsArray(state: u32): bool {
   if (isOriginal() || getmetatable(state, -1) == 0) return false;
   getField(state, ARRAY_MARK);
@@ -102,7 +105,10 @@ function isMarkedAsArray(state: u32): bool {
   return isMarked;
 }
 
-/** The highest index of the table on top, where it has no other keys; else -1. */
+/**
+ * Returns the highest index of the table on top of the stack, or -1 if the table must be encoded as
+ * an object.
+ */
 function listLength(state: u32): i32 {
   const most = highestIndex(state);
   if (most < 0) return -1;
@@ -160,7 +166,7 @@ function putString(state: u32, index: i32): void {
   const text = tolstring(state, index, <u32>LENGTH);
   const length = load<u32>(LENGTH);
   spend(length);
-  // Each byte takes six at most; most strings need no such room.
+  // An escaped byte takes at most six bytes, but most strings need far less space.
   expect(length > 4096 ? length + 16 : length * 6 + 2);
   putByte(34);
   for (let i: u32 = 0; i < length; i++) {

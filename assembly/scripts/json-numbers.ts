@@ -1,8 +1,8 @@
-// The numbers of a JSON text, as lua-cjson 2.1 reads them.
+// Parses the numbers in JSON text in the same way as lua-cjson 2.1.
 
 import { invalidIn, OFF } from "./json-settings";
 
-/** The number that a text names, as C's strtod() reads it. */
+/** Parses a number like C's strtod(). */
 // @ts-ignore: decorator
 @external("host", "readNumber")
 declare function readNumber(text: u32, length: u32): f64;
@@ -13,7 +13,10 @@ export function isDigit(byte: u32): bool {
   return byte - 48 < 10;
 }
 
-/** Bytes of the number at `at`, in whatever form C reads one; 0: there is none. */
+/**
+ * Returns the length of the number at `at`, in any format that C accepts, or 0 if there is no
+ * number.
+ */
 export function numberLength(at: u32): u32 {
   let to = at;
   const sign = load<u8>(to);
@@ -45,7 +48,9 @@ function isHex(byte: u32): bool {
   return isDigit(byte) || (byte | 32) - 97 < 6;
 }
 
-/** Where an exponent ends that begins at `from`; `from`: it is none. */
+/**
+ * Returns the end of the exponent that starts at `from`, or `from` if it is not a valid exponent.
+ */
 function exponentEnd(from: u32): u32 {
   let to = from + 1;
   if (load<u8>(to) == 45 || load<u8>(to) == 43) to++;
@@ -54,7 +59,10 @@ function exponentEnd(from: u32): u32 {
   return to;
 }
 
-/** Bytes of "inf", "infinity" or "nan" in any case, with the sign before it, which is at `at`; 0 for other words. */
+/**
+ * Returns the length of "inf", "infinity" or "nan" in any letter case, including the sign at `at`.
+ * Returns 0 for any other word.
+ */
 function wordLength(at: u32, from: u32): u32 {
   const word = load<u8>(from) | 32 | ((<u32>load<u8>(from, 1) | 32) << 8) | ((<u32>load<u8>(from, 2) | 32) << 16);
   if (word == 0x6e616e) return from + 3 - at;
@@ -64,7 +72,10 @@ function wordLength(at: u32, from: u32): u32 {
   return from + (isLong ? 8 : 3) - at;
 }
 
-/** Digits that every number of so many has exactly, and the powers of ten that are exact. */
+/**
+ * A double represents every integer of this many digits exactly, and every power of ten up to this
+ * exponent.
+ */
 const EXACT_DIGITS: i32 = 15;
 
 export function numberOf(at: u32, length: u32): f64 {

@@ -1,4 +1,4 @@
-// What scripts can choose of cjson. Every script begins with Redis's defaults.
+// The cjson settings that scripts can change. Every script starts with the Redis defaults.
 
 import { BOOLEAN, checknumber, gettop, NIL, pushboolean, pushnil, pushnumber, STRING, toboolean, tolstring, type } from "./lua";
 import { badArgument, badArgumentWithText, push, putInteger } from "./text";
@@ -42,7 +42,10 @@ function takeArguments(state: u32, most: i32): void {
   while (gettop(state) < most) pushnil(state);
 }
 
-/** A number among the arguments that replaces a setting, or the setting; it is pushed, too. */
+/**
+ * Returns and pushes the new value of a numeric setting: the argument at `index`, or the current
+ * value if the argument is nil.
+ */
 function number(state: u32, index: i32, setting: i32, least: i32, most: i32): i32 {
   let value = setting;
   if (type(state, index) != NIL) {
@@ -61,7 +64,7 @@ function number(state: u32, index: i32, setting: i32, least: i32, most: i32): i3
   return value;
 }
 
-/** The same of a switch, which may have a third position, "null". */
+/** Like number(), for an on/off setting. With `hasNull`, "null" is accepted as a third value. */
 function choice(state: u32, index: i32, setting: i32, hasNull: bool): i32 {
   let value = setting;
   const kind = type(state, index);

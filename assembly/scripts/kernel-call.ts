@@ -1,5 +1,6 @@
-// Commands that the kernel runs, and that need nothing of the host: this module calls the kernel itself. Their memories are apart, so requests go there
-// 32 bytes at a time, and replies come back 16 at a time, which is sooner than the host could copy them.
+// Calls the kernel directly for script commands that do not need the host. The two modules have
+// separate memories, so requests are passed 32 bytes at a time and replies 16 bytes at a time. This
+// is faster than having the host copy them.
 
 import { replyRoom } from "./buffers";
 import { noteWrite, reserveWrite } from "./writes";
@@ -17,46 +18,58 @@ declare function nestedRun(database: u32, flags: u32, argv: u32, argc: u32, out:
 @external("kernel", "ranLength")
 declare function ranLength(): u32;
 
-/** What the host knows of the command in a request: FACTS_ below, and its arity from bit 8 on. */
+/**
+ * Returns the host's metadata for the command in a request: the FACTS_ flags, with the arity in
+ * bits 8 and up.
+ */
 // @ts-ignore: decorator
 @external("host", "factsOf")
 declare function factsOf(count: i32, request: u32, bytes: u32): i32;
 
-/** Has the host write the reply that the kernel has not written, because it is a long value; where it is. */
+/**
+ * Asks the host to write a reply that the kernel left out because the value is large. Returns the
+ * address of the reply.
+ */
 // @ts-ignore: decorator
 @external("host", "takeLarge")
 declare function takeLarge(): u32;
 
-/** The host is not needed for it; it writes; it needs room. What the script may do now has the same bits. */
+/**
+ * Command flags: runs without the host, writes, and needs free memory. The permissions of the
+ * running script use the same bits.
+ */
 const FACTS_PLAIN: u32 = 2;
 const FACTS_WRITES: u32 = 4;
 const FACTS_GROWS: u32 = 8;
 const FACTS: u32 = FACTS_PLAIN | FACTS_WRITES | FACTS_GROWS;
-/** Its time may depend on the size of its keys. */
+/** The command's running time may depend on the size of its keys. */
 const FACTS_SLOW: u32 = 16;
 
-// What nestedRun() answers.
+// Return values of nestedRun().
 const DONE: i32 = 0;
 const LARGE: i32 = 3;
 
-/** Names whose facts are known, by a few bits of a hash: u64 first and u64 last letters, i32 facts; 0: nothing is known. */
+/**
+ * A cache of command metadata, indexed by a hash of the name. Each entry holds the first and last
+ * letters (two u64) and the metadata (i32, 0 if unknown).
+ */
 const NAME_BITS: u32 = 8;
 const NAME_BYTES: u32 = 24;
 const names: usize = memory.data((1 << 8) * 24, 8);
-/** Longer names are those of few commands. */
+/** Only a few commands have longer names. They always go through the host. */
 const LONGEST_NAME: u32 = 16;
 const LOWER_CASE: u64 = 0x2020202020202020;
 
-/** Where replies are written, in the kernel's memory. */
+/** The area of the kernel's memory to which replies are written. */
 let area: u32 = 0;
 let areaBytes: u32 = 0;
 
 let rights: u32 = 0;
 let database: u32 = 0;
 let flags: u32 = 0;
-/** Whether the script has written something here. */
+/** True if the script has run a write command directly in the kernel. */
 let hasWritten: bool = false;
-/** Whether the last command that ran here has FACTS_SLOW. */
+/** True if the last command that ran directly in the kernel has FACTS_SLOW. */
 export let wasSlow: bool = false;
 
 export function setArea(address: u32, bytes: u32): void {
@@ -64,7 +77,10 @@ export function setArea(address: u32, bytes: u32): void {
   areaBytes = bytes;
 }
 
-/** A script begins: what it may do without the host (FACTS_), flags of a connection from bit 8 on, its database from bit 16 on. */
+/**
+ * Prepares for a new script. `all` holds what the script may do without the host (FACTS_ flags),
+ * the connection flags from bit 8, and the database from bit 16.
+ */
 export function beginCalls(all: u32): void {
   rights = all & FACTS;
   flags = (all >> 8) & 0xff;
@@ -72,7 +88,7 @@ export function beginCalls(all: u32): void {
   hasWritten = false;
 }
 
-/** The script has chosen another protocol or database. */
+/** Updates the settings after the script has selected another protocol or database. */
 export function changeCalls(all: u32): void {
   flags = (all >> 8) & 0xff;
   database = all >> 16;
@@ -82,14 +98,17 @@ export function wroteItself(): bool {
   return hasWritten;
 }
 
-/** Runs the command of a request whose addresses begin at `target`; where its reply is, 0: the host must run it. */
+/**
+ * Runs the command in a request whose addresses are based at `target`. Returns the address of the
+ * reply, or 0 if the host must run the command.
+ */
 export function runInKernel(count: i32, request: u32, bytes: u32, target: u32): u32 {
   if (rights == 0) return 0;
   const facts = knownFacts(count, request, bytes);
   if ((facts & FACTS_PLAIN) == 0 || (facts & FACTS & ~rights) != 0) return 0;
   const arity = facts >> 8;
   if (arity < 0 ? count < -arity : count != arity) return 0;
-  // First, because the host may use the kernel's memory meanwhile.
+  // Reserve first, because the host may use the kernel's memory during this call.
   if ((facts & FACTS_WRITES) != 0) reserveWrite(count, request);
   wasSlow = (facts & FACTS_SLOW) != 0;
   for (let at: u32 = 0; at < bytes; at += 32) {
@@ -106,7 +125,7 @@ export function runInKernel(count: i32, request: u32, bytes: u32, target: u32): 
   return reply;
 }
 
-/** Asks the host about each name once. */
+/** Returns the metadata of a command, and caches it to avoid asking the host again. */
 function knownFacts(count: i32, request: u32, bytes: u32): i32 {
   const length = load<u32>(request, 4);
   if (length > LONGEST_NAME) return 0;
@@ -125,7 +144,7 @@ function knownFacts(count: i32, request: u32, bytes: u32): i32 {
   return learnt;
 }
 
-/** Up to 8 letters in lower case; those behind them are 0. */
+/** Loads up to 8 letters in lower case, padded with zeros. */
 // @ts-ignore: decorator
 @inline
 function letters(at: u32, length: u32): u64 {

@@ -1,4 +1,5 @@
-// The C API of Lua 5.1, as its module exports it. States, strings and functions are addresses in its memory, which this module shares.
+// Declares the Lua 5.1 C API, as exported by the Lua module. States, strings and functions are
+// addresses in the Lua module's memory, which this module shares.
 
 // @ts-ignore: decorator
 @external("lua", "lua_gettop")
@@ -179,7 +180,7 @@ export declare function gc(state: u32, what: i32, data: i32): i32;
 export const REGISTRY: i32 = -10000;
 export const GLOBALS: i32 = -10002;
 
-// Types of values.
+// Lua type tags.
 export const NIL: i32 = 0;
 export const BOOLEAN: i32 = 1;
 export const LIGHT_USERDATA: i32 = 2;
@@ -188,30 +189,32 @@ export const STRING: i32 = 4;
 export const TABLE: i32 = 5;
 export const FUNCTION: i32 = 6;
 
-/** What resume() returns beside the numbers of errors. */
+/** The return values of resume() that are not errors. */
 export const DONE: i32 = 0;
 export const YIELDED: i32 = 1;
 
-/** Mask of hooks: after a number of instructions. */
+/** Hook mask: call the hook after a given number of instructions. */
 export const MASK_COUNT: i32 = 8;
 
-// What no function tells, at its place in Lua 5.1 on 32 bits.
-/** Of a state: how many calls of C functions it is in, and how many it began with. */
+// Offsets of internal fields that the C API does not expose, for 32-bit Lua 5.1.
+/**
+ * In lua_State: the current depth of nested C calls, and the depth at which the thread was resumed.
+ */
 export const CALLS: usize = 52;
 const BASE_CALLS: usize = 54;
-/** Of a state: how many instructions it runs until the next call of its hook. */
+/** In lua_State: the number of instructions until the next call of the hook. */
 export const HOOK_COUNT: usize = 64;
-/** Of a state: where the values of the running function begin. */
+/** In lua_State: the base of the running function's stack frame. */
 const BASE: usize = 12;
-/** Of a value: its type; of a string: its length and its text. */
+/** The type tag of a value, and the length and contents of a string. */
 const TYPE: usize = 8;
 const STRING_LENGTH: usize = 12;
 const STRING_TEXT: usize = 16;
-/** Of a table: the logarithm of its places for fields that are no items. */
+/** In a table: the base-2 logarithm of the size of its hash part. */
 const FIELDS_LOG: usize = 7;
 const FIELDS: usize = 16;
 
-/** Where a value of the running function is, from 0 on. */
+/** Returns the address of a stack slot of the running function. `index` starts at 0. */
 // @ts-ignore: decorator
 @inline
 export function valueAt(state: u32, index: i32): u32 {
@@ -233,21 +236,27 @@ export function stringText(value: u32): u32 {
   return load<u32>(value) + STRING_TEXT;
 }
 
-/** Whether a state can be suspended where it is: it is in no C function that calls Lua. */
+/**
+ * Returns true if the state can be suspended here, that is, it is not inside a C function that has
+ * called Lua.
+ */
 export function canYield(state: u32): bool {
   return load<u16>(state, CALLS) == load<u16>(state, BASE_CALLS);
 }
 
 let noFields: u32 = 0;
 
-/** Finds out what tables without fields have in common. To be called once for each instance. */
+/**
+ * Records the empty hash part that all tables without fields share. Must be called once per
+ * instance.
+ */
 export function learnTables(state: u32): void {
   createtable(state, 0, 0);
   noFields = load<u32>(topointer(state, -1), FIELDS);
   settop(state, -2);
 }
 
-/** Whether a table has nothing but items from 1 on. */
+/** Returns true if the table has only an array part. */
 // @ts-ignore: decorator
 @inline
 export function isPlainList(table: u32): bool {

@@ -1,4 +1,5 @@
-// The allocator of Lua. Small blocks are taken from lists by size, since Lua says how long a block was that it gives back.
+// The memory allocator for Lua. Small blocks come from free lists, one per size class. This works
+// because Lua passes the size of every block that it frees.
 
 import { noteUnrepeatable } from "./control";
 import { free, gc, malloc, realloc } from "./lua";
@@ -7,7 +8,7 @@ const UNIT_BITS: u32 = 4;
 const MOST_SMALL: u32 = 512;
 const CHUNK_BYTES: u32 = 64 * 1024;
 
-/** The first free block of each size, in units. */
+/** The head of the free list for each block size, indexed by units. */
 const lists: usize = memory.data(136, 4);
 
 let next: u32 = 0;
@@ -15,21 +16,26 @@ let end: u32 = 0;
 let used: u32 = 0;
 let most: u32 = 0;
 
-/** What lua_gc() does, by number. */
+/** The lua_gc() option LUA_GCSETPAUSE. */
 const SET_PAUSE: i32 = 6;
 /**
- * Lua looks for garbage when there is so much more than what was left the last time, in percent. It gives up where there is no memory, without looking
- * again. So it looks often as soon as scripts use a part of what they may, and seldom before: a look goes through all scripts that it knows.
+ * Garbage collector pause values: a cycle starts when memory use reaches this percentage of what
+ * survived the previous cycle. Lua fails a refused allocation without collecting first, so it must
+ * collect often once scripts use 1/PART of their limit. Below that it collects rarely, because each
+ * cycle traverses all loaded scripts.
  */
 const SELDOM: i32 = 220;
 const OFTEN: i32 = 150;
 const PART: u32 = 16;
 
 let garbageOf: u32 = 0;
-/** Bytes from which on it looks often; MAX_VALUE: it does. */
+/** The memory use, in bytes, above which Lua collects often. MAX_VALUE if it already does. */
 let oftenFrom: u32 = u32.MAX_VALUE;
 
-/** Has a state look for garbage as often as it must; to be called when it begins, and when nothing runs. */
+/**
+ * Switches to rare garbage collection if memory use is low. Call this when the state is created,
+ * and when no script is running.
+ */
 export function lookSeldom(state: u32): void {
   if (oftenFrom != u32.MAX_VALUE || used > most / PART / 2) return;
   garbageOf = state;
@@ -37,7 +43,9 @@ export function lookSeldom(state: u32): void {
   gc(state, SET_PAUSE, SELDOM);
 }
 
-/** Whether scripts have used a considerable part of their memory since lookSeldom(). */
+/**
+ * Returns true if scripts have used a significant part of their memory limit since lookSeldom().
+ */
 export function isMemoryTight(): bool {
   return oftenFrom == u32.MAX_VALUE;
 }
@@ -47,7 +55,7 @@ function lookOften(): void {
   gc(garbageOf, SET_PAUSE, OFTEN);
 }
 
-/** Bytes that all scripts may take together. */
+/** Sets the memory limit for all scripts together, in bytes. */
 export function limitMemory(bytes: u32): void {
   most = bytes;
 }
@@ -56,7 +64,7 @@ export function usedMemory(): u32 {
   return used;
 }
 
-/** A lua_Alloc. */
+/** Implements lua_Alloc. */
 export function allocate(_data: u32, address: u32, before: u32, wanted: u32): u32 {
   if (address == 0) return wanted == 0 ? 0 : take(wanted);
   if (wanted == 0) {

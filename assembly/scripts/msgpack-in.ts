@@ -1,4 +1,4 @@
-// cmsgpack.unpack() and its relatives, with the messages of lua-cmsgpack 0.4.
+// Implements cmsgpack.unpack() and its variants, with the error messages of lua-cmsgpack 0.4.
 
 import { beginText, putText } from "./buffers";
 import {
@@ -25,17 +25,20 @@ const LENGTH: usize = memory.data(4, 4);
 let at: u32 = 0;
 let end: u32 = 0;
 
-/** All values of a string. */
+/** Unpacks all values in a string. */
 export function msgpackUnpack(state: u32): i32 {
   return unpack(state, 0, 0, false);
 }
 
-/** The next value from an offset on, behind the offset of what follows; -1: nothing does. */
+/**
+ * Unpacks one value at an offset. Lua receives the next offset (-1 at the end of the input),
+ * followed by the value.
+ */
 export function msgpackUnpackOne(state: u32): i32 {
   return unpack(state, 1, offsetAt(state, 2), true);
 }
 
-/** The same for so many values. */
+/** Like msgpackUnpackOne(), for up to a given number of values. */
 export function msgpackUnpackLimit(state: u32): i32 {
   const limit = <i32>(<i64>checknumber(state, 2));
   return unpack(state, limit, offsetAt(state, 3), true);
@@ -82,12 +85,12 @@ function refuse(state: u32, before: string, first: i32, between: string, second:
   return failWithText(state);
 }
 
-/** Throws where fewer bytes are left. */
+/** Raises an error if fewer than `bytes` bytes remain. */
 function need(state: u32, bytes: u32): void {
   if (end - at < bytes) fail(state, "Missing bytes in input.");
 }
 
-/** A number of so many bytes, the highest first. */
+/** Reads a big-endian integer of `bytes` bytes. */
 function take(state: u32, bytes: u32): u64 {
   need(state, bytes);
   let value: u64 = 0;

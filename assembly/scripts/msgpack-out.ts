@@ -1,4 +1,4 @@
-// cmsgpack.pack(), with the forms of lua-cmsgpack 0.4.
+// Implements cmsgpack.pack(), with the same encoding as lua-cmsgpack 0.4.
 
 import { beginText, expect, putByte, putBytes, putTo, setRaiser, textLength, textNext, textStart } from "./buffers";
 import {
@@ -24,12 +24,12 @@ import { highestIndex, itemsSeen } from "./table-keys";
 import { badArgument } from "./text";
 import { spend, VALUE_WORK } from "./work";
 
-/** What is nested deeper becomes nil. */
+/** Tables that are nested deeper than this are encoded as nil. */
 const MOST_NESTED: i32 = 16;
 
 const LENGTH: usize = memory.data(4, 4);
 
-/** Packs every argument, one behind the other. */
+/** Packs all arguments into one string. */
 export function msgpackPack(state: u32): i32 {
   const count = gettop(state);
   if (count == 0) return badArgument(state, 0, "MessagePack pack needs input.");
@@ -44,7 +44,7 @@ export function msgpackPack(state: u32): i32 {
   return 1;
 }
 
-/** Packs the value on top, and removes it. */
+/** Packs the value on top of the stack, and pops it. */
 function put(state: u32, depth: i32): void {
   spend(VALUE_WORK);
   const kind = type(state, -1);
@@ -87,7 +87,7 @@ function putWhole(value: i64): void {
   else putSized(0xd3, value, 8);
 }
 
-/** A byte, and so many bytes of a number, the highest first. */
+/** Writes a type byte followed by a big-endian integer of `bytes` bytes. */
 function putSized(head: u32, value: u64, bytes: i32): void {
   expect(9);
   store<u8>(textNext, <u8>head);
@@ -95,13 +95,13 @@ function putSized(head: u32, value: u64, bytes: i32): void {
   putTo(textNext + 1 + bytes);
 }
 
-/** A length in two bytes, or in four behind the next head. */
+/** Writes `head` with a two-byte length, or `head` + 1 with a four-byte length. */
 function putHead(head: u32, length: u32): void {
   if (length < 0x10000) putSized(head, length, 2);
   else putSized(head + 1, length, 4);
 }
 
-/** Whether the table on top has no other keys than those from 1 to their number. */
+/** Returns true if the keys of the table on top of the stack are exactly 1 to n. */
 function isList(state: u32): bool {
   return highestIndex(state) == itemsSeen;
 }

@@ -1,4 +1,4 @@
-// pairs(): it returns Lua's own next(), which the host keeps in the registry.
+// Implements pairs(). It returns Lua's own next(), which the host stores in the registry.
 
 import { checktype, createtable, insert, next, pushnil, pushvalue, rawgeti, rawset, REGISTRY, remove, settop, TABLE } from "./lua";
 import { findReal } from "./sealed";
@@ -9,7 +9,7 @@ export function setNext(reference: i32): void {
   nextReference = reference;
 }
 
-/** Goes through a copy of what is behind a sealed table. */
+/** For a sealed proxy table, iterates over a copy of the real table. */
 export function pairs(state: u32): i32 {
   checktype(state, 1, TABLE);
   settop(state, 1);
@@ -20,7 +20,7 @@ export function pairs(state: u32): i32 {
   return 3;
 }
 
-/** Puts a copy of the table on top in the place of the one argument. */
+/** Replaces the single argument with a copy of the table on top of the stack. */
 function copyReal(state: u32): void {
   createtable(state, 0, 16);
   pushnil(state);

@@ -1,4 +1,5 @@
-// math.random() as in Redis: the generator of drand48(), which gives the same numbers on every machine.
+// Implements math.random() as Redis does, with the drand48() generator, which produces the same
+// sequence on every machine.
 
 import { checknumber, gettop, pushnumber } from "./lua";
 import { badArgument, fail } from "./text";

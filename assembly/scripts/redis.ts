@@ -1,4 +1,5 @@
-// The functions of the table `redis` that run no command.
+// The functions of the Lua `redis` table that do not run commands, such as redis.log() and
+// redis.sha1hex().
 
 import { beginText, putByte, putBytes, putText, textLength, textStart } from "./buffers";
 import { noteUnrepeatable } from "./control";
@@ -22,22 +23,25 @@ import { sha1 } from "./sha1";
 import { push, setField } from "./text";
 import { spend, VALUE_WORK } from "./work";
 
-/** Writes to the log of the node. */
+/** Writes to the node's log. */
 // @ts-ignore: decorator
 @external("host", "log")
 declare function log(level: i32, text: u32, length: u32): void;
 
-/** RESP of what commands reply from now on: 2 or 3. */
+/** Selects the RESP version (2 or 3) for the replies of subsequent commands. */
 // @ts-ignore: decorator
 @external("host", "chooseProtocol")
 declare function chooseProtocol(version: i32): void;
 
-/** Processor time of the process in seconds. */
+/** Returns the CPU time of the process, in seconds. */
 // @ts-ignore: decorator
 @external("host", "clock")
 declare function clock(): f64;
 
-/** Takes a function of a library: its name, its reference, and its flags, a 0 and its description. 0, or why not. */
+/**
+ * Registers a library function by name and registry reference. `facts` holds its flags, a NUL byte
+ * and its description. Returns 0 on success, otherwise a reason code.
+ */
 // @ts-ignore: decorator
 @external("host", "register")
 declare function registerFunction(name: u32, length: u32, reference: i32, facts: u32, factsLength: u32): i32;
@@ -50,7 +54,7 @@ const LOG_WORK: i32 = 5000;
 
 const LENGTH: usize = memory.data(4, 4);
 
-/** Raises an error that is told as it is, without a place in front. */
+/** Raises an error that is reported verbatim, without a source location. */
 function refuse(state: u32, text: string): i32 {
   createtable(state, 0, 1);
   push(state, text);
@@ -133,7 +137,10 @@ export function setProtocol(state: u32): i32 {
   return 0;
 }
 
-/** There is one way of replicating, which is right for every script. */
+/**
+ * Validates the argument of redis.set_repl(), which has no effect: there is only one replication
+ * mode, and it is correct for every script.
+ */
 export function setReplication(state: u32): i32 {
   if (gettop(state) != 1) return refuse(state, "ERR redis.set_repl() requires one argument.");
   const flags = tonumber(state, 1);
@@ -146,7 +153,7 @@ export function returnTrue(state: u32): i32 {
   return 1;
 }
 
-/** There is no debugger to stop in. */
+/** Returns false to Lua, because there is no debugger to stop in. */
 export function returnFalse(state: u32): i32 {
   pushboolean(state, 0);
   return 1;
@@ -162,7 +169,10 @@ export function clockSeconds(state: u32): i32 {
   return 1;
 }
 
-/** (name, function, facts): see register_function() of the prelude. Returns why it was not taken. */
+/**
+ * Takes (name, function, metadata) from register_function() in the prelude. Returns an error
+ * message to Lua if the function was rejected.
+ */
 export function register(state: u32): i32 {
   pushvalue(state, 2);
   const reference = ref(state, REGISTRY);

@@ -1,4 +1,4 @@
-// What commands reply, as Lua has it: Redis's conversions from RESP.
+// Converts command replies from RESP to Lua values, following the Redis conversion rules.
 
 import { checkstack, createtable, pushboolean, pushlstring, pushnil, pushnumber, rawset, rawseti } from "./lua";
 import { fail, setField } from "./text";
@@ -6,12 +6,12 @@ import { spend, VALUE_WORK } from "./work";
 
 let at: u32 = 0;
 
-/** The number that a text names. */
+/** Parses a floating-point number. */
 // @ts-ignore: decorator
 @external("host", "readNumber")
 declare function readNumber(text: u32, length: u32): f64;
 
-/** Puts the reply at an address on top of the stack. */
+/** Converts the reply at `reply` and pushes it onto the Lua stack. */
 export function pushReply(state: u32, reply: u32): void {
   at = reply;
   pushNext(state);
@@ -142,7 +142,7 @@ function pushLine(state: u32): void {
   pushlstring(state, start, lineLength());
 }
 
-/** Bytes up to the end of the line, which it steps over. */
+/** Returns the length of the rest of the line, and advances past its line ending. */
 function lineLength(): u32 {
   const start = at;
   while (load<u8>(at) != 13) at++;

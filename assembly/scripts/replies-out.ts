@@ -1,4 +1,4 @@
-// What a script returns, as its client gets it: Redis's conversions to RESP.
+// Converts the return value of a script to a RESP reply, following the Redis conversion rules.
 
 import { expect, putByte, putBytes, putText, putTo, textNext } from "./buffers";
 import {
@@ -24,13 +24,13 @@ import {
 import { getField, putNumber, toInteger, writeInteger } from "./text";
 import { spend, VALUE_WORK } from "./work";
 
-/** Whether the client speaks RESP 3, and whether the script has chosen it. */
+/** Whether the client uses RESP3, and whether the script has selected RESP3. */
 let resp3: bool = false;
 let chosen3: bool = false;
 
 const LENGTH: usize = memory.data(4, 4);
 
-/** Writes the value on top of the stack, which stays there. */
+/** Writes the value on top of the stack, without popping it. */
 export function putReply(state: u32, client3: bool, script3: bool): void {
   resp3 = client3;
   chosen3 = script3;
@@ -66,7 +66,10 @@ function put(state: u32): void {
   putNull();
 }
 
-/** Writes a table that stands for a reply of another kind than an array; false: it does not. */
+/**
+ * Writes a table that represents a non-array reply, such as an error or a map. Returns false for
+ * any other table.
+ */
 function putNamed(state: u32): bool {
   if (field(state, "err", STRING)) {
     putByte(45);
@@ -108,7 +111,7 @@ function putNamed(state: u32): bool {
   return false;
 }
 
-/** Puts a field on top, if it is there and has that type. */
+/** Pushes a field and returns true if the field exists and has the wanted type. */
 function field(state: u32, name: string, wanted: i32): bool {
   getField(state, name);
   if (type(state, -1) == wanted) return true;
@@ -116,7 +119,7 @@ function field(state: u32, name: string, wanted: i32): bool {
   return false;
 }
 
-/** Writes the string on top and removes it; line ends in it become spaces. */
+/** Writes and pops the string on top of the stack, replacing CR and LF with spaces. */
 function putLine(state: u32): bool {
   const text = tolstring(state, -1, <u32>LENGTH);
   const length = load<u32>(LENGTH);
@@ -147,7 +150,7 @@ function putDouble(value: f64): void {
     putText("\r\n");
     return;
   }
-  // Its length comes first: the number is written behind the place of that, and moved.
+  // The length must come first, so format the number after a gap and then move it into place.
   expect(64);
   const start = textNext;
   putTo(start + 8);
@@ -182,7 +185,7 @@ function putVerbatim(state: u32): bool {
   return isWhole;
 }
 
-/** The items up to the first nil. */
+/** Writes the array elements up to the first nil. */
 function putItems(state: u32): void {
   let count = 0;
   while (hasItem(state, count + 1)) count++;

@@ -1,4 +1,5 @@
-// Runs scripts, one at a time, each as a coroutine: so a long one can be suspended while clients are answered.
+// Compiles scripts and runs them one at a time. Each script runs as a coroutine, so that a long
+// script can be suspended while the node replies to other clients.
 
 import { beginText, putByte, putBytes, putText, setRaiser, shrinkBuffers } from "./buffers";
 import { isOriginal, noteUnrepeatable } from "./control";
@@ -42,29 +43,34 @@ import { cString, getField, push, putInteger, setField } from "./text";
 import { beginWork, currentThread, setHook } from "./work";
 
 const LENGTH: usize = memory.data(4, 4);
-/** A lua_Debug, and where it has the source and the line. */
+/** A lua_Debug structure and the offsets of its fields. */
 const RECORD: usize = memory.data(128, 4);
 const RECORD_WHAT: usize = 12;
 const RECORD_SOURCE: usize = 16;
 const RECORD_LINE: usize = 20;
 const RECORD_BEGIN: usize = 28;
-/** How the name of the prelude begins: "=r". */
+/** The start of the prelude's chunk name: "=r". */
 const PRELUDE: u16 = 0x723d;
-/** How it is said what a function is: "C", or "tail" where only the call is known. */
+/**
+ * First letters of lua_Debug.what: "C" for a C function, and "tail" for a frame that a tail call
+ * replaced.
+ */
 const IN_C: u8 = 67;
 const IS_GONE: u8 = 116;
 
 let main: u32 = 0;
 let worker: u32 = 0;
 let workerReference: i32 = 0;
-/** What scripts see as globals, by its reference, and what functions of libraries do. */
+/** Registry references to the globals of scripts and of library functions. */
 let globals: i32 = 0;
 let libraryGlobals: i32 = 0;
-/** A function that is told whether a library is being loaded, by its reference. */
+/**
+ * Registry reference to the Lua function that is notified when a library starts or stops loading.
+ */
 let setLoading: i32 = 0;
-/** Whether the running code belongs to a library. */
+/** True if the running code belongs to a library. */
 let isOfLibrary: bool = false;
-/** Where the addresses of arguments begin that are in the memory of the kernel. */
+/** The offset to add to argument addresses, which refer to the kernel's memory. */
 let shift: u32 = 0;
 
 export function begin(state: u32, hook: u32, next: i32, format: i32): void {
@@ -84,9 +90,12 @@ export function setGlobals(forScripts: i32, forLibraries: i32, loading: i32): vo
   setLoading = loading;
 }
 
-// ---- Compiling ----------------------------------------------------------------------------------------------------------
+// ---- Compiling ----
 
-/** Compiles a script, or the code of a library; its reference, or -1, and the reason is the text. */
+/**
+ * Compiles a script or a library, and returns its registry reference. On failure, returns -1 and
+ * leaves the error message in the text buffer.
+ */
 export function compile(code: u32, length: u32, isLibrary: bool): i32 {
   setRaiser(main);
   beginThreads(main);
@@ -103,7 +112,10 @@ export function compile(code: u32, length: u32, isLibrary: bool): i32 {
   return ref(main, REGISTRY);
 }
 
-/** As luaL_loadbuffer(), but for code that was compiled before, with which scripts could reach all memory. */
+/**
+ * Like luaL_loadbuffer(), but rejects precompiled bytecode, which would let scripts access all
+ * memory.
+ */
 export function loadText(state: u32, code: u32, length: u32, name: u32): i32 {
   if (length == 0 || load<u8>(code) != 27) return loadbuffer(state, code, length, name);
   push(state, "compiled code cannot be loaded");
@@ -121,16 +133,21 @@ export function forget(reference: i32): void {
   unref(main, REGISTRY, reference);
 }
 
-// ---- Running ------------------------------------------------------------------------------------------------------------
+// ---- Running ----
 
-/** What start() runs: a script, a function of a library, the code of a library. */
+/**
+ * The kinds of code that start() runs besides scripts: a library function, and the body of a
+ * library.
+ */
 const FUNCTION: i32 = 1;
 const LIBRARY: i32 = 2;
 
 /**
- * Runs a function with the `count` strings whose addresses and lengths are at `pairs`, of which the first are keys: a script has them as KEYS and
- * ARGV, a function of a library gets them. Their texts are `moved` behind these addresses. `rights`: see beginCalls(). DONE, YIELDED where it was
- * suspended, or the number of an error.
+ * Runs compiled code with `count` strings, whose addresses and lengths are at `pairs`. The first
+ * `keys` strings are keys. A script receives the strings as KEYS and ARGV, and a library function
+ * as its two arguments. `moved` is added to each address. For `rights`, see beginCalls().
+ *
+ * Returns DONE, YIELDED if the script was suspended, or a Lua error code.
  */
 export function start(reference: i32, pairs: u32, count: i32, moved: u32, keys: i32, way: i32, rights: u32): i32 {
   if (worker == 0) makeWorker();
@@ -184,7 +201,10 @@ function pushList(pairs: u32, count: i32): void {
   }
 }
 
-/** Goes on with a script that was suspended, or begins one with arguments on the stack. As start(). */
+/**
+ * Resumes a suspended script, or starts a script whose `args` arguments are on the stack. Returns
+ * the same statuses as start().
+ */
 export function goOn(args: i32): i32 {
   goOnThreads();
   const status = resume(worker, args);
@@ -198,9 +218,9 @@ function makeWorker(): void {
   workerReference = ref(main, REGISTRY);
 }
 
-// ---- What has come of it ------------------------------------------------------------------------------------------------
+// ---- Results ----
 
-/** Writes the first value that the script has returned as the text, in RESP. */
+/** Writes the script's first return value to the text buffer, as RESP. */
 export function putResult(client3: bool, script3: bool): void {
   beginText();
   if (gettop(worker) == 0) pushnil(worker);
@@ -209,7 +229,7 @@ export function putResult(client3: bool, script3: bool): void {
   settop(worker, 0);
 }
 
-/** Writes the error that has ended the script as the text. */
+/** Writes the error that aborted the script to the text buffer. */
 export function putFailure(): void {
   beginText();
   if (type(worker, -1) == TABLE) {
@@ -223,7 +243,10 @@ export function putFailure(): void {
   }
 }
 
-/** Writes where the script ended as the text, as @source:line; nothing where that is not known. */
+/**
+ * Writes the location at which the script stopped to the text buffer, as @source:line. Writes
+ * nothing if the location is unknown.
+ */
 export function putPlace(): void {
   beginText();
   if (!findPlace(currentThread)) return;
@@ -235,7 +258,9 @@ export function putPlace(): void {
   putInteger(line < 0 ? max(load<i32>(RECORD + RECORD_BEGIN), 1) : line);
 }
 
-/** Finds the innermost function that came with a script: none of C, nor of the prelude, nor the place of one that is gone since its last call. */
+/**
+ * Finds the innermost stack frame of user code, skipping C functions, the prelude and tail calls.
+ */
 function findPlace(state: u32): bool {
   for (let level = 0; getstack(state, level, <u32>RECORD) != 0; level++) {
     if (getinfo(state, cString("Sl"), <u32>RECORD) == 0) return false;
@@ -245,7 +270,7 @@ function findPlace(state: u32): bool {
   return false;
 }
 
-/** Puts the value on top as text. */
+/** Appends the value on top of the stack to the text buffer. */
 function putTop(state: u32): void {
   const kind = type(state, -1);
   if (kind == NIL) putText("nil");
@@ -261,7 +286,7 @@ function putTop(state: u32): void {
   }
 }
 
-/** Lets go of a script that has failed or was suspended: nothing of it runs any more. */
+/** Discards a failed or suspended script, so that it can never resume. */
 export function drop(): void {
   if (worker == 0) return;
   unref(main, REGISTRY, workerReference);
@@ -270,7 +295,7 @@ export function drop(): void {
   worker = 0;
 }
 
-/** To be called when a script is over, and its result is written. */
+/** Cleans up after a script has finished and its result has been written. */
 export function end(): void {
   lookSeldom(main);
   shrinkBuffers();

@@ -8,7 +8,10 @@ import { isOriginal } from "./control";
 import { getmetatable, pop, remove, settop, TABLE, toboolean, topointer, type } from "./lua";
 import { getField } from "./text";
 
-/** The byte of a table that holds the collector's marks, and the bit that the collector leaves alone. */
+/**
+ * The offset of a table's garbage collector marks, and a bit in that byte that the collector does
+ * not use.
+ */
 const MARKS: usize = 5;
 const READ_ONLY: u8 = 128;
 
@@ -21,7 +24,10 @@ export function isReadOnly(state: u32, index: i32): bool {
   return (load<u8>(topointer(state, index), MARKS) & READ_ONLY) != 0;
 }
 
-/** For the prelude: (table, isReadOnly). Returns the table. */
+/**
+ * Sets or clears the read-only bit for the prelude. Takes (table, isReadOnly) and returns the
+ * table.
+ */
 export function protect(state: u32): i32 {
   setReadOnly(state, 1, toboolean(state, 2) != 0);
   settop(state, 1);

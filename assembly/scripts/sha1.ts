@@ -1,11 +1,14 @@
-// SHA-1 (RFC 3174): scripts are named by it.
+// SHA-1 (RFC 3174), which Redis uses to identify scripts.
 
 const STATE: usize = memory.data(20, 4);
 const SCHEDULE: usize = memory.data(320, 4);
 const LAST: usize = memory.data(128, 4);
 const HEX: usize = memory.data(48, 4);
 
-/** The digest of `length` bytes in 40 hexadecimal digits; they stay until the next call. */
+/**
+ * Returns the address of the digest of `length` bytes, as 40 hexadecimal digits. The result is
+ * valid until the next call.
+ */
 export function sha1(text: u32, length: u32): u32 {
   store<u32>(STATE, 0x67452301);
   store<u32>(STATE, 0xefcdab89, 4);

@@ -1,4 +1,5 @@
-// string.format() and tonumber() for whole numbers of 64 bits: Lua itself was compiled for 32.
+// Implements string.format() and tonumber() with 64-bit integers, because the Lua interpreter is
+// compiled for 32 bits.
 
 import { beginText, expect, putByte, putBytes, putText, putTo, setRaiser, textLength, textNext, textStart } from "./buffers";
 import {
@@ -25,7 +26,7 @@ import { spend, VALUE_WORK } from "./work";
 const LENGTH: usize = memory.data(4, 4);
 const DIGITS: usize = memory.data(32, 4);
 
-/** Lua's own string.format(), for all but whole numbers. */
+/** Registry reference to Lua's own string.format(), which handles the non-integer conversions. */
 let formatReference: i32 = 0;
 
 export function setFormat(reference: i32): void {
@@ -53,7 +54,10 @@ export function format(state: u32): i32 {
   return 1;
 }
 
-/** Writes an argument as what begins at `from` says; where that ends. */
+/**
+ * Formats an argument according to the format specifier at `from`. Returns the end of the
+ * specifier.
+ */
 function putValue(state: u32, from: u32, argument: i32): u32 {
   spend(VALUE_WORK);
   if (type(state, argument) < NIL) badArgument(state, argument, "no value");
@@ -102,19 +106,20 @@ function putValue(state: u32, from: u32, argument: i32): u32 {
     putText("' to 'format'");
     failWithText(state);
   }
-  // Its errors would name another function.
+  // Check the argument here, because an error from Lua's own format() would name the wrong
+  // function.
   if (kind == 115 || kind == 113) checklstring(state, argument, 0);
   else checknumber(state, argument);
   putOther(state, from, at + 1 - from, argument);
   return at + 1;
 }
 
-/** Letters of what Lua writes itself: c, e, E, f, g, G, q, s. */
+/** Returns true for the conversions that Lua formats itself: c, e, E, f, g, G, q and s. */
 function isOfLua(kind: u32): bool {
   return kind == 99 || kind - 101 < 3 || kind == 69 || kind == 71 || kind == 113 || kind == 115;
 }
 
-/** Has Lua write one argument. */
+/** Formats one argument with Lua's own string.format(). */
 function putOther(state: u32, from: u32, length: u32, argument: i32): void {
   rawgeti(state, REGISTRY, formatReference);
   pushlstring(state, from, length);
@@ -159,13 +164,13 @@ function readTwoDigits(at: u32): i32 {
   return digits == 1 ? first : first * 10 + <i32>load<u8>(at, 1) - 48;
 }
 
-/** As C converts a number to an unsigned one of 64 bits. */
+/** Converts an argument to an unsigned 64-bit integer, as C does. */
 function unsignedOf(state: u32, argument: i32): u64 {
   const value = checknumber(state, argument);
   return value >= 9223372036854775808.0 && value < 18446744073709551616.0 ? <u64>value : <u64>toInteger(value);
 }
 
-/** `kind`: the letter of hexadecimal digits, 0 for others. */
+/** Formats an integer. `kind` is the conversion letter for hexadecimal (x or X), otherwise 0. */
 function putWhole(
   value: u64,
   base: u32,
@@ -221,7 +226,7 @@ export function toNumber(state: u32): i32 {
   return 1;
 }
 
-/** Puts the number that a text names on top, or nil; as strtoul() of C reads it. */
+/** Parses a number like C's strtoul() and pushes it, or pushes nil if the text is invalid. */
 function readInBase(state: u32, text: u32, base: u32): void {
   let at = skipSpace(text);
   const sign = load<u8>(at);

@@ -1,4 +1,5 @@
-// The library `struct`: C's structures in strings, as Roberto Ierusalimschy's library has them on 64 bits.
+// The Lua `struct` library, which packs C structures into strings. It matches Roberto
+// Ierusalimschy's library on a 64-bit platform.
 
 import { beginText, expect, putByte, putBytes, putText, putTo, setRaiser, textLength, textNext, textStart } from "./buffers";
 import {
@@ -22,7 +23,7 @@ const MAX_ALIGNMENT: i32 = 8;
 
 const LENGTH: usize = memory.data(4, 4);
 
-/** Where the format is read, and what it has chosen. */
+/** The read position in the format string, and the byte order and alignment selected so far. */
 let format: u32 = 0;
 let isBig: bool = false;
 let alignment: u32 = 1;
@@ -34,7 +35,7 @@ function beginFormat(state: u32): void {
   alignment = 1;
 }
 
-/** The number that follows in the format; `other` where none does. */
+/** Reads the next number in the format string, or returns `other` if there is none. */
 function numberOr(state: u32, other: i32): i32 {
   if (<u32>load<u8>(format) - 48 > 9) return other;
   let value: i64 = 0;
@@ -45,7 +46,7 @@ function numberOr(state: u32, other: i32): i32 {
   return <i32>value;
 }
 
-/** Bytes of an option; 0 where it has none of its own. */
+/** Returns the size of a format option in bytes, or 0 if it has no fixed size. */
 function sizeOf(state: u32, option: u32): u32 {
   spend(VALUE_WORK);
   switch (option) {
@@ -84,7 +85,7 @@ function isInteger(option: u32): bool {
   return letter == 98 || letter == 104 || letter == 105 || letter == 108 || option == 84;
 }
 
-/** Bytes in front of a value of `size` bytes that comes behind `length` bytes. */
+/** Returns the padding needed to align a value of `size` bytes at offset `length`. */
 function gap(length: u32, option: u32, size: u32): u32 {
   if (size == 0 || option == 99) return 0;
   const unit = min(size, alignment);
@@ -117,7 +118,7 @@ function control(state: u32, option: u32): void {
 export function structPack(state: u32): i32 {
   beginFormat(state);
   setRaiser(state);
-  // What is missing is nil.
+  // A missing argument reads as nil.
   pushnil(state);
   beginText();
   let argument = 2;
@@ -141,7 +142,7 @@ export function structPack(state: u32): i32 {
   return 1;
 }
 
-/** A whole number; what has more than 8 bytes has zeros in them. */
+/** Writes an integer of `size` bytes. Bytes beyond the eighth are zero. */
 function putWhole(value: f64, size: u32): void {
   const bits = value < 0 ? <u64>toSigned(value) : toUnsigned(value);
   expect(size);

@@ -1,12 +1,15 @@
-// Whether a table of Lua is a list: it has no other keys than whole numbers from 1 on.
+// Determines whether a Lua table is an array, that is, whether all its keys are positive integers.
 
 import { next, NUMBER, pop, pushnil, tonumber, type } from "./lua";
 import { spend, VALUE_WORK } from "./work";
 
-/** How many items the table had that highestIndex() has looked at. */
+/** The number of elements that the last call of highestIndex() counted. */
 export let itemsSeen: f64 = 0;
 
-/** The highest index of the table on top, 0 where it is empty; -1: it has other keys. */
+/**
+ * Returns the highest index of the table on top of the stack, 0 if it is empty, or -1 if it has a
+ * key that is not a positive integer.
+ */
 export function highestIndex(state: u32): f64 {
   let most: f64 = 0;
   itemsSeen = 0;

@@ -1,6 +1,10 @@
-// pcall(), xpcall() and coroutines. Lua cannot suspend a script within a function of C that calls Lua, as its own pcall() is. So what is called here
-// runs in a thread of its own. To suspend the script, each thread gives way to the one around it; to go on, each resumes the one within. The functions
-// of the prelude around these (src/scripts/prelude.ts) call again where nothing has come back, because a thread has given way.
+// Implements pcall(), xpcall() and coroutines so that a script can be suspended inside them.
+//
+// Lua cannot suspend a script inside a C function that calls Lua, such as its own pcall(). The
+// called function therefore runs in a separate Lua thread. To suspend the script, each thread
+// yields to the enclosing thread. To resume, each thread resumes the thread nested in it. A call
+// that yielded returns no values, and its wrapper in the prelude (src/scripts/prelude.ts) then
+// calls again.
 
 import {
   CALLS,
@@ -38,28 +42,31 @@ import {
 import { badArgument, fail, getField, push } from "./text";
 import { mustSuspend, setCurrentThread, spend } from "./work";
 
-/** Calls of pcall() within each other that have a thread. Deeper ones are Lua's own. */
+/** Maximum depth of nested pcall() calls that get a thread. Deeper calls use Lua's own pcall(). */
 const MOST: i32 = 100;
-/** Instead of a status: the thread has given way, and so must who has called it. */
+/** A pseudo-status: the thread yielded to suspend the script, so its caller must yield too. */
 const GAVE_WAY: i32 = -1;
 const THREAD_WORK: i32 = 150;
 
-/** The thread for each depth, and its reference; 0: there is none yet. */
+/** The thread and its registry reference for each depth, or 0 if it has not been created yet. */
 const threads: usize = memory.data(100 * 8, 4);
-/** Threads that have given way, the innermost first: as many as Lua allows calls within each other. */
+/** The suspended threads, innermost first. The capacity covers Lua's limit on nested calls. */
 const waiting: usize = memory.data(256 * 4, 4);
 let waitingCount: i32 = 0;
 let depth: i32 = 0;
-/** The thread of the script. */
+/** The script's main thread. */
 let script: u32 = 0;
-/** The innermost thread that can be suspended with all around it; 0: what runs cannot be. */
+/**
+ * The innermost thread that can be suspended along with all enclosing threads. 0 if the running
+ * code cannot be suspended.
+ */
 let running: u32 = 0;
 let isSuspended: bool = false;
 
-/** Room for a lua_Debug. */
+/** Space for a lua_Debug structure. */
 const RECORD: usize = memory.data(128, 4);
 
-/** A script begins. */
+/** Resets the thread state for a new script. */
 export function beginThreads(thread: u32): void {
   script = thread;
   depth = 0;
@@ -67,14 +74,14 @@ export function beginThreads(thread: u32): void {
   goOnThreads();
 }
 
-/** It begins, or goes on after it was suspended. */
+/** Prepares to start the script, or to resume it after a suspension. */
 export function goOnThreads(): void {
   running = script;
   setCurrentThread(script);
   isSuspended = false;
 }
 
-/** Nothing of a script runs any more that has failed or was suspended. */
+/** Releases the threads of a failed or suspended script, so that they can never resume. */
 export function dropThreads(state: u32): void {
   for (let at = 0; at < MOST; at++) forgetThread(state, at);
 }
@@ -83,19 +90,19 @@ function canSuspend(state: u32): bool {
   return state == running && canYield(state);
 }
 
-/** Lua calls this between two instructions. */
+/** The instruction count hook, which Lua calls between two instructions. */
 export function hook(state: u32, _record: u32): void {
   if (!mustSuspend(state, canSuspend(state))) return;
   isSuspended = true;
   yieldNow(state, 0);
 }
 
-/** Runs a thread, or has it go on: its status, or GAVE_WAY. */
+/** Starts or resumes a thread. Returns its status, or GAVE_WAY. */
 function enter(state: u32, thread: u32, args: i32): i32 {
   spend(THREAD_WORK);
   const around = running;
   running = canSuspend(state) ? thread : 0;
-  // Instructions count on, and so do calls within each other, for which there is only so much room.
+  // Carry over the instruction count, and the call depth because stack space is limited.
   store<i32>(thread, load<i32>(state, HOOK_COUNT), HOOK_COUNT);
   store<u16>(thread, load<u16>(state, CALLS), CALLS);
   setCurrentThread(thread);
@@ -111,7 +118,7 @@ function enter(state: u32, thread: u32, args: i32): i32 {
   return status;
 }
 
-/** Returns what a thread has come to: true and its values, or false and the error. */
+/** Returns the outcome of a thread to Lua: true and its values, or false and the error. */
 function giveBack(state: u32, thread: u32, status: i32): i32 {
   settop(state, 0);
   const isDone = status == DONE || status == YIELDED;
@@ -122,9 +129,12 @@ function giveBack(state: u32, thread: u32, status: i32): i32 {
   return count + 1;
 }
 
-// ---- pcall() ------------------------------------------------------------------------------------------------------------
+// ---- pcall() ----
 
-/** (function, …): returns true and what that has returned, or false and the error. Nothing: goOnCalling() is to be called. */
+/**
+ * Takes (function, …) and returns true and the function's results, or false and the error. If it
+ * returns nothing, the caller must call goOnCalling().
+ */
 export function protectedCall(state: u32): i32 {
   const args = gettop(state) - 1;
   if (args < 0) {
@@ -133,7 +143,7 @@ export function protectedCall(state: u32): i32 {
     concat(state, 2);
     return error(state);
   }
-  // Functions of C are over soon, or call Lua themselves.
+  // C functions need no thread: they either finish quickly or call Lua themselves.
   if (depth == MOST || type(state, 1) != FUNCTION || iscfunction(state, 1)) return callPlainly(state);
   const thread = threadFor(state);
   if (checkstack(thread, args + 1) == 0) return callPlainly(state);
@@ -151,7 +161,7 @@ function endCall(state: u32, thread: u32, status: i32): i32 {
   if (status == GAVE_WAY) return yieldNow(state, 0);
   depth--;
   if (status == DONE) return giveBack(state, thread, status);
-  // It cannot be used again. Its reference goes when the error has been taken from it.
+  // A failed thread cannot be reused. Release its reference after taking the error from it.
   const entry = threads + (depth << 3);
   const reference = load<i32>(entry, 4);
   store<u64>(entry, 0);
@@ -193,7 +203,7 @@ function callPlainly(state: u32): i32 {
   return 2;
 }
 
-/** Errors of redis.call() are tables, and strings for who catches them. */
+/** Converts an error table raised by redis.call() to the string that a script catches. */
 export function errorText(state: u32): i32 {
   settop(state, 1);
   if (type(state, 1) != TABLE) return 1;
@@ -203,9 +213,9 @@ export function errorText(state: u32): i32 {
   return 1;
 }
 
-// ---- Coroutines ---------------------------------------------------------------------------------------------------------
+// ---- Coroutines ----
 
-/** coroutine.resume(); it returns nothing where goOnResuming() is to be called. */
+/** Implements coroutine.resume(). If it returns nothing, the caller must call goOnResuming(). */
 export function resumeThread(state: u32): i32 {
   const thread = tothread(state, 1);
   if (thread == 0) return badArgument(state, 1, "coroutine expected");
@@ -236,7 +246,10 @@ function refuse(state: u32, text: string): i32 {
   return 2;
 }
 
-/** coroutine.yield(): the threads of scripts and of pcall() are no coroutines for who has written the script. */
+/**
+ * Implements coroutine.yield(). The internal threads of the script and of pcall() must not behave
+ * as coroutines, so yielding from them is an error.
+ */
 export function yieldThread(state: u32): i32 {
   let isOwn = state == script;
   for (let at = 0; at < depth; at++) if (load<u32>(threads + (at << 3)) == state) isOwn = true;

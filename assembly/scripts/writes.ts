@@ -1,15 +1,16 @@
-// What a script writes, noted as commands in RESP: other members of a strict database do these without the script.
+// Records the writes of a script as RESP commands, so that the other members of a strict database
+// can apply them without running the script.
 
 import { copyOver, noMemory } from "./buffers";
 import { free, malloc } from "./lua";
 import { writeInteger } from "./text";
 
-/** Has the host take the noted writes, and call clearWrites(). */
+/** Asks the host to take the recorded writes and then call clearWrites(). */
 // @ts-ignore: decorator
 @external("host", "flushWrites")
 declare function flushWrites(): void;
 
-// How writes are noted: not at all, in one piece of limited size, or in any number of pieces.
+// Recording modes: off, one piece of limited size, or any number of pieces.
 const OFF: i32 = 0;
 const WHOLE: i32 = 1;
 const STREAMED: i32 = 2;
@@ -17,7 +18,7 @@ const STREAMED: i32 = 2;
 const WHOLE_BYTES: u32 = 1024 * 1024;
 /** The usual size of a streamed piece. A longer command is a piece of its own. */
 const PIECE_BYTES: u32 = 256 * 1024;
-/** What stands in front of an argument, and the end of it, take no more. */
+/** Upper bound on the RESP header and line ending of one argument, in bytes. */
 const HEAD_BYTES: u32 = 16;
 
 const STAR: u8 = 42;
@@ -29,13 +30,16 @@ let room: u32 = 0;
 let length: u32 = 0;
 let mode: i32 = OFF;
 
-/** A script begins. `chosen` is OFF, WHOLE or STREAMED. */
+/** Starts recording for a new script. `chosen` is OFF, WHOLE or STREAMED. */
 export function beginWrites(chosen: i32): void {
   mode = chosen;
   length = 0;
 }
 
-/** The script does more than its writes say, so other members must run it themselves. */
+/**
+ * Abandons a WHOLE recording. The script has effects beyond its writes, so the other members must
+ * run it themselves.
+ */
 export function spoilWrites(): void {
   if (mode == WHOLE) mode = OFF;
 }
@@ -48,14 +52,16 @@ export function writesAt(): u32 {
   return start;
 }
 
-/** Bytes of what the last script has written; -1: that is not known. */
+/**
+ * Returns the size in bytes of the last script's recorded writes, or -1 if they were not recorded.
+ */
 export function writesLength(): i32 {
   return mode == OFF ? -1 : length;
 }
 
 /**
- * Makes room to note the command of a request (call.ts). If streamed writes have no room, raises an
- * error, so the command must not have run yet.
+ * Reserves space to record the command in a request (see call.ts). In STREAMED mode, raises an
+ * error if memory runs out, so call this before running the command.
  */
 export function reserveWrite(count: i32, request: u32): void {
   if (mode == OFF) return;
@@ -72,7 +78,7 @@ export function reserveWrite(count: i32, request: u32): void {
   }
   const wanted = max(most, bytes);
   if (room >= wanted) return;
-  // Nothing is noted at this point: the room was missing from the start, or it was just flushed.
+  // The buffer is empty here: it was either never allocated or just flushed.
   free(start);
   start = malloc(wanted);
   room = start == 0 ? 0 : wanted;
@@ -81,7 +87,7 @@ export function reserveWrite(count: i32, request: u32): void {
   mode = OFF;
 }
 
-/** Notes the command of a request. It cannot fail after reserveWrite() for the same request. */
+/** Records the command in a request. Cannot fail after reserveWrite() for the same request. */
 export function noteWrite(count: i32, request: u32): void {
   reserveWrite(count, request);
   if (mode == OFF) return;
@@ -98,7 +104,7 @@ export function noteWrite(count: i32, request: u32): void {
   length = to - start;
 }
 
-/** Puts a sign, a number and the end of the line; where that ends. */
+/** Writes a RESP type byte, a number and CR LF, and returns the address after them. */
 function putHead(to: u32, sign: u8, value: u32): u32 {
   store<u8>(to, sign);
   const end = writeInteger(to + 1, value);

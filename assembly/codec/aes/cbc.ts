@@ -1,9 +1,11 @@
-// AES-128-CBC (FIPS 197; NIST SP 800-38A, section 6.2) with PKCS#7 padding (RFC 5652, section 6.3), by vector permute: every table
-// is one register and every look-up one swizzle, so that no branch and no memory index depends on key or data (the idea is
-// M. Hamburg's, "Accelerating AES with Vector Permute Instructions", 2009; how the tables come about: test/reference/aes-tables.ts).
+// AES-128-CBC (FIPS 197; NIST SP 800-38A, section 6.2) with PKCS#7 padding (RFC 5652, section 6.3),
+// implemented with vector permutes. Each table fits in one register and each lookup is one swizzle,
+// so no branch or memory index depends on the key or the data. The technique is from M. Hamburg,
+// "Accelerating AES with Vector Permute Instructions", 2009. The tables are derived in
+// test/reference/aes-tables.ts.
 //
-// ShiftRows is never carried out: the rotations of MixColumns and the round keys are permuted instead, and the last round makes up
-// for all of them at once.
+// ShiftRows is not applied in each round. The MixColumns rotations and the round keys are permuted
+// instead, and the last round applies all the deferred shifts at once.
 
 import { expandDecryptionKey, expandEncryptionKey, ROUND_KEYS } from "./key-schedule";
 import { high, low, pOf, qOf, times } from "./lookup";
@@ -29,8 +31,8 @@ import {
 export const BLOCK_BYTES: u32 = 16;
 
 /**
- * Pads and encrypts `length` bytes at `pointer` in place; up to 16 bytes behind them are written. `key` and `iv` are addresses
- * of 16 bytes. Returns the length of the cipher text.
+ * Pads and encrypts `length` bytes at `pointer` in place, and returns the ciphertext length. Writes
+ * up to 16 bytes past the input. `key` and `iv` each point to 16 bytes.
  */
 export function aesCbcEncrypt(key: u32, iv: u32, pointer: u32, length: u32): u32 {
   const padding = BLOCK_BYTES - (length & (BLOCK_BYTES - 1));
@@ -40,8 +42,9 @@ export function aesCbcEncrypt(key: u32, iv: u32, pointer: u32, length: u32): u32
 }
 
 /**
- * Decrypts `length` bytes at `pointer` in place and returns the length without padding, or -1 for everything that is wrong: a
- * length that is no positive multiple of 16, or wrong padding. Which of its bytes are wrong makes no difference in time.
+ * Decrypts `length` bytes at `pointer` in place and returns the length without padding. Returns -1
+ * if the length is not a positive multiple of 16 or the padding is invalid. The running time does
+ * not depend on which padding bytes are invalid.
  */
 export function aesCbcDecrypt(key: u32, iv: u32, pointer: u32, length: u32): i32 {
   if (length == 0 || (length & (BLOCK_BYTES - 1)) != 0) return -1;
@@ -50,11 +53,11 @@ export function aesCbcDecrypt(key: u32, iv: u32, pointer: u32, length: u32): i32
   return padding < 0 ? -1 : <i32>length - padding;
 }
 
-/** Length of the padding, 1 to 16, of the last block of a plain text; -1 when it is wrong. */
+/** Returns the padding length (1 to 16) of the last plaintext block, or -1 if it is invalid. */
 function paddingOf(block: u32): i32 {
   const bytes = v128.load(block);
   const last = i8x16.extract_lane_u(bytes, 15);
-  // Distance of each byte from the end, 1 to 16: those up to `last` must be equal to it.
+  // Each byte's distance from the end, 1 to 16. Bytes within `last` of the end must equal `last`.
   const distance = i8x16(16, 15, 14, 13, 12, 11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1);
   const counted = i8x16.le_u(distance, i8x16.splat(last));
   const wrong = v128.and(i8x16.ne(bytes, i8x16.splat(last)), counted);
@@ -62,7 +65,10 @@ function paddingOf(block: u32): i32 {
   return <i32>last | -bad;
 }
 
-/** Encrypts whole blocks in place, without padding. The last cipher block is left at `iv`, so that more can follow. */
+/**
+ * Encrypts whole blocks in place, without padding. Stores the last ciphertext block at `iv`, so
+ * that another call can continue the chain.
+ */
 export function aesCbcEncryptBlocks(key: u32, iv: u32, pointer: u32, length: u32): void {
   expandEncryptionKey(key);
   const nibble = v128.load(NIBBLE);
@@ -81,7 +87,7 @@ export function aesCbcEncryptBlocks(key: u32, iv: u32, pointer: u32, length: u32
       p = pOf(x, nibble, inverse, aOver);
       q = qOf(x, nibble, inverse, aOver);
       if (roundKey == ROUND_KEYS + 160) break;
-      // MixColumns: with y = 2·s + (s turned by 1), the sum of y, y turned by 1, and s turned by 3.
+      // MixColumns: with y = 2·s + rotate(s, 1), the result is y + rotate(y, 1) + rotate(s, 3).
       const one = times(ENC_1, p, q);
       const turn = v128.load(ENC_ROTATE + rotate);
       const y = v128.xor(times(ENC_2, p, q), i8x16.swizzle(one, turn));
@@ -96,7 +102,10 @@ export function aesCbcEncryptBlocks(key: u32, iv: u32, pointer: u32, length: u32
   v128.store(iv, previous);
 }
 
-/** Decrypts whole blocks in place, padding and all. The last cipher block is left at `iv`, so that more can follow. */
+/**
+ * Decrypts whole blocks in place, without removing padding. Stores the last ciphertext block at
+ * `iv`, so that another call can continue the chain.
+ */
 export function aesCbcDecryptBlocks(key: u32, iv: u32, pointer: u32, length: u32): void {
   expandDecryptionKey(key);
   const end = pointer + length;
@@ -104,7 +113,7 @@ export function aesCbcDecryptBlocks(key: u32, iv: u32, pointer: u32, length: u32
   const nibble = v128.load(NIBBLE);
   const inverse = v128.load(INVERSE);
   const aOver = v128.load(A_OVER);
-  // Two blocks at a time: neither has to wait for the other.
+  // Decrypt two blocks at a time, since neither depends on the result of the other.
   for (; pointer < end; pointer += 2 * BLOCK_BYTES) {
     const cipherA = v128.load(pointer);
     const single = pointer + BLOCK_BYTES == end;
@@ -124,7 +133,7 @@ export function aesCbcDecryptBlocks(key: u32, iv: u32, pointer: u32, length: u32
       qA = qOf(a, nibble, inverse, aOver);
       qB = qOf(b, nibble, inverse, aOver);
       if (roundKey == ROUND_KEYS + 160) break;
-      // InvMixColumns: 9·s, turned and 13·s added, turned and 11·s added, turned and 14·s added.
+      // InvMixColumns: start with 9·s, then rotate and add 13·s, 11·s and 14·s in turn.
       const turn = v128.load(DEC_ROTATE + rotate);
       a = times(DEC_9, pA, qA);
       b = times(DEC_9, pB, qB);

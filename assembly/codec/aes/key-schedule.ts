@@ -1,16 +1,18 @@
-// AES-128 key expansion (FIPS 197, section 5.2), without secret-dependent branch or memory index, straight into the form in which
-// cbc.ts wants its round keys: in the kernel's form of bytes, with SubBytes' constant 0x63 in them, and with the ShiftRows undone
-// that the state of that round still lacks.
+// AES-128 key expansion (FIPS 197, section 5.2), with no secret-dependent branch or memory index.
+//
+// The round keys are produced in the form that cbc.ts needs. They use its internal byte
+// representation, include the SubBytes constant 0x63, and are permuted to undo the ShiftRows steps
+// that have not yet been applied to the state in that round.
 
 import { high, low, pOf, qOf, times } from "./lookup";
 import { A_OVER, DEC_IN, ENC_IN, ENC_OUT, INVERSE, NIBBLE, SHIFT_ROWS } from "./tables";
 
-/** The eleven round keys, in the order of their use. */
+/** The eleven round keys, in the order in which they are used. */
 export const ROUND_KEYS: u32 = <u32>memory.data(11 * 16, 16);
 
 const AFFINE: u8 = 0x63;
 
-/** Round keys for encryption from the 16 bytes at `key`. */
+/** Computes the encryption round keys from the 16 bytes at `key`. */
 export function expandEncryptionKey(key: u32): void {
   const constant = i8x16.splat(AFFINE);
   let round = v128.load(key);
@@ -24,7 +26,10 @@ export function expandEncryptionKey(key: u32): void {
   v128.store(ROUND_KEYS, v128.xor(nextKey(round, factor), constant), 160);
 }
 
-/** Round keys for decryption by the equivalent inverse cipher (FIPS 197, section 5.3.5) from the 16 bytes at `key`. */
+/**
+ * Computes the decryption round keys from the 16 bytes at `key`, for the equivalent inverse cipher
+ * (FIPS 197, section 5.3.5).
+ */
 export function expandDecryptionKey(key: u32): void {
   const constant = i8x16.splat(AFFINE);
   let round = v128.load(key);
@@ -49,14 +54,14 @@ function nextKey(key: v128, factor: i32): v128 {
   return v128.xor(v128.xor(sum, word), i32x4.splat(factor));
 }
 
-/** x times two in GF(256). */
+/** Multiplies `factor` by two in GF(256). */
 // @ts-ignore: decorator
 @inline
 function nextFactor(factor: i32): i32 {
   return (factor << 1) ^ (0x11b & -(factor >> 7));
 }
 
-/** SubBytes without its constant. */
+/** Applies SubBytes without its constant. */
 function substituted(bytes: v128): v128 {
   const nibble = v128.load(NIBBLE);
   const inverse = v128.load(INVERSE);
@@ -65,7 +70,10 @@ function substituted(bytes: v128): v128 {
   return times(ENC_OUT, pOf(x, nibble, inverse, aOver), qOf(x, nibble, inverse, aOver));
 }
 
-/** A linear map of bytes: the table for the low nibble, and the one behind it for the high nibble. */
+/**
+ * Applies a linear map to each byte. The low-nibble table is at `table`, followed by the
+ * high-nibble table.
+ */
 function map(table: u32, bytes: v128): v128 {
   const nibble = v128.load(NIBBLE);
   return times(table, low(bytes, nibble), high(bytes, nibble));
@@ -77,7 +85,7 @@ function shifted(key: v128, times: u32): v128 {
   return i8x16.swizzle(key, v128.load(SHIFT_ROWS + ((times & 3) << 4)));
 }
 
-/** InvMixColumns as MixColumns of v + 4·(v + v turned by two rows). */
+/** Computes InvMixColumns as MixColumns of v + 4·(v + v rotated by two rows). */
 function inverseMixColumns(v: v128): v128 {
   const u = twice(twice(v128.xor(v, turned2(v))));
   const w = v128.xor(v, u);

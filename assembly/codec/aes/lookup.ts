@@ -1,21 +1,22 @@
-// The steps that AES by vector permute is made of: nibbles, the two halves p and q of an inverse, and maps given as two tables.
-// How the tables come about: test/reference/aes-tables.ts.
+// Building blocks of vector-permute AES: splitting bytes into nibbles, computing the two halves p
+// and q of an inverse, and applying a map that is stored as two tables. The tables are derived in
+// test/reference/aes-tables.ts.
 
-/** The low four bits of every byte; `nibble` is that table. */
+/** Returns the low four bits of every byte. `nibble` holds the NIBBLE mask. */
 // @ts-ignore: decorator
 @inline
 export function low(x: v128, nibble: v128): v128 {
   return v128.and(x, nibble);
 }
 
-/** The high four bits of every byte. */
+/** Returns the high four bits of every byte. */
 // @ts-ignore: decorator
 @inline
 export function high(x: v128, nibble: v128): v128 {
   return v128.and(i16x8.shr_u(x, 4), nibble);
 }
 
-/** p of the inverse of x, see test/reference/aes-tables.ts. */
+/** Returns the p half of the inverse of x. See test/reference/aes-tables.ts. */
 // @ts-ignore: decorator
 @inline
 export function pOf(x: v128, nibble: v128, inverse: v128, aOver: v128): v128 {
@@ -25,7 +26,7 @@ export function pOf(x: v128, nibble: v128, inverse: v128, aOver: v128): v128 {
   return v128.xor(i8x16.swizzle(inverse, sum), v128.xor(i, k));
 }
 
-/** q of the inverse of x. */
+/** Returns the q half of the inverse of x. */
 // @ts-ignore: decorator
 @inline
 export function qOf(x: v128, nibble: v128, inverse: v128, aOver: v128): v128 {
@@ -35,7 +36,7 @@ export function qOf(x: v128, nibble: v128, inverse: v128, aOver: v128): v128 {
   return v128.xor(i8x16.swizzle(inverse, sum), i);
 }
 
-/** A map whose two tables lie at `table`, one behind the other. */
+/** Applies the map whose two tables are stored consecutively at `table`. */
 // @ts-ignore: decorator
 @inline
 export function times(table: u32, p: v128, q: v128): v128 {

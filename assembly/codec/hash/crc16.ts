@@ -1,4 +1,5 @@
-// crc16: CRC-16/XMODEM's table in a 32-bit accumulator that Dynomite never masks, so values exceed 65535.
+// The crc16 key hash. It uses the CRC-16/XMODEM table with a 32-bit accumulator. Dynomite never
+// masks the accumulator, so results can exceed 65535.
 
 const POLYNOMIAL: u32 = 0x1021;
 

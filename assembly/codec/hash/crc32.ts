@@ -1,4 +1,5 @@
-// crc32a: the plain CRC-32. crc32: 15 bits of it, as libmemcached has it.
+// The CRC-32 key hashes. crc32a is the standard CRC-32. crc32 uses 15 bits of it, as libmemcached
+// does.
 
 import { crc32 } from "../crc32";
 

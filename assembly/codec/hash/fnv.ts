@@ -1,5 +1,6 @@
-// FNV-1 and FNV-1a (G. Fowler, L. C. Noll, K.-P. Vo). Of the 64-bit hashes Dynomite keeps the low 32 bits, for which
-// 32-bit arithmetic is enough: the upper part of the prime, 2^40, does not reach them.
+// The FNV-1 and FNV-1a key hashes (G. Fowler, L. C. Noll, K.-P. Vo). Dynomite uses only the low 32
+// bits of the 64-bit variants. 32-bit arithmetic is sufficient for those bits, because the high
+// part of the prime, 2^40, does not affect them.
 
 const BASIS_32: u32 = 0x811c9dc5;
 const PRIME_32: u32 = 0x01000193;

@@ -1,6 +1,8 @@
-// hsieh: SuperFastHash (P. Hsieh), from 0, little-endian 16-bit loads. 0 for an empty key.
-// Dynomite reads every byte as unsigned. `isSigned`: where three bytes are left, the last is read as signed, as rings have placed their
-// keys that go by the name hsieh_signed.
+// The hsieh key hash: SuperFastHash (P. Hsieh) with initial value 0 and little-endian 16-bit loads.
+// An empty key hashes to 0.
+//
+// Dynomite reads every byte as unsigned. With `isSigned`, the last byte of a three-byte tail is
+// read as signed. Rings configured with hsieh_signed place their keys that way.
 
 export function hsieh(pointer: u32, length: u32, isSigned: bool): u32 {
   if (length == 0) return 0;

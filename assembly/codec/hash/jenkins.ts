@@ -1,4 +1,5 @@
-// jenkins: lookup3's hashlittle() with initial value 13 (R. Jenkins), little-endian. 0 for an empty key.
+// The jenkins key hash: hashlittle() from lookup3 (R. Jenkins), little-endian, with initial value
+// 13. An empty key hashes to 0.
 
 import { tail32 } from "./tail";
 

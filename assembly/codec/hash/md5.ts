@@ -1,4 +1,4 @@
-// md5 (RFC 1321): the first four bytes of the digest as a little-endian word.
+// The md5 key hash: the first four bytes of the MD5 digest (RFC 1321) as a little-endian word.
 
 // @ts-ignore: decorator
 @lazy
@@ -42,7 +42,10 @@ export function md5(pointer: u32, length: u32): u32 {
   return a;
 }
 
-/** Four steps make a turn of the four registers, so each of the four rounds is a loop of four turns. */
+/**
+ * Processes one 64-byte block. The four registers rotate once every four steps, so each of the four
+ * rounds is a loop of four iterations.
+ */
 function block(pointer: u32): void {
   let p = a;
   let q = b;

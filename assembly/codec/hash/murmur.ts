@@ -1,4 +1,5 @@
-// murmur: MurmurHash2 (A. Appleby), 32 bits, seeded with 0xdeadbeef times the length. The default of Dynomite.
+// The murmur key hash, which is Dynomite's default: 32-bit MurmurHash2 (A. Appleby), seeded with
+// 0xdeadbeef times the key length.
 
 import { tail32 } from "./tail";
 

@@ -1,4 +1,5 @@
-// murmur3_x64_64: the first 64 bits of MurmurHash3 x64_128 (A. Appleby), two words.
+// The murmur3_x64_64 key hash: the first 64 bits of MurmurHash3 x64_128 (A. Appleby), which form a
+// two-word token.
 
 import { MURMUR3_SEED } from "./murmur3";
 import { tail64 } from "./tail";
@@ -6,7 +7,7 @@ import { tail64 } from "./tail";
 const C1: u64 = 0x87c37b91114253d5;
 const C2: u64 = 0x4cf5ad432745937f;
 
-/** The first of the two 64-bit halves of the hash. */
+/** Returns the first 64-bit half of the hash. */
 export function murmur3x64(pointer: u32, length: u32): u64 {
   let h1: u64 = MURMUR3_SEED;
   let h2 = h1;

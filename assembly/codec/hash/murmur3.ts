@@ -1,5 +1,6 @@
-// murmur3: MurmurHash3 x86_128 (A. Appleby), four words. Dynomite offers it by name but leaves its tokens empty,
-// so nothing can be compatible with it; the seed is the one that engine's source intends.
+// The murmur3 key hash: MurmurHash3 x86_128 (A. Appleby), which forms a four-word token. Dynomite
+// accepts this name but leaves the tokens empty, so compatibility with it is impossible. The seed
+// is the one that Dynomite's source intends to use.
 
 import { tail32 } from "./tail";
 

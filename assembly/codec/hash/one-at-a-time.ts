@@ -1,4 +1,5 @@
-// one_at_a_time (R. Jenkins). Dynomite reads the key as signed char: bytes from 0x80 on are sign-extended before they are added.
+// The one_at_a_time key hash (R. Jenkins). Dynomite reads the key as signed char, so bytes of 0x80
+// and above are sign-extended before they are added.
 
 export function oneAtATime(pointer: u32, length: u32): u32 {
   const end = pointer + length;

@@ -1,6 +1,6 @@
-// The bytes of a key behind its last whole word, as a little-endian word; the missing ones are 0.
+// Reads the bytes after the last whole word of a key as a zero-padded little-endian word.
 
-/** The first four bytes at `pointer`, or as many as are left: at least one. */
+/** Reads four bytes at `pointer`, or `left` bytes if fewer remain. `left` must be at least 1. */
 export function tail32(pointer: u32, left: u32): u32 {
   if (left >= 4) return load<u32>(pointer);
   let word = <u32>load<u8>(pointer);
@@ -9,7 +9,7 @@ export function tail32(pointer: u32, left: u32): u32 {
   return word;
 }
 
-/** The first eight bytes at `pointer`, or as many as are left: at least one. */
+/** Reads eight bytes at `pointer`, or `left` bytes if fewer remain. `left` must be at least 1. */
 export function tail64(pointer: u32, left: u32): u64 {
   if (left >= 8) return load<u64>(pointer);
   const low = <u64>tail32(pointer, left);
