@@ -1,5 +1,5 @@
-// Two replicas of a million keys that compare what they hold: what they tell each other where nothing differs, and until they know
-// which entries do.
+// Measures anti-entropy between two replicas of a million keys: the traffic when the replicas are
+// equal, and the traffic needed to find the entries that differ.
 
 import { randomBytes } from "node:crypto";
 import type { BenchSection, Goal } from "./section.ts";
@@ -16,7 +16,7 @@ const KEYS = 1_000_000;
 const DIFFERENCES = 100;
 const NOW = 1_700_000_000_000;
 const RANGE = { number: 0, name: 1, members: [] };
-/** Requests that come before the records are exchanged. */
+/** The request type that exchanges records. Only the requests before it are counted. */
 const RECORDS = 4;
 const LIMITS = { equalBytes: 64, bytes: 100_000, roundTrips: 4 };
 

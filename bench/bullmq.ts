@@ -1,4 +1,5 @@
-// Jobs of BullMQ, added and done: on redis-server without replicas and with two, on standalone node, and on strict databases of three members, in turns.
+// Measures how fast BullMQ adds and processes jobs. Alternates between redis-server with no
+// replicas and with two, a standalone node, and a strict database with three members.
 
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -12,12 +13,12 @@ import { leaderFirst, STRICT_RACKS } from "./strict-members.ts";
 
 const PACKAGES = new URL("../../tools/packages/", import.meta.url);
 const JOBS = 5000;
-/** Jobs that are being added at a time, and that the worker has. */
+/** The concurrency for adding jobs and for the worker. */
 const AT_A_TIME = 50;
-/** Runs that are not counted: until then, runtimes still compile what runs often. */
+/** Uncounted runs that give the JIT compiler time to optimize hot code. */
 const WARM_UPS = 3;
 
-/** What is used of the package. */
+/** The part of the BullMQ API that this benchmark uses. */
 interface BullMq {
   readonly Queue: new (
     name: string,
@@ -33,11 +34,11 @@ interface BullMq {
   };
 }
 
-/** Jobs a second. */
+/** Jobs per second. */
 type Rates = Readonly<Record<"added" | "done", number>>;
 
 export interface JobRows {
-  /** Name, peer, its rate, that of Ringlet, and the ratio. */
+  /** Each row has the name, the baseline server, its rate, Ringlet's rate, and the ratio. */
   readonly rows: readonly string[][];
   readonly goals: readonly Goal[];
   readonly method: string;
@@ -94,7 +95,7 @@ export async function bullMqRows(
   };
 }
 
-/** The runs of each server. */
+/** Measures the servers alternately, and returns the runs of each server. */
 async function inTurns(
   bullMq: BullMq,
   servers: readonly Server[],
@@ -110,7 +111,7 @@ async function inTurns(
   return runs;
 }
 
-/** `cells`: both rates, and their ratio. */
+/** Returns the ratio of the median rates, and table cells with both rates and that ratio. */
 function compared(
   what: keyof Rates,
   ofRedis: readonly Rates[],

@@ -1,10 +1,12 @@
-// Bundles a module as users of browsers and workers do: by the export conditions of the platform.
+// Bundles a module the way browser and Worker applications do, using the platform's export
+// conditions.
 import { basename, join, resolve } from "node:path";
 import { type Plugin, rolldown } from "rolldown";
 
 /**
- * Bundles `entry` into `outFile`, a file in the same folder. Returns the WebAssembly modules that it imports: they stay outside,
- * under their own names, beside it, as do those of the platform.
+ * Bundles `entry` into `outFile`, which must be in the same folder. Returns the WebAssembly modules
+ * that the bundle imports. They stay external, like the platform's own modules, and are expected
+ * next to the bundle under their original names.
  */
 export async function bundle(
   entry: string,

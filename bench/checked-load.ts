@@ -1,11 +1,12 @@
-// A client that knows what it has written: many connections to the members of a cluster, each with keys of its own and one command at a
-// time. It writes a key, and later reads it; what is no reply to that, or another value, counts as an error.
+// A load generator that verifies what it reads. It opens many connections to the members of a
+// cluster. Each connection owns its keys and sends one command at a time, writing a key and reading
+// it later. An unexpected reply or a wrong value counts as an error.
 
 import type { Socket } from "node:net";
 import { quantile } from "./quantile.ts";
 import { open } from "./servers.ts";
 
-/** What clients have had for a while. */
+/** Client-side statistics for one interval. */
 export interface LoadFigures {
   readonly perSecond: number;
   readonly p50Ms: number;
@@ -14,17 +15,17 @@ export interface LoadFigures {
   readonly errors: number;
 }
 
-/** Commands in one write where nobody waits for single ones. */
+/** Commands per socket write when filling or verifying all keys. */
 const BATCH = 1000;
-/** Digits in front of each value that say which write it is of. */
+/** The number of leading digits in each value that identify the write. */
 const DIGITS = 10;
-/** Of a key whose last write was not acknowledged: nobody knows its value. */
+/** Marks a key whose last write was not acknowledged, so its value is unknown. */
 const UNKNOWN = -1;
 
 export class CheckedLoad {
   readonly #keys: number;
   readonly #filler: string;
-  /** By key, the number of the last write that was acknowledged. */
+  /** The number of the last acknowledged write, by key. */
   readonly #written: Int32Array;
   readonly #valueBytes: number;
   #isOver = false;
@@ -32,7 +33,7 @@ export class CheckedLoad {
   #latencies: number[] = [];
   #began = performance.now();
   #errors = 0;
-  /** The first replies that were none. */
+  /** The first few unexpected replies. */
   readonly complaints: string[] = [];
 
   constructor(keys: number, valueBytes: number) {
@@ -53,7 +54,7 @@ export class CheckedLoad {
     );
   }
 
-  /** How many keys do not have the value that was acknowledged last. */
+  /** Returns the number of keys that do not have their last acknowledged value. */
   async lost(port: number): Promise<number> {
     let lost = 0;
     await this.#inBatches(port, getOf, (reply, key) => {
@@ -63,17 +64,17 @@ export class CheckedLoad {
     return lost;
   }
 
-  /** Begins to write and read over so many connections to each of the ports. */
+  /** Starts writing and reading, with `connections` connections to each port. */
   async begin(ports: readonly number[], connections: number): Promise<void> {
     const all = ports.flatMap((port) => Array.from({ length: connections }, () => port));
     const sockets = await Promise.all(all.map(open));
     this.#running = Promise.all(sockets.map((socket, i) => this.#drive(socket, i, sockets.length)));
-    // Whoever ends the load hears of it.
+    // Errors are reported to the caller of end().
     this.#running.catch(() => {});
     this.take();
   }
 
-  /** What there was since the last call. */
+  /** Returns the statistics since the last call, and resets them. */
   take(): LoadFigures {
     const latencies = this.#latencies;
     const now = performance.now();
@@ -99,7 +100,7 @@ export class CheckedLoad {
     const replies = new Replies(socket);
     const own = Math.floor((this.#keys - 1 - first) / step) + 1;
     for (let turn = 0; !this.#isOver; turn++) {
-      // Far from each other, and each again and again.
+      // Visit keys that are far apart, and each key repeatedly.
       const key = first + step * ((turn * 7919) % own);
       const number = this.#written[key]! + 1;
       await this.#ask(socket, replies, this.#set(key, number), (reply) => {
@@ -131,7 +132,7 @@ export class CheckedLoad {
     if (this.complaints.length < 5) this.complaints.push(`${command.slice(0, 60)}: ${reply}`);
   }
 
-  /** Sends a command for each key, many at a time. */
+  /** Sends a command for each key, in pipelined batches. */
   async #inBatches(
     port: number,
     commandOf: (key: number) => string,
@@ -158,7 +159,7 @@ export class CheckedLoad {
 const nameOf = (key: number): string => `$11\r\nkey${String(key).padStart(8, "0")}\r\n`;
 const getOf = (key: number): string => `*2\r\n$3\r\nGET\r\n${nameOf(key)}`;
 
-/** The replies of a connection, one after the other: a line, or the value of a bulk string. */
+/** Reads the replies of a connection in order. Each is a line or the value of a bulk string. */
 class Replies {
   readonly #socket: Socket;
   #text = "";
@@ -172,7 +173,7 @@ class Replies {
       this.#at = 0;
       this.#wake();
     });
-    // A command that gets no answer ends the wait for it, too.
+    // Wake the reader when the connection closes, so that it does not wait forever.
     socket.on("error", () => {});
     socket.on("close", () => this.#wake());
   }

@@ -1,4 +1,7 @@
-/** AES-128-CBC: the kernel, what the codec chooses on Node.js, node:crypto, WebCrypto and @noble/ciphers. */
+/**
+ * Compares AES-128-CBC implementations: the WebAssembly code, the codec's choice on Node.js,
+ * node:crypto, WebCrypto and @noble/ciphers.
+ */
 import { createCipheriv, createDecipheriv, webcrypto } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { cbc } from "@noble/ciphers/aes.js";
@@ -9,7 +12,10 @@ import type { BenchTable } from "./table.ts";
 const SIZES = [64, 1024, 16 * 1024, 1024 * 1024];
 const ALGORITHM = "aes-128-cbc";
 
-/** MB/s of plain text. The key is set up anew each time, except for WebCrypto, which imports it once. */
+/**
+ * Measures MB/s of plaintext. The key is set up for every call, except with WebCrypto, which
+ * imports it once.
+ */
 export async function aesBench(): Promise<BenchTable> {
   const key = webcrypto.getRandomValues(new Uint8Array(16));
   const iv = webcrypto.getRandomValues(new Uint8Array(16));

@@ -1,4 +1,7 @@
-/** Hashing of 16-byte keys: the kernel key by key, the kernel a batch at a time, and plain JavaScript. */
+/**
+ * Measures hashing of 16-byte keys: in WebAssembly one key at a time, in WebAssembly in batches,
+ * and in plain JavaScript.
+ */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { loadCodec } from "ringlet/codec";
@@ -16,8 +19,9 @@ const KEYS = 1024;
 const KEY_BYTES = 16;
 
 /**
- * Nanoseconds per key. "kernel, in memory" hashes keys that lie in the kernel's memory already, as they do where the kernel has
- * parsed a request; the other two columns of the kernel copy each key in and the token out.
+ * Measures nanoseconds per key. "kernel, in memory" hashes keys that are already in WebAssembly
+ * memory, as they are after the kernel has parsed a request. The other two WebAssembly columns copy
+ * each key in and the token out.
  */
 export async function hashBench(): Promise<BenchTable> {
   const codec = loadCodec();
@@ -73,7 +77,7 @@ function inMemory(kind: number, keys: readonly Uint8Array[]): (times: number) =>
   };
 }
 
-/** The same in plain JavaScript; md5 by node:crypto. */
+/** Returns the plain JavaScript contender for a hash. md5 uses node:crypto. */
 function plain(name: string, keys: readonly Uint8Array[]) {
   const hash =
     name === "md5"

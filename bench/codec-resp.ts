@@ -1,4 +1,5 @@
-// RESP: what a command costs in the kernel and in the codec, beside the parser of @redis/client.
+// Measures the cost of RESP commands and replies in the kernel and the codec, compared with the
+// parser of @redis/client.
 
 import { readFileSync } from "node:fs";
 import { Decoder } from "@redis/client/dist/lib/RESP/decoder.js";
@@ -6,7 +7,9 @@ import { loadCodec } from "ringlet/codec";
 import { type Contender, interleave } from "./interleave.ts";
 import type { BenchTable } from "./table.ts";
 
-/** Keys of 16 B, as many as redis-benchmark uses in server-throughput.ts: the table does not fit into the caches. */
+/**
+ * The number of 16-byte keys, as in server-throughput.ts. The table does not fit in the CPU caches.
+ */
 const KEYS = 100_000;
 const REQUESTS = [
   { name: "GET", perChunk: 1, valueBytes: 3 },
@@ -24,7 +27,10 @@ const REPLIES = [
 ];
 const REPLIES_PER_CHUNK = 128;
 
-/** Nanoseconds per command. The kernel does not only read a command, it runs it and writes the reply. */
+/**
+ * Measures nanoseconds per command. The kernel's time includes running the command and writing the
+ * reply.
+ */
 export async function requestBench(): Promise<BenchTable> {
   const codec = loadCodec();
   const rows: string[][] = [];
@@ -51,7 +57,7 @@ export async function requestBench(): Promise<BenchTable> {
   };
 }
 
-/** Nanoseconds per reply. */
+/** Measures nanoseconds per reply. */
 export async function replyBench(): Promise<BenchTable> {
   const codec = loadCodec();
   const rows: string[][] = [];
@@ -77,7 +83,7 @@ export async function replyBench(): Promise<BenchTable> {
   };
 }
 
-/** The type byte of bulk strings, by which @redis/client is told what to make of them. */
+/** The RESP type byte of bulk strings, used in the type mapping of @redis/client. */
 const BLOB_STRING = 36;
 
 function requestChunks(name: "GET" | "SET", perChunk: number, valueBytes: number): Buffer[] {
@@ -92,12 +98,12 @@ function requestChunks(name: "GET" | "SET", perChunk: number, valueBytes: number
   return chunks;
 }
 
-/** Keys in an order that has nothing to do with that of the table. */
+/** Returns the nth key, in an order unrelated to the table's layout. */
 function keyName(n: number): string {
   return `key:${String((n * 7919) % KEYS).padStart(12, "0")}`;
 }
 
-/** Goes through the chunks, from where it stopped the last time. */
+/** Returns a contender that cycles through the chunks, resuming where its last run stopped. */
 function over(
   name: string,
   chunks: readonly Buffer[],
@@ -139,10 +145,13 @@ interface KernelExports {
 
 const STATUS_DONE = 0;
 const STATUS_OUTPUT_FULL = 2;
-/** Word of a context that holds the length of the output. */
+/** The index of the context word that holds the output length. */
 const OUTPUT_LENGTH = 2;
 
-/** What a door does with a chunk, in a kernel of its own that holds all the keys, short of sending the replies. */
+/**
+ * Returns a function that processes a chunk as a listener would, except for sending the replies. It
+ * uses a separate kernel that contains all the keys.
+ */
 function kernelOf(valueBytes: number): (chunk: Buffer) => void {
   const bytes = readFileSync(new URL(import.meta.resolve("ringlet/kernel.wasm")));
   const { exports } = new WebAssembly.Instance(new WebAssembly.Module(bytes));

@@ -1,9 +1,9 @@
-// How many commands a node has run, and how many of them the host did.
+// Counts the commands that a node has run, split between the kernel and the host.
 
 import type { Goal } from "./section.ts";
 import type { Server } from "./servers.ts";
 
-/** Share of the commands of a benchmark that the host may handle. */
+/** The maximum fraction of a benchmark's commands that the host may handle. */
 const HOST_SHARE_LIMIT = 0.01;
 
 export interface CommandCounts {
@@ -11,7 +11,7 @@ export interface CommandCounts {
   readonly host: number;
 }
 
-/** Those of a node so far, from /metrics. */
+/** Reads a node's command counts from /metrics. */
 export async function commandsOf({ statsPort }: Server): Promise<CommandCounts> {
   const response = await fetch(`http://127.0.0.1:${statsPort}/metrics`);
   const metrics = await response.text();
@@ -23,12 +23,12 @@ export async function commandsOf({ statsPort }: Server): Promise<CommandCounts> 
   return { kernel: count("kernel"), host: count("host") };
 }
 
-/** Counts up what is measured with several nodes, one after the other. */
+/** Sums command counts over several nodes that are measured one after another. */
 export class CommandTally {
   #kernel = 0;
   #host = 0;
 
-  /** Adds what a node has run between two looks at it. */
+  /** Adds the commands that a node ran between two samples. */
   add(before: CommandCounts, after: CommandCounts): void {
     this.#kernel += after.kernel - before.kernel;
     this.#host += after.host - before.host;
@@ -46,7 +46,10 @@ export class CommandTally {
     return `${(this.#share * 100).toFixed(4)} %`;
   }
 
-  /** The goal of the commands that were counted; `whose`: "the commands", of which node. */
+  /**
+   * Returns the goal for the host's share. `whose` describes the commands, for example "the
+   * coordinator's commands".
+   */
   goal(whose: string): Goal {
     return {
       what: `share of ${whose} that the host handled`,

@@ -1,4 +1,5 @@
-// One load on two sides in turns: the servers of both run all the time, and one side is measured while the other is idle.
+// Compares two systems under the same load. Both run all the time, and each is measured in turn
+// while the other is idle.
 
 import type { BenchOptions } from "./options.ts";
 import { childrenCpuMicroseconds, cpuMicroseconds } from "./process-figures.ts";
@@ -8,35 +9,38 @@ import { KEYS, type Load, type Measured, redisBenchmark } from "./redis-benchmar
 import { type Goal, goalCell } from "./section.ts";
 import type { Server } from "./servers.ts";
 
-/** Servers that answer together. */
+/** The servers of one system under test. */
 export interface Side {
-  /** The one that redis-benchmark talks to. */
+  /** The server that redis-benchmark connects to. */
   readonly server: Server;
-  /** Those that work for it. */
+  /** Its replicas or backends. */
   readonly others: readonly Server[];
 }
 
 export interface Run extends Measured {
-  /** Processor time per command in µs: that of the server, then those of the others. */
+  /** CPU time per command in µs, for the server followed by the others. */
   readonly cpuUs: readonly number[];
-  /** That of redis-benchmark. */
+  /** CPU time of redis-benchmark per command, in µs. */
   readonly clientUs: number;
 }
 
 export type CellLoad = Omit<Load, "keys">;
 
-/** The runs of redis-server, and of what is held against it. */
+/** The runs of redis-server, and of the system that is compared with it. */
 export interface Comparison {
   readonly redis: readonly Run[];
   readonly ringlet: readonly Run[];
 }
 
-/** Commands of the first, uncounted run: enough to be warm and to tell how many make a run of the wanted length. */
+/**
+ * The size of the first, uncounted run. It warms up the server and estimates how many commands fill
+ * a run of the requested duration.
+ */
 const WARM_UP_BYTES = 256 * 1024 * 1024;
 const WARM_UP_COMMANDS: Readonly<Record<number, number>> = { 1: 30_000, 16: 300_000 };
 const WARM_UP_COMMANDS_DEEP = 600_000;
 
-/** Runs the load on both sides, `options.repetitions` times each, after one run that is not counted. */
+/** Runs the load `options.repetitions` times on each side, after one uncounted run. */
 export async function compare(
   processes: Processes,
   sides: { readonly redis: Side; readonly ringlet: Side },
@@ -72,18 +76,21 @@ function warmUpCommands({ pipeline, valueBytes }: CellLoad): number {
   return Math.min(wanted, Math.ceil(WARM_UP_BYTES / (valueBytes + 64)));
 }
 
-/** Ringlet's throughput over redis-server's: that of the medians. */
+/** Returns Ringlet's median throughput divided by that of redis-server. */
 export function ratioOf({ redis, ringlet }: Comparison): number {
   return middle(ringlet, rate) / middle(redis, rate);
 }
 
-/** The least and the greatest ratio of one repetition. */
+/** Formats the lowest and highest ratio among the repetitions. */
 export function rangeCell({ redis, ringlet }: Comparison): string {
   const ratios = ringlet.map((run, i) => rate(run) / rate(redis[i]!));
   return `${Math.min(...ratios).toFixed(2)} – ${Math.max(...ratios).toFixed(2)}`;
 }
 
-/** The goal that a comparison has: a least ratio; none where there is no limit. `comparison` undefined: `none` says why it has no number. */
+/**
+ * Returns the goal that the ratio is at least `limit`, or undefined if there is no limit. If
+ * `comparison` is undefined, `none` explains why there is no result.
+ */
 export function goalOf(
   what: string,
   limit: number | undefined,
@@ -100,7 +107,10 @@ export function goalOf(
   };
 }
 
-/** What every table shows of a comparison: throughput of both sides, ratio, goal, range of ratios, latencies of both. */
+/**
+ * Returns the cells that every comparison table has: both throughputs, the ratio, the goal, the
+ * range of ratios, and both latencies.
+ */
 export function ratioCells(comparison: Comparison, goal: Goal | undefined): string[] {
   const { redis, ringlet } = comparison;
   return [
@@ -113,18 +123,18 @@ export function ratioCells(comparison: Comparison, goal: Goal | undefined): stri
   ];
 }
 
-/** Thousands of commands a second. */
+/** Formats the median rate in thousands of commands per second. */
 export function rateCell(runs: readonly Run[]): string {
   const perSecond = middle(runs, rate);
   return (perSecond / 1000).toFixed(perSecond < 1e6 ? 1 : 0);
 }
 
-/** p50 and p99 in ms. */
+/** Formats the p50 and p99 latency in ms. */
 function latencyCell(runs: readonly Run[]): string {
   return `${middle(runs, ({ p50Ms }) => p50Ms).toFixed(2)} / ${middle(runs, ({ p99Ms }) => p99Ms).toFixed(2)}`;
 }
 
-/** µs of processor time per command, of one process of the side. */
+/** Formats the CPU time per command of one process, in µs. */
 export function cpuCell(runs: readonly Run[], process = 0): string {
   return orDash(
     middle(runs, ({ cpuUs }) => cpuUs[process]!),
@@ -132,7 +142,7 @@ export function cpuCell(runs: readonly Run[], process = 0): string {
   );
 }
 
-/** The share of one core that a process of the side had. */
+/** Formats the utilization of one process, as a percentage of one core. */
 export function busyCell(runs: readonly Run[], process = 0): string {
   return orDash(
     middle(runs, ({ cpuUs, perSecond }) => (cpuUs[process]! * perSecond) / 1e6),
@@ -140,7 +150,10 @@ export function busyCell(runs: readonly Run[], process = 0): string {
   );
 }
 
-/** Whether redis-benchmark had all of a core: no server could have made it send more. */
+/**
+ * Returns true if redis-benchmark used a full core, so that a faster server would not have raised
+ * the rate.
+ */
 export function isClientTheLimit(runs: readonly Run[]): boolean {
   return middle(runs, ({ clientUs, perSecond }) => (clientUs * perSecond) / 1e6) >= ALL_OF_A_CORE;
 }

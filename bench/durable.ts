@@ -1,4 +1,5 @@
-// A node that keeps its data beside one that does not: SET through redis-benchmark in turns, and how fast it starts with what it has.
+// Compares the SET throughput of a node with and without persistence, and measures how fast a node
+// loads its data at startup.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,12 +12,12 @@ import { median } from "./quantile.ts";
 import { type BenchSection, type Goal, goalCell } from "./section.ts";
 import { startRinglet } from "./servers.ts";
 
-/** Distinct keys. */
+/** The number of distinct keys. */
 const KEYS = 1_000_000;
 const VALUE_BYTES = 100;
-/** Least throughput over that in memory, by mode and pipeline. */
+/** Minimum throughput relative to an in-memory node, by fsync mode and pipeline depth. */
 const GOALS: Readonly<Record<string, Readonly<Record<number, number>>>> = { everysec: { 16: 0.5 } };
-/** Least keys a second at a start. */
+/** Minimum keys loaded per second at startup. */
 const START_GOAL = 500_000;
 
 const COLUMNS = [
@@ -95,7 +96,7 @@ function startGoal(perSecond: number): Goal {
   };
 }
 
-/** How many keys a second a start takes in. */
+/** Returns the number of keys that a node loads per second at startup. */
 async function keysPerSecond(
   processes: Processes,
   flags: readonly string[],

@@ -1,5 +1,5 @@
-// A process that takes frames of links over TCP and over WebSockets, and tells how many of them have come. Started by fork(); tells its
-// ports first.
+// A child process that receives link frames over TCP and WebSockets, and reports how many arrived.
+// It is started with fork(), and its first message contains its ports.
 import { load } from "./unexported.ts";
 
 type Transport = import("../dist/transport/transport.js").Transport;
@@ -34,7 +34,7 @@ function count(stream: ByteStream): void {
     received: (bytes) => void frames.push(bytes, take),
     ended: () => stream.end(),
     drained() {},
-    // The process lives as long as the one that has started it.
+    // The parent process outlives this one, so it can always receive the count.
     closed: () => process.send!(taken),
   });
 }

@@ -1,5 +1,7 @@
-// Collections on three voters: two nodes of their own, and one in this process with the clients. What a compareAndSet costs, how soon
-// another node leads when the leader is killed, and how soon one that comes late has everything. Then the same changes with logs on disk.
+// Benchmarks replicated collections on three voters: two separate processes, and one node in this
+// process with the clients. Measures the cost of compareAndSet, the failover time when the leader
+// is killed, and the catch-up time of a lagging node. Then repeats the write load with logs on
+// disk.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,23 +16,26 @@ import { ask, freePort, type Server, startRinglet } from "./servers.ts";
 import { syncsPerSecond } from "./sync-rate.ts";
 
 const CLIENTS = 64;
-/** Changes that each client has under way at a time. */
+/** The number of writes that each client has in flight. */
 const PIPELINES = [1, 16];
 const GOAL_PER_SECOND = 20_000;
-/** Least changes a second on disk, over those that would be synced one by one. */
+/** Minimum write rate with logs on disk, relative to one fsync per write. */
 const GOAL_OVER_SYNCS = 15;
-/** How long the disk is measured beside each run, in ms. */
+/** How long the disk's fsync rate is measured before each run, in ms. */
 const SYNCS_MS = 1000;
-/** One change at a time, beside bare requests over the same link, in turns; how many of each. */
+/** The number of sequential writes, each alternating with an empty request over the same link. */
 const SINGLES = 2000;
-/** Most that a change may take, over a bare request, which goes the same way there and back. */
+/** Maximum latency of a write, relative to an empty request that makes the same round trip. */
 const GOAL_OVER_REQUEST = 3;
-/** What nodes send for groups (REQUEST_KIND in src/ring/ring-api.ts); without a packet in it, a request is answered at once. */
+/**
+ * The request kind for Raft groups (REQUEST_KIND in src/ring/ring-api.ts). An empty request is
+ * answered immediately.
+ */
 const GROUP_REQUEST = 11;
-/** How often a leader is killed. */
+/** How many times the leader is killed. */
 const KILLS = 20;
 const GOAL_LEADER_MS = 1000;
-/** What the late one lacks. */
+/** The number of entries that the lagging node has missed. */
 const ENTRIES = 100_000;
 const GOAL_LATE_MS = 5000;
 
@@ -50,7 +55,10 @@ export async function groupsBench(
   };
 }
 
-/** Changes with logs that every voter keeps on the same disk, over single syncs of that disk. */
+/**
+ * Measures writes with all voters' logs on the same disk, relative to that disk's rate of
+ * individual fsyncs.
+ */
 async function onDisk(
   processes: Processes,
   options: BenchOptions,
@@ -77,7 +85,7 @@ async function onDisk(
         limit: `≥ ${GOAL_OVER_SYNCS}`,
         met: ratio >= GOAL_OVER_SYNCS,
       };
-      // The goal is for clients that do not wait for each change.
+      // The goal applies only to pipelining clients.
       const isPipelined = pipeline > 1;
       if (isPipelined) goals.push(goal);
       rows.push(
@@ -252,7 +260,7 @@ async function count(
   return { perSecond: (took.length / ms) * 1000, p50Ms: at(0.5), p99Ms: at(0.99) };
 }
 
-/** Two nodes that may be killed, and one that may not. */
+/** Three voters: two child processes that can be killed, and one node in this process. */
 class Voters {
   readonly own: Node;
   readonly #processes: Processes;
@@ -265,7 +273,9 @@ class Voters {
     this.#flags = flags;
   }
 
-  /** `folder`: where they keep what they have; undefined: nowhere. */
+  /**
+   * Starts the voters. They persist their data in `folder`, or run in memory if it is undefined.
+   */
   static async start(processes: Processes, folder?: string): Promise<Voters> {
     const ports = [await freePort(), await freePort(), await freePort()];
     const seeds = ports.map((port, rack) => `127.0.0.1:${port}:r${rack}:dc1:0`);
@@ -288,13 +298,13 @@ class Voters {
       ...(folder === undefined ? [] : ["--data", join(folder, `${rack}`)]),
     ]);
     const voters = new Voters(own, processes, flags);
-    // The group begins when all three are there.
+    // The group forms once all three voters are running.
     for (const at of [0, 1]) await voters.#start(at, false);
     await own.ready();
     return voters;
   }
 
-  /** The middle of what one change takes, and a bare request to the leader, in ms. */
+  /** Returns the median latency of one write and of an empty request to the leader, in ms. */
   async single(
     map: MapWriter<string, number>,
     times: number,
@@ -314,7 +324,10 @@ class Voters {
     return { changeMs: median(changes), requestMs: median(requests) };
   }
 
-  /** The time from each death to the first change after it, in ms. */
+  /**
+   * Kills the leader repeatedly, and returns the time from each kill to the next completed write,
+   * in ms.
+   */
   async killLeaders(map: MapWriter<string, number>, times: number): Promise<number[]> {
     const took: number[] = [];
     for (let time = 0; time < times; time++) {
@@ -330,7 +343,10 @@ class Voters {
     return took;
   }
 
-  /** The time until one that has been away has made so many changes its own, while others come, in ms. */
+  /**
+   * Returns how long a restarted voter takes to catch up on `changes` writes while new writes
+   * continue, in ms.
+   */
   async comeLate(map: MapWriter<string, number>, changes: number): Promise<number> {
     await this.#lead(0);
     await this.#servers[1]!.stop();
@@ -356,14 +372,14 @@ class Voters {
     while ((await this.#appliedAt(at)) < version || !(await this.#votes(at))) await pause();
   }
 
-  /** Whether it has the vote of the one that was killed in its place. */
+  /** Returns true if the restarted node has replaced its killed predecessor as a voter. */
   async #votes(at: number): Promise<boolean> {
     const status = await ask(this.#servers[at]!.port, "RINGLET GROUP STATUS");
     const places = status.split("\r\n").filter((line) => line.startsWith(`dc1/r${at + 1}/0: `));
     return places.length === 1 && places[0]!.includes(": votes");
   }
 
-  /** Has one of the two lead, which it can when it votes again. */
+  /** Transfers leadership to a child process, retrying until it is a voter again. */
   async #lead(at: number): Promise<void> {
     const { port } = this.#servers[at]!;
     while (!(await ask(port, `RINGLET GROUP LEAD dc1/r${at + 1}/0`)).startsWith("+OK")) {

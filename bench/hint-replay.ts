@@ -1,5 +1,6 @@
-// How fast a member gets the writes that were kept for it while it was away: real processes, with the member that stood still (SIGSTOP)
-// and the one that has kept its hints on a machine that does nothing else.
+// Measures hinted handoff: how fast a member receives the writes that were queued for it while it
+// was unreachable. Uses real processes on an otherwise idle machine, and pauses the member with
+// SIGSTOP.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,7 +16,7 @@ const RACKS = [["0"], ["0"], ["0"]];
 const VALUE_BYTES = 3;
 const KEYS = 1_000_000_000;
 const LIMIT_PER_SECOND = 100_000;
-/** How long the others may take to notice that a member is gone, and that to get its hints, in ms. */
+/** Timeouts for detecting that a member is down and for replaying its hints, in ms. */
 const GONE_MS = 20_000;
 const REPLAY_MS = 60_000;
 const LOOK_MS = 5;
@@ -72,7 +73,7 @@ interface Replay {
   readonly isEqual: boolean;
 }
 
-/** `isDurable`: the members keep what they hold, hints too, on disk. */
+/** Runs one measurement. With `isDurable`, the members persist their data and hints on disk. */
 async function replay(processes: Processes, count: number, isDurable: boolean): Promise<Replay> {
   const folder = mkdtempSync(join(tmpdir(), "ringlet-bench-"));
   const dataOf = (node: number) => join(folder, `node${node + 1}`);
@@ -101,7 +102,7 @@ async function replay(processes: Processes, count: number, isDurable: boolean): 
 
 const thousands = (count: number): string => (count / 1000).toFixed(0);
 
-/** A number of INFO ring. */
+/** Returns a numeric field of INFO ring. */
 async function fieldOf({ port }: Server, name: string): Promise<number> {
   const info = await ask(port, "INFO ring");
   return Number(new RegExp(`${name}:(\\d+)`).exec(info)?.[1]);

@@ -1,17 +1,23 @@
-/** Measures several ways of doing one thing against each other: a turn of each, over and over, and the median of each. */
+/**
+ * Compares implementations of one operation by running them in alternating turns and taking the
+ * median of each.
+ */
 
 import { median } from "./quantile.ts";
 
 export interface Contender {
   readonly name: string;
-  /** Does the thing `times` times. A promise is awaited. */
+  /** Runs the operation `times` times. A returned promise is awaited. */
   run(times: number): unknown;
 }
 
 /** Length of one turn, in milliseconds. */
 const TURN_MS = 30;
 
-/** Median nanoseconds per time, by name. `repetitions` turns of each contender, after two that are not counted. */
+/**
+ * Returns the median nanoseconds per operation, by name. Each contender gets `repetitions` turns
+ * after two uncounted ones.
+ */
 export async function interleave(
   contenders: readonly Contender[],
   repetitions = 7,

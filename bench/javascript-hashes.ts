@@ -1,8 +1,8 @@
-/** Token hashes in plain JavaScript, written for speed: what the kernel's are measured against. */
+/** Optimized plain JavaScript token hashes, used as the baseline for the WebAssembly versions. */
 
 type WordHash = (key: Uint8Array) => number;
 
-/** The one-word kinds by name. */
+/** The 32-bit hashes, by name. */
 export const javascriptHashes: Readonly<Record<string, WordHash>> = {
   one_at_a_time(key) {
     let hash = 0;
@@ -76,7 +76,7 @@ export const javascriptHashes: Readonly<Record<string, WordHash>> = {
   },
 };
 
-/** MurmurHash3 x86_128 with the seed of the kernel's `murmur3`: four words. */
+/** Returns the four words of MurmurHash3 x86_128, with the same seed as the kernel's `murmur3`. */
 export function murmur3(key: Uint8Array): number[] {
   let h1 = 0xc0a1e5ce | 0;
   let h2 = h1;

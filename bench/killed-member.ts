@@ -1,4 +1,5 @@
-// How soon a member that was killed under load holds what the others do: real processes, started again once with its disk and once empty.
+// Measures how long a member that was killed under load takes to converge with the others. Uses
+// real processes, and restarts the member once with its data and once empty.
 
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -13,7 +14,7 @@ import { ask, type Server } from "./servers.ts";
 const RACKS = [["0"], ["0"], ["0"]];
 const KEYS = 1_000_000;
 const VALUE_BYTES = 100;
-/** How long there is load before the member is killed, while it is away, and when it has been started again, in ms. */
+/** The duration of the load before the kill, during the outage, and after the restart, in ms. */
 const BEFORE_MS = 5000;
 const AWAY_MS = 60_000;
 const QUICK_AWAY_MS = 10_000;
@@ -78,7 +79,7 @@ export async function killedMemberBench(
   };
 }
 
-/** redis-benchmark, which writes to a node until it is ended. */
+/** Runs redis-benchmark to write to a node until end() is called. */
 class Load {
   readonly #over: Promise<unknown[]>;
   readonly #end: () => void;
@@ -97,7 +98,10 @@ class Load {
     this.#end = () => child.kill("SIGTERM");
   }
 
-  /** Throws what it says where it has ended before: it does that when a reply is an error. */
+  /**
+   * Stops the load. Throws redis-benchmark's output if it had already exited, which it does on an
+   * error reply.
+   */
   async end(): Promise<void> {
     this.#end();
     const [code, signal] = await this.#over;
@@ -106,7 +110,7 @@ class Load {
   }
 }
 
-/** SET commands that a node has answered. */
+/** Returns the number of SET commands that a node has served. */
 async function setsOf({ port }: Server): Promise<number> {
   const stats = await ask(port, "INFO commandstats");
   return Number(/cmdstat_set:calls=(\d+)/.exec(stats)?.[1] ?? 0);

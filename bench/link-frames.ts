@@ -1,4 +1,5 @@
-// How many frames of links go over one connection between two processes, over TCP and over a WebSocket.
+// Measures the rate of link frames over one connection between two processes, with TCP and with a
+// WebSocket.
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
@@ -13,9 +14,9 @@ type Way = "TCP" | "WebSocket";
 
 const SINK = fileURLToPath(new URL("frame-sink.js", import.meta.url));
 const FRAME_BYTES = 64;
-/** Bytes that are written at once, as the frames of a turn are. */
+/** Bytes per write, mimicking the frames that a node batches in one event loop turn. */
 const GATHERED_BYTES = 64 * 1024;
-/** Bytes that may wait before the next are written. */
+/** The sender waits for the stream to drain when this many bytes are buffered. */
 const MOST_WAITING_BYTES = 1024 * 1024;
 const LIMIT_PER_SECOND = 2_000_000;
 const DIAL_MS = 5000;
@@ -66,7 +67,10 @@ export async function linkFramesBench(
   };
 }
 
-/** Frames in a second, until the other side has taken all. */
+/**
+ * Sends `count` frames and returns the frames per second, measured until the sink has received all
+ * of them.
+ */
 async function send(
   transport: Transport,
   port: number,
@@ -91,7 +95,7 @@ async function send(
   return (arrived * 1000) / (performance.now() - began);
 }
 
-/** Frames as long as a small write, one behind the other. */
+/** Returns a buffer of consecutive frames, each the size of a small write. */
 function gathered(): Uint8Array {
   const bytes = new Uint8Array(GATHERED_BYTES);
   const data = new DataView(bytes.buffer);

@@ -1,27 +1,31 @@
-// Fills a server with distinct keys over one connection, pipelined, and holds every reply to be +OK.
+// Fills a server with distinct keys over one pipelined connection, and checks that every reply is
+// +OK.
 
 import { ask, open, type Server } from "./servers.ts";
 
 export interface Fill {
   readonly keys: number;
   readonly valueBytes: number;
-  /** Keys a second at most; as many as the server takes by default. */
+  /** Maximum keys per second. Unlimited by default. */
   readonly perSecond?: number;
 }
 
 const REPLY = "+OK\r\n";
-/** Replies that are awaited at a time, in bytes of their requests: neither side is flooded. */
+/** Maximum size of the requests in flight, in bytes, so that neither side is flooded. */
 const WINDOW_BYTES = 1024 * 1024;
-/** Most bytes written at a time, unless one request is longer. */
+/** Maximum bytes per socket write, unless a single request is longer. */
 const BATCH_BYTES = 64 * 1024;
-/** A paced fill never makes up for more than this time that it has lost, and awaits no more replies than those of so many ms. */
+/**
+ * A paced fill catches up on at most BURST_MS of lost time, and has at most PACED_WINDOW_MS worth
+ * of requests in flight.
+ */
 const BURST_MS = 2;
 const PACED_WINDOW_MS = 8;
 
 /**
- * Sets the keys 0 to `keys` - 1, which must be all the keys the server holds afterwards, as redis-benchmark writes them: 16
- * bytes, "key:000000000042". Throws when a reply is anything but +OK, or when there are more or fewer keys. `isEnough`: whether
- * it shall end before all were set.
+ * Sets the keys 0 to `keys` - 1, in redis-benchmark's 16-byte format ("key:000000000042"). Throws
+ * if a reply is not +OK, or if the server does not hold exactly `keys` keys afterwards. Stops early
+ * once `isEnough` returns true.
  */
 export async function fill(
   server: Server,
@@ -72,7 +76,7 @@ export async function fill(
   if (held !== `:${keys}`) throw new Error(`${server.name} answered DBSIZE ${held}, not :${keys}`);
 }
 
-/** The SET requests of a fill, each key once, in an order that no server gains from. */
+/** Generates one SET request per key, in an order that favours no server. */
 class Requests {
   readonly bytes: number;
   written = 0;
@@ -110,10 +114,10 @@ class Requests {
   }
 }
 
-/** A prime, which shares no factor with a round number of keys: stepping by it visits each key once. */
+/** A prime, and so coprime with any round number of keys. Stepping by it visits each key once. */
 const STEP = 611_953;
 
-/** How many requests may leave now, at `perSecond`. */
+/** A token bucket that limits requests to `perSecond`. */
 class Allowance {
   readonly #perMs: number;
   #available = 0;
@@ -135,7 +139,10 @@ class Allowance {
   }
 }
 
-/** Whether `bytes` go on with +OK replies where the first `before` bytes of them have come already. */
+/**
+ * Returns true if `bytes` continues a stream of +OK replies of which `before` bytes have already
+ * arrived.
+ */
 function isReplies(bytes: Buffer, before: number): boolean {
   const phase = before % REPLY.length;
   return bytes.equals(REPLIES.subarray(phase, phase + bytes.length));

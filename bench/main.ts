@@ -1,4 +1,5 @@
-// `npm run bench`: runs the benchmarks, prints them, and writes the page of results.
+// Entry point of `npm run bench`: runs the benchmarks, prints the results, and writes them to
+// build/RESULTS.md.
 
 import { writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
@@ -64,7 +65,7 @@ const NEEDING_REDIS: ReadonlySet<SectionName> = new Set([
   "killed",
   "proxy",
 ]);
-/** Load average per core below which a machine counts as quiet. */
+/** The load average per core below which the machine counts as idle. */
 const QUIET_LOAD = 0.15;
 
 try {

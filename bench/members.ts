@@ -1,5 +1,6 @@
-// What members tell each other, and how soon they find that one has died: the machines of a node alone, in virtual time, so that the
-// figures are the same on every machine. Messages take 1 to 20 ms.
+// Measures gossip traffic, dissemination time and failure detection time. It runs only the
+// membership state machines, in simulated time, so the results are the same on every machine.
+// Messages take 1 to 20 ms.
 
 import { MemberWorld, type MemberWorldOptions } from "ringlet/sim";
 import type { BenchOptions } from "./options.ts";
@@ -8,7 +9,7 @@ import { type BenchSection, type Goal, goalCell } from "./section.ts";
 
 const NOT_MET_AFTER_MS = 60_000;
 const HOUR_MS = 3_600_000;
-/** Time in which members that have just begun come to rest, in ms. */
+/** The time that newly started members need to reach a steady state, in ms. */
 const SETTLE_MS = 3000;
 
 interface Spread {
@@ -25,7 +26,7 @@ const SPREADS: readonly Spread[] = [
   { members: 8, loss: 0.1, changes: 1000 },
   { members: 128, loss: 0.1, changes: 300, goalMs: 1200 },
 ];
-/** Members at rest, and for how long their bytes are counted, in ms. */
+/** The sizes of the idle clusters, and how long their traffic is counted, in ms. */
 const AT_REST = { members: [8, 32, 128, 1024], forMs: 10_000, goal: 1.2 };
 const CRASHES = { members: [8, 32, 128], found: 4000, goals: { median: 2500, p99: 5000 } };
 const PAUSES = { members: 8, count: 1000, forMs: 2000, loss: 0.01 };
@@ -35,7 +36,7 @@ export function membersBench(
   { quick }: Pick<BenchOptions, "quick">,
   say: (line: string) => void,
 ): BenchSection {
-  /** How much of everything. */
+  /** Scales the number of samples. */
   const part = quick ? 0.1 : 1;
   const goals: Goal[] = [];
   const limit = (what: string, value: number, most: number, unit: string): string => {
@@ -125,7 +126,7 @@ export function membersBench(
   };
 }
 
-/** A world that has come to rest. */
+/** Returns a simulated cluster that has reached a steady state. */
 function worldOf(options: MemberWorldOptions): MemberWorld {
   const world = new MemberWorld(options);
   world.run(SETTLE_MS);
@@ -148,7 +149,7 @@ function spreadTimes(
       return lacking.length === 0;
     });
     const took = world.nowMs - began;
-    // The next one comes at another time of the rounds.
+    // Start the next change at a different phase of the gossip round.
     world.run(100 + ((change * 37) % 200));
     return took;
   });
@@ -170,7 +171,7 @@ function bytesAtRest(members: number): { readonly bytes: number; readonly messag
   };
 }
 
-/** How long each other member takes to hold one for dead that has died. */
+/** Returns how long each surviving member takes to declare a crashed member dead. */
 function crashTimes(members: number, crashes: number): number[] {
   const times: number[] = [];
   for (let crash = 0; crash < crashes; crash++) {

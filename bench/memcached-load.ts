@@ -1,16 +1,18 @@
-// A program: loads a server with pipelined gets over the memcached text protocol, and prints what it measured as JSON.
+// A load generator that sends pipelined gets over the memcached text protocol, and prints its
+// measurements as JSON.
 //
 //   node memcached-load.js <port> <connections> <pipeline> <keys asked for> <keys> <value bytes> <keys per get>
 //
-// Every key is there and every answer has the same length, so replies are counted by their bytes; the first of each connection is
-// looked at. A pipeline is so many keys, in one get or several.
+// Every key exists and every reply has the same length, so replies are counted by their bytes. Only
+// the first reply on each connection is checked. The pipeline depth is a number of keys, requested
+// in one or more gets.
 
 import { connect, type Socket } from "node:net";
 
 export interface MemcachedLoadReport {
-  /** Keys a second. */
+  /** Keys per second. */
   readonly perSecond: number;
-  /** Round trips of a whole pipeline, in ms. */
+  /** Round-trip times of a whole pipeline, in ms. */
   readonly p50Ms: number;
   readonly p99Ms: number;
 }
@@ -21,7 +23,7 @@ const [port, connections, pipeline, gets, keys, valueBytes, keysPerGet] = proces
 
 const VALUE = `VALUE key:000000000000 0 ${valueBytes}\r\n${"x".repeat(valueBytes)}\r\n`;
 const batchBytes = VALUE.length * pipeline + ("END\r\n".length * pipeline) / keysPerGet;
-/** Different batches, so that no server sees the same keys again and again. */
+/** Distinct batches, so that the server does not see the same few keys repeatedly. */
 const BATCHES = Array.from({ length: 64 }, (_, batch) =>
   Buffer.from(
     Array.from({ length: pipeline }, (_, i) => {
@@ -59,7 +61,7 @@ function open(): Promise<Socket> {
   });
 }
 
-/** Sends batch after batch over one connection, each when the one before is answered. */
+/** Sends batches over one connection, each after the previous batch has been answered. */
 function drive(socket: Socket, index: number): Promise<void> {
   return new Promise((resolve, reject) => {
     let received = 0;

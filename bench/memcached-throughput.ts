@@ -1,5 +1,5 @@
-// Gets over the memcached text protocol: the memcached door of a node, and a node before memcached, beside memcached itself; the same
-// load in turns.
+// Measures gets over the memcached text protocol. Compares memcached with a node's memcached
+// listener and with a node that proxies to memcached, alternating under the same load.
 
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -19,11 +19,11 @@ const LOAD = fileURLToPath(new URL("memcached-load.js", import.meta.url));
 const VALUE_BYTES = 100;
 const KEYS = 10_000;
 const CONNECTIONS = 16;
-/** Connections of clients to the node before memcached. */
+/** The client connection counts for the proxy measurement. */
 const CONNECTIONS_BEFORE = [1, CONNECTIONS, 64];
-/** What pipelined gets must reach of memcached. */
+/** Minimum throughput of pipelined gets, relative to memcached. */
 const LEAST = 0.6;
-/** Keys of one get, where many are asked for in one line. */
+/** The number of keys in a multi-key get. */
 const MANY_KEYS = 100;
 
 interface Side {
@@ -38,7 +38,7 @@ interface Run extends MemcachedLoadReport {
 interface Contender {
   readonly side: Side;
   readonly runs: Run[];
-  /** Keys of one run. */
+  /** The number of keys requested in one run. */
   readonly keys: number;
 }
 
@@ -115,7 +115,7 @@ function counted(connections: number): string {
 interface Sides {
   readonly memcached: Side;
   readonly ringlet: Side;
-  /** What the node is. */
+  /** Describes the node's configuration, for the table title. */
   readonly what: string;
   readonly cells: readonly Cell[];
 }

@@ -1,4 +1,5 @@
-// Members that come and go under load: three become six, and three again, beside the same cluster at rest; and how fast data moves.
+// Measures membership changes under load: a cluster grows from three to six members and shrinks
+// again, compared with the same cluster in steady state. Also measures the data transfer rate.
 
 import { once } from "node:events";
 import { CheckedLoad, type LoadFigures } from "./checked-load.ts";
@@ -15,10 +16,10 @@ const RACKS = [["0"], ["0"], ["0"]];
 const LEVEL = "dc_quorum";
 const VALUE_BYTES = 100;
 const KEYS = 1_000_000;
-/** Keys under load, and connections to each member. */
+/** The number of keys under load, and of connections to each member. */
 const LOAD_KEYS = 300_000;
 const CONNECTIONS = 16;
-/** How long nothing changes before, between and behind the changes, in ms. */
+/** The steady-state period before, between and after the changes, in ms. */
 const REST_MS = 10_000;
 const LOOK_MS = 10;
 const LEAST_PER_SECOND = 200_000;
@@ -128,13 +129,13 @@ or ${Math.round(perCpuSecond / 1000)},000 keys per second of processor time of a
   };
 }
 
-/** Keys a second, and for each second of processor time of all members together. */
+/** Keys per second of wall time, and per second of CPU time summed over all members. */
 interface Speed {
   readonly perSecond: number;
   readonly perCpuSecond: number;
 }
 
-/** How fast a new member gets the share of an old one. */
+/** Measures how fast a new member copies the data of the member that it replaces. */
 async function speedOf(processes: Processes, keys: number): Promise<Speed> {
   const load = new CheckedLoad(keys, VALUE_BYTES);
   return withRing(processes, { racks: RACKS, level: LEVEL }, async (nodes) => {
@@ -187,7 +188,10 @@ interface Change extends LoadFigures {
   readonly seconds: number;
 }
 
-/** What clients had at rest and while members came and went, in the order of time. */
+/**
+ * Returns the client statistics for the steady-state periods and the membership changes, in
+ * chronological order.
+ */
 async function underLoad(processes: Processes, part: number) {
   const load = new CheckedLoad(LOAD_KEYS * part, VALUE_BYTES);
   return withRing(processes, { racks: RACKS, level: LEVEL }, async (nodes) => {
@@ -197,7 +201,7 @@ async function underLoad(processes: Processes, part: number) {
       nodes.map(({ port }) => port),
       CONNECTIONS,
     );
-    // The first commands find nothing compiled.
+    // Let the JIT compiler warm up before measuring.
     await pause(REST_MS * part);
     const rests: LoadFigures[] = [];
     const changes: Change[] = [];
@@ -236,7 +240,7 @@ async function underLoad(processes: Processes, part: number) {
   });
 }
 
-/** A new member, which asks `member` to be taken in. */
+/** Starts a new member that joins the cluster through `member`. */
 async function joined(
   processes: Processes,
   member: Server,
@@ -250,7 +254,7 @@ async function joined(
   ]);
 }
 
-/** Begins a change; while the one before is tidied up, again and again. */
+/** Starts a membership change, retrying while the previous change is still being cleaned up. */
 async function wish({ port }: Server, words: string): Promise<void> {
   for (;;) {
     const reply = await ask(port, `RINGLET MEMBER ${words}`);
@@ -260,12 +264,12 @@ async function wish({ port }: Server, words: string): Promise<void> {
   }
 }
 
-/** Resolves when no change is under way any more. */
+/** Resolves when no membership change is in progress. */
 async function quiet({ port }: Server): Promise<void> {
   while (!(await ask(port, "RINGLET MEMBER STATUS")).includes("no change")) await pause(LOOK_MS);
 }
 
-/** Where other members reach a node. */
+/** Returns the address at which other members reach a node. */
 async function peerAddressOf({ statsPort }: Server): Promise<string> {
   const page = await fetch(`http://127.0.0.1:${statsPort}/ring`);
   const { self, members } = (await page.json()) as {

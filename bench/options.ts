@@ -1,8 +1,8 @@
-// The flags of `npm run bench`.
+// Parses the flags of `npm run bench`.
 
 import { parseArgs } from "node:util";
 
-/** The parts of a run, in order. */
+/** The benchmarks, in the order in which they run. */
 export const SECTIONS = [
   "overview",
   "throughput",
@@ -39,23 +39,23 @@ export type SectionName = (typeof SECTIONS)[number];
 
 export interface BenchOptions {
   readonly sections: readonly SectionName[];
-  /** Interleaved repetitions of each measurement of throughput. */
+  /** Alternating repetitions of each throughput measurement. */
   readonly repetitions: number;
-  /** Repetitions with servers started afresh, for memory and pauses. */
+  /** Repetitions of the memory and pause measurements, each with fresh servers. */
   readonly fills: number;
-  /** Length of one measurement of throughput. */
+  /** The duration of one throughput measurement, in ms. */
   readonly runMs: number;
   readonly valueBytes: readonly number[];
   readonly pipelines: readonly number[];
-  /** Keys of the fill during which pauses are looked for. */
+  /** The number of keys inserted while pauses are measured. */
   readonly pauseKeys: number;
-  /** Whether there is to be less of everything. */
+  /** Whether to use fewer and shorter runs. */
   readonly quick: boolean;
-  /** Whether docs/performance.md gets the results of those parts that are written there. */
+  /** Whether to write the publishable results to docs/performance.md. */
   readonly publish: boolean;
 }
 
-/** The command line is not understood; the message says what is. */
+/** Thrown for an invalid command line. The message lists the valid options. */
 export class BenchUsageError extends Error {}
 
 export const USAGE = `npm run bench -- [flags]

@@ -1,4 +1,5 @@
-// The table and chart that open docs/performance.md: every mode beside redis-server, in one run.
+// Produces the table and chart that open docs/performance.md, which compare every mode with
+// redis-server in one run.
 
 import { type BarGroup, barChart } from "./bar-chart.ts";
 import { inTurns, type Result, type Side, warmUp } from "./in-turns.ts";

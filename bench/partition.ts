@@ -1,5 +1,6 @@
-// A member of three that was cut off for ten minutes: how long the replicas differ afterwards, in simulated time, and what made them
-// equal: copying what is younger than the loss of the link, or comparing what they hold.
+// Simulates a ten-minute partition of one member of three. Measures how long the replicas take to
+// converge afterwards, and which mechanism repaired them: copying the records written since the
+// link was lost, or anti-entropy.
 
 import type { SimNode } from "../dist/sim/sim.js";
 import type { BenchOptions } from "./options.ts";
@@ -20,7 +21,7 @@ const QUICK_RUNS = 3;
 const PARTITION_SECONDS = 600;
 const WRITES_PER_SECOND = 1000;
 const VALUE_BYTES = 100;
-/** How many keys are written: each of them once or several times. */
+/** The size of the key space. A key may be written more than once. */
 const KEYS = 400_000;
 const LIMIT_SECONDS = 30;
 const LOOK_MS = 50;

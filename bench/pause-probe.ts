@@ -1,6 +1,8 @@
-// A process of its own that sends a command every millisecond on one connection to each server, and measures the round trips.
-// Argument: ProbeTarget[] as JSON. It says "ready", begins anew at the message "begin", and answers "report" with one ProbeReport
-// per target.
+// A child process that sends a command to each server every millisecond, over one connection each,
+// and measures the round trips.
+//
+// Its argument is a ProbeTarget[] as JSON. It sends "ready" when connected, resets its statistics
+// on the message "begin", and answers "report" with one ProbeReport per target.
 
 import type { Socket } from "node:net";
 import { waitedForCoreMs } from "./process-figures.ts";
@@ -9,23 +11,23 @@ import { open } from "./servers.ts";
 export interface ProbeTarget {
   readonly port: number;
   readonly pid: number;
-  /** Has one short reply; left out: PING. */
+  /** A command with a single short reply. Defaults to PING. */
   readonly command?: string;
 }
 
 export interface ProbeReport {
   readonly longestMs: number;
   /**
-   * The longest one without the time in which the server or this process was ready to run but had no core: that time is the
-   * machine's, not the server's.
+   * The longest round trip, excluding time in which the server or the probe was runnable but had no
+   * core. That delay is caused by the machine, not the server.
    */
   readonly longestRunningMs: number;
-  /** 99.9 of a hundred round trips took no longer. */
+  /** The 99.9th percentile of the round trips. */
   readonly p999Ms: number;
 }
 
 const PERIOD_MS = 1;
-/** Round trips are counted in steps of this, up to a second. */
+/** The bucket width of the round-trip histogram, which covers one second. */
 const STEP_MS = 0.01;
 const STEPS = 100_000;
 
@@ -36,7 +38,9 @@ class Probe {
   #longestMs = 0;
   #longestRunningMs = 0;
   #sentAt: number | undefined;
-  /** When the PING was sent: what this process and the server had waited for a core by then. */
+  /**
+   * The total time that the probe and the server had waited for a core when the command was sent.
+   */
   #waitedMs = 0;
 
   constructor(pid: number) {
@@ -50,7 +54,7 @@ class Probe {
     this.#longestRunningMs = 0;
   }
 
-  /** Whether a PING is to be sent now: the one before has been answered. */
+  /** Starts timing a command. Returns false if the previous command is still unanswered. */
   send(): boolean {
     if (this.#sentAt !== undefined) return false;
     this.#waitedMs = this.#waited();
@@ -67,7 +71,7 @@ class Probe {
   }
 
   report(): ProbeReport {
-    // A PING without an answer counts with the time it has waited.
+    // An unanswered command counts with the time that it has waited so far.
     if (this.#sentAt !== undefined) this.#note(performance.now() - this.#sentAt);
     let left = this.#count / 1000;
     let step = STEPS;
@@ -75,7 +79,7 @@ class Probe {
     return {
       longestMs: this.#longestMs,
       longestRunningMs: this.#longestRunningMs,
-      // Of fewer than a thousand, it is the longest one.
+      // With fewer than a thousand samples, this is the longest round trip.
       p999Ms: Math.min(this.#longestMs, step * STEP_MS),
     };
   }
@@ -108,6 +112,6 @@ process.on("message", (message) => {
   if (message === "begin") for (const probe of probes) probe.begin();
   else process.send!(probes.map((probe) => probe.report()));
 });
-// The benchmark has gone.
+// Exit when the parent benchmark exits.
 process.on("disconnect", () => process.exit());
 process.send!("ready");

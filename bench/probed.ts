@@ -1,14 +1,14 @@
-// Runs something while a process of its own looks for pauses of servers.
+// Runs a workload while a separate probe process measures server pauses.
 
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import type { ProbeReport, ProbeTarget } from "./pause-probe.ts";
 import type { Processes } from "./processes.ts";
 
-/** Its own start-up and its first round trips are not measured. */
+/** The probe's startup and first round trips are excluded from the measurement. */
 const WARM_UP_MS = 1000;
 
-/** Resolves to one report per target, of the time in which `work` ran. */
+/** Resolves to one report per target, covering the time during which `work` ran. */
 export async function probed(
   processes: Processes,
   targets: readonly ProbeTarget[],

@@ -1,29 +1,33 @@
-// What a process has used, from /proc. On systems without it most figures are NaN, and the tables show a dash.
+// Reads the resource usage of a process from /proc. On systems without /proc, most values are NaN
+// and the tables show a dash.
 
 import { readFileSync } from "node:fs";
 
-/** Linux counts in ticks of 10 ms, on every architecture. */
+/** Linux reports CPU time in ticks of 10 ms on every architecture. */
 const TICK_US = 10_000;
 
-/** Processor time in microseconds, in user and kernel mode together. */
+/** Returns the user plus system CPU time of a process, in microseconds. */
 export const cpuMicroseconds = (pid: number): number => timesAt(pid, 11);
 
-/** The same of all processes that this one has started, and that have ended. */
+/** Returns the total CPU time of this process's exited children, in microseconds. */
 export const childrenCpuMicroseconds = (): number => timesAt(process.pid, 13);
 
 function timesAt(pid: number, field: number): number {
   const stat = read(`/proc/${pid}/stat`);
-  // The second field is the name, in parentheses, and may hold anything.
+  // The second field is the process name in parentheses, which may contain any character.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return (Number(fields[field]) + Number(fields[field + 1])) * TICK_US;
 }
 
-/** How long a process's main thread was ready to run but had no core, in milliseconds since it began; 0 where unknown. */
+/**
+ * Returns the total time for which a process's main thread was runnable but had no core, in
+ * milliseconds, or 0 if unknown.
+ */
 export function waitedForCoreMs(pid: number): number {
   return Number(read(`/proc/${pid}/schedstat`).split(" ")[1] ?? 0) / 1e6;
 }
 
-/** Resident memory in bytes. */
+/** Returns the resident memory of a process, in bytes. */
 export function residentBytes(pid: number): number {
   return Number(/^VmRSS:\s+(\d+) kB/m.exec(read(`/proc/${pid}/status`))?.[1]) * 1024;
 }

@@ -1,4 +1,4 @@
-// Starts the programs that take part in a benchmark, and ends each of them, however the benchmark itself ends.
+// Starts the child processes of a benchmark, and stops them regardless of how the benchmark exits.
 
 import { type ChildProcess, fork, type SpawnOptions, spawn } from "node:child_process";
 import { accessSync, constants } from "node:fs";
@@ -6,17 +6,17 @@ import { delimiter, join } from "node:path";
 
 const EXIT_CODES = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
 
-/** How long a program may take to end when it is asked to. */
+/** How long a process may take to exit after SIGTERM, in ms. */
 const END_MS = 3000;
 
-/** A program that the benchmark needs is not installed. */
+/** Thrown when a program that the benchmark needs is not installed. */
 export class MissingProgramError extends Error {}
 
 export class Processes {
   readonly #running = new Set<ChildProcess>();
 
   constructor() {
-    // "exit" comes after an error that nobody caught, too.
+    // "exit" is also emitted after an uncaught error.
     process.on("exit", () => {
       for (const child of this.#running) child.kill("SIGKILL");
     });
@@ -29,12 +29,12 @@ export class Processes {
     return this.#watch(spawn(program, args, options));
   }
 
-  /** Starts a module of the benchmark in a process of its own, with a channel for messages. */
+  /** Starts a benchmark module in a child process with an IPC channel. */
   fork(module: string, args: readonly string[]): ChildProcess {
     return this.#watch(fork(module, args));
   }
 
-  /** Ends a program gently, or by force when it takes too long. Resolves when it is gone. */
+  /** Stops a process with SIGTERM, or with SIGKILL after a timeout. Resolves when it has exited. */
   async end(child: ChildProcess): Promise<void> {
     if (!this.#running.has(child)) return;
     const force = setTimeout(() => child.kill("SIGKILL"), END_MS);
@@ -47,13 +47,13 @@ export class Processes {
   #watch(child: ChildProcess): ChildProcess {
     this.#running.add(child);
     child.once("exit", () => this.#running.delete(child));
-    // Without a process there is no "exit".
+    // "exit" is not emitted if the process could not be spawned.
     child.once("error", () => this.#running.delete(child));
     return child;
   }
 }
 
-/** Throws MissingProgramError unless all of them can be run by name. */
+/** Throws MissingProgramError unless all the programs are on the PATH. */
 export function needPrograms(...names: string[]): void {
   const missing = names.filter((name) => !isInstalled(name));
   if (missing.length === 0) return;
@@ -62,7 +62,7 @@ export function needPrograms(...names: string[]): void {
   );
 }
 
-/** Whether a program can be run by name. */
+/** Returns true if the program is on the PATH. */
 export function isInstalled(name: string): boolean {
   return (process.env.PATH ?? "").split(delimiter).some((folder) => {
     try {

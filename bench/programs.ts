@@ -1,4 +1,5 @@
-// What programs that are built on Redis do most: scripts, messages, jobs of BullMQ, and a node for each test.
+// Benchmarks typical application workloads: scripts, pub/sub, BullMQ jobs, and starting a node for
+// each test.
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -19,7 +20,7 @@ const LIMITER = [
 const SUBSCRIBERS = 50;
 const PIPELINE = 16;
 const LONGEST_RUN_MS = 1000;
-/** Programs that start a node, and how soon it is to be ready, in ms. */
+/** The number of startups measured, and the startup time goal in ms. */
 const STARTS = 21;
 const READY_MS = 100;
 
@@ -89,7 +90,10 @@ export async function programsBench(
   };
 }
 
-/** Runs `work` while each server has its subscribers, which take all that comes. Throws where a server has cut one off. */
+/**
+ * Runs `work` while each server has subscribers that read all messages. Throws if a server
+ * disconnects a subscriber.
+ */
 async function withSubscribers<T>(servers: readonly Server[], work: () => Promise<T>): Promise<T> {
   const sockets = await Promise.all(
     servers.flatMap(({ port }) => Array.from({ length: SUBSCRIBERS }, () => open(port))),
@@ -108,7 +112,7 @@ async function withSubscribers<T>(servers: readonly Server[], work: () => Promis
   }
 }
 
-/** In ms, from before the import until the node listens. */
+/** Returns the time from before the import until the node is listening, in ms. */
 function timeOfStart(): number {
   const program = `
     const began = performance.now();

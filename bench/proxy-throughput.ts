@@ -1,4 +1,5 @@
-// SET and GET through redis-benchmark: a node before redis-server beside twemproxy before the same redis-server, in turns.
+// Compares a node in proxy mode with twemproxy, both in front of the same redis-server, using
+// alternating SET and GET runs of redis-benchmark.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,7 +12,7 @@ import { KEYS } from "./redis-benchmark.ts";
 import type { BenchSection, Goal } from "./section.ts";
 import { type Server, startBefore, startNutcracker, startRedis } from "./servers.ts";
 
-/** Least ratio of the node's throughput to twemproxy's, by pipeline. */
+/** Minimum ratio of the node's throughput to twemproxy's, by pipeline depth. */
 const GOALS: Readonly<Record<number, number>> = { 1: 0.8, 16: 1.4, 128: 4 };
 const VALUE_BYTES = 3;
 

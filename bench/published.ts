@@ -1,4 +1,4 @@
-// What a benchmark writes into docs/performance.md, between the marks of its part.
+// Writes benchmark results into docs/performance.md, between the markers of each section.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus } from "node:os";
@@ -6,15 +6,15 @@ import { availableParallelism, cpus } from "node:os";
 const PAGE = new URL("../../docs/performance.md", import.meta.url);
 
 export interface Published {
-  /** The part, as its marks name it. */
+  /** The section name used in the markers. */
   readonly name: string;
-  /** All that is between them. */
+  /** The text between the markers. */
   readonly text: string;
   /** An SVG image, which is written to docs/performance-<name>.svg. */
   readonly chart?: string;
 }
 
-/** Puts a part into the page, in the place of what was there. Throws where the page does not have its marks. */
+/** Replaces a section of the page. Throws if the page has no markers for it. */
 export function publish({ name, text, chart }: Published): void {
   if (chart !== undefined) writeFileSync(new URL(`performance-${name}.svg`, PAGE), chart);
   const page = readFileSync(PAGE, "utf8");
@@ -25,7 +25,7 @@ export function publish({ name, text, chart }: Published): void {
   writeFileSync(PAGE, `${page.slice(0, from)}\n${wrapped(text.trim())}\n\n${page.slice(to)}`);
 }
 
-/** Fills the lines of paragraphs up to 120 columns; tables stay as they are. */
+/** Wraps paragraphs at 120 columns, leaving tables unchanged. */
 const wrapped = (text: string): string =>
   text
     .split("\n\n")
@@ -36,14 +36,14 @@ const wrapped = (text: string): string =>
     )
     .join("\n\n");
 
-/** The command and the processors of a part that writes its own results, as its text begins. */
+/** Returns the opening sentence of a published section, which names the command and the CPUs. */
 export function measuredBy(name: string, isQuick: boolean): string {
   const command = `npm run bench -- --only ${name}${isQuick ? " --quick" : ""} --publish`;
   const processor = cpus()[0]?.model.replace(/\((?:R|TM)\)/g, "") ?? "unknown processor";
   return `\`${command}\`, on ${availableParallelism()} × ${processor}. `;
 }
 
-/** A table as the pages have it: its columns are not padded. */
+/** Formats a Markdown table without column padding, as in the documentation. */
 export function plainTable(
   columns: readonly string[],
   rows: readonly (readonly string[])[],

@@ -1,6 +1,6 @@
-// Quantiles of what was measured.
+// Computes quantiles of measurements.
 
-/** `share`: 0 for the least, 0.5 for the median. */
+/** Returns the quantile `share` of the values: 0 is the minimum and 0.5 the median. */
 export function quantile(values: readonly number[], share: number): number {
   const sorted = values.toSorted((one, other) => one - other);
   return sorted[Math.min(sorted.length - 1, Math.floor(share * sorted.length))] ?? Number.NaN;

@@ -1,23 +1,26 @@
-// One run of redis-benchmark.
+// Runs redis-benchmark and parses its results.
 
 import { once } from "node:events";
 import type { Processes } from "./processes.ts";
 
-/** Keys that redis-benchmark draws from: 16 bytes each. */
+/** The number of 16-byte keys from which redis-benchmark picks at random. */
 export const KEYS = 100_000;
 const CLIENTS = 50;
-/** A run that takes longer hangs, and is ended. */
+/** A run that takes longer is considered hung and is killed. */
 const LONGEST_RUN_MS = 120_000;
 
 export type Command = "SET" | "GET";
 
 export interface Load {
-  /** One of redis-benchmark's own tests, or commands in its notation (`__rand_int__` is a random key), each sent as often. */
+  /**
+   * A built-in redis-benchmark test, or commands in its notation (`__rand_int__` is a random
+   * number). Each command is sent equally often.
+   */
   readonly command: Command | readonly string[];
   readonly valueBytes: number;
   readonly pipeline: number;
   readonly keys: number;
-  /** Connections, each of which waits for its replies before it sends more; 50 by default. */
+  /** The number of connections. Each waits for its replies before sending more. Defaults to 50. */
   readonly clients?: number;
 }
 
@@ -27,7 +30,9 @@ export interface Measured {
   readonly p99Ms: number;
 }
 
-/** Sends `count` commands to the server on `port`. Throws what redis-benchmark says when it fails. */
+/**
+ * Sends `count` commands to the server on `port`. Throws with redis-benchmark's output if it fails.
+ */
 export async function redisBenchmark(
   processes: Processes,
   port: number,

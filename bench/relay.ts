@@ -1,5 +1,6 @@
-// A process that passes on the bytes of each connection to another port of this machine, and does nothing else: what any way over
-// another Node.js process costs. Started by fork() with the port; tells its own.
+// A child process that only forwards each connection to another local port. It shows the minimum
+// cost of a hop through a Node.js process. It is started with fork() and the target port, and
+// reports its own port.
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 
 const to = Number(process.argv[2]);
@@ -14,6 +15,6 @@ server.listen(0, "127.0.0.1", () => process.send!((server.address() as AddressIn
 function pass(from: Socket, to: Socket): void {
   from.on("data", (bytes) => to.write(bytes));
   from.on("close", () => to.destroy());
-  // What breaks is closed next.
+  // A "close" event follows every error.
   from.on("error", () => {});
 }

@@ -1,4 +1,4 @@
-// The page of results: what was measured where, the goals, and the tables.
+// Formats the results page: the test environment, the goals, and the tables.
 
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -6,7 +6,7 @@ import { arch, cpus, loadavg, release, totalmem, type } from "node:os";
 import type { BenchSection, Goal } from "./section.ts";
 import { toMarkdown } from "./table.ts";
 
-/** The machine at one moment. */
+/** The time and machine load at one instant. */
 export interface Moment {
   readonly date: Date;
   /** Load averages of 1, 5 and 15 minutes. */
@@ -75,7 +75,7 @@ function packageVersion(): string {
   return (JSON.parse(text) as { version: string }).version;
 }
 
-/** What a program prints, without the last line's end; "unknown" when it cannot be run. */
+/** Returns a program's trimmed output, or "unknown" if it cannot be run. */
 function said(program: string, args: readonly string[]): string {
   try {
     return execFileSync(program, args, {

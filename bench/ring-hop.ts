@@ -1,5 +1,6 @@
-// What the way over another node costs: the same request sent straight to the owner of the key, and to a node that must ask it. As a
-// control, also over a process that only passes bytes on.
+// Measures the latency of an extra hop. The same request is sent directly to the key's owner, and
+// to a node that must forward it. As a control, it is also sent through a process that only relays
+// bytes.
 
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
@@ -12,14 +13,19 @@ import { withRing } from "./ring-servers.ts";
 import { type BenchSection, type Goal, goalCell } from "./section.ts";
 import type { Server } from "./servers.ts";
 
-/** One rack of two nodes. The second owns the keys with the token 1 and none else, so practically all are the first one's. */
+/**
+ * One rack with two nodes. The second node owns only token 1, so the first owns practically all
+ * keys.
+ */
 const RACKS = [["0", "1"]];
 const VALUE_BYTES = 3;
-/** Connections at which the straight way is taken for saturated, and most that a measurement has. */
+/**
+ * The number of connections that saturates the direct path, and the maximum used in a measurement.
+ */
 const SATURATING_CLIENTS = 50;
 const MOST_CLIENTS = 16;
 const RELAY = fileURLToPath(new URL("relay.js", import.meta.url));
-/** Most that the way over the other node may take, over that of the straight one. */
+/** Maximum latency with the hop, relative to the direct path. */
 const LIMITS = { p50Ms: 2.2, p99Ms: 3 } as const;
 const PROBE_COMMANDS = 20_000;
 
@@ -67,7 +73,7 @@ const WAYS = ["straight", "hop", "relay"] as const;
 type Way = (typeof WAYS)[number];
 
 interface HopRuns {
-  /** The most that the straight way reaches, a second. */
+  /** The peak rate of the direct path, in commands per second. */
   readonly mostPerSecond: number;
   readonly clients: number;
   readonly runs: Readonly<Record<Way, readonly Measured[]>>;
@@ -103,7 +109,7 @@ class Hop {
     return { mostPerSecond, clients, runs };
   }
 
-  /** With how many clients the rate of the straight way is nearest to the wanted one. */
+  /** Returns the number of clients at which the direct path comes closest to the given rate. */
   async #clientsFor(perSecond: number): Promise<number> {
     let best = { clients: 1, off: Number.POSITIVE_INFINITY };
     for (let clients = 1; clients <= MOST_CLIENTS; clients++) {
@@ -127,7 +133,7 @@ function middle({ runs }: HopRuns, way: Way, counter: keyof Measured): number {
   return median(runs[way].map((run) => run[counter]));
 }
 
-/** A latency of a way over that of the straight one. */
+/** Returns the latency of a path relative to the direct path. */
 function ratioOf(found: HopRuns, way: Way, counter: Latency): number {
   return middle(found, way, counter) / middle(found, "straight", counter);
 }

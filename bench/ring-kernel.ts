@@ -1,10 +1,13 @@
-// The replicated path inside the kernel: three kernels in this process, each a full replica of the same keys, wired by copying what
-// one leaves for another. What a SET costs its coordinator and each replica, and an acknowledgement the coordinator.
+// Measures replication inside the kernel, without sockets. Three kernels in this process each hold
+// a full replica, and their frames are copied directly between them. Reports the cost of a SET for
+// the coordinator and for each replica, and of an acknowledgement for the coordinator.
 
 import { readFileSync } from "node:fs";
 import type { BenchSection, Goal } from "./section.ts";
 
-/** Keys of 16 B with values of 3 B: three tables of them do not fit into the caches. */
+/**
+ * The number of 16-byte keys with 3-byte values. Three such tables do not fit in the CPU caches.
+ */
 const KEYS = 100_000;
 const PER_CHUNK = 128;
 const CHUNKS = 2000;
@@ -12,7 +15,10 @@ const REPEATS = 15;
 const QUORUM = 1;
 const COUNTED = "SET, counted for comparing replicas";
 
-/** Most nanoseconds, and bytes of a request that waits with two other replicas. */
+/**
+ * The goals: maximum nanoseconds per step, and maximum bytes for a request that waits for two other
+ * replicas.
+ */
 const LIMITS = { coordinator: 120, replica: 65, acknowledgement: 5, slotBytes: 48 };
 
 interface RingKernel {
@@ -42,7 +48,7 @@ interface RingKernel {
   streamTake(connection: number, out: number, room: number): number;
 }
 
-/** One repetition: nanoseconds for each command, at the coordinator and at a replica, and for each acknowledgement of a link. */
+/** The results of one repetition, in nanoseconds per command or per acknowledgement. */
 interface Costs {
   readonly coordinator: number;
   readonly replica: number;
@@ -125,8 +131,8 @@ function goal(what: string, value: number, limit: number, unit: string): Goal {
 }
 
 /**
- * Sends chunks through the first node; what each step takes, of the median chunk: other programs interrupt a few of them. `before`: run
- * in front of each chunk, outside of the figures.
+ * Sends the chunks through the first node and returns the cost of each step. Uses the median chunk,
+ * because other processes interrupt some chunks. `before` runs before each chunk and is not timed.
  */
 function run(
   nodes: readonly RingNode[],
@@ -138,7 +144,7 @@ function run(
     feed: [],
     replicas: [],
     release: [],
-    // Those of the first link decide the requests, those of the second come when they are decided.
+    // The first link's acknowledgements complete the quorum. The second link's arrive afterwards.
     firstAcks: [],
     lateAcks: [],
   } as Record<string, number[]>;
@@ -172,7 +178,7 @@ function run(
   };
 }
 
-/** Bytes of slots, and of places in the FIFOs of two links, for each of as many requests as there are slots. */
+/** Returns the bytes per pending request: its slot plus its entries in the FIFOs of two links. */
 function bytesOfWaiting(node: RingNode, chunks: readonly Uint8Array[]): number {
   const PENDING = 64;
   const SLOT_BYTES = 32;
@@ -215,7 +221,10 @@ class RingNode {
     }
   }
 
-  /** Three sets, as rings of three racks have them: the same members, each first in one of them. */
+  /**
+   * Installs three replica sets, as in a ring of three racks. All have the same members, and each
+   * member is first in one set.
+   */
   #install(): void {
     const tables = new Uint8Array(32 + 3 * 24 + 3 * 64);
     const view = new DataView(tables.buffer);
@@ -236,11 +245,11 @@ class RingNode {
     const address = this.kernel.ringReserve(tables.length) >>> 0;
     this.#bytes().set(tables, address);
     this.kernel.ringInstall(address);
-    // As in a ring, whose replicas compare what they hold.
+    // Enable digests, as in a ring that runs anti-entropy.
     this.kernel.digestsOpen(1, 14);
   }
 
-  /** Brings what replicas compare up to date. */
+  /** Brings the anti-entropy digests up to date. */
   count(): void {
     while (this.kernel.digestsBuild(65_536) === 0);
   }
@@ -270,7 +279,7 @@ class RingNode {
     if (status !== 0) throw new Error(`the kernel stopped with status ${status}`);
   }
 
-  /** What it leaves for another node. */
+  /** Takes the frames that are queued for another node. */
   take(link: number): Uint8Array {
     const length = this.kernel.linkSeal(link) >>> 0;
     const outbox = this.#link(link, 1);
@@ -279,12 +288,12 @@ class RingNode {
     return frames;
   }
 
-  /** Requests of a link without an answer. */
+  /** Returns the number of unanswered requests on a link. */
   pending(link: number): number {
     return this.#link(link, 3);
   }
 
-  /** Takes the replies that may leave: to `count` commands. */
+  /** Takes the replies that are ready to send, and checks that they cover `count` commands. */
   release(count: number): void {
     this.kernel.turnFlushed();
     let taken = 0;
@@ -308,7 +317,7 @@ function chunksOf(request: (key: string) => string): Uint8Array[] {
   });
 }
 
-/** Whole numbers below 2^32. */
+/** Returns a generator of pseudorandom integers below 2^32. */
 function mulberry32(seed: number): () => number {
   let state = seed;
   return () => {

@@ -1,4 +1,4 @@
-// Rings that are measured: `ringlet serve` processes on 127.0.0.1 that know of each other.
+// Starts rings for the benchmarks, as `ringlet serve` processes on 127.0.0.1.
 
 import { createHash } from "node:crypto";
 import type { Processes } from "./processes.ts";
@@ -8,25 +8,28 @@ import { ask, freePort, open, type Server, startRinglet } from "./servers.ts";
 export interface RingShape {
   /** The tokens of each node of each rack; all racks are in one datacenter. */
   readonly racks: readonly (readonly string[])[];
-  /** Level of reads and writes, as the flags name it. */
+  /** The consistency level for reads and writes, as spelled in the flags. */
   readonly level: string;
-  /** Highest framing version of the links; 2 if left out. */
+  /** The highest link framing version. Defaults to 2. */
   readonly framing?: 1 | 2;
-  /** Of each node, besides. */
+  /** Additional flags for every node. */
   readonly flags?: readonly string[];
-  /** Where node i (from 0) keeps its data; in memory if left out. */
+  /** Returns the data folder of a node, counted from 0. If omitted, the nodes run in memory. */
   readonly dataOf?: (node: number) => string;
 }
 
-/** How long the nodes may take until all of them answer reads, and replicas until they are equal. */
+/** Timeouts for all nodes to serve reads and for replicas to converge, in ms. */
 const READY_MS = 20_000;
 const EQUAL_MS = 10_000;
-/** How long replicas that are behind are left alone between two digests, which take a while of many keys, in ms. */
+/**
+ * The interval between digest comparisons, in ms. Digests of many keys are slow, and lagging
+ * replicas need time to catch up.
+ */
 const DIGEST_MS = 500;
 
 /**
- * Starts the nodes, waits until all are ready, runs `work` with them, rack by rack, and stops them. `startAgain` starts one whose process
- * has ended, and puts it into its place.
+ * Starts the nodes, waits until all are ready, runs `work` with the nodes in rack order, and stops
+ * them. `startAgain` restarts a node whose process has exited, and replaces it in `nodes`.
  */
 export async function withRing<T>(
   processes: Processes,
@@ -46,7 +49,7 @@ export async function withRing<T>(
       ...["--cluster-name", "bench", "--datacenter", "dc1", "--rack", rack, "--tokens", token],
       ...["--dyn-listen", `127.0.0.1:${port}`],
       ...["--dyn-seeds", seeds.join(",")],
-      // That nodes which start or stop one after the other miss each other is no news.
+      // Nodes start and stop one at a time, so warnings about unreachable peers are expected.
       ...["--log-level", "error"],
       ...["--read-consistency", shape.level, "--write-consistency", shape.level],
       ...["--link-framing", String(shape.framing ?? 2)],
@@ -66,7 +69,7 @@ export async function withRing<T>(
   }
 }
 
-/** Whether the nodes, replicas of the same keys, hold the same: those that are behind are given time to catch up. */
+/** Returns true if the replicas hold the same data, giving lagging replicas time to catch up. */
 export async function areEqual(
   nodes: readonly Server[],
   digestOf: (node: Server) => Promise<string> = ringletDigest,
@@ -86,7 +89,10 @@ async function ringletDigest({ port }: Server): Promise<string> {
   return digest;
 }
 
-/** A digest of what a node itself answers to a GET of each of the keys: it does not depend on stamps. */
+/**
+ * Returns a digest of a node's local replies to a GET of every key. The digest does not depend on
+ * stamps.
+ */
 export async function valuesDigest({ name, port }: Server): Promise<string> {
   const socket = await open(port);
   const hash = createHash("sha256");
@@ -113,7 +119,7 @@ export async function valuesDigest({ name, port }: Server): Promise<string> {
   return hash.digest("hex");
 }
 
-/** The reply behind the last value. */
+/** The reply that follows the last value. */
 const END_OF_VALUES = "$3\r\nend\r\n";
 
 async function ready({ name, statsPort }: Server): Promise<void> {
@@ -127,7 +133,10 @@ async function ready({ name, statsPort }: Server): Promise<void> {
   }
 }
 
-/** Waits until all others have reached a node over version 1: one that they do not reach yet would lack what is written. */
+/**
+ * Waits until all other nodes have connected to a node over dnode. Until then, the node would miss
+ * writes.
+ */
 async function reached({ name, statsPort }: Server, others: number): Promise<void> {
   const until = performance.now() + READY_MS;
   for (;;) {

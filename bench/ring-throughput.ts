@@ -1,5 +1,6 @@
-// SET and GET through redis-benchmark: one node of three replicas beside an unreplicated redis-server, in turns. Links speak our own
-// framing, or version 1 as between Dynomite nodes.
+// Compares one node of a three-replica ring with an unreplicated redis-server, using alternating
+// SET and GET runs of redis-benchmark. The links use either Ringlet's framing or dnode (framing
+// version 1), as between Dynomite nodes.
 
 import { CommandTally, commandsOf } from "./command-counts.ts";
 import {
@@ -25,7 +26,10 @@ const RACKS = [["0"], ["0"], ["0"]];
 
 type Limits = Readonly<Record<Command, Readonly<Record<number, number>>>>;
 
-/** What is measured, with the least ratio of throughput to redis-server's by pipeline. */
+/**
+ * One configuration to measure, with the minimum throughput ratios to redis-server by pipeline
+ * depth.
+ */
 interface RingTable {
   readonly level: string;
   readonly valueBytes: number;
@@ -119,7 +123,7 @@ export async function ringBench(
   return { tables, goals, notes: notes(options, repetitions, commands, framing) };
 }
 
-/** A ring and the redis-server that it is held against. */
+/** A ring and the redis-server that it is compared with. */
 class RingUnderTest {
   readonly #processes: Processes;
   readonly #redis: Server;
@@ -149,7 +153,10 @@ class RingUnderTest {
       throw new Error("the replicas differ after the fill");
   }
 
-  /** Undefined where the replicas were not equal afterwards: such a figure would be of something else. */
+  /**
+   * Returns undefined if the replicas differ after the run, because the result would then be
+   * meaningless.
+   */
   async measure(load: CellLoad): Promise<Comparison | undefined> {
     const [coordinator, ...replicas] = this.#nodes;
     const comparison = await compare(

@@ -1,27 +1,27 @@
-// What a benchmark hands back: tables, what a reader must know about them, and how its goals stand.
+// The result of a benchmark: tables, explanatory notes, and goals.
 
 import type { Published } from "./published.ts";
 import type { BenchTable } from "./table.ts";
 
 export interface BenchSection {
   readonly tables: readonly BenchTable[];
-  /** One sentence or more each: how it was measured, and what the figures do not say. */
+  /** Full sentences that describe the method and the limits of the results. */
   readonly notes: readonly string[];
   readonly goals: readonly Goal[];
-  /** What `--publish` puts into docs/performance.md; left out: nothing. */
+  /** The text that `--publish` writes to docs/performance.md, if any. */
   readonly published?: Published;
 }
 
-/** A figure that the project has promised. */
+/** A performance target of the project, and the measured result. */
 export interface Goal {
   readonly what: string;
-  /** The figure with its unit, and the limit. */
+  /** The measured value with its unit, and the limit that it must meet. */
   readonly value: string;
   readonly limit: string;
   readonly met: boolean;
 }
 
-/** A limit as a table shows it beside the figure. */
+/** Formats the limit of a goal as a table cell, and marks it if it was missed. */
 export function goalCell(goal: Goal | undefined): string {
   if (goal === undefined) return "-";
   return goal.met ? goal.limit : `${goal.limit} missed`;

@@ -1,4 +1,5 @@
-// Memory per key: how resident memory of each server grows by a million small keys.
+// Measures memory per key, as the growth in each server's resident memory after inserting a million
+// small keys.
 
 import { fill } from "./loader.ts";
 import type { BenchOptions } from "./options.ts";
@@ -10,9 +11,9 @@ import { SERVERS, type Server, type ServerName, withServers } from "./servers.ts
 
 const KEYS = 1_000_000;
 const VALUE_BYTES = 3;
-/** Most that Ringlet may take, over redis-server. */
+/** Maximum memory use of Ringlet, relative to redis-server. */
 const LIMIT = 1.25;
-/** Memory is taken as settled when it has not changed for so long, or after the longer time. */
+/** Memory counts as stable once it has not changed for QUIET_MS, or after LONGEST_MS. */
 const QUIET_MS = 500;
 const LONGEST_MS = 5000;
 
@@ -66,7 +67,7 @@ async function growth(server: Server): Promise<number> {
   return (await settled(server.pid)) - before;
 }
 
-/** Resident memory when it has stopped changing. */
+/** Returns the resident memory once it has stopped changing. */
 export async function settled(pid: number): Promise<number> {
   const until = performance.now() + LONGEST_MS;
   let bytes = residentBytes(pid);

@@ -1,4 +1,5 @@
-// The longest pause of each server while millions of keys are filled in: round trips of a PING on a second connection.
+// Measures the longest pause of each server while millions of keys are inserted, using PING round
+// trips on a second connection.
 
 import { fill } from "./loader.ts";
 import type { BenchOptions } from "./options.ts";
@@ -10,7 +11,7 @@ import { type BenchSection, goalCell } from "./section.ts";
 import { SERVERS, type ServerName, type ServerPair, withServers } from "./servers.ts";
 
 const VALUE_BYTES = 3;
-/** Slow enough that server, loader and probe never want two cores between them. */
+/** A rate low enough that the server, loader and probe together never need two cores. */
 const KEYS_PER_SECOND = 250_000;
 const LIMIT_MS = 10;
 

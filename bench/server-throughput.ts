@@ -1,4 +1,5 @@
-// SET and GET through redis-benchmark: Ringlet beside redis-server, in turns.
+// Compares a standalone node with redis-server, using alternating SET and GET runs of
+// redis-benchmark.
 
 import { CommandTally, commandsOf } from "./command-counts.ts";
 import { busyCell, type Comparison, compare, cpuCell, goalOf, ratioCells } from "./comparison.ts";
@@ -10,7 +11,7 @@ import type { BenchSection, Goal } from "./section.ts";
 import { SERVERS, withServers } from "./servers.ts";
 import type { BenchTable } from "./table.ts";
 
-/** Least ratio of Ringlet's throughput to redis-server's, by bytes of a value and pipeline. */
+/** Minimum ratio of Ringlet's throughput to redis-server's, by value size and pipeline depth. */
 const GOALS: Readonly<Record<number, Readonly<Record<number, number>>>> = {
   3: { 1: 0.95, 16: 1.3, 128: 2 },
   1024: { 1: 0.9, 16: 1.1, 128: 1.2 },

@@ -1,4 +1,5 @@
-// The servers that are measured, each in a process of its own on a free port of 127.0.0.1, with nothing written to disk.
+// Starts the servers under test, each in its own process on a free port of 127.0.0.1. Persistence
+// is off by default.
 
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
@@ -13,22 +14,22 @@ export const SERVERS = ["redis-server", "Ringlet"] as const;
 export type ServerName = (typeof SERVERS)[number];
 
 export interface Server {
-  /** What messages call it. */
+  /** The name used in messages. */
   readonly name: string;
   readonly pid: number;
   readonly port: number;
-  /** Of Ringlet: where /metrics is. */
+  /** The port that serves /metrics. Undefined for servers other than Ringlet. */
   readonly statsPort: number | undefined;
   stop(): Promise<void>;
 }
 
 export type ServerPair = Readonly<Record<ServerName, Server>>;
 
-/** How long a server may take until it answers. */
+/** The startup timeout, in ms. */
 const START_MS = 60_000;
 const RINGLET = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
 
-/** Starts both, runs `work`, and stops them. */
+/** Starts redis-server and Ringlet, runs `work`, and stops both. */
 export async function withServers<T>(
   processes: Processes,
   work: (servers: ServerPair) => Promise<T>,
@@ -46,7 +47,10 @@ export async function withServers<T>(
   }
 }
 
-/** `program`: redis-server, or one that takes the same flags; `flags`: in the place of those that keep nothing. */
+/**
+ * Starts redis-server, or another `program` that accepts the same flags. `flags` can override the
+ * defaults, which disable persistence.
+ */
 export async function startRedis(
   processes: Processes,
   program = "redis-server",
@@ -61,15 +65,21 @@ export async function startRedis(
   return started(processes, child, { name: program, port, statsPort: undefined });
 }
 
-/** What tables call a redis-server with two replicas. It waits for neither of them before it replies. */
+/**
+ * The table label for a redis-server with two replicas. It replies without waiting for either
+ * replica.
+ */
 export const REPLICATED = "redis-server and two replicas";
 
-/** Starts such three, runs `work` when the replicas follow, and stops them. The primary is the first. */
+/**
+ * Starts a redis-server with two replicas, runs `work` once the replicas are online, and stops
+ * them. The primary is the first server.
+ */
 export async function withReplicatedRedis<T>(
   processes: Processes,
   work: (servers: readonly Server[]) => Promise<T>,
 ): Promise<T> {
-  // Replicas write the first copy to a file.
+  // Replicas write their initial sync to a file.
   const folder = mkdtempSync(join(tmpdir(), "ringlet-bench-"));
   const servers: Server[] = [];
   try {
@@ -90,7 +100,7 @@ export async function withReplicatedRedis<T>(
   }
 }
 
-/** `flags`: of `ringlet serve`, besides those for its own addresses. */
+/** Starts `ringlet serve` with its listen addresses and the additional `flags`. */
 export async function startRinglet(
   processes: Processes,
   name = "Ringlet",
@@ -122,8 +132,8 @@ function spawnRinglet(
 }
 
 /**
- * A node of a configuration of Dynomite before a server, with as many connections to it as are the default. `folder`: where its
- * configuration is written.
+ * Starts a node that proxies to a backend, using a Dynomite configuration with the default number
+ * of connections. The configuration is written to `folder`.
  */
 export async function startBefore(
   processes: Processes,
@@ -148,7 +158,9 @@ export async function startBefore(
   return { ...facts, pid: child.pid!, stop: () => processes.end(child) };
 }
 
-/** twemproxy before a redis-server, with one connection to it. `folder`: where its configuration is written. */
+/**
+ * Starts twemproxy with one connection to a redis-server. The configuration is written to `folder`.
+ */
 export async function startNutcracker(
   processes: Processes,
   redisPort: number,
@@ -171,12 +183,12 @@ export async function startNutcracker(
   );
   const flags = ["-c", path, "-o", join(folder, "nutcracker.log"), "-s", `${await freePort()}`];
   const child = processes.spawn("nutcracker", flags, { stdio: "ignore" });
-  // It answers no inline command.
+  // twemproxy does not support inline commands, so it cannot be probed with PING.
   await untilOpen(processes, child, name, port);
   return { name, port, statsPort: undefined, pid: child.pid!, stop: () => processes.end(child) };
 }
 
-/** Waits until a server takes connections; throws when it does not. */
+/** Waits until a server accepts connections. Throws if it exits or times out. */
 export async function untilOpen(
   processes: Processes,
   child: ChildProcess,
@@ -212,7 +224,10 @@ async function started(
   return { ...facts, pid: child.pid!, stop: () => processes.end(child) };
 }
 
-/** Sends one inline command; resolves to its reply, which must be short enough to come at once, without the last line's end. */
+/**
+ * Sends one inline command and resolves to the reply without its final line ending. The reply must
+ * be short enough to arrive in one chunk.
+ */
 export async function ask(port: number, command: string): Promise<string> {
   const socket = await open(port);
   try {
@@ -230,7 +245,7 @@ export async function open(port: number): Promise<Socket> {
   return socket;
 }
 
-/** A port that nobody listens on, below those that the system gives to connections. */
+/** Returns an unused port below the system's ephemeral port range. */
 export async function freePort(): Promise<number> {
   for (;;) {
     const port = FIRST_PORT + Math.floor(Math.random() * (LAST_PORT - FIRST_PORT));

@@ -1,4 +1,5 @@
-// How soon a member of strict databases that was away for a million writes holds what the others do, and what clients get meanwhile.
+// Measures how long a member of a strict database takes to catch up after missing a million writes,
+// and the client throughput during that time.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -17,17 +18,19 @@ const KEYS = 1_000_000;
 const MISSED = 1_000_000;
 const GOAL_MS = 10_000;
 const GOAL_SHARE = 0.5;
-/** How long a member may take before it counts as never equal. */
+/** The timeout after which a member counts as never catching up, in ms. */
 const LONGEST_MS = 60_000;
 const LOOK_MS = 50;
 
 interface Case {
   readonly name: string;
   readonly hasDisk: boolean;
-  /** It stands still, and keeps what it had; else it is killed. */
+  /** If true, the member is paused and retains its state. Otherwise it is killed. */
   readonly isPaused?: boolean;
   readonly losesDisk?: boolean;
-  /** Members with a disk keep 256 MiB of the log before they cut it. */
+  /**
+   * The value size decides whether the log is compacted: members with a disk retain 256 MiB of log.
+   */
   readonly valueBytes: number;
 }
 
@@ -136,7 +139,7 @@ async function measure(
 ) {
   await fill(leader, { keys: KEYS, valueBytes });
   const writers = await Writers.start(leader, { keys: KEYS, valueBytes });
-  // All code is warm.
+  // Warm up the JIT compiler.
   await writers.more(missed);
   const states = isPaused ? await counterOf(away, "copied_states") : 0;
   process.kill(away.pid, isPaused ? "SIGSTOP" : "SIGKILL");
@@ -151,7 +154,10 @@ async function measure(
   return { ms, before, meanwhile, states: (await counterOf(back, "copied_states")) - states };
 }
 
-/** How long it took since `began` until a member had all that the leader had; LONGEST_MS: it did not. */
+/**
+ * Returns the time from `began` until a member has caught up with the leader, or LONGEST_MS if it
+ * never does.
+ */
 async function untilEqual(leader: Server, back: Server, began: number): Promise<number> {
   for (;;) {
     const ofLeader = await appliedAt(leader);
@@ -162,7 +168,10 @@ async function untilEqual(leader: Server, back: Server, began: number): Promise<
   }
 }
 
-/** The last entry that a member has run; NaN while it does not answer. Pages of metrics would take time from the clients. */
+/**
+ * Returns a member's applied index, or NaN if it does not reply. Uses INFO because serving /metrics
+ * would slow down the clients.
+ */
 async function appliedAt({ port }: Server): Promise<number> {
   const info = await ask(port, "INFO replication").catch(() => "");
   return Number(/master_repl_offset:(\d+)/.exec(info)?.[1]);

@@ -1,4 +1,5 @@
-// How soon strict databases answer writes when their leader was killed, or cannot be reached: many times, with the distribution.
+// Measures the distribution of failover times of a strict database: how soon writes succeed after
+// the leader is killed or becomes unreachable.
 
 import { once } from "node:events";
 import type { BenchOptions } from "./options.ts";
@@ -16,7 +17,7 @@ const FAULTS = [
 ] as const;
 const QUICK_TIMES = 10;
 const LOOK_MS = 20;
-/** A write that is refused is sent again after so long. */
+/** The delay before retrying a rejected write, in ms. */
 const AGAIN_MS = 5;
 
 export async function strictFailoverBench(
@@ -79,7 +80,7 @@ export async function strictFailoverBench(
   };
 }
 
-/** Resolves when all members are there, and one leads. */
+/** Resolves when all members are ready and exactly one is the leader. */
 async function whole(nodes: readonly Server[]): Promise<void> {
   const all = async (what: (node: Server) => Promise<boolean>) =>
     (await Promise.all(nodes.map(what))).every(Boolean);
@@ -100,7 +101,7 @@ async function isReady({ statsPort }: Server): Promise<boolean> {
   }
 }
 
-/** Time from `fault` until a member has done a write. */
+/** Injects `fault` and returns the time until a write through the member succeeds, in ms. */
 async function untilWritten({ port }: Server, fault: () => void): Promise<number> {
   const socket = await open(port);
   try {

@@ -1,14 +1,14 @@
-// What the benchmarks of strict databases ask of their members.
+// Helpers that query the members of a strict database during benchmarks.
 
 import { ask, type Server } from "./servers.ts";
 
-/** Three members that all hold everything. */
+/** Three members, each with a full replica. */
 export const STRICT_RACKS = [["0"], ["0"], ["0"]];
 
-/** How long the members may take to elect a leader: a machine may be busy. */
+/** The timeout for electing a leader, in ms. It is generous because the machine may be busy. */
 const LEADER_MS = 30_000;
 
-/** The members, the one that leads in front. */
+/** Returns the members with the leader first. */
 export async function leaderFirst(nodes: readonly Server[]): Promise<readonly Server[]> {
   const until = performance.now() + LEADER_MS;
   for (;;) {
@@ -23,7 +23,7 @@ export async function leaderFirst(nodes: readonly Server[]): Promise<readonly Se
   }
 }
 
-/** A metric of a member by its name behind `ringlet_strict_`; NaN while it does not answer. */
+/** Returns a member's metric `ringlet_strict_<name>`, or NaN if the member does not reply. */
 export async function counterOf({ statsPort }: Server, name: string): Promise<number> {
   try {
     const page = await (await fetch(`http://127.0.0.1:${statsPort}/metrics`)).text();

@@ -1,5 +1,5 @@
-// The longest pause of members of strict databases while clients write and a state of millions of keys is written to disks, or copied by another
-// member.
+// Measures the longest pause of strict database members under write load, while a snapshot of
+// millions of keys is written to disk or copied by another member.
 
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,15 +15,15 @@ import { type Server, startRinglet } from "./servers.ts";
 import { counterOf, leaderFirst, STRICT_RACKS } from "./strict-members.ts";
 
 const VALUE_BYTES = 3;
-/** While keys are filled in, and while pauses are looked for. */
+/** The write rates during the initial fill and during the measurement. */
 const FILLED_PER_SECOND = 250_000;
 const WRITTEN_PER_SECOND = 100_000;
 const LIMIT_MS = 10;
 const LOOK_MS = 200;
 const REMOVING_MS = 500;
-/** With fewer, the log has all of them, and nobody needs a state. */
+/** With fewer keys, the log still holds every write and no snapshot is needed. */
 const LEAST_KEYS = 2_000_000;
-/** A state that takes longer never comes. */
+/** The timeout for a snapshot, in ms. */
 const LONGEST_MS = 300_000;
 const STRICT = ["--strict", "all"];
 
@@ -86,7 +86,7 @@ export async function strictPauseBench(
   };
 }
 
-/** Starts the members, and stops them behind `work`. */
+/** Starts the members, runs `work`, and stops them. */
 async function withMembers<T>(
   processes: Processes,
   how: How,
@@ -116,7 +116,10 @@ interface Found {
   readonly seconds: number;
 }
 
-/** `way`: what has the last member lose and copy the state, or the folder in which all write theirs. */
+/**
+ * Measures pauses during a snapshot. `way` is either a function that restarts the last member so
+ * that it copies a snapshot, or the folder to which all members write their snapshots.
+ */
 async function measure(
   processes: Processes,
   nodes: readonly Server[],
@@ -152,7 +155,10 @@ async function measure(
   };
 }
 
-/** Resolves when each member has written another state, and removed what was before it. Pages of metrics would be pauses of their own. */
+/**
+ * Resolves when each member has written a new snapshot and removed the older files. Watches the
+ * files because serving /metrics would itself cause pauses.
+ */
 async function written(folder: string): Promise<void> {
   const statesOf = (member: string) =>
     readdirSync(join(folder, member)).filter((name) => /^strict-state-\d+$/.test(name));
@@ -163,7 +169,10 @@ async function written(folder: string): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve, REMOVING_MS));
 }
 
-/** Kills the last member, starts it again, and resolves when it has the state of another one. */
+/**
+ * Kills and restarts the last member, and resolves when it has copied a snapshot from another
+ * member.
+ */
 async function copied(
   nodes: readonly Server[],
   startAgain: (node: Server) => Promise<Server>,

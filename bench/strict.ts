@@ -1,4 +1,5 @@
-// Strict databases beside redis-server, Valkey and a ring, in turns: all replicas and the client on this machine, and clients at the leader.
+// Compares strict databases with redis-server, Valkey and a ring, in alternating runs. All replicas
+// and the client share this machine, and clients connect to the leader.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -24,7 +25,7 @@ interface Row {
   readonly name: string;
   readonly command: Load["command"];
   readonly limits: Limits;
-  /** Rings run it about as fast as they set a key. */
+  /** Whether to measure a ring too. Set for the commands that rings run about as fast as SET. */
   readonly isForRings?: boolean;
 }
 
@@ -38,7 +39,7 @@ const ROWS: readonly Row[] = [
   { name: "GET", command: "GET", limits: READS, isForRings: true },
 ];
 
-/** There are many rows and servers: with runs of this length, all of it takes ten minutes. */
+/** There are many rows and servers. With runs of this length, the benchmark takes ten minutes. */
 const LONGEST_RUN_MS = 500;
 
 export async function strictBench(
@@ -71,7 +72,7 @@ export async function strictBench(
   }
 }
 
-/** The part of docs/performance.md: a line for each command. */
+/** Builds the section of docs/performance.md, with one row per command. */
 function publishedOf(
   { pipelines, repetitions, quick }: BenchOptions,
   inMemory: BenchTable,
@@ -95,7 +96,10 @@ ${plainTable(["command", ...columns], [...lines.values()])}`;
   return { name: "strict", text };
 }
 
-/** Starts all servers, runs `work`, and ends them. `folder`: where they keep their data, synced before each reply. */
+/**
+ * Starts all servers, runs `work`, and stops them. If `folder` is given, the servers persist their
+ * data there and sync before each reply.
+ */
 async function withSides<T>(
   processes: Processes,
   folder: string | undefined,

@@ -1,11 +1,11 @@
-/** What a disk does when every write waits for it: what group commit is held against. */
+/** Measures a disk with one fsync per write, which is the baseline for group commit. */
 import { closeSync, fsyncSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 
-/** Bytes of each write: a short command. */
+/** The size of each write, about that of a short command. */
 const WRITE_BYTES = 100;
 
-/** Writes a second that are synced one by one, to a file in `folder`. */
+/** Returns the number of individually synced writes per second to a file in `folder`. */
 export function syncsPerSecond(folder: string, runMs: number): number {
   const path = join(folder, "syncs");
   const file = openSync(path, "w");

@@ -1,4 +1,4 @@
-/** A benchmark's result as a table, and the table as markdown. */
+// Defines benchmark result tables and formats them as Markdown.
 
 export interface BenchTable {
   title: string;
@@ -6,7 +6,10 @@ export interface BenchTable {
   rows: string[][];
 }
 
-/** The table as GitHub markdown, columns padded to one width, all but the first aligned to the right. */
+/**
+ * Formats a table as GitHub Markdown with padded columns. All columns but the first are
+ * right-aligned.
+ */
 export function toMarkdown({ title, columns, rows }: BenchTable): string {
   const widths = columns.map((column, i) =>
     Math.max(3, column.length, ...rows.map((row) => (row[i] ?? "").length)),

@@ -1,4 +1,5 @@
-// Memory for keys, and for elements of large and small collections: a node alone beside Valkey.
+// Compares the memory use of a standalone node and Valkey, per key and per element of large and
+// small collections.
 
 import { once } from "node:events";
 import type { Processes } from "./processes.ts";
@@ -8,23 +9,23 @@ import { settled } from "./server-memory.ts";
 import { open, type Server, startRedis, startRinglet } from "./servers.ts";
 import type { BenchTable } from "./table.ts";
 
-/** Keys, or elements in all collections of a row together. */
+/** The number of keys, or the total number of elements, in each measurement. */
 const COUNT = 1_000_000;
-/** Elements of a small collection. */
+/** The number of elements in a small collection. */
 const SMALL = 10;
-/** Commands of one write. */
+/** Commands per socket write. */
 const TOGETHER = 1000;
 
-/** Most bytes for a key of 16 B with 3 B. */
+/** Maximum bytes for a 16-byte key with a 3-byte value. */
 const KEY_BYTES = 55;
-/** Most bytes for an element, over the peer's. */
+/** Maximum bytes per element, relative to the other server. */
 const LARGE_RATIO = 0.8;
 const SMALL_RATIO = 1.1;
 
 interface Row {
   readonly name: string;
   readonly limit: number;
-  /** The command that adds number `n`. */
+  /** Returns the command that adds item `n`. */
   add(n: number): readonly string[];
 }
 
@@ -65,7 +66,7 @@ export async function typesMemory(
     say(`types: memory for ${row.name}`);
     const theirs = await medianOf(fills, () => startRedis(processes, peer), row);
     const ours = await medianOf(fills, () => startRinglet(processes), row);
-    // Of a key the bytes count, of an element the ratio.
+    // The goal for keys is in bytes, and the goal for elements is a ratio.
     const isKey = row.limit === KEY_BYTES;
     const value = isKey ? ours : ours / theirs;
     const goal: Goal = {
@@ -74,7 +75,7 @@ export async function typesMemory(
       limit: `≤ ${row.limit}`,
       met: value <= row.limit,
     };
-    // Nothing is promised of lists.
+    // Lists have no goal.
     const isPromised = !row.name.includes("list");
     if (isPromised) goals.push(goal);
     const cells = [theirs.toFixed(1), ours.toFixed(1), (ours / theirs).toFixed(2)];
@@ -84,7 +85,10 @@ export async function typesMemory(
   return { table: { title: `Memory, of ${COUNT} each`, columns, rows }, goals };
 }
 
-/** Each fill has a server of its own: what a process takes beside the data differs by a few MB. */
+/**
+ * Returns the median of several fills. Each uses a new server, because a process's overhead varies
+ * by a few MB.
+ */
 async function medianOf(fills: number, start: () => Promise<Server>, row: Row): Promise<number> {
   const bytes: number[] = [];
   for (let done = 0; done < fills; done++) bytes.push(await bytesFor(await start(), row));

@@ -1,4 +1,5 @@
-// Hashes, lists, sets, sorted sets, streams and bits through redis-benchmark: a node alone beside Valkey, in turns.
+// Compares a standalone node with Valkey on hashes, lists, sets, sorted sets, streams and bitmaps,
+// using alternating runs of redis-benchmark.
 
 import { execFileSync } from "node:child_process";
 import {
@@ -22,26 +23,31 @@ import { typesMemory } from "./types-memory.ts";
 
 interface Row {
   readonly name: string;
-  /** What is there before. */
+  /** The command that loads data before the measurement. */
   readonly fill?: string;
   readonly commands: readonly string[];
-  /** Least ratio at pipeline 128; left out: none is promised here. */
+  /** Minimum ratio at pipeline depth 128. If omitted, this benchmark sets no goal at that depth. */
   readonly deep?: number;
 }
 
 const RANDOM = "__rand_int__";
 const FIELDS = Array.from({ length: 10 }, (_, i) => `field:${i} value`).join(" ");
 
-/** Least ratio at pipeline 16. */
+/** Minimum ratio at pipeline depth 16. */
 const SHALLOW = 1.2;
-/** Least ratio of GET and SET at pipeline 1, and what part of theirs all others must reach there. */
+/**
+ * Minimum ratio of GET and SET at pipeline depth 1, and the fraction of their ratio that all other
+ * commands must reach.
+ */
 const SINGLE = 1;
 const SINGLE_PART = 0.95;
 
-/** Longest run: with seven repetitions all of it takes less than eight minutes. */
+/** The maximum run duration. With seven repetitions, the benchmark takes under eight minutes. */
 const MOST_RUN_MS = 300;
 
-/** Those of strings come first: the others are held against them at pipeline 1. */
+/**
+ * The string commands come first, because they are the baseline for the others at pipeline depth 1.
+ */
 const ROWS: readonly Row[] = [
   { name: "SET, 3 B", commands: [`SET key:${RANDOM} xxx`] },
   { name: "GET, 3 B", fill: `SET key:${RANDOM} xxx`, commands: [`GET key:${RANDOM}`] },
@@ -117,7 +123,7 @@ export async function typesBench(
           await redisBenchmark(processes, port, load, 5 * KEYS);
         }
       }
-      // Until then, a runtime still compiles what runs often.
+      // Warm up the JIT compiler.
       for (const { port } of [redis, ringlet]) {
         const load = { command: commands, valueBytes: 3, pipeline: 16, keys: KEYS };
         await redisBenchmark(processes, port, load, 3 * KEYS);
@@ -178,7 +184,7 @@ export async function typesBench(
   };
 }
 
-/** The part of docs/performance.md. */
+/** Builds the section of docs/performance.md. */
 function publishedOf(
   peer: string,
   { pipelines, repetitions }: BenchOptions,

@@ -1,4 +1,4 @@
-// RESP over a WebSocket beside RESP over TCP: the same node, the same client, the same commands.
+// Compares RESP over a WebSocket with RESP over TCP, using the same node, client and commands.
 
 import { WebSocket } from "ws";
 import { interleave } from "./interleave.ts";
@@ -12,12 +12,12 @@ type StreamClient = import("../dist/client/stream-client.js").StreamClient;
 type ByteStream = import("../dist/transport/stream.js").ByteStream;
 
 const CONNECTIONS = 8;
-/** Commands that each connection sends at once, in one message. */
+/** The number of commands that each connection sends in one message. */
 const COMMANDS = 32;
 const VALUE = "xyz";
 const GOAL = 0.6;
 const DIAL_MS = 5000;
-/** Messages over each connection before anything is measured: until then the client's code is not compiled. */
+/** Messages per connection before measuring, to warm up the JIT compiler in the client. */
 const WARM_UP_MESSAGES = 2000;
 
 export async function webSocketBench(
@@ -85,7 +85,7 @@ export async function webSocketBench(
   };
 }
 
-/** Sends so many messages, one after the other. */
+/** Sends `messages` batches of commands, each after the previous batch has been answered. */
 async function send(client: StreamClient, command: "SET" | "GET", messages: number): Promise<void> {
   for (let message = 0; message < messages; message++) {
     await new Promise<void>((resolve, reject) => {

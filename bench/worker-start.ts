@@ -1,4 +1,5 @@
-// How long it takes from the start of workerd until a node in a Durable Object has answered its first command.
+// Measures the time from starting workerd until a node in a Durable Object answers its first
+// command.
 
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { request } from "node:http";
@@ -18,7 +19,7 @@ const STARTS = 21;
 const QUICK_STARTS = 7;
 const GOAL_MS = 50;
 
-/** The objects, by their modules in bench/workers/. */
+/** Describes each Durable Object, by the name of its module in bench/workers/. */
 const WORKERS = {
   empty: "does nothing",
   node: "a standalone node",
@@ -96,7 +97,10 @@ async function timeStart(processes: Processes, config: string): Promise<number> 
   return ms;
 }
 
-/** Undefined, a millisecond later: nobody listens. */
+/**
+ * Sends a request and resolves to the response body. If workerd is not listening yet, resolves to
+ * undefined after a millisecond.
+ */
 function firstAnswer(): Promise<string | undefined> {
   return new Promise((resolve) => {
     const asked = request({ port: PORT, host: "127.0.0.1", method: "POST", agent: false });

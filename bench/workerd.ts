@@ -1,23 +1,27 @@
-// Workers with Durable Objects for workerd as a process of its own: what wrangler.jsonc says, in workerd's own configuration.
+// Prepares a Worker with Durable Objects to run in a workerd process, by translating its
+// wrangler.jsonc to a workerd configuration.
 
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { bundle } from "./bundle.ts";
 
 export interface WorkerOptions {
-  /** Its module; wrangler.jsonc is beside it. */
+  /** The Worker's entry module. wrangler.jsonc must be in the same folder. */
   readonly script: string;
-  /** For the bundle, and what the objects store. */
+  /** The folder for the bundle and the objects' storage. */
   readonly folder: string;
-  /** Where it is served, on 127.0.0.1. */
+  /** The port to serve on 127.0.0.1. */
   readonly port: number;
-  /** Names of variables and secrets, which it gets from the environment of workerd. */
+  /** The names of the variables and secrets that the Worker receives from workerd's environment. */
   readonly variables?: readonly string[];
   /** Compatibility flags in addition to those of wrangler.jsonc. */
   readonly flags?: readonly string[];
 }
 
-/** Bundles a Worker. Resolves to the file for `workerd serve`, which goes on with what the objects have stored. */
+/**
+ * Bundles a Worker and resolves to the configuration file for `workerd serve`. Existing object
+ * storage is preserved.
+ */
 export async function prepareWorker(options: WorkerOptions): Promise<string> {
   const { script, folder } = options;
   mkdirSync(join(folder, "storage"), { recursive: true });
@@ -32,7 +36,7 @@ export async function prepareWorker(options: WorkerOptions): Promise<string> {
   return config;
 }
 
-/** As far as it is used. */
+/** The fields of wrangler.jsonc that are used here. */
 interface WranglerFacts {
   readonly minify?: boolean;
   readonly compatibility_date: string;

@@ -1,23 +1,24 @@
-// Clients that set random keys on and on, several at a time on each connection, and count the replies.
+// A load generator that continuously sets random keys over pipelined connections and counts the
+// replies.
 
 import type { Socket } from "node:net";
 import { open, type Server } from "./servers.ts";
 
 export interface Writes {
-  /** Keys that are drawn from, as redis-benchmark writes them: 16 bytes each. */
+  /** The size of the key space. Keys use redis-benchmark's 16-byte format. */
   readonly keys: number;
   readonly valueBytes: number;
 }
 
 const CONNECTIONS = 16;
 const PIPELINE = 32;
-/** Requests are made once, so many batches of them: this process shall take little of the machine. */
+/** The number of request batches. They are built once, to minimize this process's CPU use. */
 const BATCHES = 1024;
 const REPLY = "+OK\r\n";
 const EXPECTED = Buffer.from(REPLY.repeat(PIPELINE));
 
 export class Writers {
-  /** Writes that were acknowledged. */
+  /** The number of acknowledged writes. */
   done = 0;
   readonly #name: string;
   readonly #batches: readonly Buffer[];
@@ -45,7 +46,10 @@ export class Writers {
     return writers;
   }
 
-  /** Resolves when so many more were acknowledged; to how many that were a second. Throws what a server has said in place of +OK. */
+  /**
+   * Waits for `count` more acknowledged writes, and resolves to their rate per second. Throws if
+   * the server replies with anything but +OK.
+   */
   async more(count: number): Promise<number> {
     const [began, before] = [performance.now(), this.done];
     while (this.done < before + count) {
@@ -55,7 +59,7 @@ export class Writers {
     return ((this.done - before) * 1000) / (performance.now() - began);
   }
 
-  /** Ends when all replies have come. Throws as more(). */
+  /** Stops writing and waits for the outstanding replies. Throws like more(). */
   async end(): Promise<void> {
     this.#isOver = true;
     while (this.#failure === undefined && this.#sockets.some((socket) => !socket.destroyed)) {

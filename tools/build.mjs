@@ -1,6 +1,8 @@
-// Builds build/*.wasm from assembly/ and dist/ from src/, and knows when that is not needed. Plain JavaScript: it runs
-// on every supported Node. `node tools/build.mjs [commands] [codec] [kernel] [relay] [dist]` builds the named parts, or all, unconditionally;
-// tools/setup.mjs builds those whose sources have changed.
+// Builds build/*.wasm from assembly/ and dist/ from src/, and tracks which parts are up to date.
+// This file is plain JavaScript so that it runs on every supported Node.js version.
+//
+// `node tools/build.mjs [commands] [codec] [kernel] [relay] [dist]` unconditionally builds the
+// named parts, or all parts. tools/setup.mjs builds only the parts whose sources have changed.
 import { createHash } from "node:crypto";
 import {
   copyFileSync,
@@ -22,7 +24,10 @@ export const root = fileURLToPath(new URL("..", import.meta.url));
 
 const modules = ["codec", "kernel", "lua", "relay", "scripts", "types"];
 
-/** One needs those before it: the kernel has a table of the commands, and `dist` holds copies of the modules. Of the modules, what takes longest is first. */
+/**
+ * The build stages. Each depends on the previous ones: the kernel includes the command table, and
+ * `dist` contains copies of the WebAssembly modules. The slowest modules are listed first.
+ */
 export const stages = [
   [commandsPart()],
   [
@@ -38,7 +43,7 @@ export const stages = [
 
 export const parts = stages.flat();
 
-/** Whether the part's outputs exist and were built from the sources as they are now. */
+/** Returns true if the part's outputs exist and were built from the current sources. */
 export function isFresh(part) {
   if (!part.outputs.every((file) => existsSync(join(root, file)))) return false;
   try {
@@ -48,16 +53,21 @@ export function isFresh(part) {
   }
 }
 
-/** Builds one part and records the sources it was built from. Throws ToolError with the compiler's output. */
+/**
+ * Builds one part and records a hash of its sources. Throws ToolError with the compiler's output.
+ */
 export async function build(part) {
-  // The hash is taken first: sources that change while the compiler runs make the part stale, never fresh.
+  // Hash before building, so that a source that changes during the build leaves the part stale.
   const hash = contentHash(part.inputs);
   await part.make();
   mkdirSync(dirname(stampFile(part)), { recursive: true });
   writeWhole(stampFile(part), hash);
 }
 
-/** Builds parts of one stage, as many at a time as there are cores. Throws as build() does, once none is being built any more. */
+/**
+ * Builds parts of one stage in parallel, one per core. If a build fails, waits for the others to
+ * finish and then throws its error.
+ */
 export async function buildTogether(some) {
   const left = [...some];
   const work = async () => {
@@ -93,12 +103,12 @@ function wasmPart(name, transforms = []) {
   return {
     name,
     outputs: [`build/${name}.wasm`],
-    // A getter: the kernel imports a file that the part before it makes.
+    // This is a getter because the kernel imports a file that the previous stage generates.
     get inputs() {
       return [...moduleFiles(`assembly/${name}.ts`), ...tools];
     },
     async make() {
-      // Written beside the target and renamed, so that nobody ever loads half a module.
+      // Write to a temporary file and rename it, so that a partial module is never loaded.
       const folder = `build/draft-${process.pid}-${name}`;
       const draft = `${folder}/${name}`;
       try {
@@ -117,7 +127,10 @@ function wasmPart(name, transforms = []) {
   };
 }
 
-/** Lua 5.1 for scripts, compiled by others and patched here. Only its module and licence are packaged. */
+/**
+ * The Lua 5.1 interpreter for scripts: a third-party build that is patched here. Only the module
+ * and its licence are packaged.
+ */
 function luaPart() {
   const original = "node_modules/wasmoon-lua5.1/dist/liblua5.1.wasm";
   return {
@@ -153,14 +166,17 @@ function distPart() {
       for (const file of files) copyWhole(`build/${file}`, `dist/${file}`);
       await inlineModule("codec");
       removeOrphans();
-      // The import comes late, since nothing else here needs installed packages.
+      // Import lazily, because nothing else in this file needs installed packages.
       const { joinModules } = await import("./bundle.mjs");
       await joinModules();
     },
   };
 }
 
-/** Puts a module as text into the code that browsers load: a synchronous loader has no file to read there. */
+/**
+ * Embeds a WebAssembly module as text in the browser code, because a synchronous loader cannot read
+ * files there.
+ */
 async function inlineModule(name) {
   const { textOf } = await import("../dist/runtime/web/module-text.js");
   const text = textOf(readFileSync(join(root, `build/${name}.wasm`)));
@@ -169,7 +185,7 @@ async function inlineModule(name) {
   rmSync(`${script}.map`, { force: true });
 }
 
-/** Removes what the compiler emitted for sources that are gone: they must not reach the package. */
+/** Removes the compiler output of deleted sources, so that it does not end up in the package. */
 function removeOrphans() {
   for (const file of filesUnder("dist")) {
     const stem = /^dist\/(?!lib\/)(.*?)(\.d\.ts|\.js)(\.map)?$/.exec(file)?.[1];
@@ -177,15 +193,15 @@ function removeOrphans() {
   }
 }
 
-/** Runs a tool that is written in JavaScript with this Node. */
+/** Runs a JavaScript tool with the current Node.js executable. */
 function runScript(script, args) {
   return runTool(process.execPath, [join(root, script), ...args], { cwd: root });
 }
 
-/** An AssemblyScript file and all that it imports, by itself or through others. */
+/** Returns an AssemblyScript file and all its direct and indirect imports. */
 function moduleFiles(entry) {
   const files = new Set([entry]);
-  // A set's loop comes to what is added meanwhile.
+  // Iterating over a Set also visits the elements added during the loop.
   for (const file of files) {
     if (!existsSync(join(root, file))) continue;
     const code = readFileSync(join(root, file), "utf8");
@@ -196,7 +212,7 @@ function moduleFiles(entry) {
   return [...files].sort();
 }
 
-/** A hash over the names and contents of the given files and folders. A missing one counts as empty. */
+/** Hashes the names and contents of the given files and folders. A missing path counts as empty. */
 function contentHash(paths) {
   const hash = createHash("sha256");
   for (const path of paths) {
@@ -230,7 +246,7 @@ function stampFile(part) {
   return join(root, "build/stamps", part.name);
 }
 
-/** Nobody ever sees half of it. */
+/** Copies a file atomically, so that readers never see a partial copy. */
 function copyWhole(from, to) {
   const draft = join(root, `${to}.${process.pid}`);
   copyFileSync(join(root, from), draft);

@@ -1,5 +1,5 @@
-// Joins the compiled modules into few files. Node.js would find, read and compile about a thousand, which takes longer than all else
-// that a node does before it answers.
+// Bundles the compiled modules into a few files. Otherwise Node.js would have to resolve, read and
+// compile about a thousand modules, which takes longer than the rest of a node's startup.
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { builtinModules, createRequire } from "node:module";
 import { dirname, isAbsolute, join, posix, relative, sep } from "node:path";
@@ -9,7 +9,10 @@ import { esmExternalRequirePlugin } from "rolldown/plugins";
 
 const dist = fileURLToPath(new URL("../dist/", import.meta.url));
 
-/** What package.json exports, by file in dist/lib/. Code that several of them use is in files that they share, so each class is there once. */
+/**
+ * The entry points that package.json exports, by file name in dist/lib/. Code that several entry
+ * points use goes into shared chunks, so that each class exists only once.
+ */
 const EXPORTS = {
   node: "runtime/node/exports",
   "node-codec": "runtime/node/codec",
@@ -25,8 +28,9 @@ const EXPORTS = {
 };
 
 /**
- * Modules that bundlers of Workers and browsers must be able to leave out with all that only they import: each gets a file of its own. Within
- * a file that is used, what a module does when it is loaded stays.
+ * Modules that get their own file, so that bundlers for Workers and browsers can drop them along
+ * with their exclusive imports. Bundlers retain the load-time code of every module in a file that
+ * is used.
  */
 const APART = {
   "workers-alone": "runtime/workers/standalone-object",
@@ -35,29 +39,33 @@ const APART = {
   msgpack: "collections/codec/msgpack",
 };
 
-/** Packages that the command loads when it first uses them: most nodes read no configuration file and take no WebSockets. */
+/**
+ * Packages that the CLI loads lazily, because most nodes read no configuration file and accept no
+ * WebSockets.
+ */
 const LATE = ["ws", "yaml"];
 
-/** Begins the ids of the virtual modules that hold WebAssembly. */
+/** The id prefix of the virtual modules that hold WebAssembly. */
 const WASM_PREFIX = "\0wasm:";
 
-/** Makes dist/lib/ and dist/cli/main.js from the modules that the compiler has made. */
+/** Builds dist/lib/ and dist/cli/main.js from the compiler's output. */
 export async function joinModules() {
-  // The command shares nothing with programs, which do without the texts of --help.
+  // The CLI shares no chunks with the library, which omits the --help texts.
   const first = [{ name: "shared", modules: importedBy("cli/main") }];
   const command = await joined({ main: "cli/main" }, "cli/[name].js", first, [loadLate(LATE)]);
   leaveOutHelp();
   const plugins = [embedWasm(), importWsByCondition()];
-  // In a file of the node, the codec's bytes would make ringlet/codec load the whole node.
+  // The codec's bytes get their own chunk. In one of the node's chunks, they would make
+  // ringlet/codec load the whole node.
   const files = [
     { name: "codec-wasm", modules: new Set([`${WASM_PREFIX}codec`]) },
     ...filesOfNode(),
   ];
   const library = await joined({ ...EXPORTS, ...APART }, "lib/[name].js", files, plugins);
   const chunks = [...library, ...command, await wsAsModule(), ...lmdbImporters()];
-  // Those that others import come first, so that nobody ever finds half of it.
+  // Write shared chunks before entry points, so that an entry point never imports a missing file.
   for (const chunk of [...chunks].sort((a, b) => a.isEntry - b.isEntry)) {
-    // A file that only passes on what others have has no positions.
+    // A file that only re-exports has no source map.
     if (chunk.map !== null) writeWhole(`${chunk.fileName}.map`, chunk.map.toString());
     writeWhole(chunk.fileName, inLatin(importLmdbIndirectly(dropBareImports(chunk.code))));
   }
@@ -67,7 +75,7 @@ export async function joinModules() {
   }
 }
 
-/** Takes the texts of --help out of the modules that programs import and bundle. */
+/** Removes the --help texts from the modules that applications import and bundle. */
 function leaveOutHelp() {
   const folder = "base/settings";
   for (const name of readdirSync(join(dist, folder))) {
@@ -81,10 +89,10 @@ const STATIC_IMPORT = /^(?:import|export) (?:[^"]* from )?"([^"]+)";$/gm;
 
 const ANY_IMPORT = new RegExp(`${STATIC_IMPORT.source}|\\bimport\\(`, "m");
 
-/** The modules that one imports as it is loaded, itself among them. */
+/** Returns a module and all the modules that it statically imports, directly or indirectly. */
 function importedBy(module) {
   const found = new Set([join(dist, `${module}.js`)]);
-  // A set's loop comes to what is added meanwhile.
+  // Iterating over a Set also visits the elements added during the loop.
   for (const file of found) {
     for (const [, name] of readFileSync(file, "utf8").matchAll(STATIC_IMPORT)) {
       if (name.startsWith(".")) found.add(join(dirname(file), name));
@@ -93,7 +101,10 @@ function importedBy(module) {
   return found;
 }
 
-/** What a program may load instead of a node. Entries in a row may load a little more than they need: what the others do. */
+/**
+ * Entry points that an application may load instead of a node. The entry points in one row share
+ * chunks, so each may load a little code that only the others need.
+ */
 const INSTEAD = [
   ["node-codec", "deno-codec", "bun-codec"],
   ["web-codec", "workers-codec"],
@@ -101,7 +112,7 @@ const INSTEAD = [
   ...[["workers-alone"], ["workers-member"], ["collections"], ["machines"], ["msgpack"]],
 ];
 
-/** What a node on Node.js begins with, and what it loads when it is first used. */
+/** The code that a node on Node.js loads at startup, and the parts that it loads on first use. */
 const PARTS_OF_NODE = {
   node: EXPORTS.node,
   commands: "runtime/node/all-commands",
@@ -109,8 +120,10 @@ const PARTS_OF_NODE = {
 };
 
 /**
- * The files that a program with a node begins with, and those with the other commands. Each has the modules that the same rows of INSTEAD load, too: so the files are few, and
- * others load nothing that they do not need. What is small and needs no others goes to all of them.
+ * Groups the modules of PARTS_OF_NODE into chunks. Modules share a chunk if they belong to the same
+ * part and are loaded by the same rows of INSTEAD. This keeps the number of files low without
+ * making other entry points load code that they do not need. A small module without imports counts
+ * as loaded by every row.
  */
 function filesOfNode() {
   const modules = { ...EXPORTS, ...APART };
@@ -128,13 +141,14 @@ function filesOfNode() {
     files.set(name, file);
     file.modules.add(module);
   }
-  // What a module imports is in its own file or in one that more rows load: that takes it first, so files never need each other in circles.
+  // A module's imports are in its own chunk or in a chunk that more rows load. Giving that chunk
+  // priority prevents circular imports between chunks.
   return [...files.values()].sort((a, b) => b.loading.length - a.loading.length);
 }
 
 /**
- * The files that modules become: one for each entry, those of `groups` with a name and their modules, and what else several share. Packages
- * stay imports.
+ * Bundles the modules into one file per entry point, one per named group in `groups`, and shared
+ * chunks for the rest. Packages remain external.
  */
 async function joined(entries, entryFileNames, groups, plugins) {
   const bundle = await rolldown({
@@ -145,7 +159,7 @@ async function joined(entries, entryFileNames, groups, plugins) {
     external: /\.wasm$/,
     plugins: [readMaps(), ...plugins, keepPlaces(), leavePackages()],
     onLog(level, { code, message }) {
-      // A busy machine is slow, and the build is right all the same.
+      // Ignore timing warnings. They only mean that the machine is busy.
       if (level === "warn" && code !== "PLUGIN_TIMINGS") throw new Error(message);
     },
   });
@@ -283,7 +297,10 @@ function dropBareImports(code) {
   return code.replace(/^import "\.\/[^"]+\.js";$/gm, "");
 }
 
-/** Positions in stack traces stay those of the sources (node --enable-source-maps). */
+/**
+ * Loads the compiler's source maps, so that stack traces point to the sources (node
+ * --enable-source-maps).
+ */
 function readMaps() {
   return {
     name: "read-maps",
@@ -295,7 +312,10 @@ function readMaps() {
   };
 }
 
-/** What a module finds by import.meta.url, it finds from the file that it has become a part of, too. */
+/**
+ * Rewrites import.meta.url so that relative paths still resolve after a module has moved into a
+ * chunk.
+ */
 function keepPlaces() {
   const place = /__PLACE_OF__\("([^"]+)"\)/g;
   return {
@@ -315,7 +335,7 @@ function keepPlaces() {
   };
 }
 
-/** Has packages load when something of them is first used. */
+/** Replaces packages with proxies that load them on first use. */
 function loadLate(packages) {
   const require = createRequire(import.meta.url);
   const prefix = "\0late:";
@@ -342,8 +362,8 @@ function loadLate(packages) {
 }
 
 /**
- * Code with escapes for letters beyond Latin. With one of them, the engine holds the text of the whole file in two bytes a letter, and takes
- * longer to read it.
+ * Escapes all characters outside Latin-1. A single such character makes the JavaScript engine store
+ * the whole file with two bytes per character, which is slower to parse.
  */
 function inLatin(code) {
   const escaped = (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, "0")}`;

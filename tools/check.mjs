@@ -1,14 +1,14 @@
-// What every commit should pass: types, lint, and the unit tests with the layer rules, all at the same time. Arguments are those of
-// vitest.
+// Runs the checks that every commit should pass: type checking, then lint in parallel with the unit
+// tests, which include the layer rules. Arguments are passed to vitest.
 import { spawn } from "node:child_process";
 import { availableParallelism } from "node:os";
 import { killTools, runTool, ToolError } from "./run-tool.mjs";
 import { setUp } from "./steps.mjs";
 
-// This builds src/, and so checks the types there.
+// Building src/ also type-checks it.
 if (!(await setUp({ quiet: true }))) process.exit(1);
 
-/** Resolves with what a check has found, "" for nothing. */
+/** Runs a check and resolves to its error output, or "" if it passed. */
 const found = (script, ...args) =>
   runTool(process.execPath, [script, ...args]).then(
     () => "",
@@ -24,7 +24,7 @@ const tests = spawn(
   process.execPath,
   [
     ...["node_modules/vitest/vitest.mjs", "run", "--project", "unit"],
-    // Unit tests wait for nothing: more workers would only load all modules once more.
+    // Unit tests never wait for I/O, so extra workers would only load all modules again.
     ...["--maxWorkers", String(Math.max(2, availableParallelism()))],
     ...process.argv.slice(2),
   ],

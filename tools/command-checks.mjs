@@ -1,13 +1,14 @@
-// What must be right in the rows of commands. The types say which facts there are; this says what they must be like together.
+// Validates the command definitions (rows) at build time. The types define which fields a row has.
+// This file checks that the fields are consistent with each other.
 import { existsSync, readFileSync } from "node:fs";
 
-/** Longest name that the relay to a server behind a node looks for, in bytes. */
+/** Maximum length of a command name that the proxy relay can look up, in bytes. */
 const MAX_NAMED_BYTES = 32;
 
-/** The name of the function in the kernel that runs a command. */
+/** Returns the name of the kernel function that runs a command. */
 export const functionOf = (name) => `command${name[0].toUpperCase()}${name.slice(1)}`;
 
-/** Throws for the first fact that is missing, or that contradicts another one. */
+/** Throws for the first field that is missing or contradicts another field. */
 export function checkRows({ commands, sessionCommands, serverOnlyCommands }) {
   const own = [...commands, ...sessionCommands];
   const names = new Set([...own, ...serverOnlyCommands].map(({ name }) => name));
@@ -64,7 +65,7 @@ function checkRow(row, siblings, parent) {
   for (const sub of row.subcommands ?? []) checkRow(sub, row.subcommands, `${parent}${name} `);
 }
 
-/** Arity, flags, and where the keys are. */
+/** Checks the arity, flags and key positions of a command. */
 function checkPlaces(row, parent) {
   const say = (what) => wrong(row, what, parent);
   const { arity, flags, keys, keyFlags, cursor } = row;

@@ -1,5 +1,6 @@
-// Makes what the kernel, and code without the table of commands, must know of commands, from their rows in src/store/commands/ and
-// src/server/commands/. A row that is wrong fails the build.
+// Generates the command metadata for the kernel, and for code that does not import the command
+// table, from the definitions (rows) in src/store/commands/ and src/server/commands/. An invalid
+// row fails the build.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -7,15 +8,15 @@ import { checkRows, functionOf } from "./command-checks.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 
-/** What is made; none of these files is kept in git. */
+/** The generated files. None of them is tracked in git. */
 export const KERNEL_FILE = "assembly/kernel/generated/commands.ts";
 export const HOST_FILE = "src/base/generated/commands.ts";
 export const STORE_FILE = "src/store/generated/commands.ts";
 
-/** Where the commands on keys are: a folder for each family, a file for each command. */
+/** The commands that operate on keys, with one folder per family and one file per command. */
 const FAMILIES = "src/store/commands";
 
-/** Folders with the rows, and what is needed to read them. */
+/** The sources that define the rows or are needed to load them. */
 export const COMMAND_SOURCES = [FAMILIES, "src/server/commands", "src/server/session-commands.ts"];
 
 export async function makeCommands() {
@@ -43,7 +44,10 @@ const isCommand = (value) =>
   typeof value.run === "function" &&
   "arity" in value;
 
-/** The rows as the sources have them now: what each file of a family exports, and the other tables. */
+/**
+ * Loads the rows from the current sources: the exports of each command file, and the other command
+ * tables.
+ */
 async function loadRows(files) {
   const { rolldown } = await import("rolldown");
   const entry = "\0rows";
@@ -57,7 +61,7 @@ async function loadRows(files) {
         name: "rows",
         resolveId: (specifier) => {
           if (specifier === entry) return entry;
-          // What is made here is not there yet, and no row needs it.
+          // Stub the generated files. They may not exist yet, and no row depends on them.
           return specifier.endsWith("generated/commands.ts") ? "\0generated" : undefined;
         },
         load: (id) => {
@@ -87,8 +91,9 @@ async function loadRows(files) {
 const hasOneKey = ({ keys }) => keys.first === 1 && keys.last === 1;
 
 /**
- * The commands of the kernel in the order of their numbers, from 1 on: those that both modules have first, whose numbers must fit into 6 bits
- * of a slot of the ring; and of each kind, those with one key first.
+ * Returns the kernel's commands in the order of their numbers, which start at 1. The commands that
+ * both kernel modules implement come first, because their numbers must fit in 6 bits of a ring
+ * slot. Within each group, single-key commands come first.
  */
 function numbered(rows) {
   const all = rows.filter((row) => row.kernel !== undefined);
@@ -100,7 +105,7 @@ function numbered(rows) {
   ]);
 }
 
-/** What a command is to the coordinator: the names of RING_… in the text below. */
+/** Classifies a command for the ring coordinator. Returns one of KINDS. */
 function ringKind({ keys, flags, ring = {} }) {
   if (keys.first === 0) return "KEYLESS";
   const writes = flags.includes("write");
@@ -183,10 +188,12 @@ ${rows
 const caseOfRow = ({ name }) =>
   `    case ${name.toUpperCase()}:\n      return ${functionOf(name)}(argv, argc, hash);`;
 
-/** Longest name that names.ts tells apart, and bits of a place in its index. */
+/** The longest name that names.ts can distinguish, and the number of bits in its index. */
 const MAX_NAME = 16;
 const INDEX_BITS = 10n;
-/** In the place of the most arguments: each key has a value, so that their number is odd. */
+/**
+ * A special maximum argument count: the arguments are key-value pairs, so the count must be odd.
+ */
 const ODD = 255;
 
 function nameBytes(rows) {
@@ -198,7 +205,7 @@ function nameBytes(rows) {
   return [...bytes, 0].join(", ");
 }
 
-/** Letters as names.ts has them: up to eight, the first one lowest. */
+/** Packs up to eight letters into a little-endian word, as names.ts does. */
 const lettersOf = (text) => Buffer.from(text.padEnd(8, "\0")).readBigUInt64LE();
 
 function factorFor(names) {
@@ -214,7 +221,7 @@ function factorFor(names) {
   }
 }
 
-/** What HOST_FILE has, for code that knows no rows. */
+/** The lists that HOST_FILE exports, for code that does not import the rows. */
 const HOST_LISTS = [
   "KERNEL_COMMANDS",
   "READ_COMMANDS",
@@ -245,7 +252,7 @@ function hostText(ofKernel, commands, sessionCommands, serverOnlyCommands) {
     ),
   ];
   const all = [...commands, ...sessionCommands, ...serverOnlyCommands];
-  // A subcommand is named behind its parent and a space.
+  // A subcommand is named "<parent> <subcommand>".
   const deep = all.flatMap((row) => [
     row,
     ...(row.subcommands ?? []).map((sub) => ({ ...sub, name: `${row.name} ${sub.name}` })),
@@ -322,7 +329,10 @@ ${found.map(({ exported }) => `  ${exported},`).join("\n")}
 `;
 }
 
-/** Files that are as they were keep their time, and what is built from them stays fresh. */
+/**
+ * Writes a file only if its contents change, so that its modification time and the outputs built
+ * from it stay valid.
+ */
 function writeIfChanged(file, text) {
   const path = join(root, file);
   if (existsSync(path) && readFileSync(path, "utf8") === text) return;

@@ -1,6 +1,9 @@
-// Runs histories of groups in the simulator, with disks and in memory: `npm run histories -- [--seed N] [--runs N] [--ms N] [--keep-going]`.
-// With --strict, they are short ones of strict databases, each with one or two faults.
-// Exit code 1 when one had no order in which it can have happened, lost what somebody had, or did not end well.
+// Runs Raft group histories in the simulator, both with disks and in memory:
+//
+//   npm run histories -- [--seed N] [--runs N] [--ms N] [--keep-going]
+//
+// With --strict, runs short histories of strict databases, each with one or two faults. Exits with
+// code 1 if a history was not linearizable, lost data, or did not finish cleanly.
 import { parseArgs } from "node:util";
 import { CrossDatabaseGuard } from "../dist/engine/cross-database-guard.js";
 import { loadTypes } from "../dist/runtime/node/kernel.js";
@@ -19,7 +22,10 @@ const { values } = parseArgs({
   },
 });
 
-/** Members in memory and with disks, which are synced or not. Every second history has scripts; in every fifth, members join and leave. */
+/**
+ * Storage variants: in memory, on disk with fsync, and on disk with fsync every second. Every
+ * second history uses scripts, and in every fifth, members join and leave.
+ */
 const DISKS = [{ durable: false }, { durable: true }, { durable: true, fsync: "everysec" }];
 const addScripts = (store, log) =>
   addLogScripts(store, log, new CrossDatabaseGuard(new Set()), loadLua);
@@ -40,7 +46,7 @@ let operations = 0;
 let unanswered = 0;
 while (runs < most && (values.ms === undefined || Date.now() - begin < Number(values.ms))) {
   const seed = String(Number(values.seed) + runs);
-  // In every second one, members join and leave.
+  // In every second history, members join and leave.
   const changes = Number(seed) % 2 === 0;
   const reports = values.strict
     ? [await strictHistory(seed)]

@@ -1,5 +1,5 @@
-// A lock file that survives its holder's death: setup takes it, so that `npm start` and `npm test` begun at the same time
-// in one checkout do not install and build over each other.
+// A lock file that recovers when its holder dies. Setup takes this lock, so that `npm start` and
+// `npm test` running concurrently in one checkout do not install and build over each other.
 import {
   linkSync,
   mkdirSync,
@@ -12,13 +12,13 @@ import {
 import { hostname } from "node:os";
 import { dirname } from "node:path";
 
-/** A lock older than this belongs to nobody, whatever its process id says (ids are used again). */
+/** A lock older than this is stale regardless of its process id, because ids are reused. */
 const staleAfterMs = 30 * 60_000;
 const pollMs = 100;
 
 /**
- * Takes the lock, waiting for its holder to let go; `onWait(pid)` is called once when there is somebody to wait for.
- * Returns the function that releases it.
+ * Acquires the lock and returns a function that releases it. If another process holds the lock,
+ * calls `onWait(pid)` once and waits.
  */
 export async function takeLock(file, onWait) {
   mkdirSync(dirname(file), { recursive: true });
@@ -46,7 +46,10 @@ export async function takeLock(file, onWait) {
   };
 }
 
-/** Creates `file` with the content already in it, so that nobody reads an empty lock. False when it exists. */
+/**
+ * Atomically creates `file` with its contents, so that an empty lock is never read. Returns false
+ * if the file exists.
+ */
 function linkTo(draft, file) {
   try {
     linkSync(draft, file);
@@ -69,7 +72,10 @@ function isStale(file, holder) {
   }
 }
 
-/** Moves a dead holder's lock out of the way; one that was taken by somebody living in the meantime is put back. */
+/**
+ * Removes the lock of a dead holder. If a live process has taken the lock in the meantime, restores
+ * it.
+ */
 function breakLock(file, holder, draft) {
   const aside = `${draft}.stale`;
   try {

@@ -40,7 +40,7 @@ const C = {
   luaV_execute: 422,
   memcpy: 433,
   memcmp: 464,
-  /** From sbrk() to realloc(). */
+  /** The allocator's functions, from sbrk() to realloc(). */
   allocator: [507, 508, 509, 510, 511, 512, 513],
 };
 

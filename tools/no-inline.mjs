@@ -1,8 +1,9 @@
-// Keeps the compiler from copying functions into each of their callers: those below are called rarely, from many places, and each module
-// has a size to keep (test/long/package.test.ts). What is decrypted comes sooner, too, when the keys are made in a function of their own.
+// An AssemblyScript transform that prevents inlining of the functions listed below. They are called
+// rarely but from many places, and each module has a size limit (test/long/package.test.ts).
+// Decryption is also faster when key expansion is a separate function.
 import { Transform } from "assemblyscript/transform";
 
-/** By the module that is compiled. */
+/** The functions that must not be inlined, by entry module. */
 const RARELY_CALLED = {
   "assembly/codec.ts": [
     "codec/aes/key-schedule/map",

@@ -1,5 +1,6 @@
-// Keeps the texts of the kernels with one byte for each letter, where AssemblyScript takes two: each module has a size to keep
-// (test/long/package.test.ts). All of them are ASCII, and only replyText() in assembly/kernel/reply.ts reads them.
+// An AssemblyScript transform that stores the kernels' string literals with one byte per character
+// instead of two, because each module has a size limit (test/long/package.test.ts). All these
+// strings are ASCII, and only replyText() in assembly/kernel/reply.ts reads them.
 import { LiteralKind, NodeKind } from "assemblyscript";
 import { Transform } from "assemblyscript/transform";
 
@@ -18,11 +19,11 @@ function packAll(node) {
     node.value = packed(node.value);
     return;
   }
-  // A range leads back to its source.
+  // Skip ranges, which point back to the source and would form a cycle.
   for (const [name, child] of Object.entries(node)) if (!/range$/i.test(name)) packAll(child);
 }
 
-/** Two letters in each unit of 16 bits; a 0 fills the last one. */
+/** Packs two characters into each 16-bit code unit, padding the last unit with a zero byte. */
 function packed(text) {
   if (Buffer.byteLength(text) !== text.length) throw new Error(`a text is not ASCII: ${text}`);
   return Buffer.from(text.length % 2 === 0 ? text : `${text}\0`, "latin1").toString("utf16le");

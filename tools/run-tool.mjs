@@ -1,7 +1,7 @@
-// Runs outside programs, and keeps their output to itself unless they fail.
+// Runs external programs, and shows their output only if they fail.
 import { spawn } from "node:child_process";
 
-/** A program failed; the message is what it printed. */
+/** Thrown when a program fails. The message contains the program's output. */
 export class ToolError extends Error {}
 
 const running = new Set();
@@ -31,7 +31,7 @@ export async function runTool(command, args, options) {
   }
 }
 
-/** Ends the programs that are running now. */
+/** Sends a signal to all programs that are still running. */
 export function killTools(signal) {
   for (const child of running) child.kill(signal);
 }

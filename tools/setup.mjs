@@ -1,10 +1,14 @@
-// Makes a checkout ready to run: checks the Node version, installs the packages of package-lock.json, builds what changed.
-// Quick when nothing changed. `--quiet` prints nothing then; `--run <module> [arguments…]` goes on, in this same process,
-// with the named program, so that signals and the exit code of `npm start` are the program's own.
+// Prepares a checkout: checks the Node.js version, installs the packages in package-lock.json, and
+// builds whatever has changed. If nothing has changed it returns quickly, and with `--quiet` prints
+// nothing.
+//
+// `--run <module> [arguments…]` then runs that module in the same process, so that the signals and
+// exit code of `npm start` are those of the program.
 const leastNode = [20, 19];
 
-// npm runs this as the package's `prepare` too: before it packs, after it has cloned a git dependency, and in the `npm ci` of
-// the set-up itself, which goes on with the build by itself.
+// npm also runs this file as the `prepare` script: before packing, after cloning a git dependency,
+// and during the `npm ci` that setup itself starts. In the last case, the outer setup does the
+// build.
 if (process.env.npm_lifecycle_event === "prepare" && process.env.RINGLET_SETUP) process.exit(0);
 
 const [major, minor] = process.versions.node.split(".").map(Number);

@@ -1,6 +1,10 @@
-// Runs the simulator over many seeds: `npm run sim -- [--seed N] [--runs N] [--ms N] [--sabotage NAME] [--trace FILE] [--plan FILE]`.
-// A failing run is shrunk and printed with its seed and commit. At the end: which situations the runs have met. Exit code 1
-// when a run failed, or when --situations was given and one that should be met was not.
+// Runs the ring simulator over many seeds:
+//
+//   npm run sim -- [--seed N] [--runs N] [--ms N] [--sabotage NAME] [--trace FILE] [--plan FILE]
+//
+// A failing run is shrunk and printed with its seed and commit. The summary lists the situations
+// that the runs covered. Exits with code 1 if a run failed, or if --situations was given and an
+// expected situation never occurred.
 import { execFileSync } from "node:child_process";
 import { createWriteStream, readFileSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -18,12 +22,15 @@ import {
   shrinkFaults,
 } from "../dist/sim/sim.js";
 
-/** Short runs behind each other one: they take a tenth of its time. */
+/** The number of short runs after each full run. They take a tenth of its time. */
 const SHORT_RUNS = 3;
-/** Of so many seeds one has members come and go under all faults, too: such a run takes as long as two. */
+/**
+ * One in this many seeds also runs with membership changes under all faults. Such a run takes twice
+ * as long.
+ */
 const CHANGES_EVERY = 10;
 
-/** How often a line reports progress, in ms. */
+/** The interval between progress lines, in ms. */
 const PROGRESS_MS = 30_000;
 /**
  * Runs that together meet every expected situation, which fresh seeds do only by chance. After a
@@ -134,7 +141,7 @@ if (values.situations) {
   }
 }
 
-/** What to run: seeds, or saved plans with the seed of each. */
+/** Yields the runs to execute: seeds, or saved plans with their seeds. */
 function* starts() {
   if (values.plan !== undefined) {
     for (const file of values.plan) {
@@ -203,7 +210,7 @@ function sabotage(name) {
   process.exit(2);
 }
 
-/** Prints a failing run, with as few faults as it needs to fail in the same way. */
+/** Prints a failing run, shrunk to the fewest faults that still cause the same failure. */
 async function tell(start, report) {
   console.log(`failed: ${describeRun(report)}`);
   const [{ checker, text }] = report.problems;

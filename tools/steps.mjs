@@ -1,4 +1,5 @@
-// The steps of tools/setup.mjs: install, then build. Apart from it because an old Node must be able to read that file.
+// The install and build steps of tools/setup.mjs. They are in a separate file because old Node.js
+// versions must be able to parse setup.mjs.
 import { createHash } from "node:crypto";
 import { existsSync, lstatSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,7 +10,10 @@ import { killTools, runTool, ToolError } from "./run-tool.mjs";
 const modules = join(root, "node_modules");
 const installStamp = join(modules, ".ringlet-setup");
 
-/** Returns whether the checkout is ready; what went wrong has been printed then. One line on stderr per step. */
+/**
+ * Installs and builds as needed, printing one line per step to stderr. Returns true if the checkout
+ * is ready. Otherwise prints the error and returns false.
+ */
 export async function setUp({ quiet }) {
   if (isReady()) {
     if (!quiet) say("everything is up to date");
@@ -51,7 +55,10 @@ function isReady() {
   return isInstalled() && parts.every(isFresh);
 }
 
-/** Whether node_modules holds what package-lock.json says: by our stamp, or by npm's own record after `npm install`. */
+/**
+ * Returns true if node_modules matches package-lock.json, according to our stamp file or to npm's
+ * own record after `npm install`.
+ */
 function isInstalled() {
   const identity = installIdentity();
   if (existsSync(installStamp) && readFileSync(installStamp, "utf8") === identity) return true;
@@ -66,8 +73,8 @@ function installIdentity() {
 }
 
 /**
- * Compares package-lock.json with the record that npm keeps of what it has put into node_modules. Optional packages may be
- * missing, since most are for other platforms, but not those that package.json itself asks for.
+ * Compares package-lock.json with npm's record of the contents of node_modules. Optional packages
+ * may be missing, since most are for other platforms, unless package.json lists them directly.
  */
 function matchesRecord() {
   const record = join(modules, ".package-lock.json");
@@ -86,7 +93,10 @@ function matchesRecord() {
   return Object.keys(present).every((path) => path in wanted);
 }
 
-/** npm empties a folder before it installs into it, through a link too: the packages of another checkout would be gone. */
+/**
+ * Throws if node_modules is a symbolic link. npm empties the folder before installing, even through
+ * a link, which would delete the packages of another checkout.
+ */
 function refuseLink() {
   if (lstatSync(modules, { throwIfNoEntry: false })?.isSymbolicLink() !== true) return;
   throw new ToolError(
@@ -94,7 +104,10 @@ function refuseLink() {
   );
 }
 
-/** `npm ci` with the npm that runs us, when one does. Development packages are needed even in production: they build. */
+/**
+ * Runs `npm ci`, using the npm that started this process if there is one. Development dependencies
+ * are installed even in production, because the build needs them.
+ */
 function install() {
   const args = ["ci", "--include=dev", "--no-audit", "--no-fund", "--loglevel=error"];
   const options = { cwd: root, env: { ...process.env, RINGLET_SETUP: "running" } };

@@ -1,4 +1,5 @@
-// A Worker with an object that does nothing but answer.
+// The baseline Worker for the startup benchmark: a Durable Object that only returns a fixed
+// response.
 import { DurableObject } from "cloudflare:workers";
 
 export class Answering extends DurableObject {

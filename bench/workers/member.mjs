@@ -1,4 +1,4 @@
-// The same with a member of a ring, which has no others.
+// A Worker for the startup benchmark, whose Durable Object is the only member of a ring.
 import { memberObject } from "../../dist/runtime/workers/member-exports.js";
 
 export const Answering = memberObject(() => ({

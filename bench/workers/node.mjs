@@ -1,4 +1,4 @@
-// The same with a node.
+// A Worker for the startup benchmark, whose Durable Object is a standalone node.
 import { nodeObject } from "../../dist/runtime/workers/member-exports.js";
 
 export const Answering = nodeObject(() => ({ protectedMode: false }));

@@ -1,5 +1,5 @@
-// What `npm run docs` writes into the pages: tables made from the code, and programs copied from examples/. A page says what it
-// wants between two marks:
+// Generates the content that `npm run docs` inserts into pages: tables derived from the code, and
+// programs copied from examples/. A page requests content with a pair of markers:
 //
 //     <!-- made by `npm run docs`: settings clients -->
 //     <!-- end -->
@@ -11,7 +11,7 @@ const PART = /(<!-- made by `npm run docs`: (\w+) (\S+) -->\n)[\s\S]*?(<!-- end 
 
 const ROOT = new URL("../../", import.meta.url);
 
-/** Makes the text between two marks from the word behind the name of the maker. */
+/** The generators by name. Each receives the marker's argument and returns the text to insert. */
 const MAKERS: Readonly<Record<string, (wanted: string) => string>> = {
   settings: settingsTable,
   commands: commandsTable,
@@ -19,7 +19,10 @@ const MAKERS: Readonly<Record<string, (wanted: string) => string>> = {
   example,
 };
 
-/** A page with all its generated parts as they should be now. Throws for marks that ask for something unknown. */
+/**
+ * Returns the page with all generated parts up to date. Throws if a marker requests something
+ * unknown.
+ */
 export function withGeneratedParts(page: string): string {
   return page.replace(PART, (_, begin: string, maker: string, wanted: string, end: string) => {
     const make = MAKERS[maker];
@@ -28,12 +31,12 @@ export function withGeneratedParts(page: string): string {
   });
 }
 
-/** What a page asks for, as `settings clients`. */
+/** Returns the parts that a page requests, such as `settings clients`. */
 export function generatedParts(page: string): string[] {
   return [...page.matchAll(PART)].map(([, , maker, wanted]) => `${maker} ${wanted}`);
 }
 
-/** A program of examples/ without the comment that begins it. */
+/** Returns a program from examples/ as a code block, without its header comment. */
 function example(path: string): string {
   const file = new URL(`examples/${path}`, ROOT);
   if (!existsSync(file)) throw new Error(`there is no examples/${path}`);

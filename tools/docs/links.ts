@@ -1,13 +1,13 @@
-// The links of a page, and the anchors that its headings make, as GitHub makes them.
+// Extracts the links of a Markdown page, and the anchors that GitHub generates for its headings.
 
 export interface Link {
-  /** A path from the page, "" for the page itself. */
+  /** The path relative to the page, or "" for the page itself. */
   readonly path: string;
-  /** Behind the #; "" for none. */
+  /** The part after the #, or "" if there is none. */
   readonly anchor: string;
 }
 
-/** The links of a page to files of the project. */
+/** Returns the links from a page to files in this repository. */
 export function linksOf(page: string): Link[] {
   return [...withoutCode(page).matchAll(/\]\(([^)\s]+)\)/g)]
     .map(([, target]) => target!)
@@ -18,7 +18,7 @@ export function linksOf(page: string): Link[] {
     });
 }
 
-/** What can stand behind the # of a link to the page. */
+/** Returns the anchors that a link to the page may use. */
 export function anchorsOf(page: string): ReadonlySet<string> {
   const anchors = new Set<string>();
   for (const [, heading] of withoutCode(page).matchAll(/^#{1,6} (.+)$/gm)) {
@@ -31,7 +31,7 @@ export function anchorsOf(page: string): ReadonlySet<string> {
   return anchors;
 }
 
-/** A page without its blocks of code. */
+/** Removes the code blocks from a page. */
 function withoutCode(page: string): string {
   return page.replace(/^( *)```[\s\S]*?^\1```$/gm, "");
 }

@@ -1,9 +1,9 @@
-// The pages that users read, by their paths from the root of the project.
+// Lists the documentation pages, by their paths relative to the repository root.
 import { readdirSync } from "node:fs";
 
 const ROOT = new URL("../../", import.meta.url);
 
-/** All pages of Markdown at the root and under docs/. */
+/** Returns all Markdown pages in the repository root and under docs/. */
 export function pageNames(): readonly string[] {
   const names = (folder: string, isDeep: boolean) =>
     readdirSync(new URL(folder, ROOT), { recursive: isDeep, encoding: "utf8" })
@@ -12,7 +12,7 @@ export function pageNames(): readonly string[] {
   return [...names("./", false), ...names("./docs/", true)].map((name) => name.slice(2)).sort();
 }
 
-/** Where a page is. */
+/** Returns the file URL of a page. */
 export function pathOf(name: string): URL {
   return new URL(name, ROOT);
 }

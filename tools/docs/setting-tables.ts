@@ -1,4 +1,5 @@
-// The tables of flags: those of `ringlet serve` with the options of createNode() beside them, and those of the other commands.
+// Generates the flag tables in docs/: the flags of `ringlet serve` with the matching createNode()
+// options, and the flags of the other commands.
 import { CLIENT_SETTINGS } from "../../src/base/settings/client-settings.ts";
 import { DATA_SETTINGS } from "../../src/base/settings/data-settings.ts";
 import { ENTROPY_SETTINGS } from "../../src/base/settings/entropy-settings.ts";
@@ -22,10 +23,10 @@ import {
 import { CLUSTER_FLAGS } from "../../src/conf/cluster-settings.ts";
 import { markdownTable } from "./table.ts";
 
-/** Flags of the command itself: a program has no use for them. */
+/** Flags that apply only to the CLI and have no createNode() option. */
 const OF_THE_COMMAND: readonly string[] = ["conf-file", "test-conf"];
 
-/** The flags of `ringlet serve`, by the part of a node that they are about. */
+/** The flags of `ringlet serve`, by topic. */
 const OF_SERVE: Readonly<Record<string, readonly Flag[]>> = {
   doors: SERVE_FLAGS,
   cluster: CLUSTER_FLAGS,
@@ -40,7 +41,7 @@ const OF_SERVE: Readonly<Record<string, readonly Flag[]>> = {
   groups: flagsOf(GROUP_SETTINGS),
 };
 
-/** The flags of the other commands, by the command. */
+/** The flags of the other commands, by command. */
 const OF_OTHERS: Readonly<Record<string, readonly Flag[]>> = {
   "ringlet-dev": DEV_FLAGS,
   "ringlet-status": ASK_FLAGS,
@@ -49,13 +50,13 @@ const OF_OTHERS: Readonly<Record<string, readonly Flag[]>> = {
   "ringlet-snapshot": ALL_SNAPSHOT_FLAGS,
 };
 
-/** The tables that there are. */
+/** The names of all tables. */
 export const settingTables: readonly string[] = [
   ...Object.keys(OF_SERVE),
   ...Object.keys(OF_OTHERS),
 ];
 
-/** One of them. Throws for another name. */
+/** Returns the named table. Throws if the name is unknown. */
 export function settingsTable(name: string): string {
   const ofOther = OF_OTHERS[name];
   if (ofOther !== undefined) {
@@ -77,7 +78,10 @@ function flagsOf(settings: Readonly<Record<string, Setting>>): readonly Flag[] {
   return FLAGS.filter(({ name }) => names.includes(name));
 }
 
-/** What does the same in createNode(); what makes a node a member can be within `cluster`, too. */
+/**
+ * Returns the createNode() option for a flag. Membership options can also be nested under
+ * `cluster`.
+ */
 function optionsOf({ name }: Flag): string {
   if (OF_THE_COMMAND.includes(name)) return "";
   const within = CLUSTER_FLAGS.find((flag) => flag.name === name)?.option;

@@ -1,4 +1,6 @@
-/** A table of Markdown. Cells may hold any text of one line. */
+// Formats Markdown tables for the generated parts of the documentation.
+
+/** Returns a Markdown table. A cell may contain any single-line text. */
 export function markdownTable(
   head: readonly string[],
   rows: readonly (readonly string[])[],
