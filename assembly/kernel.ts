@@ -1,4 +1,4 @@
-// kernel.wasm: the table, feed(), and the ring.
+// Entry point of kernel.wasm, the kernel of a ring member: the key table, feed(), and replication.
 
 import { arenaInit, liveBytes, movedRecords, segments } from "./kernel/records/arena";
 import { callsInit, outOfMemoryErrors, plainErrors, wrongTypeErrors } from "./kernel/calls";
@@ -142,8 +142,9 @@ export {
 const KERNEL_OF_RING: bool = true;
 
 /**
- * Makes the kernel empty, for its first use or for another: no entry, no connection, no context. `ceilingBytes`: most bytes of
- * linear memory it will use; `seed`: 128 secret bits for the hash of the table; `tombstones` (0 or 1): whether removals leave any.
+ * Resets the kernel for first use or reuse, removing all entries, connections and contexts.
+ * `ceilingBytes` limits the linear memory. `seedLow` and `seedHigh` are the secret 128-bit seed of
+ * the table's hash function. If `tombstones` is 1, deletions leave tombstones.
  */
 export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, tombstones: u32): void {
   pagesInit(ceilingBytes);
@@ -176,13 +177,13 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, tombstones
   setNow(0);
 }
 
-/** Sets the longest argument and the longest value, in bytes. */
+/** Sets the maximum length of an argument and of a value, in bytes. */
 export function setLimits(maxBulk: u32): void {
   setMaxBulkBytes(maxBulk);
   setMaxValueBytes(maxBulk);
 }
 
-/** One figure by number: see src/store/kernel/kernel.ts. */
+/** Returns a counter by index. The indexes are listed in src/store/kernel/kernel.ts. */
 export function counter(index: u32): f64 {
   switch (index) {
     case 0:
@@ -219,12 +220,12 @@ export function counter(index: u32): f64 {
   return NaN;
 }
 
-/** Tombstones of a database. */
+/** Returns the number of tombstones in a database. */
 export function tombstoneCount(database: u32): u32 {
   return tableTombstones(database);
 }
 
-/** Entries of a database that expire. */
+/** Returns the number of keys in a database that have an expiry time. */
 export function volatileCount(database: u32): u32 {
   return tableVolatile(database);
 }

@@ -34,7 +34,7 @@ function count(stream: ByteStream): void {
     received: (bytes) => void frames.push(bytes, take),
     ended: () => stream.end(),
     drained() {},
-    // The parent process outlives this one, so it can always receive the count.
+    // Report the count and keep running. This process lives as long as its parent.
     closed: () => process.send!(taken),
   });
 }
