@@ -9,8 +9,8 @@ const LETTER_O: u32 = 79;
 const LETTER_W: u32 = 87;
 
 /**
- * By a command's number (commands/dispatch.ts): calls, calls that replied an error, and refusals
- * for want of memory.
+ * By a command's number (KERNEL_COMMANDS): calls, calls that replied an error, and refusals for
+ * want of memory.
  */
 const calls: usize = memory.data(COUNTER_BYTES, 16);
 const failed: usize = memory.data(COUNTER_BYTES, 16);

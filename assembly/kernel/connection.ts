@@ -5,8 +5,8 @@
 //    0 u32 flags   4 u32 database   8 u32 bytes of the command in progress that are read   12 u32 arguments it still needs
 //   16 u8 read level, 17 u8 write level (255: no client of the ring)   18 u8 GATE_ flags
 //   19 u8 where it has written last in the ring: the number of the set and 1, at most 255; 0: nowhere, or the host knows
-//   20 u32 first and 24 u32 last slot that is not released, in the order of the commands (ring/slots.ts; NO_SLOT: none)
-//   28 u32 first and 32 u32 last block   36 u32 taken, 40 u32 end, 44 u32 released: positions in the stream (ring/streams.ts)
+//   20 u32 first and 24 u32 last slot that is not released, in the order of the commands (ring/waiting/slots.ts; NO_SLOT: none)
+//   28 u32 first and 32 u32 last block   36 u32 taken, 40 u32 end, 44 u32 released: positions in the stream (ring/waiting/streams.ts)
 //   48 u32 first and 52 u32 last splice   56 u32 next connection that is ready   60 u32 next one that waits for the turn's end
 //   64 u64 keys whose reads may wait, a bit each by their hashes (ring/waiting/earlier-reads.ts)
 

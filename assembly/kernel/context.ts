@@ -5,7 +5,7 @@
 //   | index 512 KiB | output 256 KiB | input 256 KiB
 //
 // The header is how the kernel and its host speak: the host reads the fields after each return, and
-// writes OUT_LENGTH.
+// writes CTX_OUT_LENGTH.
 
 import { freePages, PAGE_BYTES, takePages } from "./memory/pages";
 import { takePagesForHost } from "./table/room";

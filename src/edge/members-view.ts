@@ -76,7 +76,7 @@ export class MembersView {
   }
 }
 
-/** Parses the output of writeMember() in doors/resp/members-news.ts. */
+/** Parses the output of writeMember() in server/pushes/members-news.ts. */
 function readMember(value: RespValue): EdgeMemberView {
   const fields = plainReply(value) as ReadonlyMap<string, Reply>;
   const text = (name: string): string | undefined => {

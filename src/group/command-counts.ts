@@ -2,7 +2,6 @@
 // metrics and are not replicated.
 
 /** The counters for one kind of command. */
-
 export interface CommandCount {
   /** The number of commands that changed the machine. `unchanged` counts the others. */
   changed: number;

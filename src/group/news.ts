@@ -44,6 +44,7 @@ export class GroupEvents {
     return leader !== this.#leader;
   }
 
+  /** Records the new leader and emits a "leader" event. */
   sendToLeader(leader: NodeId | undefined): void {
     this.#leader = leader;
     this.emit({ type: "leader", leader: leader === undefined ? undefined : nodeOf(leader) });

@@ -16,15 +16,15 @@ export class Pace {
   /** The remaining budget. It is Infinity on an idle leader, until the next entry is appended. */
   #bytes = Number.POSITIVE_INFINITY;
   /**
-   * The number of ticks spent catching up, which is halved on every other kind of tick. #catchesUp
-   * is true if the member was sent a backlog during the current tick.
+   * The number of ticks spent catching up. Each tick without catching up halves it. #catchesUp is
+   * true if the member was sent a backlog during the current tick.
    */
   #ticks = 0;
   #catchesUp = false;
 
   /**
-   * `tickBytes` is the budget per tick. It also caps the savings, apart from the last entry's
-   * share.
+   * `tickBytes` is the budget per tick. Unused budget carries over only up to this amount, plus the
+   * budget that the last appended entry added.
    */
   constructor(tickBytes: number) {
     this.#tickBytes = tickBytes;

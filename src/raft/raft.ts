@@ -174,8 +174,8 @@ export class Raft {
 
   /**
    * Whether this leader is deferring commits or entries until more entries follow or sendDeferred()
-   * is called. Under load more entries follow at once, so deferring saves messages. Requires
-   * leases.
+   * is called. Under load more entries follow at once, so deferring saves messages. Commits are
+   * deferred only with leases, and entries only if `maxHeldBytes` is above 0.
    */
   get hasDeferred(): boolean {
     return this.#leadership()?.hasDeferred === true;

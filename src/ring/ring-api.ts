@@ -76,15 +76,17 @@ export const REQUEST_KIND = {
   /** Compares the ranges that both hold (anti-entropy/messages.ts). */
   compare: 13,
   /**
-   * Commands that each member has its server run as they came (stamped/server-wide.ts): PUBLISH,
-   * SCRIPT KILL … The answer is its reply.
+   * Commands that each member has its server run as they came (redis-servers/server-wide.ts):
+   * PUBLISH, SCRIPT KILL … The answer is its reply.
    */
   everywhere: 14,
-  /** The functions of these servers (stamped/server-functions.ts). */
+  /** The functions of these servers (redis-servers/server-functions.ts). */
   functions: 15,
-  /** Floors that a member's server is to let go of everything below (stamped/server-flush.ts). */
+  /**
+   * Floors that a member's server is to let go of everything below (redis-servers/server-flush.ts).
+   */
   flush: 16,
-  /** What the server of a member holds of keys (stamped/server-holders.ts). */
+  /** What the server of a member holds of keys (redis-servers/server-holders.ts). */
   stamps: 17,
   /** What changes of keys that the asker does not hold (changes/messages.ts). */
   changes: 18,
@@ -99,9 +101,9 @@ export const REQUEST_KIND = {
   messages: 21,
   /** Who the members are, and votes on it (membership/messages.ts). */
   topology: 22,
-  /** Whether the receiver holds what a client has written (doors/resp/write-holders.ts). */
+  /** Whether the receiver holds what a client has written (server/write-holders.ts). */
   holds: 23,
-  /** Has the receiver forget its scripts (doors/resp/commands/script/ring-flush.ts). */
+  /** Has the receiver forget its scripts (server/commands/script/ring-flush.ts). */
   flushScripts: 24,
 } as const;
 

@@ -222,7 +222,7 @@ export class RingKeyspace extends LocalKeyspace {
     return this.commands.transaction(set, commands, watched, this.#optionsOf(session), after);
   }
 
-  /** Records the current versions of the keys, as read by their executor. */
+  /** Records the keys' versions, which their executor reads at the client's read level. */
   override async watch(session: ClientState, args: Arguments): LaterReply {
     const keys = args.copy().slice(1);
     try {

@@ -107,7 +107,7 @@ export class WriteHolders {
     );
   }
 
-  /** Answers another member's request whether this member has a write. */
+  /** Replies to another member that asks whether this member has a write. */
   readonly #answer: RequestHandler = async ({ body, deadline }) => {
     const { strict, persisted, runtime } = this.#parts;
     const reader = new FieldReader(body);

@@ -105,7 +105,9 @@ export class EmbeddedStore implements Table {
   hostHits = 0;
   hostMisses = 0;
   readonly databases: readonly Database[];
-  /** What nobody sees yet, or any more: see slices/aside.ts. Only a node that is alone has it. */
+  /**
+   * What nobody sees yet, or any more: see slices/staging-key.ts. Only a node that is alone has it.
+   */
   readonly staging: Database;
   /** Keys that there have been in it. */
   stagingKeys = 0;

@@ -129,7 +129,7 @@ export class StrictMachine {
   }
 
   /**
-   * Whether the table is exactly the state after `index`. It is not while the next entry is partly
+   * Whether the table is exactly the state after `index`. False while the next entry is partly
    * applied, or has script writes whose outcome is not committed. Nothing may read the table then.
    */
   get isSettled(): boolean {

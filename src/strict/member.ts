@@ -197,8 +197,8 @@ export class StrictMember {
   // ---- Client requests ----
 
   /**
-   * Proposes to the Raft log, and notifies `asker` of the result within about `timeoutMs`. Returns
-   * an error instead if the proposal is refused immediately.
+   * Proposes to the Raft log, and notifies `requester` of the result within about `timeoutMs`.
+   * Returns an error instead if the proposal is refused immediately.
    */
   order(proposal: Proposal, requester: Requester, timeoutMs: number): StrictError | undefined {
     const refusal =

@@ -20,8 +20,8 @@ export interface StatePart {
 /** The size of a page, unless a single record is larger. Clients wait while a page is read. */
 const PAGE_BYTES = 32 * 1024;
 /**
- * Changes are collected after this many bytes of pages. A few large parts cost less than many
- * small.
+ * Changes are collected after this many bytes of pages. A few large parts cost less than many small
+ * parts.
  */
 const BYTES_BETWEEN = 128 * 1024;
 

@@ -103,8 +103,8 @@ export class StrictRequests implements RepliesWanted {
   }
 
   /**
-   * Adds a proposal to the open batch, and later notifies `asker` of the result. Returns an error
-   * instead if too much is already waiting.
+   * Adds a proposal to the open batch, and later notifies `requester` of the result. Returns an
+   * error instead if too much is already waiting.
    */
   add(
     proposal: Proposal,

@@ -52,7 +52,8 @@ export interface StreamParts {
  */
 const WINDOW = 128;
 /**
- * The receiver acknowledges every this many parts. The first release has a window of only eight.
+ * The number of parts per acknowledgement. It must not exceed eight, which is the window of a
+ * source that runs the first release.
  */
 const ACK_INTERVAL = 4;
 /**

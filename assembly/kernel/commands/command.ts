@@ -16,7 +16,7 @@ export const HOST: i32 = 1;
  * The reply does not fit behind what is in the output: it must leave first, then the command runs.
  */
 export const FULL: i32 = 2;
-/** The reply is one value that is larger than the output region; see largeValue. */
+/** The reply is one value that is larger than the output region; see setLarge(). */
 export const LARGE: i32 = 3;
 
 /** With LARGE: address and length of the value to reply. */

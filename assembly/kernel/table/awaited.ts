@@ -62,7 +62,7 @@ export function readyKeys(): u32 {
 }
 
 /**
- * How many they are, more than READY_ROOM: any may have been. From now on they are counted anew.
+ * How many they are, more than ROOM: any may have been. From now on they are counted anew.
  */
 export function takeReady(): u32 {
   const count = readyCount;

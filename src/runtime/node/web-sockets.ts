@@ -142,8 +142,8 @@ function faultOf({ code = "" }: NodeJS.ErrnoException): ClosingReason | undefine
 }
 
 /**
- * Adapts a WebSocket to MessageSocket. `said` receives the close code if this side closes it, and
- * `held` returns the size of a partially received message.
+ * Adapts a WebSocket to MessageSocket. `reportClose` receives the close code if this side closes
+ * it, and `held` returns the size of a partially received message.
  */
 function messageSocket(
   webSocket: WebSocket,

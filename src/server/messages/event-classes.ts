@@ -2,8 +2,8 @@
 import { SettingError } from "../../base/settings/settings.ts";
 
 /**
- * g: generic, $: string, l: list, s: set, h: hash, z: sorted set, x: expired, e: evicted, t:
- * stream, n: new key, m: key miss.
+ * The letter of an event class. g: generic, $: string, l: list, s: set, h: hash, z: sorted set,
+ * x: expired, e: evicted, t: stream, n: new key, m: key miss.
  */
 export type EventClass = "g" | "$" | "l" | "s" | "h" | "z" | "x" | "e" | "t" | "n" | "m";
 

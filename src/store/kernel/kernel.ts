@@ -262,7 +262,7 @@ export const RECORD = {
 /** Bytes of a tag. */
 export const TAG_BYTES = 4;
 
-/** Numbers of figure() (assembly/kernel.ts). */
+/** Numbers of counter() (assembly/kernel.ts). */
 export const COUNTER = {
   usedBytes: 0,
   liveBytes: 1,

@@ -32,7 +32,7 @@ import {
   dnodeWriters,
 } from "./dnode-links";
 
-/** Longest key that Dynomite takes, in bytes: see version1-commands.ts. */
+/** Longest key that Dynomite takes, in bytes: see dnode-commands.ts. */
 const MAX_KEY_BYTES: u32 = 16_319;
 const MINUS: u32 = 45;
 /**

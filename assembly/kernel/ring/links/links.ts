@@ -7,7 +7,7 @@
 //   32 u64 newest stamp that the member minted and that came over this link                     40 u32 1: the host owes an answer
 //   44 u32 pages of the FIFO       48 u64 bytes that came        56 u64 bytes that were flushed
 //   64 u64 oldest stamp of what was not sent because the link took no requests, until the host takes it out; 0: nothing
-//   of version 1 (version1-links.ts):  72 u32 requests in the outbox   76 u32 digits of the next id   80 u8[20] those digits
+//   of version 1 (dnode-links.ts):  72 u32 requests in the outbox   76 u32 digits of the next id   80 u8[20] those digits
 
 import { freePages, PAGE_BYTES, takePages } from "../../memory/pages";
 import { takePagesForHost } from "../../table/room";
@@ -37,7 +37,7 @@ export const LINK_FULL: u32 = 8;
 export const LINK_BEHIND: u32 = 16;
 /**
  * The member is a Dynomite node, as far as is known; whether it is there says the outbox. Such a
- * link is never LINK_UP: nothing but what version1-links.ts gathers goes over it.
+ * link is never LINK_UP: nothing but what dnode-links.ts gathers goes over it.
  */
 export const LINK_DNODE: u32 = 32;
 /** The member does not answer, as the host finds: where one replica is enough, it is asked last. */

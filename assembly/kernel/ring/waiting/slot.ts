@@ -42,7 +42,7 @@ export const SLOT_SAFE: u32 = 1 << 26;
 export const SLOT_HOLDS: u32 = SLOT_SAFE;
 /** The command has several keys: only the last of its frames on a link counts. */
 export const SLOT_MULTI: u32 = 1 << 27;
-/** Acknowledgements need a closer look: slotAcked() leaves them to careful(). */
+/** Acknowledgements need a closer look: slotsAcked() leaves them to slotAcked(). */
 export const SLOT_CAREFUL: u32 = 1 << 28;
 /**
  * Of the host: a replica has answered STALE. Else: what replicas refused was sent again, under
