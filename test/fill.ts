@@ -26,7 +26,7 @@ const write = (command: Command, proof: (reply: string) => [Command, unknown]): 
   },
 });
 
-/** Each builds write number `n`. Collections go into `key`. */
+/** Functions that build write number `n` for each shape. Collections are stored at `key`. */
 const WRITES = {
   string: (n, _, value) => write(["SET", `s${n}`, value], () => [["GET", `s${n}`], value]),
   sparse: (n, _, { length }) =>

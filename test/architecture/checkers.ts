@@ -1,18 +1,17 @@
-// The simulator's checkers share no code with what they check: a mistake in a shared rule would
-// make both wrong in the same way. They state for themselves what a level promises and which
-// commands look at nothing, and name no types of the engine either.
+// Enforces that the simulator's checkers share no code with the code that they check, because a
+// mistake in a shared rule would make both wrong in the same way. Checkers have their own
+// definitions of what each consistency level guarantees and of which commands do not read the old
+// value. They do not import the engine's types either.
 import { importedFile, isErased } from "./layers.ts";
 import { type Source, type Violation, violation } from "./source.ts";
 
-/** Where checkers are. */
+/** The paths of the checkers, relative to src/. */
 const CHECKERS = ["sim/checkers/", "sim/group/linearizable.ts"];
 
-/**
- * What the files that checkers use may run, besides the simulator's own code: how bytes are text.
- */
+/** The only code outside the simulator that checkers may run: conversion between bytes and text. */
 const SHARED: ReadonlySet<string> = new Set(["base/latin1.ts"]);
 
-/** Checks what checkers import, and what is run of that, however far behind it. */
+/** Checks the imports of the checkers, and all code that those imports load transitively. */
 export function checkCheckers(sources: readonly Source[]): Violation[] {
   const byPath = new Map(sources.map((source) => [source.path, source]));
   const found: Violation[] = [];

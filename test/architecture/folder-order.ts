@@ -1,16 +1,16 @@
-// The order of the folders inside a layer: each imports from itself and from those before it, types
-// too.
+// Enforces the order of the folders inside a layer. A folder may import only from itself and from
+// earlier folders. This includes type imports.
 import { importedFile } from "./layers.ts";
 import { type Source, type Violation, violation } from "./source.ts";
 
-/** A folder, and what is in it: folders and single files. */
+/** A folder and the order of its subfolders and files. */
 export interface FolderOrder {
   readonly folder: string;
-  /** In their order. A file or folder in one of the others may have a place of its own. */
+  /** The entries in order. A file or folder nested in another entry may be listed separately. */
   readonly entries: readonly string[];
 }
 
-/** src/ring/, from where keys lie to what is told of a whole ring. */
+/** The order of src/ring/, from key placement up to reports on the whole ring. */
 export const RING_ORDER: FolderOrder = {
   folder: "ring",
   entries: [
@@ -52,7 +52,7 @@ export function checkFolderOrder(
   sources: readonly Source[],
   { folder, entries }: FolderOrder,
 ): Violation[] {
-  /** The entry that a file belongs to, the narrowest where there are several. */
+  /** Returns the most specific entry that contains a file. */
   const entryOf = (path: string): string | undefined =>
     entries
       .filter((entry) => `${path}/`.startsWith(`${folder}/${entry}/`))

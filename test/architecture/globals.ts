@@ -1,13 +1,9 @@
-// What a neutral layer may use of the global scope: ECMAScript and the few web interfaces that
-// every runtime has, and of those nothing that reads a clock, draws a random number or arms a
-// timer.
+// Enforces which globals a runtime-neutral layer may use: ECMAScript and the few web APIs that
+// every runtime has, except those that read a clock, generate random numbers or start timers.
 import { isNeutral } from "./layers.ts";
 import { isSyntax, type ParsedSource, type Syntax, type Violation, violation } from "./source.ts";
 
-/**
- * Values of the global scope that a neutral layer may name. Everything else is refused, known or
- * not.
- */
+/** The global values that a neutral layer may use. All other globals are rejected. */
 const NEUTRAL_VALUES: ReadonlySet<string> = new Set([
   ...["Object", "Array", "String", "Number", "Boolean", "BigInt", "Symbol", "RegExp", "JSON"],
   ...["Map", "Set", "WeakMap", "WeakSet", "WeakRef", "FinalizationRegistry", "Promise", "Iterator"],
@@ -22,7 +18,7 @@ const NEUTRAL_VALUES: ReadonlySet<string> = new Set([
   ...["AbortController", "Event", "EventTarget", "CustomEvent", "DOMException", "WebAssembly"],
 ]);
 
-/** Objects that are allowed but for some of their members, or only for some of them. */
+/** Global objects of which only some members are allowed. */
 const NEUTRAL_MEMBERS: Readonly<Record<string, (member: string) => boolean>> = {
   Math: (member) => member !== "random",
   Date: (member) => member === "UTC" || member === "parse",
@@ -30,7 +26,7 @@ const NEUTRAL_MEMBERS: Readonly<Record<string, (member: string) => boolean>> = {
 };
 
 /**
- * Types that only one platform declares. Other types cost nothing at run time and are left alone.
+ * Platform-specific types, which are rejected. Other types have no run-time cost and are allowed.
  */
 const PLATFORM_TYPES: ReadonlySet<string> = new Set([
   ...["Buffer", "NodeJS", "Deno", "Bun", "Window", "Document", "Navigator", "Console"],
@@ -55,7 +51,7 @@ export function checkGlobals(source: ParsedSource): Violation[] {
     }
   }
   for (const node of source.marked) {
-    // A declaration without a value would make a global look like a name of the file's own.
+    // An ambient declaration would make a global look like a local name.
     if (node.declare === true || (node.type === "TSModuleDeclaration" && node.kind === "global")) {
       report(node, "declares something that another module or the platform must bring");
     }
@@ -67,8 +63,8 @@ export function checkGlobals(source: ParsedSource): Violation[] {
 }
 
 /**
- * Checks one use of Math, Date or AbortSignal; anything but naming an allowed member is refused, an
- * alias too.
+ * Checks one use of Math, Date or AbortSignal. Returns an error message unless it accesses an
+ * allowed member by name. Aliases are rejected too.
  */
 function checkUse(source: ParsedSource, at: Syntax, name: string): string | undefined {
   const parent = source.parents.get(at)!;

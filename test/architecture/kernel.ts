@@ -1,14 +1,14 @@
-// The order of assembly/: from memory to the commands, the ring and feed(), and no cycle of files
-// but the one that is named here.
+// Enforces the import order of assembly/, from memory up to the commands, the ring and feed().
+// Import cycles are forbidden, with one exception that is listed here.
 import type { FolderOrder } from "./folder-order.ts";
 import { importedFile } from "./layers.ts";
 import { parseImports, readSources, type Source } from "./source.ts";
 
-/** What each part of the kernel may import from: itself, and the parts before it. */
+/** The parts of the kernel. Each may import only from itself and from earlier parts. */
 export const KERNEL_ORDER: FolderOrder = {
   folder: "kernel",
   entries: [
-    // What a module has, memory, time and chance.
+    // Feature flags, memory, time and random numbers.
     "features.ts",
     "intact.ts",
     "memory",
@@ -17,23 +17,23 @@ export const KERNEL_ORDER: FolderOrder = {
     "number.ts",
     "shortest-digits.ts",
     "decimal.ts",
-    // Records, and how they look on links and disks.
+    // Records, and their formats on links and on disk.
     "records",
     "ring/links/frames.ts",
     "ring/links/record-frames.ts",
-    // Elements of collections, and what they lie in.
+    // Collection elements and their storage.
     "collections",
     "disk/entry.ts",
     "disk/region.ts",
     "disk/elements.ts",
     "disk/changes.ts",
-    // The table, whose digests count by the ranges of the ring.
+    // The table, whose digests are computed per ring range.
     "ring/coordinate/route.ts",
     "table",
-    // What is in it.
+    // The data types in the table.
     "ring/limits.ts",
     "types",
-    // What clients ask of it.
+    // Client commands.
     "calls.ts",
     "connection.ts",
     "reply.ts",
@@ -44,7 +44,7 @@ export const KERNEL_ORDER: FolderOrder = {
     "batch-elements.ts",
     "batch.ts",
     "run.ts",
-    // The ring, and what is fed with all that comes.
+    // The ring, and the entry points that receive all input.
     "ring",
     "disk",
     "host.ts",
@@ -53,9 +53,9 @@ export const KERNEL_ORDER: FolderOrder = {
 };
 
 /**
- * Files that may need each other. A decision about a slot may open another one: a write that was
- * refused is sent again, a read repairs a replica, and what follows a write waits for it. Those
- * decide the first slot in turn, so the four are one recursive rule.
+ * Files that may import each other. Deciding a slot can open another slot: a refused write is sent
+ * again, a read repairs a replica, and the request after a write waits for that write. The new slot
+ * then decides the first one, so these four files form one recursive rule.
  */
 const ONE_RULE: ReadonlySet<string> = new Set([
   "kernel/ring/replica/answers.ts",
@@ -65,8 +65,8 @@ const ONE_RULE: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * All files below assembly/, as the rules on imports read them: decorators are left out, and
- * imports have their ending.
+ * Reads all files in assembly/ for the import rules. Removes decorators and adds the file extension
+ * to imports.
  */
 export function readAssembly(folder: string): Source[] {
   return [...readSources(folder, parseAssembly)];
@@ -78,7 +78,7 @@ export function parseAssembly(path: string, text: string): Source {
   return { ...source, imports };
 }
 
-/** The same without the imports that one of the exceptions allows. */
+/** Returns the sources without the imports that the exception allows. */
 export function withoutExceptions(sources: readonly Source[]): Source[] {
   return sources.map((source) => {
     if (!ONE_RULE.has(source.path)) return source;

@@ -1,9 +1,9 @@
-// The layer table of ARCHITECTURE.md, and the rules on imports: a layer imports only from layers
-// above it, neutral layers import nothing of a platform, and no imports form a cycle.
+// Defines the layer table of ARCHITECTURE.md and checks the import rules: a layer imports only from
+// earlier layers, neutral layers import no platform modules, and imports form no cycles.
 import { posix } from "node:path";
 import { type Import, isSyntax, type Source, type Violation, violation } from "./source.ts";
 
-/** The folders of src/, each of which may import from itself and from those before it. */
+/** The folders of src/. Each may import only from itself and from earlier folders. */
 export const LAYERS = [
   "base",
   "codec",
@@ -31,13 +31,13 @@ export const LAYERS = [
   "cli",
 ] as const;
 
-/** The layers that belong to one platform; all others run unchanged everywhere. */
+/** The platform-specific layers. All other layers run unchanged on every runtime. */
 const PLATFORM_LAYERS: ReadonlySet<string> = new Set(["runtime", "cli"]);
 
-/** Layers that may import less than all those above them. */
+/** Layers that may import only from some of the earlier layers. */
 const NARROW_LAYERS: Readonly<Record<string, readonly string[]>> = { raft: ["raft", "base"] };
 
-/** npm packages without a platform of their own, which a neutral layer may import. */
+/** Runtime-neutral npm packages, which a neutral layer may import. */
 const NEUTRAL_PACKAGES: ReadonlySet<string> = new Set(["msgpackr/pack", "yaml"]);
 
 export function layerOf(path: string): string {
@@ -103,7 +103,7 @@ export function checkExecution(sources: readonly Source[]): Violation[] {
     );
 }
 
-/** Finds one cycle of imports, types included, for every file that begins one. */
+/** Finds import cycles, including type imports. Reports each import that closes a cycle. */
 export function checkCycles(sources: readonly Source[]): Violation[] {
   const byPath = new Map(sources.map((source) => [source.path, source]));
   const state = new Map<string, "open" | "done">();
@@ -130,13 +130,15 @@ export function checkCycles(sources: readonly Source[]): Violation[] {
   return found;
 }
 
-/** The source file that an import names; undefined for a package or a computed name. */
+/**
+ * Returns the source file that an import refers to, or undefined for a package or a computed name.
+ */
 export function importedFile(source: Source, { specifier }: Import): string | undefined {
   if (specifier === undefined || !specifier.startsWith(".")) return undefined;
   return resolveImport(source.path, specifier);
 }
 
-/** Whether an import names types alone, so that nothing of the other file runs. */
+/** Returns true if an import contains only types, so that the imported file is not executed. */
 export function isErased({ at }: Import): boolean {
   if (at.type === "TSImportType" || at.importKind === "type" || at.exportKind === "type")
     return true;

@@ -1,8 +1,8 @@
-// No module keeps state: two nodes in one process must not meet. What a module declares outside of
-// functions and instances stays as it was when the module had been loaded.
+// Enforces that no module has mutable state, so that two nodes in one process cannot affect each
+// other. Module-level declarations must not change after the module has loaded.
 import { isSyntax, type ParsedSource, type Syntax, type Violation, violation } from "./source.ts";
 
-/** Collections that are made to be changed, unless their declared type says that nobody does. */
+/** Collections that count as mutable unless their declared type is read-only. */
 const MUTABLE_COLLECTIONS: ReadonlySet<string> = new Set([
   ...["Map", "Set", "WeakMap", "WeakSet", "Array"],
 ]);
@@ -60,7 +60,7 @@ function isReadonlyType(annotation: unknown): boolean {
   return typeof name === "string" && name.startsWith("Readonly");
 }
 
-/** Finds where the content of something that the module declared or imported is changed. */
+/** Finds mutations of values that the module declares or imports. */
 function checkMutations(source: ParsedSource): Violation[] {
   const found: Violation[] = [];
   const moduleScope = source.scopes.scopes.find((scope) => scope.type === "module");

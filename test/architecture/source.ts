@@ -1,5 +1,5 @@
-// A source file as the architecture rules see it: its syntax tree, its imports, and where each line
-// is.
+// Parses source files for the architecture rules, which need syntax trees, imports and line
+// numbers.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { analyze, type ScopeManager } from "@typescript-eslint/scope-manager";
@@ -14,35 +14,33 @@ export interface Syntax {
 }
 
 /**
- * A module specifier and the place that names it: import, export … from, import(), or a type
+ * A module specifier and the node that contains it: import, export … from, import(), or a type
  * `import("…")`.
  */
 export interface Import {
-  /** undefined when it is not a literal, as in `import(name)`. */
+  /** Undefined if the specifier is not a literal, as in `import(name)`. */
   readonly specifier: string | undefined;
   readonly at: Syntax;
 }
 
 export interface Source {
-  /** Below src/, with slashes: `codec/hash.ts`. */
+  /** The path relative to src/, with forward slashes, such as `codec/hash.ts`. */
   readonly path: string;
   readonly text: string;
   readonly imports: readonly Import[];
 }
 
 /**
- * A source with its syntax tree. A tree is large: rules on one file look at it at once, and it is
- * dropped before the next one is read.
+ * A source file with its syntax tree. Trees are large, so all single-file rules run on one tree and
+ * the tree is dropped before the next file is read.
  */
 export interface ParsedSource extends Source {
-  /** Names, and what is in front of a member's name, each with the node that it is in. */
+  /** The parent node of each identifier and member expression. */
   readonly parents: ReadonlyMap<Syntax, Syntax>;
-  /**
-   * The nodes that rules look for by their type, and declarations of what another module brings.
-   */
+  /** The nodes that rules search for by type, and ambient (`declare`) declarations. */
   readonly marked: readonly Syntax[];
   readonly scopes: ScopeManager;
-  /** What stands outside of all others. */
+  /** The top-level statements. */
   readonly statements: readonly Syntax[];
 }
 
@@ -64,14 +62,14 @@ const MARKED: ReadonlySet<string> = new Set([
  */
 export function parseSource(path: string, text: string): ParsedSource {
   const { program, imports, parents, marked } = parse(path, text);
-  // With no library declared, whatever the file does not declare itself is a reference "through"
+  // Without a library, every name that the file does not declare becomes a "through" reference of
   // the global scope.
   const scopes = analyze(program as never, { sourceType: "module", lib: [] });
   const statements = program.body as readonly Syntax[];
   return { path, text, imports, parents, marked, scopes, statements };
 }
 
-/** Parses one file for the rules on imports alone. */
+/** Parses one file for the import rules only. */
 export function parseImports(path: string, text: string): Source {
   return { path, text, imports: parse(path, text).imports };
 }
@@ -86,8 +84,8 @@ function parse(path: string, text: string) {
   walk(root, (node, parent) => {
     if (parent !== undefined && WITH_PARENT.has(node.type)) parents.set(node, parent);
     if (MARKED.has(node.type) || node.declare === true) marked.push(node);
-    // All that analyze() asks ranges of: names, and bodies of functions. With them, the parser
-    // tells a third more.
+    // analyze() needs ranges only for identifiers and function bodies. Requesting ranges from the
+    // parser would make its output a third larger.
     if (node.type === "Identifier") addRange(node);
     if (isSyntax(node.body)) addRange(node.body);
     const specifier = importedBy(node);
@@ -100,7 +98,7 @@ function addRange(node: Syntax): void {
   (node as { range?: [number, number] }).range = [node.start, node.end];
 }
 
-/** All TypeScript files below `folder`, by path, each as `parse` makes it when it is its turn. */
+/** Parses all TypeScript files in `folder` with `parse`, one at a time and sorted by path. */
 export function* readSources<T>(
   folder: string,
   parse: (path: string, text: string) => T,

@@ -1,4 +1,4 @@
-/** Where an input is cut before it is fed to a parser in pieces. */
+/** Chooses the points at which an input is split before it is fed to a parser in pieces. */
 import type { Random } from "./random.ts";
 
 /** Ascending offsets, the last of them `length`: mostly a few, sometimes every one. */

@@ -1,7 +1,7 @@
 /**
- * An instance of codec.wasm whose memory never grows, with the input at its very end: one byte read
- * too many is a trap. The same input is also placed inside, between bytes that look like more of
- * it, where one byte too many would change the answer.
+ * An instance of codec.wasm whose memory never grows. The input is placed at the very end of the
+ * memory, so reading one byte too many traps. It is also placed in the middle, between bytes that
+ * look like more input, where reading one byte too many would change the result.
  */
 import type { CodecMemoryExports } from "../../src/codec/instance.ts";
 import { loadModule } from "../../src/runtime/node/wasm-file.ts";
@@ -13,7 +13,9 @@ const INPUT_BYTES = 1024 * 1024;
 const GUARD_BYTES = 48;
 const GUARD = 0x5a5a5a5a;
 
-/** What follows an input inside the memory: more of what a parser waits for. */
+/**
+ * The bytes that follow an input in the middle of the memory. They look like valid continuations.
+ */
 const POISON = Array.from({ length: 16 }, (_, i) => {
   const text = ["\r\n0\r\n$1*2 ", "9999999999 ", "\n\r\n:5\r\n.\r\n", "   $2014$ 1 "][i % 4]!;
   return Uint8Array.from({ length: GUARD_BYTES }, (_, at) =>

@@ -1,4 +1,4 @@
-/** The input of one round, written and mutated in one array that is used for all of them. */
+/** A reusable buffer in which the input of each fuzzing round is written and mutated. */
 import type { Random } from "./random.ts";
 
 export class FuzzBuffer {

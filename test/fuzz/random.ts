@@ -1,6 +1,6 @@
 /**
- * The random numbers of the fuzzer: xoshiro128** (Blackman and Vigna), in 32-bit operations only,
- * seeded by splitmix32.
+ * The fuzzer's random number generator: xoshiro128** (Blackman and Vigna), implemented with 32-bit
+ * operations only and seeded by splitmix32.
  */
 export class Random {
   #a = 0;
@@ -12,7 +12,7 @@ export class Random {
     this.seed(seed);
   }
 
-  /** Begins anew with `seed` (unsigned, 32 bits). */
+  /** Restarts the sequence from `seed`, an unsigned 32-bit integer. */
   seed(seed: number): void {
     let state = seed | 0;
     const next = () => {
@@ -28,7 +28,7 @@ export class Random {
     this.#d = next();
   }
 
-  /** 0 to 2^32 - 1. */
+  /** Returns an integer from 0 to 2^32 - 1. */
   u32(): number {
     const b = this.#b;
     const scrambled = Math.imul(rotate(Math.imul(b, 5), 7), 9);
@@ -41,17 +41,17 @@ export class Random {
     return scrambled >>> 0;
   }
 
-  /** 0 to `limit` - 1. */
+  /** Returns an integer from 0 to `limit` - 1. */
   below(limit: number): number {
     return Math.floor((this.u32() / 0x100000000) * limit);
   }
 
-  /** `low` to `high`, both included. */
+  /** Returns an integer from `low` to `high`, inclusive. */
   between(low: number, high: number): number {
     return low + this.below(high - low + 1);
   }
 
-  /** True once in `n` times. */
+  /** Returns true with a probability of 1 in `n`. */
   oneIn(n: number): boolean {
     return this.below(n) === 0;
   }

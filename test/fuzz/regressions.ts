@@ -1,11 +1,11 @@
-/** Inputs that a parser once got wrong, or that the fuzzer itself did. They must keep passing. */
+/** Inputs that once exposed a bug in a parser or in the fuzzer itself. They must keep passing. */
 
 export interface FuzzRegression {
   readonly target: string;
   readonly variant: number;
-  /** The input. */
+  /** The input, in hexadecimal. */
   readonly hex: string;
-  /** What it is about. */
+  /** A description of the case. */
   readonly about: string;
 }
 

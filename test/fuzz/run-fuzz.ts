@@ -1,15 +1,15 @@
-/** Runs targets for a number of inputs, and reports what was covered and what failed. */
+/** Runs fuzz targets on a number of inputs, and reports coverage and failures. */
 import { FuzzBuffer } from "./fuzz-buffer.ts";
 import { Random } from "./random.ts";
 import { Coverage, type FuzzTarget, toHex } from "./target.ts";
 
 /**
- * Most bytes that the codec's memory may have after inputs of up to 512 KiB: the input, and what an
- * index of it takes.
+ * The maximum size of the codec's memory after inputs of up to 512 KiB. It holds the input and its
+ * index.
  */
 export const FUZZ_MEMORY_BYTES = 8 * 1024 * 1024;
 
-/** Below so many inputs nothing is said about what was not covered. */
+/** Missing coverage is not reported for runs with fewer inputs than this. */
 export const FUZZ_MIN_INPUTS = 20_000;
 
 export interface FuzzResult {
@@ -19,13 +19,13 @@ export interface FuzzResult {
   readonly coverage: Coverage;
   readonly seconds: number;
   /**
-   * What is wrong: mismatches with what repeats them, uncovered states and codes, memory. Empty
-   * when all is well.
+   * Mismatches (with the data to reproduce them), uncovered states and codes, and excess memory
+   * use. Empty if the run passed.
    */
   readonly failures: readonly string[];
 }
 
-/** Runs one target. `seed` decides every input. */
+/** Runs one target. `seed` determines all inputs. */
 export function runFuzz(target: FuzzTarget, inputs: number, seed: number): FuzzResult {
   const coverage = new Coverage([...target.states, ...target.codes]);
   const failures: string[] = [];
@@ -33,7 +33,7 @@ export function runFuzz(target: FuzzTarget, inputs: number, seed: number): FuzzR
   const buffer = new FuzzBuffer();
   const started = performance.now();
   const { stackTraceLimit } = Error;
-  // Most inputs are wrong on purpose: their errors need no stack.
+  // Most inputs are deliberately invalid, so their errors need no stack trace.
   Error.stackTraceLimit = 0;
   try {
     for (let i = 0; i < inputs && failures.length === 0; i++) {
@@ -75,8 +75,8 @@ export function runFuzz(target: FuzzTarget, inputs: number, seed: number): FuzzR
 }
 
 /**
- * The results as a table: parser, inputs, states covered of all, codes covered of all, inputs per
- * second.
+ * Formats the results as a table: parser, inputs, covered states, covered error codes, and inputs
+ * per second.
  */
 export function fuzzReport(results: readonly FuzzResult[]): string {
   const rows = [["parser", "inputs", "states", "error codes", "inputs/s"]];

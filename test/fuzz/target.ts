@@ -1,38 +1,36 @@
-/** What the fuzzer knows of a parser, and how its checks fail and count. */
+/** Defines the fuzzer's interface to a parser, and helpers for comparisons and coverage. */
 import type { FuzzBuffer } from "./fuzz-buffer.ts";
 import type { Random } from "./random.ts";
 
 export interface FuzzTarget {
   readonly name: string;
-  /**
-   * States of the parser, kinds of messages, and outcomes: each must have been seen at the end of a
-   * run.
-   */
+  /** Parser states, message kinds and outcomes. A run must reach each of them. */
   readonly states: readonly string[];
-  /** Codes of errors: each must have been seen too. */
+  /** Error codes. A run must reach each of them too. */
   readonly codes: readonly string[];
   /** Writes an input. */
   generate(random: Random, out: FuzzBuffer): void;
   /**
-   * Compares the parser with the slow one on `input`, and throws a Mismatch. Whatever else it
-   * chooses (limits, cuts) it chooses by `variant`, so that input and variant repeat it.
+   * Compares the parser with the reference parser on `input`, and throws a Mismatch if they differ.
+   * All other choices (limits, split points) derive from `variant`, so the input and the variant
+   * reproduce a failure.
    */
   check(input: Uint8Array, variant: number, coverage: Coverage): void;
-  /** Bytes that the memory of the instance behind the typed face has now. */
+  /** Returns the current memory size of the codec instance that the typed API uses, in bytes. */
   memoryBytes(): number;
 }
 
-/** The parser and the slow one disagree, or a rule that holds for all input was broken. */
+/** Thrown if the parser disagrees with the reference parser, or violates an invariant. */
 export class Mismatch extends Error {}
 
-/** Throws a Mismatch that names what differs. */
+/** Throws a Mismatch that describes the difference if the two values are not equal. */
 export function expectSame(what: string, fast: unknown, slow: unknown): void {
   if (!same(fast, slow)) {
     throw new Mismatch(`${what}: the codec says ${show(fast)}, the slow parser ${show(slow)}`);
   }
 }
 
-/** How often each label was seen. */
+/** Counts how often each label was reached. */
 export class Coverage {
   readonly #seen = new Map<string, number>();
 
@@ -50,7 +48,7 @@ export class Coverage {
     return this.#seen.get(label) ?? 0;
   }
 
-  /** The labels that were never seen. */
+  /** Returns the labels that were never reached. */
   missing(labels: readonly string[]): string[] {
     return labels.filter((label) => this.count(label) === 0);
   }
@@ -81,7 +79,7 @@ export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-/** A value as short text. */
+/** Formats a value as short text. */
 export function show(value: unknown): string {
   const text = JSON.stringify(value, (_, item) => {
     if (typeof item === "bigint") return `${item}n`;

@@ -1,4 +1,4 @@
-/** Every parser that is fuzzed. */
+/** The list of all fuzzed parsers. */
 import type { FuzzTarget } from "./target.ts";
 import { capabilitiesTarget } from "./targets/capabilities.ts";
 import { dnodeTarget } from "./targets/dnode.ts";

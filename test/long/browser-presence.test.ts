@@ -1,5 +1,5 @@
-// examples/browser-presence in tabs of Chromium, of which one sleeps: its timers stop, and its
-// connection dies without a word.
+// Runs examples/browser-presence in Chromium tabs. One tab sleeps: its timers stop, and its
+// connection dies silently.
 import { createReadStream } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

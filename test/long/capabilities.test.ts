@@ -1,5 +1,5 @@
-// Programs on other runtimes, with the package as its users get it, agree with one on Node.js on
-// what they can do.
+// Tests that applications on other runtimes negotiate capabilities with one on Node.js, using the
+// installed package.
 import { copyFileSync, cpSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";

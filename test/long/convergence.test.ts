@@ -1,6 +1,6 @@
 /**
- * Replicas that run random commands and hear of one another's effects in any order, late, and more
- * than once: in the end all are equal, down to what no client sees.
+ * Tests that replicas converge, including their internal state, when they run random commands and
+ * receive each other's effects reordered, late and duplicated.
  */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../src/base/latin1.ts";
@@ -129,7 +129,7 @@ class Cluster {
   }
 
   expectEqual(seed: number): void {
-    // What has expired where a clock is ahead has now expired everywhere.
+    // Keys that have expired on a replica with a fast clock have now expired on all replicas.
     for (const { store } of this.replicas) store.setNow(this.#now + MAX_SKEW_MS);
     for (const key of KEYS) {
       const [first, ...others] = this.replicas.map((replica) => replica.state(key));

@@ -1,7 +1,7 @@
 /**
- * Random commands, the same to redis-server and to what answers like it: every reply must be equal
- * to the byte, but where order, chance or a clock decide, and so must be what the keys hold in the
- * end. RINGLET_SEED replays a run, RINGLET_ROUNDS makes it longer.
+ * Sends the same random commands to redis-server and to Ringlet. Replies must be identical, except
+ * where they depend on order, randomness or time, and so must the final data. RINGLET_SEED replays
+ * a run, and RINGLET_ROUNDS makes it longer.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { breadth } from "../breadth.ts";

@@ -1,6 +1,6 @@
-// As many members as a machine with two cores bears, each a process of its own: they start at once,
-// find each other however long that takes, and take another one in. Runs alone, because it needs
-// both cores.
+// Starts as many member processes as a two-core machine can handle, all at once. They must find
+// each other, however long that takes, and admit one more member. Runs alone, because it needs both
+// cores.
 import { expect, it } from "vitest";
 import { ClusterMember, freePorts, places, startCluster } from "../system/cluster-harness.ts";
 

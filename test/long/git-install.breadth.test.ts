@@ -1,5 +1,5 @@
-// The package as a dependency from git: npm clones it, has it build itself, and installs what it
-// packs. The last commit is what counts.
+// Installs the package as a git dependency: npm clones, builds, packs and installs it. Uses the
+// last commit, not the working tree.
 import { execFile } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,6 +1,6 @@
 /**
- * Histories of groups under faults, as the simulator draws them: `npm run histories` runs many
- * more. raft/rules.test.ts has the rules that chance finds seldom.
+ * Checks simulated histories of Raft groups under faults. `npm run histories` runs many more.
+ * raft/rules.test.ts covers the rules that random histories rarely exercise.
  */
 import { afterAll, describe, expect, it } from "vitest";
 import { runGroup } from "../../src/sim/group/group-run.ts";

@@ -1,5 +1,5 @@
-// The built package as its users get it: what is in it, and the same smoke test of it in every
-// runtime that it names.
+// Checks the contents of the built package, and runs the same smoke test in every supported
+// runtime.
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -212,8 +212,8 @@ describe("the package", () => {
   it.each([
     ["the codec", "browser", 26_000, ['{ loadCodec } from "ringlet/codec"']],
     ["the codec", "workerd", 26_000, ['{ loadCodec } from "ringlet/codec"']],
-    // Without the ring, which a node that is alone does not need, and each with its own kernel
-    // only.
+    // These bundles omit the ring, which a standalone node does not need, and each contains only
+    // its own kernel.
     ["a node in a Durable Object", "workerd", 262_000, ['{ nodeObject } from "ringlet/workers"']],
     [
       "a member in a Durable Object",

@@ -1,6 +1,6 @@
 /**
- * Packages that are built on Redis, as programs use them, on a strict cluster whose members are
- * killed. Their own clients connect, one to each member.
+ * Runs Redis-based npm packages against a strict cluster whose members are killed. The packages use
+ * their own clients, one for each member.
  */
 import { once } from "node:events";
 import { existsSync } from "node:fs";
@@ -45,7 +45,7 @@ interface Closing {
   set(key: string, value: string): Promise<unknown>;
 }
 
-/** What the test looks at of BullMQ. */
+/** The part of BullMQ's API that this test uses. */
 interface Job {
   readonly id: string;
   readonly name: string;
@@ -236,7 +236,7 @@ it.each(["fixedWindow", "slidingWindow", "tokenBucket"])(
     const limit = new Ratelimit({
       redis,
       enableTelemetry: false,
-      // A time that does not begin anew while the test runs.
+      // The window is long enough not to reset during the test.
       limiter:
         limiter === "tokenBucket"
           ? Ratelimit.tokenBucket(3, "9999 d", 3)

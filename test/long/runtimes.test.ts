@@ -1,5 +1,5 @@
-// Nodes on Deno and Bun, from the package as its users get it: in a ring with one on Node.js, and
-// in the examples.
+// Runs nodes on Deno and Bun from the installed package, in a ring with a Node.js member and in the
+// examples.
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, onTestFailed, onTestFinished } from "vitest";
 import {
@@ -102,7 +102,7 @@ function startExample(name: string, args: readonly string[], options: RunOptions
   onTestFailed(() => console.error(example.stderr));
 }
 
-/** What a page says, as soon as somebody serves it. */
+/** Waits until a URL is served, and returns the response body. */
 async function textOf(url: string): Promise<string> {
   let text: string | undefined;
   await until(async () => {

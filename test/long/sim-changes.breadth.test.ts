@@ -1,5 +1,5 @@
-// Members come and go in the simulator: nothing is lost under faults, and nobody gets an error when
-// one member dies in the middle of a change.
+// Simulates membership changes. No data may be lost under faults, and no client may get an error
+// when one member dies during a change.
 import { expect, it } from "vitest";
 import { isError } from "../../src/sim/client/replies.ts";
 import { drawPlan, type Focus } from "../../src/sim/plan.ts";

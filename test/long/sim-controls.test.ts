@@ -1,5 +1,4 @@
-// Negative controls: checkers that find nothing prove nothing unless they find what is broken on
-// purpose.
+// Negative controls for the simulator: its checkers must detect rules that are broken on purpose.
 import { describe, expect, it } from "vitest";
 import { type RunOptions, type RunReport, runSimulation } from "../../src/sim/run.ts";
 import { SABOTAGES, type Sabotage } from "../../src/sim/sabotage.ts";

@@ -1,4 +1,5 @@
-// Runs that have found a bug, as plans of their own: they mean the same run whatever seeds draw.
+// Replays simulator runs that once found a bug. They are saved as plans, so they do not depend on
+// what a seed generates.
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { drawPlan, type RunPlan } from "../../src/sim/plan.ts";

@@ -1,6 +1,6 @@
 /**
- * Many histories of strict databases under faults, and rules that are broken on purpose: some of
- * the same histories must show each.
+ * Checks many histories of strict databases under faults. As a negative control, the same histories
+ * must expose each rule that is broken on purpose.
  */
 import { afterAll, describe, expect, it } from "vitest";
 import { type Logger, SILENT } from "../../src/base/logger.ts";

@@ -1,5 +1,5 @@
-// The examples of docs/testing.md, by the runners that they are for. Each ends by itself: the node
-// has left nothing behind.
+// Runs the examples of docs/testing.md with their test runners. Each must exit by itself, which
+// shows that the node released everything.
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,8 +1,7 @@
 /**
- * Random commands on all types (a million for breadth), the same to redis-server, or valkey-server,
- * and to a node that is alone: every reply must be equal to the byte, but where order or chance
- * decide. The commands are always the same ones; RINGLET_SEED takes others, RINGLET_ROUNDS more of
- * them.
+ * Sends the same random commands on all types (a million in breadth runs) to a standalone node and
+ * to redis-server or valkey-server. Replies must be identical, except where they depend on order or
+ * randomness. The commands are fixed: RINGLET_SEED selects others, and RINGLET_ROUNDS sends more.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { breadth } from "../breadth.ts";
@@ -60,7 +59,7 @@ const COMMANDS_PER_ROUND = 400;
 /** For a family on a busy machine. */
 const MOST_MS = 300_000;
 
-/** What the keys hold in the end. */
+/** Commands that read the final contents of the keys. */
 const LAST: readonly Argument[][] = KEYS.flatMap((key) => [
   ["TYPE", key],
   ["GET", key],

@@ -1,5 +1,5 @@
-// A strict program of a new project compiles with the package's types, without skipLibCheck and
-// without types of Node.js.
+// Tests that a new project in TypeScript's strict mode compiles against the package's types,
+// without skipLibCheck or Node.js types.
 import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

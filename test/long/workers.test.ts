@@ -1,4 +1,4 @@
-// Nodes in Durable Objects under workerd, from the package as its users get it.
+// Runs nodes in Durable Objects under workerd, from the installed package.
 import { once } from "node:events";
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * AES-128 as FIPS 197 writes it, over the S-box computed from its definition: the slow twin of the
- * kernel's.
+ * A reference implementation of AES-128 that follows FIPS 197 and computes the S-box from its
+ * definition. Tests compare the kernel's AES with it.
  */
 import { sbox } from "./aes-tables.ts";
 

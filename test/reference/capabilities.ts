@@ -1,6 +1,6 @@
 /**
- * A second reader of CAP version 1, over a cursor that throws the code: slow, and in the order of
- * the specification.
+ * A reference parser for CAP version 1. It follows the order of the specification, using a cursor
+ * that throws the error code.
  */
 
 export type SlowEntry = { name: string; values: number[][] };

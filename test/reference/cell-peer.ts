@@ -1,7 +1,7 @@
 /**
- * A program that has a replicated cell of text over one TCP connection, and knows of the protocol
- * only bytes: it sends commands in RESP, takes pushes of RESP 3, and does by itself what was done
- * to the cell. It shares no code with src/.
+ * An independent client of a replicated text cell, which uses only the wire protocol. Over one TCP
+ * connection, it sends RESP commands, receives RESP3 pushes, and applies the changes to its own
+ * copy. It shares no code with src/.
  */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
@@ -128,7 +128,7 @@ export class CellPeer {
     }
   }
 
-  /** What every member does, too. */
+  /** Applies a command to the cell, as every member does. */
   #do(command: Buffer): void {
     const textAt = (at: number) =>
       command[at] === 0

@@ -1,6 +1,5 @@
 /**
- * What the slow parsers share: bytes as text, and how a parser says that the input ends too early
- * or is wrong.
+ * Helpers for the reference parsers: bytes as text, and signals for incomplete or invalid input.
  */
 
 /** Thrown where the input ends before the message does: it must have `needed` bytes at least. */
@@ -17,7 +16,7 @@ export function latin1(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
 }
 
-/** What a slow parser found in a stream of messages. */
+/** The result of running a reference parser on a stream of messages. */
 export interface SlowStream<Message> {
   readonly messages: Message[];
   /** Offset behind each message. */

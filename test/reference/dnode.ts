@@ -1,6 +1,6 @@
 /**
- * dnode frames read slowly: a regular expression for the header, and the other slow parsers for the
- * payload's end.
+ * A reference parser for dnode frames. It uses a regular expression for the header, and the other
+ * reference parsers to find the end of the payload.
  */
 import { Incomplete, latin1, type SlowStream } from "./cut.ts";
 import { readMemcachedReplies, readMemcachedRequests } from "./memcached.ts";
@@ -72,7 +72,7 @@ export function readFrames(
     }
     if (magic < 0) {
       if (end === text.length) return { frames, end, skipped: 0, status: "complete", wanted: 0 };
-      // What may be the beginning of a frame is kept.
+      // Keep trailing bytes that could be the start of a frame.
       let kept = text.length;
       for (let cut = 1; cut < MAGIC.length; cut++) {
         if (text.length - cut >= end && text.endsWith(MAGIC.slice(0, cut)))

@@ -1,6 +1,6 @@
 /**
- * A program of another engine on the entropy channel: a sender and a receiver with nothing but
- * node:net and node:crypto, which know the format and none of our code.
+ * An independent sender and receiver for the entropy channel. They use only node:net and
+ * node:crypto, and share no code with src/.
  */
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import { connect, createServer, type Socket } from "node:net";
@@ -60,7 +60,7 @@ export async function peerSends(
 export function peerSaysBytes(port: number, bytes: Uint8Array, staysOpen = false): Promise<void> {
   return new Promise((resolve) => {
     const socket = connect({ port, host: "127.0.0.1", allowHalfOpen: true });
-    // What the other side says is no part of the format.
+    // Data from the receiver is not part of the format.
     socket.on("data", () => {});
     socket.on("end", () => socket.end());
     // It may close before it has read all.
@@ -75,7 +75,7 @@ export interface PeerReceiver {
   readonly port: number;
   /** Snapshots that have come whole, in their order. */
   readonly snapshots: readonly Buffer[];
-  /** What was wrong with the others. */
+  /** The errors found in the other, invalid snapshots. */
   readonly faults: readonly string[];
   /** The first words of each negotiation. */
   readonly negotiations: readonly (readonly number[])[];

@@ -1,4 +1,7 @@
-/** The entropy channel read slowly, all of it at once, with node:crypto for the chunks. */
+/**
+ * A reference parser for the entropy channel. It reads the whole stream at once and decrypts the
+ * chunks with node:crypto.
+ */
 import { createDecipheriv } from "node:crypto";
 import { Incomplete } from "./cut.ts";
 

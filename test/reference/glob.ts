@@ -1,6 +1,6 @@
 /**
- * Redis's glob patterns, by the book and slowly: a star tries every length. The check of
- * src/store/commands/glob.ts. Bytes are characters.
+ * A reference implementation of Redis glob patterns, for checking src/store/commands/glob.ts. A
+ * star tries every length. Each character represents one byte.
  */
 export function matchesGlobSlowly(pattern: string, text: string): boolean {
   // Nothing but these fits an empty text: Redis does not look at a pattern then.
@@ -21,7 +21,7 @@ function fits(pattern: string, text: string): boolean {
   return accepts(text[0]!) && fits(rest, text.slice(1));
 }
 
-/** What the pattern begins with, which is no star, and what follows. */
+/** Splits a pattern into its first element, which must not be a star, and the rest. */
 function firstOf(pattern: string): { accepts: (character: string) => boolean; rest: string } {
   const [first, second] = [pattern[0]!, pattern[1]];
   if (first === "?") return { accepts: () => true, rest: pattern.slice(1) };

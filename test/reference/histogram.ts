@@ -1,4 +1,4 @@
-/** A histogram of durations, counted one by one. */
+/** A reference histogram of durations that counts each value separately. */
 import { type HistogramCounts, LATENCY_BOUNDS_SECONDS } from "../../src/base/histogram.ts";
 
 export class Histogram implements HistogramCounts {

@@ -1,4 +1,7 @@
-/** The memcached text protocol read slowly, line by line, from memcached's doc/protocol.txt. */
+/**
+ * A line-by-line reference parser for the memcached text protocol, based on memcached's
+ * doc/protocol.txt.
+ */
 import type { MemcachedReply, MemcachedRequest } from "../../src/codec/memcached-message.ts";
 import { Incomplete, latin1, readAll, type SlowStream } from "./cut.ts";
 

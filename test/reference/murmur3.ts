@@ -1,6 +1,6 @@
 /**
- * MurmurHash3 x86_128 and x64_128 over BigInt, written from the published algorithm: the slow twins
- * of the kernel's.
+ * Reference implementations of MurmurHash3 x86_128 and x64_128 with BigInt, written from the
+ * published algorithm. Tests compare the kernel's versions with them.
  */
 
 const u32 = (x: bigint) => x & 0xffffffffn;

@@ -1,5 +1,5 @@
-// A strict reader of OpenMetrics 1.0 text, after the specification's ABNF and its rules on
-// families: it accepts nothing that a scraper could stumble over, and throws with the line.
+// A strict parser for OpenMetrics 1.0 text, following the specification's ABNF and its rules for
+// metric families. It rejects anything that could confuse a scraper, and reports the line.
 
 export interface ParsedFamily {
   readonly type: string;

@@ -1,6 +1,6 @@
 /**
- * The slow parser of the data frames between nodes (assembly/kernel/ring/links/frames.ts), which
- * says why bytes are no frame.
+ * A reference parser for the data frames between nodes (assembly/kernel/ring/links/frames.ts). It
+ * reports why invalid bytes are not a frame.
  */
 import { Incomplete, latin1, readAll, type SlowStream } from "./cut.ts";
 
@@ -40,7 +40,7 @@ export interface PeerFrame {
   /** In ms since the epoch, of WRITE and NEWER. */
   readonly expiry: number;
   readonly key: string;
-  /** What lies behind the key: of READ what is for the host. */
+  /** The bytes after the key. For READ, these are intended for the host. */
   readonly value: string;
   /** Of ACKS, BATCH: the count; of FAIL: the code; of PRIOR: whether it was alive. */
   readonly number: number;

@@ -1,7 +1,7 @@
 /**
- * The rules of consistency, as a pure machine for one request on one key: answers of replicas in,
- * decisions out. The kernel's path follows the same rules over outboxes and slots, and a
- * differential test holds the two equal.
+ * A reference model of the consistency rules: a pure state machine for one request on one key,
+ * which takes replica answers and returns decisions. The kernel implements the same rules with
+ * outboxes and slots, and a differential test compares the two.
  */
 
 import { type ConsistencyLevel, neededReplicas } from "../../src/ring/quorum/levels.ts";
@@ -35,8 +35,8 @@ export interface CoordinatedRequest {
 }
 
 /**
- * What a replica says to a read or a write. A write here is a client's or a repair; `stamp` is the
- * one that it carried.
+ * A replica's answer to a read or a write. A write is a client write or a repair, and `stamp` is
+ * the stamp that it carried.
  */
 export type ReplicaAnswer =
   | { readonly to: "read"; readonly says: "equal" | "older" }
@@ -51,7 +51,7 @@ export type ReplicaAnswer =
   | { readonly to: "read"; readonly says: "failed" }
   | { readonly to: "write"; readonly says: "failed"; readonly stamp: Stamp };
 
-/** What to do now, in this order. */
+/** An action for the coordinator. Decisions must be carried out in order. */
 export type Decision =
   /** Ask a replica whether it holds something newer than `stamp`. */
   | { readonly do: "read"; readonly from: number; readonly stamp: Stamp }
@@ -88,22 +88,23 @@ interface Group {
 }
 
 /**
- * One request on one key.
+ * Coordinates one request on one key.
  *
- * - N is what the topology names; who is up only decides whom we ask. Too few up: the request fails
- *   before anything is sent.
- * - A fence is the replica's own: it refuses reads while it has one. What the coordinator knows of
- *   it may be old, so it only decides who is asked first where one answer is enough.
- * - An acknowledgement says "I hold exactly this stamp". A replica that holds something newer says
- *   so, and is never counted.
- * - A replica that has lost its memory applies what comes, but acknowledges no write at or below
- *   the newest that it may have acknowledged before; to such a write it says "stale", or "failed"
- *   while it has not been told which that is.
- * - Blind writes are stamped again and sent anew when they are stale. What depends on the old value
- *   (an effect) is not: above DC_ONE it is no request of this kind, since the newest of a quorum is
- *   read before its command runs (executor.ts).
- * - A read answers the newest of all that it has heard, and repairs who holds less. At the safe
- *   levels the answer waits until a quorum holds it.
+ * - N comes from the topology. Liveness only decides which replicas are asked. If too few are up,
+ *   the request fails before anything is sent.
+ * - Each replica enforces its own fence, and refuses reads while it is fenced. The coordinator's
+ *   view of fences may be stale, so it only decides which replica is asked first when one answer is
+ *   enough.
+ * - An acknowledgement means "I hold exactly this stamp". A replica that holds a newer version
+ *   reports that, and is never counted.
+ * - A replica that has lost its memory applies incoming writes, but acknowledges none at or below
+ *   the newest write that it may have acknowledged before. It answers such a write with "stale", or
+ *   with "failed" until it has learned that bound.
+ * - A stale blind write gets a new stamp and is sent again. A write that depends on the old value
+ *   (an effect) does not. Above DC_ONE, effects are not requests of this kind, because the newest
+ *   version in a quorum is read before the command runs (executor.ts).
+ * - A read returns the newest version among the answers, and repairs replicas with older versions.
+ *   At the safe levels, the reply waits until a quorum holds that version.
  */
 export class Coordination {
   readonly #request: CoordinatedRequest;
@@ -111,11 +112,11 @@ export class Coordination {
   readonly #isSafe: boolean;
   /** Of a write: the stamp that is being sent. Of a read: the newest that was heard of. */
   #stamp: Stamp;
-  /** Who certainly holds #stamp. */
+  /** The replicas that are known to hold #stamp. */
   readonly #holders = new Set<number>();
-  /** Who has said what it holds; of reads only, the coordinator itself included. */
+  /** For reads, the replicas that have reported their version, including the coordinator. */
   readonly #heard = new Set<number>();
-  /** Who has been asked and has not answered, and who has been sent #stamp and has not answered. */
+  /** The replicas with an unanswered read, and those with an unanswered write of #stamp. */
   readonly #asked = new Set<number>();
   readonly #sent = new Set<number>();
   /** Whose link is gone. */
@@ -187,7 +188,7 @@ export class Coordination {
     return this.#startWrite();
   }
 
-  /** The request has no more time. */
+  /** Handles the timeout of the request. */
   deadlinePassed(): Decision[] {
     if (this.#isOver) return [];
     return this.#failNow();
@@ -354,7 +355,8 @@ export class Coordination {
     const mayHold = (id: number) =>
       this.#holders.has(id) || this.#asked.has(id) || this.#sent.has(id);
     if (this.#request.kind !== "read") return count(mayHold) >= need;
-    // Who has refused to be read may still hold what it is sent, and is not heard by that.
+    // A replica that refused a read can still store a write, but that does not count as a read
+    // answer.
     return count(mayBeHeard) >= need && (!this.#isSafe || count(mayHold) >= need);
   }
 

@@ -1,7 +1,7 @@
 /**
- * A slow replica: what a node with one link answers to the frames that come over it, and what it
- * holds afterwards. It states the rules of assembly/kernel/ring/: the newest of (stamp, node) wins,
- * whatever comes first.
+ * A reference model of a replica with one link: its answers to incoming frames, and its resulting
+ * data. It implements the rule of assembly/kernel/ring/ that the newest (stamp, node) wins,
+ * regardless of arrival order.
  */
 import {
   ACKS,
@@ -31,7 +31,7 @@ export interface SlowRecord {
   readonly value: string;
 }
 
-/** What a replica is like before it is fed. */
+/** The initial state of a replica. */
 export interface SlowSettings {
   /** In ms since the epoch. */
   readonly now: number;
@@ -127,11 +127,11 @@ export class SlowReplica {
     } else this.#acks++;
   }
 
-  /** What was held for a key, or the floor where that is newer. */
+  /** Returns the stored version of a key, or the floor if that is newer. */
   #held(frame: PeerFrame): Version & { readonly alive: boolean } {
     const record = this.records.get(keyOf(frame));
     const floor = this.#floors.get(frame.database) ?? NOTHING;
-    // What is at or below the floor is refused whatever is held.
+    // A frame at or below the floor is refused, regardless of the stored version.
     if (record === undefined || !isNewer(frame, floor)) return { ...floor, alive: false };
     const { now } = this.#settings;
     const alive = record.kind !== "tombstone" && (record.expiry === 0 || record.expiry > now);
@@ -244,7 +244,7 @@ export class SlowReplica {
     this.#acks++;
   }
 
-  /** What the host does with an object: it takes the place of what is older. */
+  /** Installs an object as the host does: it replaces any older version. */
   #install(frame: PeerFrame): void {
     const { stamp, node } = frame;
     if (!this.installs(frame)) return;

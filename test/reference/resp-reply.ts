@@ -1,5 +1,6 @@
 /**
- * RESP replies read slowly, by recursive descent, from redis-specifications' RESP2.md and RESP3.md.
+ * A recursive-descent reference parser for RESP replies, based on RESP2.md and RESP3.md in
+ * redis-specifications.
  */
 import type { RespEntry, RespValue } from "../../src/codec/resp-value.ts";
 import { Incomplete, latin1, readAll, type SlowStream } from "./cut.ts";

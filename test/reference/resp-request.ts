@@ -1,4 +1,6 @@
-/** RESP requests read slowly, from the specification and the rules of Redis 7 alone. */
+/**
+ * A reference parser for RESP requests, based only on the specification and the rules of Redis 7.
+ */
 import { Incomplete, latin1, readAll, type SlowStream } from "./cut.ts";
 
 const MAX_LINE = 65536;

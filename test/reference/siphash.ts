@@ -1,6 +1,6 @@
 /**
- * SipHash-c-d (Aumasson, Bernstein 2012), written for reading: the check of
- * assembly/kernel/records/key-hash.ts. Words of 64 bits are BigInts.
+ * A readable reference implementation of SipHash-c-d (Aumasson, Bernstein 2012), for checking
+ * assembly/kernel/records/key-hash.ts. 64-bit words are BigInts.
  */
 export function siphash(
   key: Uint8Array,

@@ -1,4 +1,4 @@
-// Writes what src/store/commands/syntax.ts reads, from the structure of COMMAND DOCS.
+// Converts the output of COMMAND DOCS to the syntax text that src/store/commands/syntax.ts parses.
 import { type Argument, typeOfName } from "../../src/store/commands/syntax.ts";
 import type { Decoded } from "../unit/store/decode-reply.ts";
 

@@ -1,7 +1,7 @@
 /**
- * A node of another engine that speaks gossip JSON, as its users know it: it keeps what has the
- * strictly greater version, sends all that it has to some of its peers at every interval, each time
- * over a new connection, and answers Ping and Replicate. It shares no code with src/.
+ * An independent gossip JSON node that behaves like another engine. It keeps the value with the
+ * strictly greater version, periodically sends its whole state to some peers over new connections,
+ * and answers Ping and Replicate. It shares no code with src/.
  */
 import { createServer, connect as dial, type Server, type Socket } from "node:net";
 

@@ -1,7 +1,7 @@
 /**
- * The one-word hash functions of keys, a byte at a time, from their publications: FNV
- * (draft-eastlake-fnv), CRC-16/XMODEM, CRC-32 (ISO-HDLC), MurmurHash2, SuperFastHash, lookup3 and
- * one-at-a-time (R. Jenkins). Where Dynomite makes something else of one, that is said.
+ * Byte-by-byte reference implementations of the one-word key hash functions, written from their
+ * publications: FNV (draft-eastlake-fnv), CRC-16/XMODEM, CRC-32 (ISO-HDLC), MurmurHash2,
+ * SuperFastHash, lookup3 and one-at-a-time (R. Jenkins). Comments note where Dynomite deviates.
  */
 type Hash = (key: Uint8Array) => number;
 

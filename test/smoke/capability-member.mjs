@@ -1,4 +1,4 @@
-// A member whose program can do something; runs on Node.js, Deno and Bun until it is ended.
+// A member that advertises a capability. It runs on Node.js, Deno or Bun until it is stopped.
 import { createNode } from "ringlet";
 
 const [port, seeds, peerTransport] = process.argv.slice(2);

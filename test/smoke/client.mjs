@@ -1,8 +1,10 @@
+// The smoke test of `ringlet/web`, which runs in every runtime.
+
 import { createClient } from "ringlet/web";
 
 /**
- * What `ringlet/web` must do in every runtime, with a node whose web door is at `url`. Returns how
- * many checks have passed.
+ * Runs the checks against the node whose web listener is at `url`. Returns the number of checks
+ * that passed.
  */
 export async function smoke(url) {
   let checks = 0;

@@ -1,6 +1,6 @@
-// The smoke test of `ringlet/codec` as it is installed: plain JavaScript that uses nothing but the
-// language, so that one module runs in every runtime. It is copied beside an installed package,
-// with the hash vectors as `vectors.mjs`.
+// The smoke test of the installed `ringlet/codec`. It uses only plain JavaScript, so that one
+// module runs in every runtime. It is copied next to an installed package, together with the hash
+// vectors as `vectors.mjs`.
 import { CodecError, DNODE_TYPE, loadCodec } from "ringlet/codec";
 import { vectors } from "./vectors.mjs";
 

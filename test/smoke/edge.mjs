@@ -1,8 +1,10 @@
+// The smoke test of edge nodes, which runs in every runtime.
+
 import { createNode } from "ringlet";
 
 /**
- * What an edge node of `ringlet` must do in every runtime, with a member whose web door is at
- * `connect`. Returns how many checks have passed.
+ * Runs the checks against the member whose web listener is at `connect`. Returns the number of
+ * checks that passed.
  */
 export async function smoke(connect) {
   let checks = 0;

@@ -1,4 +1,4 @@
-// What a node does wherever it runs. It is copied beside an installed package.
+// The smoke test of a node, which runs in every runtime. It is copied next to an installed package.
 
 /**
  * Checks createNode() of an entry point, alone and as three members at these ports. Returns how

@@ -1,5 +1,5 @@
-// Runs a bundled worker in workerd and prints what it answers. Arguments: the folder of miniflare's
-// installation, the worker's script, and the modules beside it that it imports.
+// Runs a bundled Worker in workerd and prints its response. The arguments are the folder in which
+// miniflare is installed, the Worker's script, and the modules that the script imports.
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, join } from "node:path";

@@ -1,6 +1,7 @@
 /**
- * The codec against the slow parsers for as long as it takes: RINGLET_FUZZ_INPUTS inputs for each
- * parser (10,000,000 if not set), other ones in every run. RINGLET_FUZZ_SEED repeats a run.
+ * Fuzzes the codec against the reference parsers, with different inputs in every run.
+ * RINGLET_FUZZ_INPUTS sets the inputs per parser (default 10,000,000), and RINGLET_FUZZ_SEED
+ * repeats a run.
  */
 import { describe, expect, it } from "vitest";
 import { fuzzReport, runFuzz } from "../fuzz/run-fuzz.ts";

@@ -1,6 +1,6 @@
 /**
- * Histories of groups over as many seeds as were asked for: RINGLET_HISTORIES (10,000 if not set)
- * from RINGLET_HISTORIES_SEED (1) on.
+ * Checks histories of Raft groups for RINGLET_HISTORIES seeds (default 10,000), starting at
+ * RINGLET_HISTORIES_SEED (default 1).
  */
 import { expect, it } from "vitest";
 import { runSeeds } from "./seeds.ts";

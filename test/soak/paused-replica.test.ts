@@ -1,4 +1,4 @@
-// A replica that stands still for a minute under load. (The system tests pause one for seconds.)
+// Pauses a replica for a minute under load. The system tests pause one for only seconds.
 import { describe, test } from "vitest";
 import { pauseReplica } from "../system/cluster/paused-replica.ts";
 

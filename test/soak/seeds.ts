@@ -1,4 +1,4 @@
-/** Runs a program that takes seeds (`--seed N --runs N`) over many of them, on every core. */
+/** Runs a program that accepts `--seed N --runs N` over many seeds, using every core. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { availableParallelism } from "node:os";

@@ -1,7 +1,7 @@
 /**
- * The simulator over as many seeds as were asked for: RINGLET_SIM_RUNS (10,000 if not set) from
- * RINGLET_SIM_SEED (1) on. It is the program of `npm run sim`, which prints seed and commit of what
- * fails.
+ * Runs the simulator for RINGLET_SIM_RUNS seeds (default 10,000), starting at RINGLET_SIM_SEED
+ * (default 1). It uses the same program as `npm run sim`, which prints the seed and commit of a
+ * failure.
  */
 import { expect, it } from "vitest";
 import { runSeeds } from "./seeds.ts";

@@ -1,4 +1,4 @@
-// A node before a real redis-server, from a configuration file, with the clients that people use.
+// Tests a node in proxy mode with a real redis-server, a configuration file and popular clients.
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { connect } from "node:net";

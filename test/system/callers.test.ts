@@ -1,6 +1,6 @@
 /**
- * Many callers of one client, over real connections: whatever some of them ask for, each is told
- * what is theirs.
+ * Tests that concurrent callers of one client each get their own reply over real connections,
+ * whatever the others send.
  */
 import fc from "fast-check";
 import { Redis } from "ioredis";
@@ -143,7 +143,7 @@ describe("with a Redis server behind the node", () => {
       expect(text(await client.get("a"))).toBe("1");
       control.abort();
       await expect(given).rejects.toMatchObject({ code: "ABORTED" });
-      // Who has given up takes nothing any more.
+      // A caller that has given up no longer consumes elements.
       const blocked = async () => String(await node.execute(["INFO", "clients"]));
       await until(async () => /blocked_clients:1\r/.test(await blocked()));
       const next = client.execute(["BLPOP", "jobs", 0]);

@@ -1,6 +1,6 @@
 /**
- * A cell on three nodes over TCP, as its users describe it, and beside a program that knows only
- * its bytes.
+ * Tests a replicated cell on three nodes over TCP, also with an independent client that uses only
+ * the wire protocol.
  */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { type CellWriter, defineCell, utf8 } from "../../src/collections/collections.ts";

@@ -1,5 +1,4 @@
-// Certificates for tests, made anew by openssl in a directory that goes with the test. No key is
-// kept anywhere.
+// Generates test certificates with openssl in a temporary directory. No key outlives its test.
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -58,7 +57,7 @@ export class Authority {
   }
 }
 
-/** What has openssl make a key without a passphrase, in the file whose path follows. */
+/** The openssl arguments that generate a key without a passphrase. The output path must follow. */
 const KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout"];
 
 function openssl(...args: readonly string[]): void {

@@ -1,5 +1,5 @@
-// The command `ringlet` as users and process managers meet it: what it prints, its exit codes, its
-// signals, its HTTP door.
+// Tests the `ringlet` command as users and process managers see it: output, exit codes, signals and
+// HTTP endpoints.
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { connect, createServer, type Socket } from "node:net";

@@ -1,5 +1,5 @@
-// Starts clusters of `ringlet serve` processes, and kills, pauses and restarts members of them.
-// Every process ends with its test.
+// Starts clusters of `ringlet serve` processes, and kills, pauses and restarts their members. Every
+// process is stopped when its test finishes.
 import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:net";
@@ -19,21 +19,23 @@ import { until } from "./until.ts";
 const HOST = "127.0.0.1";
 /**
  * The election timeout for test files that share the cores (see vitest.config.ts). With the default
- * of 300 ms, a leader that waits for a core loses its lead in the middle of a test.
+ * of 300 ms, a leader that waits for a core loses leadership in the middle of a test.
  */
 const ELECTION_MS = process.env.RINGLET_TEST_ELECTION_MS;
 /** The same timeout as options of createNode(), for members that run in this process. */
 export const ELECTION = ELECTION_MS === undefined ? {} : { groupElectionMs: Number(ELECTION_MS) };
 
-/** Where a member stands in its cluster. */
+/** The position of a member in its cluster. */
 export interface Place {
   readonly datacenter: string;
   readonly rack: string;
-  /** Separated by commas. */
+  /** A comma-separated list. */
   readonly tokens: string;
 }
 
-/** Places of as many racks with as many members each, whose tokens share the ring evenly. */
+/**
+ * Returns the positions for `racks` racks of `membersPerRack` members, with evenly spaced tokens.
+ */
 export function places(racks: number, membersPerRack = 1, datacenter = "dc1"): Place[] {
   const step = Math.floor(2 ** 32 / membersPerRack);
   return Array.from({ length: racks * membersPerRack }, (_, i) => ({
@@ -45,24 +47,24 @@ export function places(racks: number, membersPerRack = 1, datacenter = "dc1"): P
 
 export interface ClusterOptions {
   readonly places: readonly Place[];
-  /** Of every member, besides those that say where it stands. */
+  /** Flags for all members, in addition to the address and position flags. */
   readonly flags?: readonly string[];
-  /** Of single members, by their position; they come last. */
+  /** Returns extra flags for the member at an index. They are passed last. */
   readonly flagsOf?: (index: number) => readonly string[];
-  /** What runs a member, by its position. */
+  /** Returns the process options for the member at an index. */
   readonly runOf?: (index: number) => RunOptions;
-  /** The secret of the cluster, by the position of the member that is given it; none by default. */
+  /** Returns the cluster secret for the member at an index. By default there is no secret. */
   readonly secretOf?: (index: number) => string | undefined;
-  /** What a member is told of the others, in place of where they stand. */
+  /** Rewrites the seed entries that a member is given for the other members. */
   readonly seedOf?: (seed: string) => string;
   /**
-   * Do not end the members with the test that started them: for `beforeAll`, whose `afterAll` must
-   * stop() the cluster.
+   * Keeps the members running after the test that started them. Use this in `beforeAll`, and call
+   * stop() in `afterAll`.
    */
   readonly keep?: boolean;
 }
 
-/** Starts all members; they need not have found each other yet: see Cluster.ready(). */
+/** Starts all members. Call Cluster.ready() to wait until they are connected to each other. */
 export async function startCluster(options: ClusterOptions): Promise<Cluster> {
   const ports = await freePorts(options.places.length * 3);
   const seats = options.places.map((place, i) => {
@@ -113,7 +115,7 @@ export class Cluster {
 
   /**
    * Waits until every running member is ready and sees all other running members as up. A test that
-   * wants only a quorum calls ClusterMember.ready().
+   * needs only a quorum calls ClusterMember.ready().
    */
   async ready(): Promise<void> {
     const running = this.members.filter(({ runs }) => runs);
@@ -122,8 +124,8 @@ export class Cluster {
   }
 
   /**
-   * Waits until all racks hold the same: keys, values, expiries and stamps of every database.
-   * `racks`: the members of each; by default every member is one of its own.
+   * Waits until all racks hold the same keys, values, expiry times and stamps in every database.
+   * `racks` lists the members of each rack. By default, each member is a rack of its own.
    */
   async equal(racks = this.members.map((member) => [member])): Promise<void> {
     let digests: string[] = [];
@@ -136,15 +138,15 @@ export class Cluster {
     );
   }
 
-  /** Ends all members. */
+  /** Kills all members. */
   async stop(): Promise<void> {
     await Promise.all(this.members.map((member) => member.kill()));
   }
 }
 
-/** A member: one process after another at the same addresses. */
+/** A cluster member. Its process can be restarted and keeps the same addresses. */
 export class ClusterMember {
-  /** Where clients connect, and where other members do. */
+  /** The port for clients, and the port for other members. */
   readonly port: number;
   readonly peerPort: number;
   readonly #options: NodeOptions;
@@ -156,7 +158,7 @@ export class ClusterMember {
     this.#options = options;
   }
 
-  /** Whether it has a process, be it paused. */
+  /** True if the member has a process, even a paused one. */
   get runs(): boolean {
     return this.#node !== undefined;
   }
@@ -165,57 +167,57 @@ export class ClusterMember {
     return this.#running.process.pid!;
   }
 
-  /** Where its HTTP door is. */
+  /** The base URL of the member's HTTP endpoints. */
   get statsUrl(): string {
     return this.#running.statsUrl;
   }
 
-  /** What its present process has logged. */
+  /** The log output of the current process. */
   get log(): string {
     return this.#running.stderr;
   }
 
-  /** Starts its process; resolves when that takes clients. */
+  /** Starts the process. Resolves when it accepts clients. */
   async start(): Promise<void> {
     this.#node = await startNode(this.#options);
   }
 
-  /** Ends its process with SIGKILL, paused or not. */
+  /** Kills the process with SIGKILL, even if it is paused. */
   async kill(): Promise<Ending | undefined> {
     const node = this.#node;
     this.#node = undefined;
     return await node?.stop("SIGKILL");
   }
 
-  /** Ends its process in good order. */
+  /** Shuts the process down gracefully. */
   async stop(): Promise<Ending> {
     const node = this.#running;
     this.#node = undefined;
     return await node.stop();
   }
 
-  /** Stops its process where it stands (SIGSTOP). */
+  /** Pauses the process (SIGSTOP). */
   pause(): void {
     this.#running.process.kill("SIGSTOP");
   }
 
-  /** Lets its process go on (SIGCONT). */
+  /** Resumes the process (SIGCONT). */
   goOn(): void {
     this.#running.process.kill("SIGCONT");
   }
 
-  /** The status of a page of its HTTP door. */
+  /** Returns the status code of an HTTP endpoint. */
   async status(path: string): Promise<number> {
     const { status } = await fetch(`${this.#running.statsUrl}${path}`);
     return status;
   }
 
-  /** The text of a page of its HTTP door. */
+  /** Returns the response body of an HTTP endpoint. */
   async page(path: string): Promise<string> {
     return await (await fetch(`${this.#running.statsUrl}${path}`)).text();
   }
 
-  /** Waits until it is ready: it reaches a majority, and answers reads. */
+  /** Waits until the member is ready, which means that it reaches a majority and serves reads. */
   async ready(): Promise<void> {
     await until(
       async () => (await this.status("/readyz")) === 200,
@@ -236,16 +238,13 @@ export class ClusterMember {
     );
   }
 
-  /** Waits until its log has a text. */
+  /** Waits until the member's log contains a text. */
   async logs(text: string | RegExp): Promise<void> {
     const has = () => (typeof text === "string" ? this.log.includes(text) : text.test(this.log));
     await until(has, () => `the log of a member lacks ${text}:\n${this.log}`);
   }
 
-  /**
-   * Sends commands on a connection of their own, and returns the replies as they came, one
-   * character per byte.
-   */
+  /** Sends commands on a new connection and returns the raw replies, one character per byte. */
   async send(...commands: (readonly Argument[])[]): Promise<string[]> {
     const client = await RawClient.connect({ host: HOST, port: this.port, noDelay: true });
     try {
@@ -256,8 +255,8 @@ export class ClusterMember {
   }
 
   /**
-   * The same at level DC_ONE, where a member that is a replica of all keys answers for itself
-   * alone.
+   * Like send(), but at level DC_ONE. A member that is a replica of all keys then answers from its
+   * own data.
    */
   async sendAtOne(...commands: (readonly Argument[])[]): Promise<string[]> {
     const [ok, ...replies] = await this.send(
@@ -268,7 +267,7 @@ export class ClusterMember {
     return replies;
   }
 
-  /** What RINGLET DIGEST answers: the digests of the databases that hold something. */
+  /** Returns the result of RINGLET DIGEST: the digest of each non-empty database. */
   async digest(): Promise<ReadonlyMap<number, bigint>> {
     const [reply] = await this.send(["RINGLET", "DIGEST"]);
     const items = decodeReply(reply!);
@@ -284,7 +283,7 @@ export class ClusterMember {
   }
 }
 
-/** The digests of members that share the keys among them: their sums, as text. */
+/** Sums the digests of members that partition the keys among them, and returns the sums as text. */
 async function digestOf(members: readonly ClusterMember[]): Promise<string> {
   const sums = new Map<number, bigint>();
   for (const member of members) {
@@ -297,9 +296,8 @@ async function digestOf(members: readonly ClusterMember[]): Promise<string> {
 }
 
 /**
- * Ports that nobody listens on, below those that operating systems hand out by themselves: a member
- * that is restarted must find its own free. Nobody else is given them, be it in this file or in one
- * that runs beside it.
+ * Returns free ports below the ephemeral range, so that a restarted member finds its ports still
+ * free. No port is returned twice, either in this test file or in one that runs in parallel.
  */
 export async function freePorts(count: number): Promise<number[]> {
   const held: ReturnType<typeof createServer>[] = [];
@@ -326,7 +324,7 @@ export async function freePorts(count: number): Promise<number[]> {
 }
 
 const FIRST_PORT = 12_000;
-/** Files that run at the same time have each a share of the ports. */
+/** The port range is split into shares, one for each test file that runs in parallel. */
 const SHARES = 16;
 const PORTS_OF_SHARE = 1250;
 const SHARE = Number(process.env.VITEST_POOL_ID ?? 0) % SHARES;

@@ -1,6 +1,6 @@
 /**
- * The codec against the servers whose protocols it speaks: what redis-server and memcached send,
- * and what they answer to bad input.
+ * Tests the codec against real redis-server and memcached: their replies, and their responses to
+ * invalid input.
  */
 import { spawn } from "node:child_process";
 import { connect } from "node:net";

@@ -1,6 +1,6 @@
 /**
- * The contract of collections over TCP: random changes from all nodes at once, one of which starts
- * again with nothing.
+ * Tests the collection contract over TCP, with concurrent random changes from all nodes while one
+ * node restarts empty.
  */
 import { expect, it, onTestFinished } from "vitest";
 import { Random } from "../fuzz/random.ts";

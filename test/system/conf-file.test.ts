@@ -1,5 +1,5 @@
-// `ringlet serve --conf-file`: starting from a file, what is said of one that cannot be, and
-// reading it again on SIGHUP.
+// Tests `ringlet serve --conf-file`: starting from a file, errors for invalid files, and reloading
+// on SIGHUP.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -30,7 +30,7 @@ async function clientOf(node: RunningNode, password = "") {
   return client;
 }
 
-/** What the node has logged, line by line. */
+/** Returns the node's parsed log lines. */
 function logOf(node: RunningNode): Record<string, unknown>[] {
   return node.stderr
     .split("\n")
@@ -38,10 +38,7 @@ function logOf(node: RunningNode): Record<string, unknown>[] {
     .map((line) => JSON.parse(line));
 }
 
-/**
- * Has a node read its file again, and waits until its log says that it has, or why not, for so many
- * reasons.
- */
+/** Makes a node reload its file, and waits until it logs success or the given number of errors. */
 async function reload(node: RunningNode, reasons = 1): Promise<Record<string, unknown>[]> {
   const before = logOf(node).length;
   node.process.kill("SIGHUP");
@@ -224,8 +221,8 @@ describe("SIGHUP", () => {
       "DC_QUORUM",
     );
 
-    // What waits for a restart is said again; what is as it was is not. A key that is gone has its
-    // default again.
+    // Changes that need a restart are logged again, and unchanged keys are not. A removed key
+    // returns to its default.
     write(path, ...NEEDED, "rack: r2", "tokens: 1", "timeout: 3000", "maxmemory: 1mb");
     expect((await reload(node)).map(({ key, changes }) => key ?? changes)).toEqual([
       "maxclients",

@@ -1,5 +1,5 @@
-// createNode() as a program in plain JavaScript calls it: what an option says holds, and one that
-// there is not starts nothing.
+// Tests createNode() from plain JavaScript. Options take effect, and an unknown option starts
+// nothing.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

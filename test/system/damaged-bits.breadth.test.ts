@@ -1,6 +1,6 @@
-// One bit that has changed in any file of a data directory, in real processes: a node that is alone
-// refuses it with its place or answers right, a member of three answers what the others have, and
-// none ends without a word.
+// Flips one bit in each file of a data directory, with real processes. A standalone node must
+// either refuse the directory and name the location, or answer correctly. A member of three must
+// return the same data as the others. No process may exit silently.
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -21,7 +21,7 @@ interface Answer {
 
 class FolderProcess {
   readonly #process: ChildProcess = fork(PROGRAM, { silent: true });
-  /** What it has logged as an error. */
+  /** The errors that the process has logged. */
   readonly reasons: string[] = [];
 
   #answered: (answer: Answer) => void = () => {};

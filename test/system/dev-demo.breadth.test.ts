@@ -1,5 +1,5 @@
-// The demonstration of repair that `ringlet dev` has: it takes a minute, most of which are the
-// waits of its own.
+// Tests the repair demonstration of `ringlet dev`. It takes a minute, mostly in the demonstration's
+// own pauses.
 import { expect, it, onTestFinished } from "vitest";
 import { startRinglet } from "./harness.ts";
 
@@ -22,7 +22,7 @@ it("ringlet dev shows with --demo repair that a node which was killed under load
     ),
   );
   expect(away!.at(-1)!.lacking).toBeGreaterThan(away![0]!.lacking);
-  // What it had before it was killed is there at once, or nothing is.
+  // A restarted member immediately has either the data from before the kill, or nothing.
   expect(withDisk![0]!.lacking).toBeLessThan(withDisk![0]!.there);
   expect(withNothing![0]!.lacking).toBe(withNothing![0]!.there);
   for (const drawn of [withDisk!, withNothing!]) expect(drawn.at(-1)!.lacking).toBe(0);

@@ -1,5 +1,5 @@
-// `ringlet dev`, `ringlet ring` and `ringlet status` as users meet them: three real nodes, killed
-// and started again.
+// Tests `ringlet dev`, `ringlet ring` and `ringlet status` with three real nodes that are killed
+// and restarted.
 import { type ChildProcess, spawn } from "node:child_process";
 import { createServer } from "node:http";
 import { type AddressInfo, createServer as createTcpServer } from "node:net";

@@ -1,4 +1,4 @@
-// The other ways to sync of durability.test.ts.
+// Runs the tests of durability.test.ts with the other sync modes.
 import { describe } from "vitest";
 import { testKilledUnderLoad } from "./killed-under-load.ts";
 

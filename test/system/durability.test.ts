@@ -1,5 +1,5 @@
-// A node that keeps its data: processes that are killed under load, and directories that it must
-// not touch.
+// Tests persistence: processes that are killed under load, and directories that a node must not
+// modify.
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";

@@ -1,4 +1,5 @@
-// What scripts and groups of streams have written is there after a crash: whole, or not at all.
+// Tests that writes by scripts and stream consumer groups survive a crash either completely or not
+// at all.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// Edge nodes whose member is away, or turns them away, for several attempts to reconnect.
+// Tests edge nodes whose member is down, or rejects them, for several reconnection attempts.
 import { expect, it, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
 import { EdgeNode } from "../../src/edge/edge-node.ts";

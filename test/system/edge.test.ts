@@ -1,5 +1,6 @@
 /**
- * Edge nodes of real members, over WebSockets that are cut, fall silent, or lead to another member.
+ * Tests edge nodes against real members, over WebSockets that close, go silent, or are routed to
+ * another member.
  */
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
@@ -314,7 +315,7 @@ describe("the members of a cluster", () => {
     await third!.close();
     await areUp("r1", "r2");
     expect(events).toContain("r3 down");
-    // What happens while the node is offline, it hears when it is back.
+    // The node receives the changes that it missed while offline when it reconnects.
     proxy.pass("nothing");
     await start(2);
     await until(() => first!.members().every(({ state }) => state === "up"));

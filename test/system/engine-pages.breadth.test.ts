@@ -1,5 +1,5 @@
-// The pages of Dynomite over a real socket: a state holds for every client at once, levels for the
-// log, factors for waits.
+// Tests Dynomite's HTTP endpoints over a real socket: node states, which apply to all clients at
+// once, log levels and timeout factors.
 import { connect } from "node:net";
 import { hostname } from "node:os";
 import { Redis } from "ioredis";
@@ -19,7 +19,7 @@ function client({ host, port }: { host: string; port: number }): Redis {
   return redis;
 }
 
-/** What a memcached client is answered that closes behind its commands. */
+/** Sends memcached commands, closes the connection, and returns the replies. */
 function memcached(port: number, commands: string): Promise<string> {
   return new Promise((resolve) => {
     const socket = connect({ port, host: "127.0.0.1" });

@@ -1,4 +1,4 @@
-// The examples as a user runs them in a clone: the same programs that the pages show.
+// Runs the examples as a user would in a clone. They are the same programs that the docs show.
 import { execFile } from "node:child_process";
 import { createServer } from "node:net";
 import { fileURLToPath } from "node:url";
@@ -8,7 +8,7 @@ import { expect, it } from "vitest";
 const run = promisify(execFile);
 const EXAMPLES = fileURLToPath(new URL("../../examples/", import.meta.url));
 
-/** What an example prints, line by line; it must end by itself and complain about nothing. */
+/** Runs an example and returns its output lines. It must exit by itself and print no errors. */
 async function runExample(name: string, ...args: readonly string[]): Promise<string[]> {
   const { stdout, stderr } = await run(process.execPath, [`${EXAMPLES}${name}.mjs`, ...args]);
   expect(stderr).toBe("");

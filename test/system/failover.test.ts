@@ -1,5 +1,5 @@
-// The programs of docs/failures.md: clients with several addresses go on when the member that they
-// are connected to is killed.
+// Runs the programs of docs/failures.md. Clients with several addresses must fail over when their
+// member is killed.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";

@@ -1,4 +1,4 @@
-// A node in the process of a test that fakes its timers.
+// Tests an embedded node in a test that uses fake timers.
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { createNode } from "../../src/runtime/node/create-node.ts";
 import { RawClient } from "./differential/raw-client.ts";

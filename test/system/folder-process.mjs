@@ -1,5 +1,5 @@
-// A process with a node that keeps its data and a collection: damaged-bits.test.ts tells it what to
-// do, since what breaks may end it.
+// A child process that runs a node with persistence and a collection. The damaged-bits test
+// controls it from outside, because corrupt data may make it exit.
 import { defineMap } from "../../dist/collections/collections.js";
 import { createNode } from "../../dist/runtime/node/exports.js";
 
@@ -8,7 +8,8 @@ let node;
 let map;
 
 /**
- * `ports`: of three members, of which this is the one at `index`; none for a node that is alone.
+ * `ports` lists the ports of three members, and `index` selects this one. A standalone node has no
+ * ports.
  */
 async function start({ dataFolder, ports, index }) {
   const log = { debug() {}, info() {}, warn() {}, error: (reason) => process.send({ reason }) };

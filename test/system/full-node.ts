@@ -1,4 +1,4 @@
-// What the tests of full nodes share.
+// Shared helpers for the tests of nodes at their memory limit.
 import { replyText, type Send } from "../fill.ts";
 import { decodeReply } from "../unit/store/decode-reply.ts";
 import { RawClient } from "./differential/raw-client.ts";

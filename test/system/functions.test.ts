@@ -1,4 +1,7 @@
-/** Functions in Lua: a node with a disk has them again, and they go to a redis-server and back. */
+/**
+ * Tests Lua functions: they survive a restart with persistence, and can be moved to a redis-server
+ * and back.
+ */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// System tests run the built package: builds it when the sources have changed since.
+// Rebuilds the package if the sources have changed, because system tests run the built package.
 export default async function setup(): Promise<void> {
   // A plain JavaScript module without types.
   const steps: string = "../../tools/steps.mjs";

@@ -1,4 +1,5 @@
-// Clients that go right behind a command that waits: nothing may be taken for them.
+// Tests that no element is consumed for a client that disconnects right after sending a blocking
+// command.
 import { once } from "node:events";
 import { connect } from "node:net";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";

@@ -1,6 +1,6 @@
 /**
- * Nodes beside programs of another engine that speaks gossip JSON: values go both ways, and each
- * side answers the other.
+ * Tests nodes together with another gossip JSON engine. Values replicate both ways, and each side
+ * answers the other.
  */
 import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
@@ -91,7 +91,7 @@ it("and two programs that know only the node hold the same", async () => {
   a!.setWithVersion("both", 5n, 1n);
   b!.setWithVersion("both", 6n, 1000n);
   await until(() => a!.get("both") === 6n && node.map.get("both") === 6n);
-  // What the node writes wins over all that it has heard.
+  // The node's own write wins over all values that it has received.
   node.map.set("both", 7);
   await until(() => a!.get("both") === 7n && b!.get("both") === 7n);
 });

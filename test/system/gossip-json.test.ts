@@ -1,6 +1,6 @@
 /**
- * The cluster-wide map of real processes, written to by a program of gossip JSON over a socket:
- * what it is answered, what it cannot do to a node, and that all members come to hold the same.
+ * Tests the cluster-wide map of real processes with a gossip JSON client on a socket: the replies,
+ * resistance to bad input, and convergence of all members.
  */
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -101,7 +101,7 @@ function acknowledgement(member: string, success: boolean): string {
   return `{"ReplicateAck":{"follower_id":"${member}","index":100,"success":${success}}}`;
 }
 
-/** What /map tells. */
+/** The response of /map. */
 interface MapPage {
   readonly size: number;
   readonly deleted: number;
@@ -289,7 +289,7 @@ it("becomes the same on all members, and comes back to those that were away", as
   await members[2]!.start();
   await allHold(members, { alpha: "3", beta, gamma: "3", tie: "1" });
 
-  // What stands still for so long is cut off, and gets what it has missed when it goes on.
+  // A member that is paused this long is disconnected, and catches up when it resumes.
   members[1]!.pause();
   const third = await Program.connect(ports[2]!);
   third.send(gossip("delta", 4, 1));

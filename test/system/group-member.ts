@@ -1,4 +1,4 @@
-/** Members of a group, in this process and over TCP. */
+/** Starts in-process members of a Raft group that communicate over TCP. */
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import { ELECTION } from "./cluster-harness.ts";
 

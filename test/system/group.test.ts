@@ -1,4 +1,4 @@
-/** Groups of nodes that programs embed, over TCP. */
+/** Tests Raft groups of embedded nodes over TCP. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,33 +1,33 @@
-// Starts what system tests talk to: the command `ringlet`, and nodes of it on free ports. Every
-// process ends with its test.
+// Starts the `ringlet` command and nodes on free ports for system tests. Every process is stopped
+// when its test finishes.
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { onTestFailed, onTestFinished } from "vitest";
 
 const MAIN = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
 
-/** How long a node may take to be ready, or a command to end, before the test fails. */
+/** The time that a node may take to become ready, or a command to exit, before the test fails. */
 const TIMEOUT_MS = 30_000;
 
 export interface RunOptions {
-  /** Environment variables besides those of the test run, in which no RINGLET_ one is passed on. */
+  /** Additional environment variables. The test run's own RINGLET_ variables are not inherited. */
   readonly env?: Readonly<Record<string, string>>;
-  /** The executable of Node.js or another runtime; by default the one that runs the tests. */
+  /** The executable of Node.js or another runtime. Defaults to the one that runs the tests. */
   readonly node?: string;
-  /** What it is given in front of the program. */
+  /** Flags for the runtime, passed before the entry point. */
   readonly nodeFlags?: readonly string[];
-  /** The program; by default dist/cli/main.js. */
+  /** The entry point. Defaults to dist/cli/main.js. */
   readonly main?: string;
-  /** The folder that it runs in; by default that of the tests. */
+  /** The working directory. Defaults to that of the tests. */
   readonly cwd?: string;
 }
 
-/** A started `ringlet`: what it has printed, and how it ends. */
+/** A started `ringlet` process, with its output and exit status. */
 export interface RingletProcess {
   readonly process: ChildProcess;
   readonly stdout: string;
   readonly stderr: string;
-  /** Resolves when the process has ended and all that it printed has come. */
+  /** Resolves when the process has exited and all its output has been read. */
   readonly ended: Promise<Ending>;
 }
 
@@ -69,7 +69,7 @@ export function startRinglet(args: readonly string[], options: RunOptions = {}):
   };
 }
 
-/** Runs `ringlet` to its end. */
+/** Runs `ringlet` and waits for it to exit. */
 export async function runRinglet(args: readonly string[], options?: RunOptions): Promise<Ending> {
   const started = startRinglet(args, options);
   const timer = setTimeout(() => started.process.kill("SIGKILL"), TIMEOUT_MS);
@@ -84,21 +84,21 @@ export async function runRinglet(args: readonly string[], options?: RunOptions):
 export interface RunningNode extends RingletProcess {
   readonly host: string;
   readonly port: number;
-  /** Where the HTTP door is, when `--stats-listen` was among the flags; else empty. */
+  /** The base URL of the HTTP endpoints, or empty without `--stats-listen`. */
   readonly statsUrl: string;
-  /** Sends the signal (SIGTERM) and waits for the end. */
+  /** Sends a signal (SIGTERM by default) and waits for the process to exit. */
   stop(signal?: NodeJS.Signals): Promise<Ending>;
 }
 
 export interface NodeOptions extends RunOptions {
   /**
-   * Flags of `ringlet serve`. It listens on a free port of 127.0.0.1 unless these or `env` say
-   * otherwise.
+   * Flags for `ringlet serve`. The node listens on a free port of 127.0.0.1 unless the flags or
+   * `env` set an address.
    */
   readonly flags?: readonly string[];
   /**
-   * Do not end the node with the test that started it: for `beforeAll`, whose `afterAll` must then
-   * stop it.
+   * Keeps the node running after the test that started it. Use this in `beforeAll`, and stop the
+   * node in `afterAll`.
    */
   readonly keep?: boolean;
 }
@@ -106,7 +106,7 @@ export interface NodeOptions extends RunOptions {
 const READY = /^ringlet \S+ ready on (\S+):(\d+)[^\n]*\n/;
 const STATS = /stats on (http:\/\/\S+?)[,.]? /;
 
-/** Starts a node and waits until it says that it is ready. */
+/** Starts a node and waits for its `ready on` line. */
 export async function startNode(options: NodeOptions = {}): Promise<RunningNode> {
   const flags = options.flags ?? [];
   const listens = flags.includes("--listen") || options.env?.RINGLET_LISTEN !== undefined;

@@ -1,4 +1,7 @@
-/** Connections of HTTP clients: load balancers keep them, and must be the first to close one. */
+/**
+ * Tests idle HTTP connections. Load balancers keep them open, and must be the side that closes them
+ * first.
+ */
 import { Agent, get } from "node:http";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../src/runtime/node/create-node.ts";

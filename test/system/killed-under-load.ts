@@ -1,4 +1,4 @@
-// Nodes that keep their data, killed under load: what was answered is there after the next start.
+// Kills nodes with persistence under load, and checks that acknowledged writes survive the restart.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

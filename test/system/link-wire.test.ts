@@ -1,6 +1,5 @@
 /**
- * The same link code over TCP and over the simulated network: one script, the same frames on the
- * wire.
+ * Runs the same link scenario over TCP and over the simulated network, and expects the same frames.
  */
 import { describe, expect, it } from "vitest";
 import { SILENT } from "../../src/base/logger.ts";
@@ -144,10 +143,7 @@ function frame(type: number, length: number): Uint8Array {
   return bytes;
 }
 
-/**
- * What two nodes say to each other: the first dials, both send frames in turns, and one says
- * goodbye.
- */
+/** Runs the scenario: the first node connects, both send frames in turn, and one says goodbye. */
 async function perform(stage: Stage, secret: string | undefined) {
   const [a, b] = [new Peer(stage, 0, secret), new Peer(stage, 1, secret)];
   const { port } = await b.hub.listen(stage.address);

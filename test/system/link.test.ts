@@ -1,6 +1,6 @@
 /**
- * Links over TCP on this machine: the streams of node:net, its cryptography, and what other
- * programs do to them.
+ * Tests links over local TCP, with the streams and cryptography of Node.js and with interference
+ * from other programs.
  */
 import { spawn } from "node:child_process";
 import { createServer, connect as dialPlain, type Server, type Socket } from "node:net";

@@ -1,5 +1,5 @@
-// Commands over very much: others are answered while they run, and their own connection gets its
-// replies in order.
+// Tests long-running commands. Other clients are served while they run, and their own connection
+// gets its replies in order.
 import { createConnection } from "node:net";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
@@ -42,7 +42,8 @@ function hash(key: string, fields: number): string[][] {
 }
 
 /**
- * Sends commands in one go, and resolves to what came when "the end" did, one character per byte.
+ * Sends commands as a pipeline. Resolves to everything received up to "the end", one character per
+ * byte.
  */
 function sendAll(commands: readonly string[][]): Promise<string> {
   return new Promise((resolve, reject) => {
@@ -61,8 +62,8 @@ function sendAll(commands: readonly string[][]): Promise<string> {
 }
 
 /**
- * How many commands of others the node ran between the first and the last of these, which come in
- * one go.
+ * Sends commands as a pipeline, and returns how many commands of other clients ran between the
+ * first and the last.
  */
 async function ranBetween(commands: readonly string[][]): Promise<number> {
   const other = createConnection({ host: node.host, port: node.port });

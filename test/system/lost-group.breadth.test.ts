@@ -1,6 +1,6 @@
 /**
- * Groups in memory whose members are killed one after the other, with real processes: what is said,
- * and when a group begins anew.
+ * Kills the member processes of in-memory Raft groups one after another. Checks the messages, and
+ * when a group starts over.
  */
 import { expect, it, onTestFinished } from "vitest";
 import { defineMap } from "../../src/collections/map.ts";
@@ -79,7 +79,7 @@ class Members {
   }
 }
 
-/** What this process is warned of. */
+/** Collects the warnings that this process emits. */
 function warningsFrom(): readonly string[] {
   const warnings: string[] = [];
   const listen = ({ message }: Error) => void warnings.push(message);
@@ -125,7 +125,7 @@ it("never begins anew beside a member that has the log and no vote", async () =>
   const members = await Members.start(4);
   const map = await stock.writer(members.own);
   const { version } = await map.set("pear", 1);
-  // What members decide about themselves comes behind it.
+  // Membership decisions come after it in the log.
   const applied = async () =>
     Number(/^applied: (\d+)/m.exec(await members.ask(3, "status"))?.[1]) >= version;
   await until(applied);

@@ -36,7 +36,7 @@ it("keys go to redis-server and come back", async (context) => {
   await client.select(3);
   expect(await client.lrange("list", 0, -1)).toEqual(["a", "b"]);
   expect(await client.pttl("brief")).toBeGreaterThan(900_000);
-  // What is there already stays, and so does the key here.
+  // If the target key exists, both it and the source key are kept.
   await ask(node, "SET", "here", "2");
   expect(await ask(node, "MIGRATE", ...to, "here", 3, 5000)).toMatch(/replied with error: BUSYKEY/);
   expect(await ask(node, "MIGRATE", ...to, "here", 3, 5000, "COPY", "REPLACE")).toBe("OK");

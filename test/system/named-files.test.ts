@@ -1,5 +1,5 @@
-// Files and directories that flags name and that cannot be used: one line that says why, exit code
-// 2, and no stack.
+// Tests flags that name unusable files or directories. Each must print a one-line reason without a
+// stack trace, and exit with code 2.
 import { spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,5 +1,5 @@
-// `npm start` as in the README: flags reach the node, and so do signals, whoever receives them
-// first.
+// Tests `npm start` as in the README. Flags reach the node, and so do signals, whichever process
+// receives them first.
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";

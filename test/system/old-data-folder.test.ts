@@ -1,5 +1,5 @@
-// A directory as the release before the manifest and the checksums wrote it: it opens whole, and is
-// checked from then on.
+// Tests that a data directory from the release before manifests and checksums opens completely, and
+// is checksummed from then on.
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,7 +1,4 @@
-/**
- * A node with one server behind it, which has all the data: while that refuses commands, no client
- * should come here.
- */
+/** Tests that a node whose only backend refuses commands reports that it is not ready. */
 import { createServer } from "node:net";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
@@ -64,7 +61,7 @@ it("is not ready while the server refuses reads or writes, and says what that sa
     refusal = "";
     expect(await readiness(node)).toBe("200 ready\n");
   }
-  // What a user may not do is as somebody wants it.
+  // A permission error is intended by the operator, and does not affect readiness.
   refusal = "NOPERM No permissions to access a key";
   expect(await readiness(node)).toBe("200 ready\n");
 });

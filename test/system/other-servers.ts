@@ -1,4 +1,4 @@
-/** Servers of other makers beside the program under test, and ports for them. */
+/** Starts third-party servers for tests, and finds ports for them. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { connect } from "node:net";
 import { onTestFinished, type TestContext } from "vitest";
@@ -7,7 +7,10 @@ import { requireProgram } from "./programs.ts";
 
 const TIMEOUT_MS = 20_000;
 
-/** Starts memcached; it ends with the test. `more`: flags beside where it listens. */
+/**
+ * Starts memcached with the extra flags in `more`, and returns its port. It is stopped when the
+ * test finishes.
+ */
 export async function startMemcached(
   context: TestContext,
   more: readonly string[] = [],
@@ -20,13 +23,13 @@ export async function startMemcached(
   return port;
 }
 
-/** A port of loopback that nobody listens at. */
+/** Returns a free loopback port. */
 export async function freePort(): Promise<number> {
   const [port] = await freePorts(1);
   return port!;
 }
 
-/** Waits until the server takes connections; it ends with the test. */
+/** Waits until the server accepts connections. The server is killed when the test finishes. */
 export async function started(child: ChildProcess, port: number): Promise<void> {
   const ended = new Promise((resolve) => child.on("close", resolve));
   onTestFinished(async () => {
@@ -42,7 +45,7 @@ export async function started(child: ChildProcess, port: number): Promise<void> 
   }
 }
 
-/** Whether anybody listens at a port of loopback. */
+/** Returns true if a loopback port accepts connections. */
 export function isReachable(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(port, "127.0.0.1");

@@ -1,6 +1,6 @@
 /**
- * Groups of their own for collections: who is in them, who votes, who is let in, and that each goes
- * on without the others.
+ * Tests dedicated Raft groups for collections: membership, voters, admission, and independence from
+ * other groups.
  */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -96,7 +96,7 @@ it("members that only read get everything, and never vote or lead", async () => 
     () => JSON.stringify(roles()),
   );
 
-  // What the group does not say of itself, the node says for all groups.
+  // Settings that a group does not specify come from the node's defaults.
   const common = defineCell<number>({ name: "common", type: "count@1" });
   await (await common.writer(nodes[3]!)).set(1);
   await until(() => statusOf(nodes[3]!, "default")?.members.length === 4);

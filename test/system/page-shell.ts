@@ -1,5 +1,5 @@
-// Runs the shell lines of a page as a reader would paste them: in an empty folder, with other
-// ports, so that tests can run side by side.
+// Runs the shell commands of a documentation page as a reader would. It uses an empty folder and
+// different ports, so that tests can run in parallel.
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { connect, createServer } from "node:net";

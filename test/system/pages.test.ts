@@ -1,4 +1,4 @@
-// The shell lines of the README and the pages do what the pages say.
+// Tests that the shell commands in the README and the docs work as described.
 import { expect, it } from "vitest";
 import { blocksOf, PageShell } from "./page-shell.ts";
 import { requireProgram } from "./programs.ts";

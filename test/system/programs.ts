@@ -1,11 +1,12 @@
-// Programs of other makers that tests need. On a contributor's machine a missing one skips the
-// test, with what to install; in CI, where .ci/run installs them, it fails the test.
+// Finds the third-party programs that tests need. On a contributor's machine, a missing program
+// skips the test and prints the install command. In CI, where .ci/run installs the programs, the
+// test fails instead.
 import { accessSync, constants, existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { TestContext } from "vitest";
 
-/** What to install for each program. */
+/** The install command for each program. */
 const PROGRAMS = {
   "redis-cli": "apt-get install redis-tools",
   "redis-benchmark": "apt-get install redis-tools",
@@ -29,15 +30,15 @@ const SERVERS = {
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 
-/** The program's path, or undefined when it is not installed. */
+/** Returns the program's path, or undefined if it is not installed. */
 export function findProgram(name: Program | "micromamba"): string | undefined {
   const folders = (process.env.PATH ?? "").split(delimiter).filter((folder) => folder !== "");
   return folders.map((folder) => join(folder, name)).find(isExecutable);
 }
 
 /**
- * The program's path; without it the test is skipped with the command that installs it, or fails in
- * CI.
+ * Returns the program's path. If it is missing, skips the test with the install command, or fails
+ * in CI.
  */
 export function requireProgram(context: TestContext, name: Program): string {
   return requireFound(context, findProgram(name), `${name} is missing: ${PROGRAMS[name]}`);
@@ -66,7 +67,7 @@ export function requirePackages(context: TestContext, name: string): string {
   return requireFound(context, found, `packages are missing: npm ci --prefix tools/${name}`);
 }
 
-/** `found`; where it is undefined, the test is skipped with `advice`, or fails in CI. */
+/** Returns `found`. If it is undefined, skips the test with `advice`, or fails in CI. */
 export function requireFound<Found>(
   context: TestContext,
   found: Found | undefined,

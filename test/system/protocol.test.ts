@@ -1,5 +1,5 @@
-// What bad input gets, over real sockets: Redis's own texts, the end of that connection where the
-// stream cannot be followed any more, and nothing for any other client.
+// Tests invalid input over real sockets. The client gets Redis's error texts, its connection is
+// closed if the stream cannot be parsed further, and other clients are not affected.
 import { once } from "node:events";
 import { createConnection, type Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
@@ -77,7 +77,7 @@ const at = ({ port }: RunningNode) => ({ host: "127.0.0.1", port });
 
 const LONG = "x".repeat(70_000);
 
-/** What is sent, and the text of the protocol error. */
+/** Each case: a description, the input, and the text of the protocol error. */
 const ERRORS: readonly (readonly [what: string, bytes: string, text: string])[] = [
   ["a count that is no number", "*abc\r\n", "invalid multibulk length"],
   ["a count beyond all limits", "*3000000000\r\n", "invalid multibulk length"],

@@ -1,9 +1,9 @@
-// A proxy between a client and a node, which cuts connections, or loses what goes over them without
+// A proxy between a client and a node. It can close connections, or drop their traffic without
 // either side noticing.
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { onTestFinished } from "vitest";
 
-/** What gets through a connection: all, only what the client sends, or nothing. */
+/** The traffic that a connection forwards: both directions, only the client's data, or nothing. */
 type Passing = "all" | "requests" | "nothing";
 
 interface Connection {
@@ -22,7 +22,7 @@ export class CuttableProxy {
     this.#lead = lead;
   }
 
-  /** Starts one to a port of this machine; it ends with the test. */
+  /** Starts a proxy to a local port. It is closed when the test finishes. */
   static async start(target: number): Promise<CuttableProxy> {
     const open = new Set<Connection>();
     let port = target;
@@ -56,14 +56,14 @@ export class CuttableProxy {
     return proxy;
   }
 
-  /** Connections that come lead to another port of this machine; those that there are stay. */
+  /** Routes new connections to another local port. Existing connections are not affected. */
   leadTo(target: number): void {
     this.#lead(target);
   }
 
   /**
-   * What gets through the connections that there are; the rest is lost, and those that come are as
-   * they should be.
+   * Sets which traffic the existing connections forward. Other traffic is dropped. New connections
+   * are not affected.
    */
   pass(passing: Passing): void {
     for (const connection of this.#open) connection.passing = passing;

@@ -1,6 +1,6 @@
 /**
- * RDB files: what redis-server has saved goes into nodes of every kind, and what a node exports is
- * loaded by redis-server.
+ * Tests that RDB files from redis-server import into every kind of node, and that redis-server
+ * loads a node's export.
  */
 import {
   copyFileSync,
@@ -46,7 +46,7 @@ async function run(args: readonly string[], env: Readonly<Record<string, string>
 const importInto = ({ address }: Pick<Node, "address">, file: string) =>
   run(["snapshot", "import", file, "--node", `${HOST}:${address.port}`]);
 
-/** What a node or a server answers to some questions. */
+/** Read commands whose replies are compared between a node and a server. */
 const QUESTIONS = [
   ["GET", "string"],
   ["LRANGE", "list", 0, -1],
@@ -66,7 +66,7 @@ const folder = mkdtempSync(join(tmpdir(), "ringlet-rdb-"));
 /** An RDB file with every type, and one with strings and hashes. */
 const [all, common] = [join(folder, "all.rdb"), join(folder, "common.rdb")];
 
-/** Has a server save what it was given. */
+/** Runs commands on a redis-server and saves its data to `path`. */
 async function save(path: string, commands: readonly (readonly Argument[])[]): Promise<void> {
   const server = await RedisServer.start();
   try {

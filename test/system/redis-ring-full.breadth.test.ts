@@ -1,5 +1,5 @@
-// A ring whose redis-servers are at their maxmemory: what frees memory works, as in Redis, and
-// nothing else does.
+// Tests a ring whose redis-server backends are at maxmemory. As in Redis, only writes that free
+// memory succeed.
 import type { Redis } from "ioredis";
 import { expect, it } from "vitest";
 import { becomeEqual, clientOf, type RedisRing, startRing } from "./redis-ring.ts";
@@ -29,7 +29,7 @@ it("lets go of what clients remove through any node, whatever its type, and take
     await expect(client.hset("hash", "c", "3")).rejects.toThrow(FULL);
     expect(await client.get("a")).toBe("1");
   }
-  // What is moved takes no more than before.
+  // Moving data needs no additional memory.
   expect(await two.smove("set", "other", "a")).toBe(1);
   expect(await one.rename("name", "renamed")).toBe("OK");
   expect(await one.del("a", "nothing")).toBe(1);

@@ -1,4 +1,4 @@
-// A ring of redis-servers of which one takes shorter values than the others.
+// Tests a ring in which one redis-server backend has a lower value size limit than the others.
 import { expect, it } from "vitest";
 import { clientOf, startRing } from "./redis-ring.ts";
 

@@ -1,5 +1,4 @@
-// A ring whose nodes have redis-servers behind them, one of which refuses what it is asked for a
-// reason of its own.
+// Tests a ring in which one redis-server backend refuses commands for reasons of its own.
 import { execFile } from "node:child_process";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -19,7 +18,7 @@ const OLD = "old ".repeat(300);
 
 const run = promisify(execFile);
 
-/** Has a server refuse from now on; resolves to what ends that. */
+/** Makes a server refuse commands. Resolves to a function that undoes this. */
 type Refusal = (server: Redis) => Promise<() => Promise<unknown>>;
 
 /** Lets tests on this machine use DEBUG. */
@@ -115,7 +114,7 @@ async function fill(client: Redis): Promise<void> {
   await client.mset(Array.from({ length: 600 }, (_, i) => [`old${i}`, OLD]).flat());
 }
 
-/** What a client does; the keys begin with `name`. */
+/** Runs a client workload on keys that start with `name`. */
 async function work(client: Redis, name: string): Promise<void> {
   const key = (of: string) => `{${name}}:${of}`;
   expect(await client.set(key("a"), "1")).toBe("OK");

@@ -1,5 +1,5 @@
-// A ring of redis-servers where the address of one comes to lead to another server, which holds
-// nothing: at a failover, after a move.
+// Tests a ring in which a backend's address starts to point to another, empty redis-server, as
+// after a failover or a move.
 import type { Redis } from "ioredis";
 import { createClient } from "redis";
 import { expect, it, onTestFinished, type TestContext } from "vitest";

@@ -1,5 +1,4 @@
-// What clients of a ring ask of the servers behind its nodes beside their keys: subscriptions,
-// functions, protocol 3.
+// Tests subscriptions, functions and RESP3 in a ring with Redis backends.
 import { connect } from "node:net";
 import type { Redis } from "ioredis";
 import { createClient } from "redis";

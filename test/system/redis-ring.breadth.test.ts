@@ -1,3 +1,5 @@
+// Tests blocking commands, transactions, scripts and other commands in a ring with Redis backends.
+
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Redis } from "ioredis";

@@ -1,4 +1,4 @@
-// A ring of three racks whose nodes each have a real redis-server behind them.
+// Tests a ring of three racks in which each node has a real redis-server backend.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import type { Redis } from "ioredis";

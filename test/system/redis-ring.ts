@@ -1,4 +1,6 @@
-/** Rings whose nodes each have a real redis-server behind them, and what those servers hold. */
+/**
+ * Starts rings in which each node has a real redis-server backend, and reads the backends' data.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Redis } from "ioredis";

@@ -1,4 +1,6 @@
-/** The contract of collections for programs that have no more than a connection to a member. */
+/**
+ * Tests the collection contract for applications that only have a client connection to a member.
+ */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
 import { NodeClient } from "../../src/client/node-client.ts";

@@ -1,6 +1,6 @@
 /**
- * A server of other makers that can be killed and started again at the same place, and a node
- * before it.
+ * A third-party server that can be killed and restarted at the same address, and a node that uses
+ * it as a backend.
  */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,5 @@
-// Scripts on a node with real sockets: long ones, large ones, and what others see of them.
+// Tests scripts over real sockets: long-running scripts, large scripts, and their effect on other
+// clients.
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../src/runtime/node/create-any-node.ts";
@@ -137,7 +138,7 @@ it("what a script has begun at the memory limit it may end, unless it begins the
   expect(await ask("EVAL", fill, "0")).toBe(":1\r\n");
   expect(await ask("EVAL", fill, "0")).toMatch(/^-OOM command not allowed/);
   expect(await ask("EVAL", `#!lua flags=allow-oom\n${fill}`, "0")).toBe(":1\r\n");
-  // Who says what a script does must say that, too.
+  // A script with a shebang must declare no-writes to run at the memory limit.
   expect(await ask("EVAL", "#!lua\nreturn 1", "0")).toMatch(/^-OOM command not allowed/);
   expect(await ask("EVAL", "#!lua flags=no-writes\nreturn 1", "0")).toBe(":1\r\n");
   expect(await ask("SET", "a", "b")).toMatch(/^-OOM /);

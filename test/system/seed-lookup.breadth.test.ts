@@ -1,5 +1,4 @@
-// Asking for the members of a cluster: HTTP and DNS servers on loopback, by themselves and through
-// `ringlet serve`.
+// Tests seed discovery with HTTP and DNS servers on loopback, directly and through `ringlet serve`.
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

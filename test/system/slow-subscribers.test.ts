@@ -1,6 +1,6 @@
 /**
- * Subscribers that do not read what they are told: the node lets them go at a limit, however they
- * have come, and all others hear on.
+ * Tests that subscribers that do not read are disconnected at a limit, on every kind of connection,
+ * while other subscribers keep receiving.
  */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";

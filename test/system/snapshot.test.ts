@@ -1,5 +1,5 @@
-// Snapshots as an operator makes them: `ringlet snapshot export` and `import` between real
-// processes, and nodes that send their own.
+// Tests `ringlet snapshot export` and `import` between real processes, and nodes that send their
+// own snapshots.
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type Socket } from "node:net";

@@ -1,4 +1,5 @@
-// What a program loads before its node is ready: that is what takes the time.
+// Checks which modules are loaded before a node is ready, because loading dominates the startup
+// time.
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

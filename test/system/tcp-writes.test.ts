@@ -1,4 +1,4 @@
-/** What a listener writes to a client over TCP, which reads when it likes. */
+/** Tests a listener's TCP writes to a client that reads at its own pace. */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { Worker } from "node:worker_threads";

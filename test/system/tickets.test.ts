@@ -1,7 +1,4 @@
-/**
- * Tickets before a real node: over TCP, HTTP and WebSockets, until they expire or their key is
- * taken away.
- */
+/** Tests tickets on a real node over TCP, HTTP and WebSockets, including expiry and key removal. */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -87,7 +84,7 @@ async function openSocket(...commands: readonly string[]): Promise<WebSocket> {
   return socket;
 }
 
-/** What comes, until it ends so. */
+/** Returns the text received until it ends with `end`. */
 async function textOf(socket: WebSocket, end = "\r\n"): Promise<string> {
   let text = "";
   const take = (bytes: unknown) => {

@@ -1,5 +1,5 @@
-// TLS at the doors of clients: redis-cli, ioredis, memcached's text protocol, and those who are not
-// let in.
+// Tests TLS on client listeners with redis-cli, ioredis, the memcached text protocol, and rejected
+// clients.
 import { execFile } from "node:child_process";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { get } from "node:https";
@@ -31,7 +31,7 @@ function tlsFlags({ cert, key }: Pair, authority: Authority, authentication = "y
   ];
 }
 
-/** What a client of node:tls needs to be let in. */
+/** Returns the node:tls options with which a client is accepted. */
 function trusted({ cert, key }: Pair, authority: Authority): ConnectionOptions {
   return { cert: readFileSync(cert), key: readFileSync(key), ca: readFileSync(authority.file) };
 }

@@ -1,4 +1,4 @@
-/** Waits until a condition holds; else fails with what `complaint` says. */
+/** Waits until a condition holds. On timeout, throws with the message that `complaint` returns. */
 export async function until(
   holds: () => boolean | Promise<boolean>,
   complaint: () => string = () => "it did not come to that",
@@ -10,5 +10,5 @@ export async function until(
   }
 }
 
-/** How long a test waits for what must come. */
+/** The maximum time that a test waits for a condition. */
 const TIMEOUT_MS = 30_000;

@@ -1,6 +1,6 @@
 /**
- * The REST interface of the web door: commands as paths, numbers with all their digits, and JSON
- * errors for all that is not run.
+ * Tests the REST API of the web listener: commands as paths, numbers with full precision, and JSON
+ * errors for rejected requests.
  */
 import { connect } from "node:net";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";

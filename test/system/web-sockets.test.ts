@@ -1,6 +1,6 @@
 /**
- * WebSockets whose other side does wrong: each hears why it is closed, the node counts it, and goes
- * on.
+ * Tests misbehaving WebSocket clients. Each gets a close reason, and the node counts the event and
+ * keeps running.
  */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";

@@ -1,6 +1,6 @@
 /**
- * The web door of real nodes: the client of Upstash over HTTP, RESP over a WebSocket, and what
- * neither lets in.
+ * Tests the web listener of real nodes: the Upstash client over HTTP, RESP over WebSockets, and
+ * rejected requests.
  */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-// What the set-up rebuilds when a file of the WebAssembly modules changes.
+// Tests which parts the setup rebuilds when a source file of the WebAssembly modules changes.
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";

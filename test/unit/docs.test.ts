@@ -1,4 +1,5 @@
-// Holds the pages to the code, and to each other. `npm run docs` writes their generated parts.
+// Checks the docs against the code and against each other. `npm run docs` writes their generated
+// parts.
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import {
@@ -36,7 +37,7 @@ const FLAGS_OF_ALL = [
 const isKnown = (flag: string) =>
   OF_OTHERS.test(flag) || FLAGS_OF_ALL.flat().some(({ name }) => `--${name}` === flag);
 
-/** What metrics are called in the sources, behind the part that is common to a family. */
+/** The metric names in the sources, without their family's common prefix. */
 const METRICS = readdirSync(new URL("src/doors/", pathOf("")), {
   recursive: true,
   encoding: "utf8",
@@ -123,7 +124,7 @@ it("tells operators of every page of the HTTP door", async () => {
   const paths = (await help.text()).trim().split("\n");
   const page = read("docs/operations.md");
   expect(paths.length).toBeGreaterThan(10);
-  // What stands in braces is one of several, which the page lists.
+  // A part in braces is a placeholder whose values the page lists.
   expect(paths.filter((path) => !page.includes(path.replace(/\{.*/, "")))).toEqual([]);
 });
 

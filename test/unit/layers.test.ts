@@ -1,5 +1,5 @@
-// Holds src/ to the layer rules of ARCHITECTURE.md, and shows with small bad sources that each rule
-// bites.
+// Checks src/ against the layer rules of ARCHITECTURE.md, and uses small bad sources to show that
+// each rule detects violations.
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 import { checkCheckers } from "../architecture/checkers.ts";
@@ -21,7 +21,7 @@ import {
   type Violation,
 } from "../architecture/source.ts";
 
-/** What each file breaks by itself, and what all do together. */
+/** Runs the single-file rules on each file, and the cross-file rules on all files. */
 function check(parsed: Iterable<ParsedSource>): { sources: Source[]; found: Violation[] } {
   const sources: Source[] = [];
   const found: Violation[] = [];
@@ -101,7 +101,7 @@ describe("the sources in assembly/", () => {
   });
 });
 
-/** What the rules say about the given files. */
+/** Returns the rules that the given files violate. */
 function rulesBrokenBy(files: Readonly<Record<string, string>>): string[] {
   const parsed = Object.entries(files).map(([path, text]) => parseSource(path, text));
   return check(parsed).found.map((v) => `${v.rule} ${v.path}:${v.line}`);

@@ -1,4 +1,5 @@
-// What package.json and package-lock.json must say for the package to install and run everywhere.
+// Checks the fields of package.json and package-lock.json that the package needs to install and run
+// everywhere.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { RINGLET_VERSION } from "../../src/base/version.ts";

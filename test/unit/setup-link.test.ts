@@ -1,5 +1,5 @@
-// A checkout whose node_modules is a link to that of another one: setting it up must not delete the
-// other's packages.
+// Tests a checkout whose node_modules is a link to another checkout's. The setup must not delete
+// the other checkout's packages.
 import { spawnSync } from "node:child_process";
 import {
   cpSync,

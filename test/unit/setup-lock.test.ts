@@ -1,4 +1,4 @@
-// The lock that keeps two set-ups of one checkout apart (tools/lock.mjs).
+// Tests the lock that prevents concurrent setups of one checkout (tools/lock.mjs).
 import { existsSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";

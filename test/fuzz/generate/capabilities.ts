@@ -1,4 +1,4 @@
-/** Makes capability advertisements, CAP version 1, mostly right. */
+/** Generates mostly valid capability advertisements (CAP version 1). */
 import type { FuzzBuffer } from "../fuzz-buffer.ts";
 import type { Random } from "../random.ts";
 

@@ -1,4 +1,4 @@
-/** Makes streams of dnode frames, with junk between them and lengths that lie. */
+/** Generates streams of dnode frames, with junk between the frames and incorrect lengths. */
 import { FuzzBuffer } from "../fuzz-buffer.ts";
 import type { Random } from "../random.ts";
 import { generateMemcachedReply, generateMemcachedRequest } from "./memcached.ts";

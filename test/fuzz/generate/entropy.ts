@@ -1,4 +1,4 @@
-/** Makes entropy channels: negotiation, snapshot header and chunks, mostly right. */
+/** Generates mostly valid entropy channel streams: negotiation, snapshot header and chunks. */
 import { createCipheriv } from "node:crypto";
 import type { FuzzBuffer } from "../fuzz-buffer.ts";
 import type { Random } from "../random.ts";

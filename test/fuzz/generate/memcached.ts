@@ -1,4 +1,4 @@
-/** Makes requests and replies of the memcached text protocol, mostly right. */
+/** Generates mostly valid requests and replies of the memcached text protocol. */
 import { MEMCACHED_COMMANDS } from "../../../src/codec/memcached-build.ts";
 import type { FuzzBuffer } from "../fuzz-buffer.ts";
 import type { Random } from "../random.ts";

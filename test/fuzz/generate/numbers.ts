@@ -1,4 +1,4 @@
-/** Numbers as text, the awkward ones included. */
+/** Generates numbers as text, including edge cases. */
 import type { Random } from "../random.ts";
 
 /** Around every limit that a parser has, and not quite numbers. */

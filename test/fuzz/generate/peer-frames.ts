@@ -1,4 +1,4 @@
-/** Makes frames between nodes, mostly right: few keys and stamps, so that they meet. */
+/** Generates mostly valid peer frames. Uses few keys and stamps, so that frames conflict. */
 import { START_MS } from "../../unit/store/store-under-test.ts";
 import type { FuzzBuffer } from "../fuzz-buffer.ts";
 import type { Random } from "../random.ts";
@@ -66,7 +66,7 @@ function write(random: Random, out: FuzzBuffer, type: number): void {
   });
 }
 
-/** What the coordinator of a DEL saw. */
+/** Writes the version that the coordinator of a DEL observed. */
 function seen(random: Random, out: FuzzBuffer): void {
   if (random.oneIn(3)) out.fill(0, 10);
   else {

@@ -1,4 +1,4 @@
-/** Makes RESP replies of every type of both versions, mostly right. */
+/** Generates mostly valid replies of every RESP2 and RESP3 type. */
 import type { FuzzBuffer } from "../fuzz-buffer.ts";
 import type { Random } from "../random.ts";
 import { anyInteger, awkwardNumber, numberOr } from "./numbers.ts";

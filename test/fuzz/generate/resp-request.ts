@@ -1,4 +1,6 @@
-/** Makes RESP requests: arrays and inline commands, mostly right, with every limit within reach. */
+/**
+ * Generates mostly valid RESP requests, as arrays and inline commands, that can reach every limit.
+ */
 import type { FuzzBuffer } from "../fuzz-buffer.ts";
 import type { Random } from "../random.ts";
 import { numberOr } from "./numbers.ts";

@@ -1,6 +1,6 @@
 /**
- * Capability advertisements: the typed face and the check at the edges of memory, against the slow
- * reader.
+ * Fuzzes capability advertisements. Compares the typed API, and the check at the memory boundary,
+ * with the reference reader.
  */
 
 import { type CapabilitiesExports, capabilitiesFace } from "../../../src/codec/capabilities.ts";

@@ -1,6 +1,6 @@
 /**
- * dnode frames: the typed face, the resumable parser at the edges of memory and the writer, against
- * the slow parser.
+ * Fuzzes dnode frames. Compares the typed API, the resumable parser at the memory boundary, and the
+ * writer with the reference parser.
  */
 
 import { type DnodeExports, dnodeFace } from "../../../src/codec/dnode.ts";
@@ -136,8 +136,8 @@ export function dnodeTarget(kind: "redis" | "memcached"): FuzzTarget {
       coverage.hit(stateAt(state, input.subarray(at, cut)));
       status = 0;
     }
-    // What comes later cannot change an error: it is the one of what had come. (A payload that is
-    // going to be too long is refused before its last bytes, which may be wrong too, have come.)
+    // Later bytes cannot change an error, so compare with the input seen so far. (An oversized
+    // payload is rejected before its last bytes arrive, and those may be invalid too.)
     const so =
       status > INCOMPLETE && seen < input.length
         ? readFrames(input.subarray(0, seen), kind, maxPayloadBytes)

@@ -1,6 +1,6 @@
 /**
- * The entropy channel: the opener, fed in pieces, against the slow reader that has all of it at
- * once.
+ * Fuzzes the entropy channel. Compares the opener, fed in pieces, with the reference reader, which
+ * gets the whole input at once.
  */
 
 import { type AesExports, aesFace } from "../../../src/codec/aes.ts";

@@ -1,6 +1,7 @@
 /**
- * The RESP door over the kernel: what a client gets for an input cut anywhere is what the commands
- * get that the slow parser reads in it, sent one at a time, and the same protocol error at its end.
+ * Fuzzes the RESP listener on top of the kernel. An input that is split anywhere must produce the
+ * same replies and final protocol error as the commands that the reference parser finds in it, sent
+ * one at a time.
  */
 import { readRequests } from "../../reference/resp-request.ts";
 import { TestNode } from "../../unit/doors/resp/node-under-test.ts";

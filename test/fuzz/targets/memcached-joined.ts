@@ -1,6 +1,6 @@
 /**
- * Gets that go to memcached as one: the client must get what it would without that, from a server
- * that is a map.
+ * Fuzzes the merging of several gets into one memcached request. The client must receive the same
+ * replies as without merging. A map stands in for the server.
  */
 import { CodecInstance } from "../../../src/codec/instance.ts";
 import {
@@ -19,17 +19,17 @@ import { type Coverage, expectSame, type FuzzTarget, Mismatch } from "../target.
 const LIMIT = 1000;
 const MAX_LINE = 2048;
 const ERROR = "SERVER_ERROR out of memory writing get response\r\n";
-/** What memcached says of values, and what looks like it. */
+/** Values to return, including some that look like memcached replies. */
 const BLOCKS = ["", "x", "END\r\n", "VALUE a 0 1\r\nx\r\nEND\r\n", "\r\n", "y".repeat(300)];
 
-/** What goes to the server at once, and what that answers. */
+/** One batch of requests to the server, and the server's response. */
 interface Sent {
   readonly answer: string;
   readonly count: number;
   readonly joined: Uint8Array | undefined;
 }
 
-/** What came of a stream of replies. */
+/** The result of feeding a stream of replies. */
 interface Given {
   readonly taken: string;
   /** Requests without a reply. */
@@ -66,7 +66,7 @@ export function memcachedJoinedTarget(): FuzzTarget {
     const whole = feed(sent, stream);
     expectSame("unanswered", whole.left, 0);
     expectSame("answers", whole.taken, expected);
-    // What has come of a reply is the beginning of what is to come.
+    // A truncated stream must produce a prefix of the expected output.
     const torn = feed(sent, stream.slice(0, random.below(stream.length + 1)));
     if (!expected.startsWith(torn.taken)) throw new Mismatch(`not the beginning: ${torn.taken}`);
     const ended = answers.slice(0, answers.length - torn.left).join("").length;
@@ -150,7 +150,7 @@ function checkLine(line: Uint8Array): void {
   if (line.length > MAX_LINE) throw new Mismatch(`a line has ${line.length} bytes`);
 }
 
-/** What the server says of a key. */
+/** Returns the server's response for one key. */
 function found(command: string, key: string, salt: number): string {
   let hash = salt;
   for (let i = 0; i < key.length; i++) hash = (hash * 31 + key.charCodeAt(i)) % 1009;
@@ -159,7 +159,7 @@ function found(command: string, key: string, salt: number): string {
   return `VALUE ${key} 7 ${value.length}${command === "gets" ? " 99" : ""}\r\n${value}\r\n`;
 }
 
-/** What it answers to each request by itself. */
+/** Returns the server's response to each request when it is sent separately. */
 function answersTo(bytes: Uint8Array, salt: number): string[] {
   return readMemcachedRequests(bytes, LIMIT).messages.map((request) => {
     if (request.command !== "get" && request.command !== "gets") return "STORED\r\n";

@@ -1,6 +1,6 @@
 /**
- * The memcached text protocol passed on as it came: runs of requests, and replies cut for those
- * that wait, against the slow parsers.
+ * Fuzzes the memcached relay, which forwards runs of requests unchanged and splits the replies
+ * among the waiting clients. Compares it with the reference parsers.
  */
 import { CodecInstance } from "../../../src/codec/instance.ts";
 import { MemcachedRelay, type MemcachedRelayExports } from "../../../src/codec/memcached-relay.ts";

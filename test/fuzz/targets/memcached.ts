@@ -1,6 +1,6 @@
 /**
- * The memcached text protocol: the typed face, the index at the edges of memory and the writer,
- * against the slow parser.
+ * Fuzzes the memcached text protocol. Compares the typed API, the index at the memory boundary, and
+ * the writer with the reference parser.
  */
 import { CodecInstance } from "../../../src/codec/instance.ts";
 import { type MemcachedExports, memcachedFace } from "../../../src/codec/memcached.ts";
@@ -82,8 +82,8 @@ export function memcachedRequestTarget(): FuzzTarget {
   }
 
   /**
-   * What is given in pieces, with what was left over and without what is to be passed over, is the
-   * same as the whole.
+   * Parsing in pieces, carrying over leftover bytes and dropping skipped bytes, must give the same
+   * result as parsing the whole input.
    */
   function inPieces(
     input: Uint8Array,
@@ -328,7 +328,7 @@ function nameAndValue(text: string): [string, string] {
 
 const NOT_WRITTEN = ["MEMCACHED_BAD_KEY", "MEMCACHED_BAD_TOKEN", "MEMCACHED_LONG_LINE"];
 
-/** What `write` returns; null where a message has what may be read but not written. */
+/** Returns the result of `write`, or null if the message can be parsed but not written. */
 function writable(write: () => Uint8Array): Uint8Array | null {
   try {
     return write();

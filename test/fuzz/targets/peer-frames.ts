@@ -1,6 +1,6 @@
 /**
- * Frames between nodes over the kernel: what a replica answers and holds for an input cut anywhere
- * is what the slow replica answers and holds for the frames that the slow parser reads in it.
+ * Fuzzes peer frames in the kernel. For an input that is split anywhere, a replica's answers and
+ * data must equal those of the reference replica for the frames that the reference parser finds.
  */
 import { PEER_STATUS } from "../../../src/store/kernel/kernel-ring.ts";
 import { readPeerFrames } from "../../reference/peer-frames.ts";

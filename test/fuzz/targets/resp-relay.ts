@@ -1,6 +1,6 @@
 /**
- * RESP passed on as it came: runs of commands, held ones read on, and replies cut for those that
- * wait, against the slow parsers.
+ * Fuzzes the RESP relay, which forwards runs of commands unchanged, resumes held commands, and
+ * splits the replies among the waiting clients. Compares it with the reference parsers.
  */
 import { CodecInstance } from "../../../src/codec/instance.ts";
 import { INLINE_COMMAND, RespRelay, type RespRelayExports } from "../../../src/codec/resp-relay.ts";

@@ -1,6 +1,6 @@
 /**
- * RESP replies: the typed face, the index at the edges of memory, the resumable scanner and the
- * writer, against the slow one.
+ * Fuzzes RESP replies. Compares the typed API, the index at the memory boundary, the resumable
+ * scanner and the writer with the reference parser.
  */
 import { CodecInstance } from "../../../src/codec/instance.ts";
 import { type RespReplyExports, respReplyFace } from "../../../src/codec/resp-reply.ts";
@@ -191,8 +191,8 @@ export function respReplyTarget(): FuzzTarget {
   }
 
   /**
-   * What is written as RESP 3 reads as the same value again, and as RESP 2 has no type that is not
-   * in RESP 2.
+   * Checks that a value survives a round trip through RESP3, and that its RESP2 form uses only
+   * RESP2 types.
    */
   function rewrite(value: RespValue): void {
     const again = face.parseReply(face.writeReply(value, 3));

@@ -1,6 +1,6 @@
 /**
- * RESP requests: the typed face, the index at the edges of memory, and the resumable parser,
- * against the slow one.
+ * Fuzzes RESP requests. Compares the typed API, the index at the memory boundary, and the resumable
+ * parser with the reference parser.
  */
 import { CodecInstance } from "../../../src/codec/instance.ts";
 import {

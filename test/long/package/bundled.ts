@@ -12,7 +12,7 @@ const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 /** The module that exports tryFeatures(). */
 export const FEATURES_FILE = join(ROOT, "test/smoke/bundled.mjs");
 
-/** What tryFeatures() returns in a bundle that has no packages beside it. */
+/** The result of tryFeatures() in a bundle that runs without installed packages. */
 export const WITHOUT_PACKAGES = {
   lua: '["job"]',
   strict: '["job"]',

@@ -1,4 +1,4 @@
-// The package as its users get it: packed, and installed into a folder of its own.
+// Packs the package and installs it into a separate folder, as a user would.
 import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,5 +1,5 @@
-// Chromium that reaches nothing but this machine, and a script that runs in a page of it and leaves
-// something.
+// Starts Chromium with access to this machine only, runs a script in a page, and collects its
+// result.
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createRequire } from "node:module";

@@ -1,5 +1,5 @@
-// Where the runtimes are that the package is tested in: tools/runtimes, when it is installed, and
-// what runs this test.
+// Locates the runtimes in which the package is tested: those in tools/runtimes, if installed, and
+// the one that runs this test.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -24,13 +24,13 @@ export function requireNode(context: TestContext, major: NodeMajor): string {
   return running ? process.execPath : requireRuntime(context, `node${major}/bin/node`);
 }
 
-/** What a node must be allowed in Deno, and what one needs besides that keeps its data. */
+/** The Deno permissions that a node needs, without and with persistence. */
 export const NODE_RIGHTS = ["--allow-net", "--allow-read", "--allow-env", "--allow-sys"];
 export const DATA_RIGHTS = [...NODE_RIGHTS, "--allow-write", "--allow-ffi"];
 
 /**
- * What runs a program in Deno, which may do what `rights` say and looks nothing up elsewhere.
- * `folder`: for what it compiles.
+ * Returns a runtime that runs a program in Deno with the permissions in `rights` and no remote
+ * lookups. `folder` holds Deno's compilation cache.
  */
 export function inDeno(context: TestContext, folder: string, rights: readonly string[]): Runtime {
   return {
@@ -40,7 +40,7 @@ export function inDeno(context: TestContext, folder: string, rights: readonly st
   };
 }
 
-/** What runs a program in Bun. */
+/** Returns a runtime that runs a program in Bun. */
 export function inBun(context: TestContext): Runtime {
   return {
     node: requireRuntime(context, "@oven/bun-linux-x64/bin/bun"),

@@ -1,4 +1,4 @@
-// Two of three members of a ring, on Node.js, for a third one that runs elsewhere.
+// Starts two members of a three-member ring on Node.js. The third member runs on another runtime.
 import { freePorts } from "../../system/cluster-harness.ts";
 import { startNode } from "../../system/harness.ts";
 
@@ -6,7 +6,7 @@ export interface TwoMembers {
   /** Where the third is to be, in rack3 with the token 0. */
   readonly third: { readonly host: string; readonly port: number };
   readonly seeds: string;
-  /** What one of the two answers to a command. */
+  /** Sends a command to one of the two members and returns the reply. */
   ask(member: 0 | 1, command: readonly string[]): Promise<unknown>;
 }
 

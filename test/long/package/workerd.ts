@@ -1,4 +1,4 @@
-// workerd as the process that a test kills, with a Worker and what its Durable Objects have stored.
+// Runs a Worker in a workerd process that a test can kill, with persistent Durable Object storage.
 import type { TestContext } from "vitest";
 import { prepareWorker, type WorkerOptions } from "../../../bench/workerd.ts";
 import { type RingletProcess, startRinglet } from "../../system/harness.ts";

@@ -1,4 +1,4 @@
-// A member in a Durable Object whose program can do something.
+// A member in a Durable Object that advertises a capability.
 import { memberObject } from "ringlet/workers";
 
 export const Member = memberObject((env) => ({

@@ -1,5 +1,5 @@
-// Objects that keep things in their storage: nodes that are alone, and a Persistence that a test
-// calls from outside.
+// Durable Objects that use their storage: standalone nodes, and a Persistence that a test calls
+// from outside.
 import { DurableObject } from "cloudflare:workers";
 import { collections, memberObject, nodeObject } from "ringlet/workers";
 import { checkNode } from "./node.mjs";

@@ -1,7 +1,7 @@
 /**
- * A member as its peers see it, written from the descriptions of capabilities and links, with
- * nothing of the sources: it dials a node, advertises what it is told to, proves itself, and stays
- * linked.
+ * An independent link peer, written from the descriptions of capabilities and links without code
+ * from src/. It connects to a node, advertises the given capabilities, authenticates, and stays
+ * connected.
  */
 import { createHmac, randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -59,7 +59,7 @@ export interface PeerOptions {
   readonly more?: Buffer;
 }
 
-/** What a node itself must be able to do for a link of framing version 2. */
+/** The capabilities that a node needs for a link with framing version 2. */
 export const OF_NODES: readonly Offer[] = [
   ["ringlet_framing", [u32(1), u32(2)]],
   ["ringlet_more", [u32(0), u32(1)]],
@@ -69,7 +69,7 @@ export class LinkPeer {
   readonly #socket: Socket;
   #input: Buffer = Buffer.alloc(0);
   #wake = (): void => {};
-  /** What the node has advertised, in both frames. */
+  /** The capabilities that the node advertised in both frames. */
   readonly offered: Offer[] = [];
 
   /**

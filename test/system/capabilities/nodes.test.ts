@@ -1,4 +1,4 @@
-// Programs of different versions agree on what they can do, on each link by itself.
+// Tests that applications of different versions negotiate capabilities separately on each link.
 import { expect, it, onTestFinished } from "vitest";
 import type { GivenCapability } from "../../../src/link/given-capabilities.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";

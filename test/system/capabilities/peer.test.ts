@@ -1,5 +1,5 @@
-// Capabilities over the wire: a peer that was written from their description alone agrees on them
-// with a node.
+// Tests capability negotiation on the wire, between a node and a peer written only from the
+// protocol description.
 import { afterEach, beforeEach, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { freePorts } from "../cluster-harness.ts";
@@ -88,7 +88,7 @@ it("both agree on the best value that they share, and on the lowest where they s
   expect([value("aae"), value("unknown")]).toEqual([1, undefined]);
   await first.close();
   await until(() => node.members()[1]!.state === "down");
-  // What was agreed on last holds while the member is away.
+  // The last negotiated value stays in effect while the member is disconnected.
   expect(value("framing")).toBe(2);
   await link([], [["framing", [u32(3)]]]);
   await until(() => value("framing") === 3);

@@ -1,5 +1,4 @@
-// What the system does for the connections of clients that say nothing: Linux tells it in
-// /proc/net/tcp.
+// Tests TCP keepalive on idle client connections, as Linux reports it in /proc/net/tcp.
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createConnection, type Socket } from "node:net";

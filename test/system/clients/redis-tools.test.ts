@@ -1,4 +1,4 @@
-// redis-cli and redis-benchmark, as Debian has them.
+// Tests Debian's redis-cli and redis-benchmark against a node.
 import { execFile, spawn } from "node:child_process";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it, type TestContext } from "vitest";

@@ -1,5 +1,5 @@
-// Scripts as the clients of other people send them: EVALSHA first, and EVAL where the node does not
-// know the script.
+// Tests scripts as third-party clients send them: EVALSHA first, then EVAL if the node does not
+// have the script.
 import { Redis } from "ioredis";
 import { createClient, defineScript } from "redis";
 import { expect, it, onTestFinished } from "vitest";

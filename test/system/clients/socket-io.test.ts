@@ -1,5 +1,4 @@
-// Socket.IO servers that hear each other through the members of a ring, with the adapter that they
-// use before Redis.
+// Tests Socket.IO servers that communicate through ring members, using the Socket.IO Redis adapter.
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

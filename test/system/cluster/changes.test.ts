@@ -1,4 +1,5 @@
-// Changes of keys over a ring of processes: what is written at one member is told at another.
+// Tests that a write at one member of a ring of processes is reported as a key change at another
+// member.
 import { execFile } from "node:child_process";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { decodeReply } from "../../unit/store/decode-reply.ts";

@@ -1,5 +1,5 @@
-// Three racks at DC_QUORUM through clients that others wrote: every node answers for all, replies
-// keep their order, and the replicas are equal afterwards.
+// Tests three racks at DC_QUORUM with third-party clients. Every node serves all keys, replies stay
+// in order, and the replicas end up equal.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { createClient } from "redis";
@@ -30,10 +30,10 @@ afterEach(() => cluster.equal());
 
 const run = promisify(execFile);
 
-/** The replies to commands that one member is sent in one go. */
+/** Sends commands to one member as a pipeline and returns the replies. */
 const ask = (member: ClusterMember, ...lines: string[]) =>
   member.send(...lines.map((line) => line.split(" ")));
-/** What a member itself holds. After a write at a quorum, call cluster.equal() first. */
+/** Reads a member's local data. After a quorum write, call cluster.equal() first. */
 const askAlone = (member: ClusterMember, ...lines: string[]) =>
   member.sendAtOne(...lines.map((line) => line.split(" ")));
 

@@ -1,5 +1,5 @@
-// Declared counters in a cluster of processes: members that do not hear of each other count on, and
-// all of it adds up.
+// Tests declared counters in a cluster of processes. Partitioned members keep counting, and the
+// total includes every increment.
 import { expect, it } from "vitest";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 

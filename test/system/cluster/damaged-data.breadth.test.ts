@@ -1,5 +1,5 @@
-// A member whose data is damaged, shortened or missing: it copies from the others, and answers
-// nothing that is older than what they have.
+// Tests a member whose data is corrupt, truncated or missing. It must copy from the other members,
+// and never return data older than theirs.
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -9,7 +9,9 @@ import { places, startCluster } from "../cluster-harness.ts";
 
 const KEYS = Array.from({ length: 100 }, (_, i) => `key${i}`);
 
-/** What happens to the file of changes, and whether the member had ended in good order. */
+/**
+ * Each case: its name, whether the member shut down gracefully, and the damage to the change log.
+ */
 const DAMAGES: readonly [string, boolean, (file: string) => void][] = [
   ["cut in half", true, (file) => writeFileSync(file, halfOf(readFileSync(file)))],
   ["emptied", true, (file) => writeFileSync(file, "")],

@@ -1,5 +1,5 @@
-// Members that keep their data: killed one by one and all together, and started again with their
-// directories, without them, and swapped.
+// Tests members with persistence. They are killed one by one and all at once, and restarted with
+// their own, empty or swapped directories.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// Links that an operator takes down, lets up again and makes anew, over the pages of Dynomite.
+// Tests taking links down, bringing them up and resetting them through Dynomite's HTTP endpoints.
 import { expect, it } from "vitest";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 import { until } from "../until.ts";

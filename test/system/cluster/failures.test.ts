@@ -1,5 +1,5 @@
-// Members of a cluster of three racks at DC_QUORUM that are killed, paused and started again under
-// load: what their clients see, held against histories that are kept outside.
+// Kills, pauses and restarts members of a three-rack cluster at DC_QUORUM under load. Checks the
+// clients' results against histories recorded outside the cluster.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
@@ -27,7 +27,7 @@ async function threeRacks(...flags: string[]): Promise<{ cluster: Cluster; membe
   return { cluster, members: cluster.members as unknown as Three };
 }
 
-/** The replies to commands that a member is sent in one go. */
+/** Sends commands to a member as a pipeline and returns the replies. */
 const ask = (member: ClusterMember, ...lines: string[]) =>
   member.send(...lines.map((line) => line.split(" ")));
 

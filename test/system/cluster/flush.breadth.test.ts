@@ -1,5 +1,5 @@
-// FLUSHALL of much in a cluster: nothing is told of what it has removed, also before that is freed
-// and by a member that copies.
+// Tests FLUSHALL of a large dataset in a cluster. Removed keys must never be visible, even before
+// their memory is freed or on a member that is copying.
 import { expect, it } from "vitest";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 import { until } from "../until.ts";

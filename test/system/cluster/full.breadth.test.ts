@@ -1,5 +1,5 @@
-// A ring whose members have more data than their maxmemory: what frees memory works at every level,
-// through every member.
+// Tests a ring whose members exceed maxmemory. Commands that free memory must work at every
+// consistency level and through every member.
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";

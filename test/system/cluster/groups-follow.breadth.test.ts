@@ -1,6 +1,6 @@
 /**
- * Groups of collections follow members that join and leave: their votes go to others first, and
- * nothing is lost unless an operator names it.
+ * Tests that collection groups follow membership changes. Votes move to other members first, and
+ * nothing is lost unless an operator names it explicitly.
  */
 import { expect, it, onTestFinished } from "vitest";
 import { defineCell, defineMap } from "../../../src/collections/collections.ts";

@@ -1,5 +1,5 @@
-// Hinted handoff between real processes: what is written while a member stands still, or has been
-// killed, waits for it where operators can see it, and reaches it when it is back.
+// Tests hinted handoff between real processes. Writes for a paused or killed member are queued,
+// visible to operators, and delivered when it returns.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";

@@ -1,5 +1,4 @@
-// Clients that write while members come and go, and remember outside of the cluster what was
-// answered.
+// Clients that write during membership changes and record the replies outside the cluster.
 import { Redis } from "ioredis";
 import { expect, onTestFinished } from "vitest";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
@@ -24,7 +23,7 @@ export async function connectRedis(
     maxRetriesPerRequest: 0,
     ...options,
   });
-  // What went wrong is in the answers.
+  // Errors are recorded in the replies.
   client.on("error", () => {});
   onTestFinished(() => client.disconnect());
   await client.connect();
@@ -67,7 +66,7 @@ export class Writer {
     );
   }
 
-  /** Writes no more; resolves when all that was sent has been answered. */
+  /** Stops writing. Resolves when all sent commands have been answered. */
   async stop(): Promise<void> {
     this.#stopped = true;
     await this.#done;

@@ -1,5 +1,5 @@
-// Members join and leave a running cluster while clients use it: nobody gets an error, and nothing
-// that was acknowledged is lost.
+// Tests members that join and leave a cluster under load. No client may get an error, and no
+// acknowledged write may be lost.
 import { afterEach, expect, it } from "vitest";
 import {
   type Cluster,
@@ -115,7 +115,8 @@ it("grows from three members to six and shrinks to three under load", async () =
     // The last one dies, and does not come back.
     const isDead = member === joined.at(-1);
     if (isDead) {
-      // What the member before it was sent has gone with it: each write then needs all others.
+      // Requests sent to the previous member were lost with it, so each of those writes needs all
+      // other replicas.
       for (const load of loads) await load.answered();
       await member.kill();
     }

@@ -1,5 +1,5 @@
-// A member that is killed while redis-benchmark writes at a quorum, and started again while it
-// still does: once with its disk, once with nothing.
+// Kills and restarts a member while redis-benchmark writes at quorum, once with its data directory
+// and once without.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";

@@ -1,6 +1,6 @@
-// What operators do where members are lost: what goes with them is named first. And members whose
-// data nobody waits for, a datacenter that comes and goes, and a new member that dies while it
-// copies.
+// Tests operator procedures for lost members, which first report the data that would be lost. Also
+// covers members whose data is not waited for, adding and removing a datacenter, and a new member
+// that dies while copying.
 import { expect, it } from "vitest";
 import { ClusterMember, freePorts, places, startCluster } from "../cluster-harness.ts";
 import { runRinglet } from "../harness.ts";
@@ -109,7 +109,8 @@ it("members are given up by name, a datacenter comes and goes, and a change says
   await isQuiet();
   await hasAll(first);
 
-  // Who leaves as it stops does not wait for ever: the others copy the rest from each other.
+  // A member that leaves on shutdown does not wait forever. The others copy the rest from each
+  // other.
   const hasty = await joining(
     "--rack",
     "r1",

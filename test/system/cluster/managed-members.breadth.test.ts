@@ -1,5 +1,5 @@
-// What operators do with the members of a running cluster that keeps its data on disks: restarts in
-// the middle of changes, plans, replacements, and what is refused.
+// Tests membership operations on a running cluster with persistence: restarts during changes,
+// plans, replacements and refused requests.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join as inFolder } from "node:path";
@@ -67,7 +67,7 @@ it("members with disks restart in the middle of changes, move, are replaced, and
     expect(wrong).toEqual([]);
   };
 
-  // Who does not belong here is told why, and so is the cluster.
+  // A node of another cluster is refused, and both sides report the reason.
   const other = await joining("other", ["--cluster-name", "another"]);
   expect(await runRinglet(["serve", ...other.flags], other)).toMatchObject({
     code: 2,
@@ -153,7 +153,7 @@ it("members with disks restart in the middle of changes, move, are replaced, and
   await isAt("no change");
   await areWhole([first, second, heir]);
 
-  // Who has left stays out, and is told what to do.
+  // A member that has left cannot rejoin, and logs what to do.
   await slowOne.start();
   await slowOne.logs(
     /"warn".*has left the cluster: to have it join, start it with an empty directory/,

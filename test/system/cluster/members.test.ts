@@ -1,5 +1,5 @@
-// What real members know of each other: who they are, where they are, and who does not answer, as
-// operators see it.
+// Tests what real members report to operators about each other: identity, location and
+// reachability.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
-// PUBLISH over a ring of processes: who listens at any member hears each message once, in the order
-// of its sender.
+// Tests PUBLISH in a ring of processes. Subscribers at any member receive each message once, in the
+// publisher's order.
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import { type Cluster, type ClusterMember, places, startCluster } from "../cluster-harness.ts";

@@ -1,4 +1,4 @@
-// The metrics and pages of a real cluster: each event moves what counts it, as operators read it.
+// Tests that each event in a real cluster updates the corresponding metrics and HTTP endpoints.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { RingDescription } from "../../../src/ring/report/view.ts";
 import { parseOpenMetrics } from "../../reference/open-metrics.ts";

@@ -1,6 +1,6 @@
 /**
- * Members that are started as a Kubernetes StatefulSet starts its pods: the next one only when the
- * one before it says that it is ready.
+ * Starts members as a Kubernetes StatefulSet starts pods: each only after the previous one reports
+ * that it is ready.
  */
 import { expect, it, onTestFinished } from "vitest";
 import { ClusterMember, freePorts, type Place, places } from "../cluster-harness.ts";

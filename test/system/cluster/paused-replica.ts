@@ -1,5 +1,5 @@
-// A replica that stands still (SIGSTOP) while the others are written to, for the system tests and,
-// longer, for the soak.
+// Pauses a replica (SIGSTOP) while the others receive writes. Used by the system tests and, with a
+// longer pause, by the soak tests.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, type TestContext } from "vitest";

@@ -1,4 +1,4 @@
-// Nodes that must not work together: each refuses the other, with the reason in both logs.
+// Tests that incompatible nodes refuse each other, and that both log the reason.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { type ClusterOptions, places, startCluster } from "../cluster-harness.ts";
 import { runRinglet } from "../harness.ts";
 
-/** What differs, and what both logs must say. */
+/** Each case: the mismatch, the cluster options, and the message that both logs must contain. */
 const CASES: readonly (readonly [string, Omit<ClusterOptions, "places">, RegExp])[] = [
   ["another secret", { secretOf: (i) => `the secret of node ${i}` }, /secret/],
   [

@@ -1,5 +1,5 @@
-// Replicas that have come to differ without anybody knowing: found and made equal by `ringlet
-// repair`, and by themselves.
+// Tests that replicas which have silently diverged are detected and repaired, both by `ringlet
+// repair` and automatically.
 import { expect, it } from "vitest";
 import { type Cluster, type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 import { DnodeClient, request } from "../dnode/dnode-client.ts";

@@ -1,6 +1,5 @@
 /**
- * Scripts in a ring: at the owners of the keys that they are called with, whichever member a client
- * asks.
+ * Tests that scripts in a ring run on the owners of their keys, whichever member the client uses.
  */
 import { Redis } from "ioredis";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
@@ -42,7 +41,7 @@ const connect = (at: number): Redis => {
   return client;
 };
 
-/** What a client gets for a script; the text of an error. */
+/** Runs a script and returns its result, or the error message. */
 const run = (client: Redis, code: string, keys: readonly string[] = [], ...args: string[]) =>
   client.eval(code, keys.length, ...keys, ...args).catch((error: Error) => error.message);
 

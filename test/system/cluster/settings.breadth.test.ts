@@ -1,4 +1,4 @@
-// Settings that are changed with CONFIG SET while a cluster runs: what changes with them.
+// Tests the effects of CONFIG SET in a running cluster.
 import { describe, expect, it, onTestFinished } from "vitest";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
@@ -65,7 +65,7 @@ describe("CONFIG SET has effect for", () => {
       [a, b],
       [c, d],
     ]);
-    // What a does not hold, it asks b for, which is in its rack.
+    // Member a forwards requests for keys that it does not hold to b, which is in the same rack.
     b.pause();
     const client = await connected(a);
     const waiting = client.send(keys.map((key) => ["GET", key]));

@@ -1,4 +1,4 @@
-// Clusters in which no node holds everything, and clusters of two datacenters.
+// Tests clusters in which no node holds all keys, and clusters with two datacenters.
 import type { Redis } from "ioredis";
 import { describe, expect, it } from "vitest";
 import { commands } from "../../../src/store/commands/commands.ts";
@@ -68,7 +68,7 @@ describe("two racks of two nodes", () => {
     expect(await fourth.del(...keys.slice(0, 100), "missing")).toBe(100);
     expect(await first.exists(...keys)).toBe(100);
 
-    // What cannot be split is refused, and the remedy works.
+    // Commands that cannot be split are refused, and the suggested hash tag fixes that.
     const remedy = /hash tag/;
     await expect(first.rename("k150", "k151")).rejects.toThrow(remedy);
     await expect(first.msetnx(Object.fromEntries(keys.map((key) => [key, "x"])))).rejects.toThrow(

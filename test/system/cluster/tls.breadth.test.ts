@@ -1,4 +1,4 @@
-// Members over mutual TLS: a ring of three, and members whose certificates are not trusted.
+// Tests mutual TLS between members, in a ring of three and with untrusted certificates.
 import { connect } from "node:net";
 import { beforeEach, expect, it } from "vitest";
 import { Authority, type Pair, testDirectory } from "../certificates.ts";

@@ -1,8 +1,8 @@
 /**
- * Values of every size on every way between members: within a rack (to their owner, or kept here),
- * to another rack, to another datacenter; over links with and without encryption; in the members'
- * own tables, and in servers behind them. With RINGLET_ALL_VALUES=1, as in `.ci/run --full`, all
- * combinations run and the longest value too, without it some.
+ * Tests values of every size on every path between members: within a rack (local or forwarded to
+ * the owner), between racks and between datacenters, with and without link encryption, and with
+ * embedded stores and backends. With RINGLET_ALL_VALUES=1, as in `.ci/run --full`, all combinations
+ * and the largest value are tested. Otherwise only some are.
  */
 import { createHash, generateKeyPairSync } from "node:crypto";
 import { writeFileSync } from "node:fs";

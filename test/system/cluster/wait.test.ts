@@ -1,4 +1,6 @@
-/** WAIT and WAITAOF in a cluster: how many others hold what a client has written. */
+/**
+ * Tests WAIT and WAITAOF in a cluster, which count the other replicas that hold a client's writes.
+ */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

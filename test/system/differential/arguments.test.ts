@@ -1,4 +1,4 @@
-/** The arguments of commands in COMMAND DOCS, against redis-server. */
+/** Compares the command arguments in COMMAND DOCS with redis-server. */
 import { describe, expect, test } from "vitest";
 import { argumentsIn, mapOf, syntaxText } from "../../reference/syntax-text.ts";
 import { TestNode } from "../../unit/doors/resp/node-under-test.ts";
@@ -6,8 +6,8 @@ import { type Decoded, decodeReply } from "../../unit/store/decode-reply.ts";
 import { REDIS_IS_MISSING, RedisServer, redisServerPath } from "./redis-server.ts";
 
 /**
- * What differs on purpose: Redis 7.2 says more than 7.0 (`""` in MIGRATE), or Redis lists as one of
- * many what is said once.
+ * Intended differences: Redis 7.2 documents more than 7.0 (`""` in MIGRATE), or Redis lists an
+ * argument as repeatable although it is given once.
  */
 const OTHERWISE: ReadonlySet<string> = new Set([
   ...[

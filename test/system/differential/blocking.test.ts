@@ -1,5 +1,5 @@
-// Commands that wait at keys, beside redis-server: several clients of each server do the same, and
-// hear the same in the same order.
+// Compares blocking commands with redis-server. Several clients of each server run the same steps,
+// and must get the same replies in the same order.
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { startNodes } from "../strict/targets.ts";
 import { Players } from "./players.ts";

@@ -1,4 +1,4 @@
-/** Random commands, family by family: what a family's file needs to make its own. */
+/** Shared helpers for the random command generators of each command family. */
 
 import type { Argument } from "../../unit/store/harness.ts";
 import type { RandomSource } from "../../unit/store/random-source.ts";

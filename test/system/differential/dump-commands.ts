@@ -1,7 +1,4 @@
-/**
- * Random commands with values in Redis's own format, among those that change what is at the same
- * keys.
- */
+/** Random commands with values in Redis's DUMP format, mixed with other writes to the same keys. */
 
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { sealPayload } from "../../../src/store/rdb/payload.ts";

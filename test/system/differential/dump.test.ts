@@ -1,6 +1,6 @@
 /**
- * Values go from redis-server to a node by DUMP and RESTORE, and back: what keys hold must be the
- * same, in whatever encoding the server has them.
+ * Moves values from redis-server to a node and back with DUMP and RESTORE. The contents must be the
+ * same for every encoding that the server uses.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { redisValues } from "../../../src/store/rdb/redis-values.ts";
@@ -28,7 +28,7 @@ const FAMILIES: readonly [string, CommandSource][] = [
 const ROUNDS = Number(process.env.RINGLET_ROUNDS ?? 3);
 const COMMANDS_PER_ROUND = 200;
 
-/** What a key holds, and how the servers call that. */
+/** Returns the commands that read a key's contents and metadata. */
 const questionsOf = (key: string): Argument[][] => [
   ["TYPE", key],
   ["PEXPIRETIME", key],

@@ -1,6 +1,6 @@
 /**
- * When two replies to a command say the same, although they are not equal: where the order is
- * nobody's promise, where chance decides, or where the clock or the memory of a server shows.
+ * Decides whether two different replies to a command are equivalent, because the order is
+ * unspecified or the reply depends on randomness, time or memory use.
  */
 import { MAX_EXPIRY_MS } from "../../../src/store/commands/parse.ts";
 import { type Decoded, decodeReply } from "../../unit/store/decode-reply.ts";
@@ -103,8 +103,8 @@ function withScore(pair: Decoded): Decoded {
 const isEqual = (a: unknown, b: unknown) => JSON.stringify(a) === JSON.stringify(b);
 
 /**
- * What XINFO tells but for times, for what releases of Redis work out in different ways, and for
- * the size of a tree that only Redis has.
+ * Removes from an XINFO reply the times, the fields that Redis releases compute differently, and
+ * the size of the radix tree that only Redis has.
  */
 function withoutTimes(value: Decoded): Decoded {
   if (!Array.isArray(value)) return Number(value) > 1e12 ? "time" : value;

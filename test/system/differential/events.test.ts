@@ -1,6 +1,6 @@
 /**
- * Events of keys in Redis's channels, beside redis-server: each command tells of the same, on a
- * node that is alone and in a strict database.
+ * Compares keyspace notifications with redis-server. Each command must emit the same events on a
+ * standalone node and in a strict database.
  */
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
@@ -121,7 +121,7 @@ SET last 1`;
 const linesOf = (text: string) => text.trim().split("\n");
 const commandOf = (line: string) => line.split(line.includes("|") ? "|" : " ");
 
-/** What clients hear of each command. */
+/** Returns the events that a subscriber receives for each command. */
 async function eventsOn(connect: () => Redis): Promise<Record<string, string[]>> {
   const [listener, client] = [connect(), connect()];
   onTestFinished(() => {

@@ -1,4 +1,4 @@
-/** What COMMAND tells about the commands of a family, against redis-server. */
+/** Compares the COMMAND metadata of each command family with redis-server. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Command, toldFlags } from "../../../src/store/commands/command.ts";
 import { commands } from "../../../src/store/commands/commands.ts";
@@ -38,14 +38,14 @@ describe.skipIf(redisServerPath === undefined)(
 );
 
 /**
- * What Redis 7.2 has changed, where an older one is installed: ZRANK and ZREVRANK take WITHSCORE.
+ * Changes in Redis 7.2, for when an older server is installed: ZRANK and ZREVRANK accept WITHSCORE.
  */
 const SINCE_7_2: Readonly<Record<string, object>> = {
   zrank: { arity: -3 },
   zrevrank: { arity: -3 },
 };
 
-/** What Redis has since 7.4 and Valkey since 9.0: an older one does not know it. */
+/** Commands added in Redis 7.4 and Valkey 9.0, which older servers do not have. */
 const LATER: ReadonlySet<string> = new Set([
   ...["hexpire", "hexpireat", "hexpiretime", "hpersist", "hpexpire", "hpexpireat", "hpexpiretime"],
   ...["hgetdel", "hgetex", "hpttl", "hsetex", "httl"],
@@ -65,8 +65,8 @@ function factsOf(command: Command): object {
 }
 
 /**
- * What a command does with its first key, by which tickets go. Those below say it in another way,
- * with the same effect.
+ * Tickets are checked against the flags of a command's first key. These commands have different
+ * flags than in Redis, with the same effect.
  */
 const FLAGS_OTHERWISE: ReadonlySet<string> = new Set([
   // They return entries, so a ticket must let its client read them, too. Redis asks for less.

@@ -1,7 +1,4 @@
-/**
- * Random commands about fields of hashes that expire: only at times that are far away, or have
- * passed.
- */
+/** Random commands for hash field expiry. They use only times in the far future or in the past. */
 import type { RandomSource } from "../../unit/store/random-source.ts";
 import { anyCase, type CommandSource, fromFamily } from "./command-source.ts";
 
@@ -101,7 +98,7 @@ export const fieldCommand: CommandSource = fromFamily({
     ...expiry(random, now, ["keepttl"]),
     ...fields(random, () => [String(random.below(100))]),
   ],
-  // What the others meet.
+  // Commands that create data for the others.
   hset: (random) => [
     hashKey(random),
     anyField(random),

@@ -1,4 +1,4 @@
-/** Random commands of the generic family, and what the server family does to the keyspace. */
+/** Random commands of the generic family, and the server commands that affect the keyspace. */
 import type { RandomSource } from "../../unit/store/random-source.ts";
 import { anyCase, anyInteger, anyKey, anyValue, fromFamily } from "./command-source.ts";
 
@@ -41,7 +41,7 @@ export const genericCommand = fromFamily({
   ttl: (random) => [anyKey(random)],
   type: (random) => [anyKey(random)],
   unlink: severalKeys,
-  // What the others find.
+  // Commands that create data for the others.
   set: (random) => [anyKey(random), anyValue(random)],
   append: (random) => [anyKey(random), anyValue(random)],
   incr: (random) => [anyKey(random)],

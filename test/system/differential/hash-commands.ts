@@ -40,7 +40,7 @@ const anyHashCommand = fromFamily({
   hsetnx: (random) => [hashKey(random), anyField(random), anyHashValue(random)],
   hstrlen: (random) => [hashKey(random), anyField(random)],
   hvals: (random) => [hashKey(random)],
-  // What the others meet.
+  // Commands that change the keys that the hash commands use.
   set: (random) => [random.pick(["c", "d"]), anyValue(random)],
   del: (random) => [anyKey(random)],
   copy: (random) => [hashKey(random), hashKey(random), "replace"],

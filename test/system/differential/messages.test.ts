@@ -1,5 +1,5 @@
-// Messages of channels, beside redis-server: several clients of each server do the same, and hear
-// the same in the same order.
+// Compares Pub/Sub with redis-server. Several clients of each server run the same steps, and must
+// receive the same messages in the same order.
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { Players } from "./players.ts";
 import { REDIS_IS_MISSING, redisServerPath } from "./redis-server.ts";

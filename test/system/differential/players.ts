@@ -1,6 +1,6 @@
 /**
- * Several clients of a server that do what a script says, so that two servers can be compared: what
- * each client hears, with the step.
+ * Runs scripted steps with several clients and records what each client receives at each step, so
+ * that two servers can be compared.
  */
 import type { NetConnectOpts } from "node:net";
 import { expect } from "vitest";
@@ -20,7 +20,7 @@ export class Players {
   readonly #nodes: Nodes;
   readonly #redis: RedisServer;
 
-  /** `nodes`: left out for one that is alone. */
+  /** Omit `nodes` to use a standalone node. */
   static async start(nodes?: Nodes): Promise<Players> {
     return new Players(nodes ?? (await alone()), await RedisServer.start());
   }

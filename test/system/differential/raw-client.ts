@@ -1,7 +1,4 @@
-/**
- * A client of any Redis-compatible server that returns replies as they came, one character per
- * byte.
- */
+/** A client for any Redis-compatible server that returns raw replies, one character per byte. */
 import { once } from "node:events";
 import { createConnection, type NetConnectOpts, type Socket } from "node:net";
 import { HalfReply, readReply } from "../../unit/store/decode-reply.ts";
@@ -30,13 +27,13 @@ export class RawClient {
     socket.on("close", () => this.#wake());
   }
 
-  /** Sends commands in one go and returns their replies. */
+  /** Sends commands as a pipeline and returns their replies. */
   async send(commands: readonly (readonly Argument[])[]): Promise<string[]> {
     this.begin(commands);
     return await this.receive(commands.length);
   }
 
-  /** Sends commands in one go. */
+  /** Sends commands as a pipeline. */
   begin(commands: readonly (readonly Argument[])[]): void {
     this.#socket.write(commands.map(encodeRequest).join(""), "latin1");
   }
@@ -45,8 +42,8 @@ export class RawClient {
   async receive(count: number): Promise<string[]> {
     const replies: string[] = [];
     let at = 0;
-    // How much there must be before it is looked at again: a long reply is not read anew with each
-    // of its pieces.
+    // The length that the buffer must reach before it is parsed again. This avoids parsing a long
+    // reply again for each chunk.
     let enough = 0;
     while (replies.length < count) {
       const end = this.#received.length < enough ? enough : replyEnd(this.#received, at);

@@ -1,4 +1,4 @@
-/** A real redis-server on a socket of its own. */
+/** Runs a real redis-server on its own socket. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { accessSync, constants, mkdtempSync, rmSync } from "node:fs";
@@ -26,7 +26,7 @@ export const redisServerPath = findServer("redis-server", FOLDERS);
 /** The same of valkey-server, which .ci/run puts into build/. */
 export const valkeyServerPath = findServer("valkey-server", ["build/valkey-9.1/bin", ...FOLDERS]);
 
-/** What to tell about a test that needs it. */
+/** The skip message for tests that need redis-server. */
 export const REDIS_IS_MISSING =
   "skipped: redis-server is not installed (Debian: apt-get install redis-server)";
 

@@ -1,4 +1,4 @@
-// What scripts answer, beside redis-server: the same bytes for the same scripts.
+// Compares scripts with redis-server. The same script must return the same bytes.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-any-node.ts";

@@ -1,5 +1,5 @@
-// What the commands of the session answer, beside redis-server: the same bytes for the same
-// commands, in RESP 2 and in RESP 3.
+// Compares connection commands with redis-server. The same command must return the same bytes in
+// RESP2 and RESP3.
 import type { NetConnectOpts } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type RunningNode, startNode } from "../harness.ts";

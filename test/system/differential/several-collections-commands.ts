@@ -1,4 +1,4 @@
-/** Random commands that read several collections, walk through one, or take elements by chance. */
+/** Random commands that read several collections, scan one, or pick random elements. */
 import type { RandomSource } from "../../unit/store/random-source.ts";
 import {
   anyElement,

@@ -1,4 +1,4 @@
-/** Random SORTs, and what they find. */
+/** Random SORT commands, and the data that they sort. */
 import type { RandomSource } from "../../unit/store/random-source.ts";
 import { anyCase, anyInteger, anyKey, type CommandSource, fromFamily } from "./command-source.ts";
 

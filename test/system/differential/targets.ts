@@ -1,4 +1,4 @@
-/** What the same commands are sent to in a differential run. */
+/** The servers and nodes that receive the same commands in a differential test. */
 
 import { storedExpiry } from "../../../src/store/far-expiry.ts";
 import { type Decoded, decodeReply } from "../../unit/store/decode-reply.ts";

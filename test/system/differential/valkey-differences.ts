@@ -1,6 +1,6 @@
 /**
- * Commands that Valkey 9.1 answers otherwise than Redis 7, as which a node answers them: they are
- * compared with redis-server alone.
+ * Commands for which Valkey 9.1 replies differently from Redis 7. A node follows Redis 7, so they
+ * are compared only with redis-server.
  */
 import type { Argument } from "../../unit/store/harness.ts";
 

@@ -1,6 +1,6 @@
 /**
- * What becomes of keys while "k" and "there" are watched, of which the second one exists; ";"
- * separates commands.
+ * Changes to apply while the keys "k" (missing) and "there" (existing) are watched. ";" separates
+ * commands.
  */
 export const WATCH_CHANGES = [
   "set k 1 ; del k",

@@ -1,5 +1,5 @@
-// Which changes of watched keys stop EXEC, beside redis-server: one client watches, others change
-// keys.
+// Compares with redis-server which changes to watched keys abort EXEC. One client watches, and
+// others change the keys.
 import type { NetConnectOpts } from "node:net";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";

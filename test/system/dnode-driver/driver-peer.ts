@@ -1,6 +1,6 @@
 /**
- * A node that speaks dnode, written from the description of a driver for it, with nothing of the
- * sources: it asks others, says by heartbeats that it lives, and answers what it is asked.
+ * An independent dnode peer, written from the description of a dnode driver without code from src/.
+ * It sends requests and heartbeats, and answers requests.
  */
 import { once } from "node:events";
 import { createConnection, createServer, type Server, type Socket } from "node:net";

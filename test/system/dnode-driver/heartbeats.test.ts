@@ -1,4 +1,4 @@
-// Heartbeats with an address tell a node that a peer lives, and that it goes.
+// Tests that heartbeats with an address notify a node that a peer is alive or leaving.
 import { expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { freePorts } from "../cluster-harness.ts";

@@ -1,5 +1,4 @@
-// What a node answers that is asked over dnode by a peer which was written from the description of
-// its driver alone.
+// Tests a node's answers to dnode requests from a peer written only from the driver's description.
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { type Cluster, type ClusterMember, places, startCluster } from "../cluster-harness.ts";

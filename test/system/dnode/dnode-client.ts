@@ -1,6 +1,6 @@
 /**
- * The dialling side of a Dynomite node, as far as a test needs it: frames of framing version 1 over
- * TCP, written from its description.
+ * The connecting side of a Dynomite node, as far as tests need it. It speaks framing version 1 over
+ * TCP, and is written from the protocol description.
  */
 import { once } from "node:events";
 import { createConnection, type Socket } from "node:net";
@@ -40,8 +40,8 @@ export class DnodeClient {
   readonly #decrypt: Decrypt;
   #received = "";
   /**
-   * How long #received must be before it is looked at again: a long frame is not read anew with
-   * each of its pieces.
+   * The length that #received must reach before it is parsed again. This avoids parsing a long
+   * frame again for each chunk.
    */
   #enough = 0;
   #wake = (): void => {};

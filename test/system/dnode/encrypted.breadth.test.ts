@@ -1,5 +1,5 @@
-// secure_server_option: Dynomite nodes that encrypt what they dial, and members of our kind that
-// share their key.
+// Tests secure_server_option: Dynomite nodes that encrypt their outgoing connections, and Ringlet
+// members that share their key.
 import { generateKeyPairSync } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

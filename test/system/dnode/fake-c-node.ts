@@ -1,14 +1,14 @@
 /**
- * A Dynomite node as its peers see it: the accepting side of framing version 1, with a table in the
- * place of its Redis server. Written from its description: what would close the connection there
- * does so here, and what would kill the process is noted.
+ * A fake Dynomite node that accepts connections with framing version 1, and uses a table instead of
+ * a Redis server. It is written from the protocol description. It closes the connection where
+ * Dynomite would, and records input that would crash Dynomite.
  */
 import { createServer, type Server, type Socket } from "node:net";
 import { onTestFinished } from "vitest";
 import { RawClient } from "../differential/raw-client.ts";
 import { SessionKey } from "./session-key.ts";
 
-/** What a peer has sent. */
+/** A message received from a peer. */
 export interface Received {
   readonly type: number;
   readonly sameDc: string;
@@ -209,7 +209,7 @@ export class FakeCNode {
     return ":1\r\n";
   }
 
-  /** What it takes, and what its Redis server does with it. */
+  /** The supported commands, implemented as its Redis server would run them. */
   readonly #commands: ReadonlyMap<string, Run> = new Map<string, Run>([
     ["ping", () => "+PONG\r\n"],
     ["get", ([, key = ""]) => bulk(this.strings.get(key))],

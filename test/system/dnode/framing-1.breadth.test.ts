@@ -1,5 +1,5 @@
-// A ring whose links speak version 1 alone: every other member is a Dynomite node to each, and
-// clients notice nothing of it.
+// Tests a ring whose links use only framing version 1. Members treat each other as Dynomite nodes,
+// and clients must see no difference.
 import { describe, expect, it } from "vitest";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 import { until } from "../until.ts";

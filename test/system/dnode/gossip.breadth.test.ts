@@ -1,4 +1,5 @@
-// Gossip with Dynomite nodes: what they are told, what they can change here, and what they cannot.
+// Tests gossip with Dynomite nodes: what they receive, and what they can and cannot change on a
+// node.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";

@@ -1,5 +1,5 @@
-// A Dynomite node dials a real one: what it asks is run as Dynomite would run it, and whatever it
-// sends does no harm.
+// Tests connections from a Dynomite node to a real node. Requests run as they would on Dynomite,
+// and no input causes harm.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Cluster, type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 import { until } from "../until.ts";

@@ -1,4 +1,4 @@
-/** Rings in which Dynomite nodes have taken the places of some members. */
+/** Starts rings in which Dynomite nodes replace some members. */
 import type { Cluster, ClusterMember } from "../cluster-harness.ts";
 import { until } from "../until.ts";
 import { FakeCNode } from "./fake-c-node.ts";

@@ -1,5 +1,5 @@
-// Members that turn out to be Dynomite nodes are replicas: they get the commands of this ring's
-// clients, and count in quorums.
+// Tests that members which turn out to be Dynomite nodes act as replicas: they receive client
+// commands and count toward quorums.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -235,7 +235,7 @@ describe("replicas that differ", () => {
     first.strings.set("k", "2");
     second.strings.set("k", "3");
     first.strings.set("m", "old");
-    // What was seen is no more there when the script runs.
+    // The value that was read is overwritten before the script runs.
     first.instead = (args) => {
       if (args[0] === "EVAL") first.strings.set("m", "newer");
       return undefined as never;

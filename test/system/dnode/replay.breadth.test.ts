@@ -1,5 +1,4 @@
-// Every recorded connection of Dynomite nodes, played to a live node: the same bytes in, the same
-// answers out.
+// Replays every recorded Dynomite connection against a live node, and expects the recorded answers.
 import { constants, createPublicKey, generateKeyPairSync, publicEncrypt } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -42,7 +41,9 @@ const LEFT_OUT: Readonly<Record<string, string>> = {
   "fwd-all-encrypted/8-n1-to-n4.bin":
     "a Dynomite node sent the tail of a value in place of the command: the connection is closed (below)",
 };
-/** What the scenario had written into the node's server, or another connection had. */
+/**
+ * The data that the recording's scenario, or another connection, had written to the node's backend.
+ */
 const PUT_THERE: Readonly<Record<string, readonly (readonly [string, string])[]>> = {
   "rack3-dc-quorum/6-n1-to-n2.bin": [
     ["div", "val-1"],

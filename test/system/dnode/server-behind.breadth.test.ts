@@ -1,4 +1,4 @@
-// Members with a redis-server behind them in a ring with Dynomite nodes.
+// Tests members with a redis-server backend in a ring with Dynomite nodes.
 import type { Redis } from "ioredis";
 import { expect, it, type TestContext } from "vitest";
 import { type ClusterMember, type Place, places } from "../cluster-harness.ts";

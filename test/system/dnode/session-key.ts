@@ -1,5 +1,5 @@
 /**
- * The session key of a connection that a Dynomite node encrypts, written from its description:
+ * The session key of an encrypted Dynomite connection, implemented from the protocol description:
  * RSA-OAEP, and AES-128-CBC in chunks.
  */
 import {

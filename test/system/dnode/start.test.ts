@@ -1,5 +1,4 @@
-// What the clients of a node see that takes the place of one of Dynomite while its neighbours go
-// on.
+// Tests what clients see when a node replaces a Dynomite node while its neighbours keep running.
 import { expect, it } from "vitest";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 import { replacedByC } from "./mixed-ring.ts";

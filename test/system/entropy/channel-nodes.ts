@@ -1,4 +1,4 @@
-// Nodes with an entropy channel in this process, and the files of its key.
+// Starts in-process nodes with an entropy channel, and creates the key files.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -32,9 +32,9 @@ export interface ChannelNode extends Node {
   readonly entropyPort: number;
   /** The text at a key. */
   text(key: string): Promise<string | undefined>;
-  /** What a command answers, with bytes as text. */
+  /** Runs a command and returns its reply, with bytes as text. */
   ask(...command: (string | number)[]): Promise<unknown>;
-  /** Has it send its snapshot; what it says of that. */
+  /** Makes the node send its snapshot, and returns its report. */
   send(port: number): Promise<Record<string, unknown>>;
 }
 

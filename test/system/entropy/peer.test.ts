@@ -1,5 +1,5 @@
-// Programs that know the format of the entropy channel and none of our code, and nodes, in both
-// roles.
+// Tests the entropy channel between nodes and independent implementations of its format, in both
+// directions.
 
 import { describe, expect, it, onTestFinished } from "vitest";
 import {
@@ -173,7 +173,7 @@ describe("a receiver that others wrote", () => {
     const end = appendOnlyFile(["SELECT", 3], ["SET", "third", "3"]);
     expect(commands.subarray(-end.length)).toEqual(end);
 
-    // What has come is a snapshot for a node, too.
+    // Another node can load the received commands as a snapshot too.
     const other = await noting();
     await peerSends(other.entropyPort, commands, { key: KEY });
     expect(await other.ask("HGETALL", "hash")).toEqual(await node.ask("HGETALL", "hash"));

@@ -1,4 +1,5 @@
-// Snapshots of programs: any bytes, sent and received with a node and without one.
+// Tests application-defined snapshots of arbitrary bytes, sent and received with and without a
+// node.
 
 import { readdirSync } from "node:fs";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -28,8 +29,8 @@ async function keeper(options: Partial<ReceiveSnapshotsOptions> = {}) {
 }
 
 /**
- * What a sender with this key writes of 29 bytes, with a header of 8 and a buffer of 16: made with
- * the openssl command.
+ * The expected output for 29 bytes with this key, a header size of 8 and a buffer size of 16.
+ * Generated with the openssl command.
  */
 const GOLDEN = Buffer.from(
   `6464000100000001000000080000001000000020 0000001d00000001

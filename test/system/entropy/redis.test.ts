@@ -1,5 +1,5 @@
-// Snapshots of nodes with a Redis server behind them, which keeps the data: alone, in a ring, and
-// beside nodes that keep it themselves.
+// Tests snapshots of nodes with a Redis backend: standalone, in a ring, and together with nodes
+// that use the embedded store.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -52,7 +52,7 @@ async function fill(client: Redis): Promise<void> {
   await client.pfadd("counted", "a", "b");
 }
 
-/** What a server holds, in words that do not tell how it keeps it. */
+/** Returns a server's data in a form that does not depend on its encodings. */
 async function contentsOf(client: Redis): Promise<Record<string, unknown>> {
   const contents: Record<string, unknown> = {};
   for (const key of (await client.keys("*")).sort()) {
@@ -127,7 +127,7 @@ it("the files that a server itself has written restore another one", async (cont
   await fill(client);
   await client.bgrewriteaof();
   await until(async () => !/aof_rewrite_(in_progress|scheduled):1/.test(await client.info()));
-  // What comes behind the rewritten part is what clients do.
+  // Client commands are appended after the rewritten part of the file.
   await client.multi().incr("visits").lpop("list").rename("text", "renamed").exec();
   await client.eval("redis.call('SET', KEYS[1], 'by script')", 1, "scripted");
   await client.spop("set");
@@ -250,7 +250,7 @@ it("a ring of servers takes a snapshot at one member, and each member gives what
     Buffer.concat([receives.snapshots[0]!, appendOnlyFile(["QUIT"])]),
   );
   expect(await contentsOf(clientOf(other))).toEqual(await contentsOf(clients[0]!));
-  // What the ring keeps beside the keys is its own.
+  // The ring's internal metadata is not transferred.
   expect(await clientOf(other).info("keyspace")).not.toMatch(/db1[45]/);
 
   const foreign = Buffer.concat([file, appendOnlyFile(["SELECT", 5], ["SET", "text", "x"])]);

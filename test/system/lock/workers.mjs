@@ -1,4 +1,4 @@
-// Two workers start a node each with the same options, and print what came of it.
+// Starts a node with the same options in each of two workers, and prints the results.
 //
 //   node workers.mjs <cluster|threads> <options as JSON>
 import cluster from "node:cluster";

@@ -1,6 +1,6 @@
 /**
- * A node before a real memcached, from a configuration file of Dynomite: what clients get is what
- * memcached itself answers.
+ * Tests a node in proxy mode with a real memcached and a Dynomite configuration file. Clients must
+ * get the same replies as from memcached itself.
  */
 
 import { once } from "node:events";
@@ -16,7 +16,6 @@ import { generateCommand, runCommand } from "./generated-commands.ts";
 import { LineClient } from "./servers.ts";
 
 const COMMANDS = 6000;
-/** What depends on when memcached was asked. */
 it("answers what memcached alone would, byte for byte", async (context) => {
   const alone = await RestartableServer.memcached(context);
   const behind = await RestartableServer.memcached(context);

@@ -1,4 +1,4 @@
-/** More of a node before a real memcached. */
+/** More tests of a node in proxy mode with a real memcached. */
 
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";

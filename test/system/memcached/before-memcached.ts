@@ -1,4 +1,4 @@
-/** What tests of a node before a memcached share. */
+/** Shared helpers for the tests of a node with a memcached backend. */
 import { once } from "node:events";
 import { connect } from "node:net";
 import { onTestFinished } from "vitest";

@@ -1,8 +1,7 @@
 /**
- * The memcached door against memcached: the same thousands of commands, the same answers. Not
- * compared: numbers of versions (they are put into both sides' commands as each has said them),
- * seconds that have passed, and the spaces that memcached leaves behind a number which it has
- * counted down to fewer digits.
+ * Sends the same thousands of commands to the memcached listener and to memcached, and compares the
+ * replies. It ignores CAS values (each side's commands use its own), elapsed seconds, and the
+ * trailing spaces that memcached leaves when decr shortens a number.
  */
 import { expect, it } from "vitest";
 import { Random } from "../../fuzz/random.ts";
@@ -31,7 +30,7 @@ it("answers as memcached does", async (context) => {
   for (const word of EXPECTED) expect(firsts.get(word), word).toBeGreaterThan(5);
 }, 120_000);
 
-/** What answers begin with. */
+/** The expected first words of replies. */
 const EXPECTED = [
   ...["STORED", "NOT_STORED", "EXISTS", "NOT_FOUND", "DELETED", "TOUCHED", "VALUE", "END"],
   ...["HD", "VA", "EN", "NF", "NS", "EX", "CLIENT_ERROR", "ERROR", "OK", ""],

@@ -1,6 +1,6 @@
 /**
- * What a value leaves behind for which there is no room, beside memcached; and clients of the
- * binary protocol, which are told at once.
+ * Compares with memcached what remains after a value does not fit. Also tests that binary protocol
+ * clients get an immediate error.
  */
 import { once } from "node:events";
 import { connect } from "node:net";

@@ -1,4 +1,4 @@
-/** Commands of memcached clients, made at random: mostly right, on few keys, so that they meet. */
+/** Generates random, mostly valid memcached commands. Uses few keys, so that commands interact. */
 import type { Random } from "../../fuzz/random.ts";
 import type { LineClient } from "./servers.ts";
 

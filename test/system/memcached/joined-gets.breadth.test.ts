@@ -1,6 +1,6 @@
 /**
- * Gets that stand side by side go to memcached as one: what the server sees of it, and that no
- * client does.
+ * Tests that adjacent gets are merged into one memcached request, which the server sees and clients
+ * do not.
  */
 import { once } from "node:events";
 import { createServer, type Socket } from "node:net";

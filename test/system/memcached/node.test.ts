@@ -1,6 +1,6 @@
 /**
- * The memcached door of the program: a client that others wrote, the flag and the key that open it,
- * what it refuses, its end.
+ * Tests the memcached listener of `ringlet serve`: a third-party client, the flag and configuration
+ * key that enable it, refused input, and shutdown.
  */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

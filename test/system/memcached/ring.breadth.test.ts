@@ -1,6 +1,6 @@
 /**
- * Memcached clients of a ring: any node answers for all, flags and all, whoever owns the key; what
- * one writes, the others hold.
+ * Tests memcached clients of a ring. Every node serves all keys with their flags, and writes reach
+ * the other replicas.
  */
 import { expect, it } from "vitest";
 import { freePorts, places, startCluster } from "../cluster-harness.ts";

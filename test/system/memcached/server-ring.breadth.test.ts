@@ -1,6 +1,6 @@
 /**
- * A ring whose nodes each have a real memcached behind them: any node answers for all, and what one
- * writes, the servers hold.
+ * Tests a ring in which each node has a real memcached backend. Every node serves all keys, and
+ * writes reach the backends.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -47,7 +47,8 @@ async function startRing(
   ];
   const cluster = await startCluster({ places: members, flagsOf });
   await cluster.ready();
-  // What a replica misses comes only with reads: all must be there from the beginning.
+  // A replica gets missed writes only through read repair, so all members must be up from the
+  // start.
   for (const member of cluster.members) {
     await until(
       async () => {
@@ -68,7 +69,7 @@ function confFile(directory: string, index: number, { entry }: RestartableServer
   return path;
 }
 
-/** What a server answers to a get of keys. */
+/** Reads keys directly from a backend. */
 async function heldBy(
   { port }: RestartableServer,
   keys: readonly string[] = KEYS,
@@ -107,7 +108,7 @@ it.for([
     const { servers, clients } = await startRing(context, places(3), flags);
     const at = (i: number) => clients[i % clients.length]!;
     for (const [i, key] of KEYS.entries()) {
-      // Who has written through a node reads it there.
+      // A client reads its own writes through the same node.
       expect(await at(i).ask(`set ${key} ${i} 0 ${key.length}\r\n${key}\r\nget ${key}\r\n`)).toBe(
         `STORED\r\nVALUE ${key} ${i} ${key.length}\r\n${key}\r\nEND\r\n`,
       );

@@ -1,4 +1,4 @@
-/** A node with a memcached door, and a client that speaks lines. */
+/** Starts a node with a memcached listener, and provides a line-based client. */
 import { connect, type Socket } from "node:net";
 import { onTestFinished } from "vitest";
 import { type NodeOptions, type RunningNode, startNode } from "../harness.ts";

@@ -1,4 +1,7 @@
-/** The layouts of append-only files, and what an import refuses. No other server is needed. */
+/**
+ * Tests the layouts of append-only files, and the files that an import refuses. No other server is
+ * needed.
+ */
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";

@@ -1,4 +1,4 @@
-/** What a target cannot hold is refused before the first key is written. */
+/** Tests that an import which the target cannot hold is refused before the first key is written. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";

@@ -21,7 +21,9 @@ import { SHORT_MS, Workload } from "./workload.ts";
 const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
 const SEEDS = Array.from({ length: breadth(2, 12) }, (_, index) => index + 1);
 
-/** Has a server write an append-only folder with a base and later commands, and a dump.rdb. */
+/**
+ * Makes a server write a dump.rdb, and an append-only folder with a base file and later commands.
+ */
 async function writeFiles(context: TestContext, name: ServerName, seed: number): Promise<string> {
   const dir = temporaryFolder();
   const server = await startServer(

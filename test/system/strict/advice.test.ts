@@ -1,4 +1,4 @@
-// What operators see of a strict member that is down, or whose disk is full.
+// Tests the diagnostics for a strict member that is down or has a full disk.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
 /**
- * What members of a strict cluster tell their clients of keys that change, and of keys that expire.
+ * Tests the change and expiry notifications that members of a strict cluster send to their clients.
  */
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
@@ -8,7 +8,7 @@ import { startNodes } from "./targets.ts";
 let nodes: readonly Node[];
 beforeAll(async () => {
   nodes = await startNodes(3, { strict: "1" });
-  // Who follows before the state begins is told "resync" when it does.
+  // A client that subscribes before the state is initialized would get a "resync" event.
   await Promise.all(nodes.map((node) => node.ready()));
 });
 afterAll(async () => {

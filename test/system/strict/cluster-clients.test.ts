@@ -1,6 +1,5 @@
-// Clients that know several members, as others wrote them: they find the leader of strict
-// databases, and the next one when it is killed. Clients that know one address are never sent
-// elsewhere.
+// Tests that third-party cluster-aware clients find the leader of strict databases, and the next
+// leader after a kill. Clients with a single address are never redirected.
 import { createClient } from "redis";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { strictText } from "../../../src/cli/status-strict.ts";
@@ -45,7 +44,7 @@ it("clients of Cluster and Sentinel go on at the next leader when theirs is kill
   await cluster.ready();
 });
 
-/** Has another member lead. */
+/** Transfers leadership to a member. */
 async function lead(member: ClusterMember): Promise<void> {
   const { rack } = places(3)[cluster.members.indexOf(member)]!;
   const [reply] = await member.send(["RINGLET", "GROUP", "LEAD", `dc1/${rack}/0`, "strict"]);

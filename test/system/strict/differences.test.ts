@@ -1,4 +1,7 @@
-/** A leader process whose memory changes one element, as operators and clients see it. */
+/**
+ * Corrupts one element in the memory of a leader process, and checks what operators and clients
+ * see.
+ */
 import { expect, it } from "vitest";
 import { places, startCluster } from "../cluster-harness.ts";
 import { until } from "../until.ts";

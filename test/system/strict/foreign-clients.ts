@@ -1,7 +1,4 @@
-/**
- * Clients of Redis Cluster and Sentinel, as others wrote them: each counts up a key of its own at
- * the member that leads.
- */
+/** Third-party Redis Cluster and Sentinel clients. Each increments its own key on the leader. */
 import { Cluster, Redis } from "ioredis";
 import { createCluster, createSentinel } from "redis";
 import { onTestFinished } from "vitest";
@@ -75,7 +72,7 @@ export class CountingClients {
       try {
         this.#counted[name] = await increment();
       } catch {
-        // What was under way when the leader died.
+        // The command was in flight when the leader died.
       }
       // The members need the processor, too.
       await new Promise((resolve) => setTimeout(resolve, 5));

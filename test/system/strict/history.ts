@@ -1,12 +1,11 @@
 /**
- * Clients of strict databases and what they were answered, to be held against what can have been: a
- * register, a counter and a lock. The checker (src/sim/group/linearizable.ts) knows nothing of the
- * engine.
+ * Records client histories of a register, a counter and a lock in strict databases, for a
+ * linearizability check. The checker (src/sim/group/linearizable.ts) is independent of the engine.
  */
 import type { Call, Operation } from "../../../src/sim/group/linearizable.ts";
 import { RawClient } from "../differential/raw-client.ts";
 
-/** What a client sends, and what an object of which there is only one does then. */
+/** A client request, and its effect on a single-copy model of the object. */
 interface Request extends Call {
   readonly words: readonly string[];
 }
@@ -62,7 +61,7 @@ export class History {
     return this.#operations;
   }
 
-  /** Has clients work until end(); resolves when all have ended. */
+  /** Runs clients until end() is called. Resolves when all have finished. */
   async run(clients: number): Promise<void> {
     await Promise.all(Array.from({ length: clients }, (_, at) => this.#client(at)));
   }

@@ -1,5 +1,5 @@
-// Members of a strict cluster come and go while clients use it, the leader among them, and some are
-// killed in the middle.
+// Tests members, including the leader, that join and leave a strict cluster under load. Some are
+// killed during the change.
 import { expect, it, onTestFinished } from "vitest";
 import { whyNotLinearizable } from "../../../src/sim/group/linearizable.ts";
 import { ClusterMember, freePorts, places, startCluster } from "../cluster-harness.ts";

@@ -1,6 +1,5 @@
-// Strict databases while their members are killed and stand still under load: what clients were
-// answered must have an order in which it can have happened, and the same clients of a ring must
-// show that there is something to find.
+// Tests that strict databases stay linearizable while members are killed and paused under load. As
+// a negative control, the same clients must find violations in a ring.
 import { expect, it, onTestFinished } from "vitest";
 import { whyNotLinearizable } from "../../../src/sim/group/linearizable.ts";
 import { type Cluster, places, startCluster } from "../cluster-harness.ts";

@@ -1,5 +1,4 @@
-// Writes that clients have numbered are done once, at whatever member of strict databases they are
-// sent again.
+// Tests that numbered writes are applied exactly once, whichever strict member they are resent to.
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";

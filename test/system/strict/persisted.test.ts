@@ -1,4 +1,6 @@
-/** Strict databases on disks: all members are killed at once, and have everything again. */
+/**
+ * Tests that strict databases with persistence lose nothing when all members are killed at once.
+ */
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -36,7 +38,7 @@ it.each(breadth(["always"], ["always", "everysec"]))(
       "*2\r\n$1\r\na\r\n$1\r\nb\r\n",
       "$-1\r\n",
     ]);
-    // Who has lost its disk gets everything from the others.
+    // A member that has lost its disk copies everything from the others.
     await third!.kill();
     rmSync(folderOf(2), { recursive: true });
     await third!.start();

@@ -1,7 +1,7 @@
 /**
- * Every command that a node alone has, on strict databases: the replies must be those of a node
- * alone, and all members must come to the same state. The commands are those of the differential
- * tests, so that a new family is here, too.
+ * Runs every command of a standalone node on strict databases. The replies must match the
+ * standalone node's, and all members must reach the same state. The commands come from the
+ * differential tests, so new families are covered automatically.
  */
 import { readdirSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

@@ -1,6 +1,6 @@
 /**
- * What clients reach a node by besides the commands of Redis clients, on a node that is alone, a
- * strict one, and three strict ones: all behave the same.
+ * Tests that the interfaces other than Redis commands behave the same on a standalone node and on
+ * strict clusters of one and three members.
  */
 import { createConnection } from "node:net";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";

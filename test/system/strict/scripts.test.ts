@@ -1,4 +1,4 @@
-/** Scripts that one member has loaded, at all members of a strict cluster. */
+/** Tests that a script loaded on one member is available on all members of a strict cluster. */
 import { createHash } from "node:crypto";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";

@@ -1,6 +1,6 @@
 /**
- * Nodes where only some databases are strict: nothing passes between the two kinds, since no client
- * could reach it afterwards.
+ * Tests nodes on which only some databases are strict. Data must not move between the two kinds,
+ * because no client could reach it afterwards.
  */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";

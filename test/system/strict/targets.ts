@@ -1,6 +1,6 @@
 /**
- * A node that is alone, a strict cluster of one, and one of three, in this process: what they
- * answer must be the same.
+ * Starts in-process targets whose replies must be the same: a standalone node, and strict clusters
+ * of one and three members.
  */
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
@@ -17,7 +17,7 @@ export interface StrictTarget {
 
 const LISTEN = { host: "127.0.0.1", port: 0 };
 
-/** `strict`: undefined for a node that is alone. */
+/** `strict` is undefined for a standalone node. */
 export async function startTarget(
   name: string,
   members: number,

@@ -1,3 +1,5 @@
+// Compares the CRC-32 implementation with zlib's.
+
 import { crc32 as zlibCrc32 } from "node:zlib";
 import { expect, test } from "vitest";
 import { crc32 } from "../../../src/base/crc32.ts";

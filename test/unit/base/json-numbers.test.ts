@@ -1,3 +1,5 @@
+// Tests the handling of JSON numbers as text.
+
 import { describe, expect, it } from "vitest";
 import { mayLoseDigits, numberText, rewriteNumbers } from "../../../src/base/json-numbers.ts";
 

@@ -1,4 +1,4 @@
-// Timers of any time, over those of runtimes, which hold 31 bits of milliseconds.
+// Tests timers of any length, which are built on runtime timers limited to 31 bits of milliseconds.
 import { expect, it } from "vitest";
 import { afterAnyTime, LONGEST_TIMER_MS } from "../../../src/base/long-timer.ts";
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";

@@ -1,4 +1,4 @@
-// Which of the words that there are somebody meant.
+// Tests the suggestion of the closest known word for a misspelled one.
 import { expect, it } from "vitest";
 import { nearest } from "../../../src/base/nearest.ts";
 

@@ -1,4 +1,4 @@
-// When what is printed has colours.
+// Tests when output is coloured.
 import { afterEach, expect, it, vi } from "vitest";
 import { paintOf } from "../../../src/cli/colours.ts";
 

@@ -1,5 +1,5 @@
-// The parts of `ringlet dev` that do nothing by themselves: its plan, the orders that it takes, the
-// lines of logs.
+// Tests the side-effect-free parts of `ringlet dev`: its plan, its interactive commands, and log
+// line formatting.
 import { createServer } from "node:net";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { readableLog } from "../../../src/cli/dev/log-line.ts";

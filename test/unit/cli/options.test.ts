@@ -1,3 +1,5 @@
+// Tests the parsing of command-line options.
+
 import { describe, expect, it } from "vitest";
 import { usageOf, variableOf } from "../../../src/base/settings/flag.ts";
 import type { Setting } from "../../../src/base/settings/setting.ts";

@@ -1,4 +1,4 @@
-// What `ringlet ring` and `ringlet status` print of a ring.
+// Tests the output of `ringlet ring` and `ringlet status` for a ring.
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { paintOf } from "../../../src/cli/colours.ts";
 import { ringText } from "../../../src/cli/ring.ts";

@@ -1,5 +1,5 @@
-// A node's options from flags, variables and a configuration file: which wins, and what is said of
-// a file that cannot be.
+// Tests the precedence of flags, environment variables and the configuration file, and the errors
+// for an invalid file.
 import { describe, expect, it } from "vitest";
 import { readInvocation } from "../../../src/cli/options.ts";
 import type { ServeOptions } from "../../../src/cli/serve-options.ts";

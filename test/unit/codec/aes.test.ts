@@ -1,3 +1,5 @@
+// Tests the kernel's AES-128-CBC and the reference implementation that it is compared with.
+
 import { createCipheriv, createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import fc from "fast-check";

@@ -1,3 +1,5 @@
+// Tests the encoding and decoding of capability advertisements.
+
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { CapabilitiesExports, CapabilityEntry } from "../../../src/codec/capabilities.ts";
@@ -17,7 +19,7 @@ const entry: fc.Arbitrary<CapabilityEntry> = fc.record({
 });
 const entryList = fc.array(entry, { maxLength: 5 });
 
-/** What the codec says of `input`, in the terms of the slow reader. */
+/** Returns the codec's result for `input` in the format of the reference parser. */
 function outcome(input: Uint8Array) {
   const code = codeOf(() => codec.decodeCapabilities(input));
   if (code !== "none") return code;

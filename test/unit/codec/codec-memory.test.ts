@@ -1,5 +1,6 @@
 /**
- * The codec allocates nothing in steady state: its memory has one size, however often it is called.
+ * Tests that the codec does not allocate in steady state: its memory size stays constant over many
+ * calls.
  */
 
 import { describe, expect, it } from "vitest";

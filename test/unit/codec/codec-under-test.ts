@@ -1,4 +1,7 @@
-/** The codec as Node loads it, and views of its memory for tests that care where input lies. */
+/**
+ * Loads the codec for tests, with views of its memory for tests that depend on where the input is
+ * placed.
+ */
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { loadModule } from "../../../src/runtime/node/wasm-file.ts";
 

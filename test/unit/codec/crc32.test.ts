@@ -1,3 +1,5 @@
+// Tests the codec's CRC-32 against the published check value and the definition.
+
 import { crc32 as zlibCrc32 } from "node:zlib";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

@@ -1,3 +1,5 @@
+// Tests encrypted dnode payloads, including those recorded from Dynomite.
+
 import { createCipheriv } from "node:crypto";
 import { readFileSync } from "node:fs";
 import fc from "fast-check";

@@ -1,3 +1,5 @@
+// Tests the parsing and writing of dnode frames, including those recorded from Dynomite.
+
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { DNODE_TYPE, type DnodeFrameRead } from "../../../src/codec/dnode.ts";

@@ -1,3 +1,5 @@
+// Tests the wire format of the entropy channel.
+
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { EntropyExports } from "../../../src/codec/entropy.ts";

@@ -1,7 +1,4 @@
-/**
- * Shows that the fuzzer finds what it is there to find: parsers that are broken on purpose must not
- * pass.
- */
+/** Negative controls for the fuzzer: it must detect parsers that are broken on purpose. */
 import { describe, expect, it } from "vitest";
 import { FuzzBuffer } from "../../fuzz/fuzz-buffer.ts";
 import { generateRequests } from "../../fuzz/generate/resp-request.ts";

@@ -1,4 +1,4 @@
-/** Inputs on which the codec and the slow parsers once differed. */
+/** Replays inputs on which the codec once disagreed with the reference parsers. */
 import { it } from "vitest";
 import { FUZZ_REGRESSIONS } from "../../fuzz/regressions.ts";
 import { Coverage } from "../../fuzz/target.ts";

@@ -1,6 +1,6 @@
 /**
- * The codec against the slow parsers. RINGLET_FUZZ_INPUTS says how many inputs each parser gets
- * (20,000 if not set; 1,000,000 in full CI), RINGLET_FUZZ_SEED which ones.
+ * Fuzzes the codec against the reference parsers. RINGLET_FUZZ_INPUTS sets the inputs per parser
+ * (default 20,000, and 1,000,000 in full CI), and RINGLET_FUZZ_SEED selects them.
  */
 import { afterAll, describe, expect, it } from "vitest";
 import { type FuzzResult, fuzzReport, runFuzz } from "../../fuzz/run-fuzz.ts";

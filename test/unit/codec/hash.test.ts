@@ -1,3 +1,5 @@
+// Tests the hash functions that map keys to Dynomite tokens.
+
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import fc from "fast-check";

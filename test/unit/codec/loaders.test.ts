@@ -1,3 +1,5 @@
+// Tests the ways to load the codec's WebAssembly module.
+
 import { describe, expect, it } from "vitest";
 import { loadCodec as loadBun } from "../../../src/runtime/bun/codec.ts";
 import { loadCodec as loadDeno } from "../../../src/runtime/deno/codec.ts";

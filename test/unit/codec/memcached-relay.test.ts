@@ -1,3 +1,5 @@
+// Tests the codec's relay for memcached requests and replies.
+
 import { describe, expect, it } from "vitest";
 import { loadRelays } from "../../../src/runtime/node/relays.ts";
 

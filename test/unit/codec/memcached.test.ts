@@ -1,3 +1,5 @@
+// Tests the parsing and writing of the memcached text protocol.
+
 import { describe, expect, it } from "vitest";
 import type { MemcachedReply, MemcachedRequest } from "../../../src/codec/memcached-message.ts";
 import { codec, codeOf } from "./codec-under-test.ts";

@@ -1,4 +1,4 @@
-// What commands are made of, and what they cannot be made of.
+// Tests which values are accepted as command arguments, and which are rejected.
 import { runInNewContext } from "node:vm";
 import { describe, expect, it } from "vitest";
 import {
@@ -35,7 +35,7 @@ const shared = () => {
   new Uint8Array(buffer).set(new Uint8Array(hello(), 1, 5));
   return buffer;
 };
-/** What `hold` makes of a buffer whose bytes are gone then. */
+/** Returns the value that `hold` creates from a buffer, after detaching the buffer. */
 const gone = <T>(hold: (buffer: ArrayBuffer) => T): T => {
   const buffer = hello();
   const held = hold(buffer);

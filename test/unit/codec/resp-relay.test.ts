@@ -1,3 +1,5 @@
+// Tests the codec's relay for RESP commands and replies.
+
 import { describe, expect, it } from "vitest";
 import { INLINE_COMMAND, type RespRelay } from "../../../src/codec/resp-relay.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
@@ -73,7 +75,7 @@ describe("a run of commands", () => {
       expect(found).toMatchObject({ status: "incomplete", end: run.length, commands: 1 });
       expect(found.wanted).toBeGreaterThan(0);
       expect(run.length + cut + found.wanted).toBeLessThanOrEqual((run + last).length);
-      // What is missing is read on from where reading had stopped.
+      // Parsing resumes where it stopped.
       const rest = ascii((run + last).slice(found.resumeAt));
       if (found.left > 0) {
         expect(relay().rest(rest, found.left)).toMatchObject({ status: "end", end: rest.length });

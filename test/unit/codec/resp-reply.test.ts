@@ -1,3 +1,5 @@
+// Tests the parsing and writing of RESP replies.
+
 import { describe, expect, it } from "vitest";
 import type { RespValue } from "../../../src/codec/resp-value.ts";
 import { codec } from "./codec-under-test.ts";

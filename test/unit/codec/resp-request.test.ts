@@ -1,3 +1,5 @@
+// Tests the parsing of RESP requests.
+
 import { describe, expect, it } from "vitest";
 import { codec, codeOf } from "./codec-under-test.ts";
 

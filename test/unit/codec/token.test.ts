@@ -1,3 +1,5 @@
+// Tests ring tokens and their order.
+
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { Token } from "../../../src/codec/token.ts";

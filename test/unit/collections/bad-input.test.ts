@@ -1,6 +1,6 @@
 /**
- * What no group can use: whoever gives it is told so, with what was given, and every member goes on
- * with what it had.
+ * Tests input that no group can accept. The caller gets an error that quotes the input, and every
+ * member keeps its state.
  */
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { CollectionError } from "../../../src/collections/collection-error.ts";
@@ -31,7 +31,7 @@ let group: GroupWorld;
 let map: MapWriter<string, number, number>;
 let before: readonly Uint8Array[];
 
-/** What a member has of the map. */
+/** Returns a member's state of the map. */
 const stateOf = (index: number): readonly Uint8Array[] => [
   ...group.node(index).group!.state.machineOf(1)!.state(),
 ];

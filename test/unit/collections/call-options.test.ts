@@ -1,4 +1,4 @@
-/** Options that there are not, of collections and of their calls: none counts for nothing. */
+/** Tests that unknown options of collections and their methods are never silently ignored. */
 import { expect, it } from "vitest";
 import { defineCell } from "../../../src/collections/cell.ts";
 import { defineList } from "../../../src/collections/list.ts";

@@ -1,3 +1,5 @@
+// Tests the replicated Cell.
+
 import { describe, expect, it } from "vitest";
 import { type CellReader, defineCell } from "../../../src/collections/cell.ts";
 import { TestGroup } from "./test-group.ts";

@@ -1,6 +1,6 @@
 /**
- * The contract over groups with consensus, in virtual time: links are lost, leaders are cut off,
- * and a node starts again and again.
+ * Tests the collection contract on Raft groups in virtual time, with lost links, isolated leaders
+ * and a node that restarts repeatedly.
  */
 import { describe, expect, it } from "vitest";
 import type { CollectionHost } from "../../../src/collections/definition.ts";

@@ -1,6 +1,6 @@
 /**
- * Random changes of a collection, made by several writers at once, and held against those of the
- * plain structure.
+ * Applies random changes to a collection from several concurrent writers, and compares the results
+ * with a plain data structure.
  */
 import { expect } from "vitest";
 import type { Random } from "../../fuzz/random.ts";

@@ -1,6 +1,6 @@
 /**
- * Random changes from several nodes at once: each result, and what all nodes have then, is that of
- * a plain structure.
+ * Tests concurrent random changes from several nodes. Each result, and the final state of every
+ * node, must match a plain data structure.
  */
 import { describe, expect, it } from "vitest";
 import { breadth } from "../../breadth.ts";
@@ -31,7 +31,7 @@ async function compare(contract: AnyContract, seed: number, group: TestGroup): P
   for (let round = 0; round < 60; round++) {
     const paused = disturb(random, nodes);
     const made = makeChanges(contract, random, writers, 12);
-    // What a node has asked for is answered when it goes on.
+    // A paused node's requests are answered when it resumes.
     setImmediate(() => paused?.resume());
     expectAnswers(await made, model);
     if (random.oneIn(10)) {

@@ -1,6 +1,6 @@
 /**
- * What every collection has to do, beside a plain structure that does the same: one entry for each
- * kind.
+ * Defines the contract of each kind of collection, together with a plain data structure that models
+ * it.
  */
 import { type CellReader, type CellWriter, defineCell } from "../../../src/collections/cell.ts";
 import type { Collection, CollectionMachine } from "../../../src/collections/collection.ts";

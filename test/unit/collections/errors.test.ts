@@ -1,4 +1,6 @@
-/** What is refused, by which error, with what was given in it, and with nothing changed. */
+/**
+ * Tests rejected collection calls: the error, that it quotes the input, and that nothing changes.
+ */
 import { beforeEach, describe, expect, it } from "vitest";
 import { type CellWriter, defineCell } from "../../../src/collections/cell.ts";
 import { json } from "../../../src/collections/codec/json.ts";

@@ -1,6 +1,6 @@
 /**
- * Followers that stop after any change and go on behind it, anywhere: they get every change once,
- * and end with what is there.
+ * Tests followers that stop after any change and resume from there on any node. They must get every
+ * change once and reach the current state.
  */
 import { describe, expect, it } from "vitest";
 import { defineCell } from "../../../src/collections/cell.ts";
@@ -269,7 +269,7 @@ function plainContentOf({ kind }: AnyContract, reader: AnyCollection): unknown[]
   return [...(reader as unknown as Iterable<unknown>)];
 }
 
-/** What a follower makes of the changes that it is told. */
+/** The state that a follower builds from the changes that it receives. */
 class Replica {
   readonly #kind: string;
   told = 0;

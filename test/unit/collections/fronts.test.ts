@@ -1,4 +1,4 @@
-/** What Once, Map and Set do beyond the contract. */
+/** Tests the behaviour of Once, Map and Set that the contract does not cover. */
 import { expect, it } from "vitest";
 import { int } from "../../../src/collections/codec/codec.ts";
 import { defineList } from "../../../src/collections/list.ts";

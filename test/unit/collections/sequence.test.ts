@@ -1,4 +1,4 @@
-/** The sequence beside an array that does the same. */
+/** Compares the sequence with an array. */
 import { expect, it } from "vitest";
 import { type FrozenSequence, Sequence } from "../../../src/collections/sequence.ts";
 import { Random } from "../../fuzz/random.ts";

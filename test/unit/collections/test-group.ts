@@ -1,6 +1,6 @@
 /**
- * A group without network and consensus: one log in this process, and nodes that do what is in it
- * when they are told to.
+ * A fake group without network or consensus. It has one in-process log, and nodes that apply the
+ * log on demand.
  */
 import type { CollectionHost } from "../../../src/collections/definition.ts";
 import { GroupError } from "../../../src/group/error.ts";

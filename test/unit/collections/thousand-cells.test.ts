@@ -1,4 +1,7 @@
-/** Many collections of one group cost no more elections and heartbeats than one. */
+/**
+ * Tests that many collections in one group cause no more elections and heartbeats than one
+ * collection.
+ */
 import { expect, it, vi } from "vitest";
 import { defineCell } from "../../../src/collections/cell.ts";
 import { collectionMachines } from "../../../src/collections/machines.ts";
@@ -10,8 +13,8 @@ import { done, machinesOf } from "../group/counting-group.ts";
 const QUIET_MS = 10_000;
 
 /**
- * What three nodes with so many cells send to each other while nobody changes any, and how many
- * elections there were.
+ * Measures the idle traffic and the number of elections of three nodes with the given number of
+ * cells.
  */
 async function costOf(cells: number) {
   const group = new GroupWorld({ seed: "cells", nodes: 3, kinds: collectionMachines() });

@@ -1,4 +1,5 @@
-// Reading a configuration file: every key of Dynomite, our own, and what is said of what cannot be.
+// Tests reading a configuration file: every Dynomite key, Ringlet's own keys, and the errors for
+// invalid values.
 import { describe, expect, it } from "vitest";
 import { confKeyOf, type Setting } from "../../../src/base/settings/setting.ts";
 import { SETTINGS, settingNames } from "../../../src/base/settings/setting-table.ts";

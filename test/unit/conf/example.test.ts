@@ -1,5 +1,5 @@
-// The example of a configuration file: it has every key, and what is commented out in it is right
-// too.
+// Tests that the example configuration file has every key, and that its commented-out lines are
+// valid too.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { SETTINGS, type SettingName } from "../../../src/base/settings/setting-table.ts";

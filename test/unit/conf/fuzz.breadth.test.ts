@@ -1,5 +1,5 @@
-// Any text makes diagnostics, and never an exception: random ones, and files that are right but for
-// a few changes.
+// Tests that any text produces diagnostics and never an exception, using random text and slightly
+// mutated valid files.
 import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { expect, it } from "vitest";

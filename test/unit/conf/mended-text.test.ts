@@ -1,5 +1,5 @@
-// Configuration files as people save and paste them: they mean what a clean one does, and places
-// are those of the file as it is written.
+// Tests configuration files as editors save them and people paste them. They must parse like a
+// clean file, and positions must refer to the original text.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { readConfiguration } from "../../../src/conf/configuration.ts";
@@ -19,7 +19,7 @@ const DYNOMITE = `dyn_o_mite:
   requirepass: a b
 `;
 
-/** What a file says, without the places. */
+/** Returns the parsed configuration without source positions. */
 function meaning(text: string): unknown {
   const { configuration, diagnostics } = readConfiguration(text);
   if (configuration === undefined) throw new Error(JSON.stringify(diagnostics));

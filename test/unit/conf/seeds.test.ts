@@ -1,4 +1,4 @@
-// Who is asked for the members of a cluster, and asking until there is an answer.
+// Tests seed providers, and retrying until one answers.
 import { describe, expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import { advertisedHost } from "../../../src/conf/advertised-host.ts";

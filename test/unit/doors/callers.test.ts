@@ -1,4 +1,6 @@
-/** Many callers of one client: whatever some of them ask for, each is told what is theirs. */
+/**
+ * Tests that concurrent callers of one client each get their own reply, whatever the others send.
+ */
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { NodeClient } from "../../../src/client/node-client.ts";
@@ -59,7 +61,7 @@ const CLIENTS: Readonly<Record<string, (world: World) => NodeClient>> = {
     }),
 };
 
-/** What all promise, as virtual time passes. */
+/** Advances virtual time until all calls have settled, and returns their results. */
 async function done<T>({ node }: World, calls: readonly Promise<T>[]): Promise<T[]> {
   let isDone = false;
   const all = Promise.all(calls).finally(() => {

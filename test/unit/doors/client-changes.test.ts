@@ -1,4 +1,4 @@
-// client.changes(): the changes of a node as a loop, through the node's real door.
+// Tests iterating over client.changes() through the node's real listener.
 import { describe, expect, it } from "vitest";
 import type { Change, ChangesOptions } from "../../../src/client/changes.ts";
 import { NodeClient } from "../../../src/client/node-client.ts";
@@ -90,7 +90,7 @@ describe("client.changes()", () => {
         if (random.chance(0.02)) cutOff(node);
       }
       writer.take();
-      // What is to expire does, and the node finds it.
+      // Let the keys expire and the node detect it.
       await node.runtime.advance(500);
       writer.run("SET", "last", "one");
       while (copy.get("last") !== "one") await node.runtime.advance(50);

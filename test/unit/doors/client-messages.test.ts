@@ -1,4 +1,4 @@
-// client.subscribe(): messages as a loop or with a listener, through the node's real door.
+// Tests client.subscribe(), with iteration and with a callback, through the node's real listener.
 import { describe, expect, it } from "vitest";
 import type { RingletError } from "../../../src/base/errors.ts";
 import type { SubscribeOptions } from "../../../src/client/messages.ts";

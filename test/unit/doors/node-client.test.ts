@@ -1,4 +1,4 @@
-// Commands of the program that embeds a node.
+// Tests commands sent by the application that embeds a node.
 
 import { describe, expect, it } from "vitest";
 import { RingletError } from "../../../src/base/errors.ts";

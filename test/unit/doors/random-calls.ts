@@ -1,6 +1,6 @@
 /**
- * Calls of a client, good and impossible ones. What each is told names it, so that an answer that
- * went elsewhere is seen.
+ * Generates valid and invalid client calls. Each expected reply identifies its call, so a misrouted
+ * reply is detected.
  */
 import fc from "fast-check";
 import type {
@@ -22,7 +22,7 @@ export const SETTINGS = {
 
 interface Call {
   readonly make: (client: NodeClient, id: number) => Promise<unknown>;
-  /** What the caller is told: text, or the code of an error. */
+  /** Returns the expected result: a text or an error code. */
   readonly told: (id: number) => string | RegExp;
 }
 

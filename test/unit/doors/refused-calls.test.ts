@@ -1,4 +1,4 @@
-// Calls that cannot be sent: each fails alone, and says why, and nobody else hears of it.
+// Tests that a call which cannot be sent fails with a reason and does not affect other calls.
 
 import { describe, expect, it } from "vitest";
 import { NodeClient } from "../../../src/client/node-client.ts";

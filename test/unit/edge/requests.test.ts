@@ -1,5 +1,5 @@
-// What an edge node sends again when its connection was lost, as the commands themselves say what
-// they do.
+// Tests which commands an edge node resends after losing its connection, based on each command's
+// metadata.
 import { expect, it } from "vitest";
 import { READ_COMMANDS } from "../../../src/base/generated/commands.ts";
 import { sessionCommands } from "../../../src/server/session-commands.ts";

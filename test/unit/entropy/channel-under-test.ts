@@ -1,4 +1,4 @@
-/** Entropy channels over a network in memory, each with a store of its own. */
+/** Entropy channels on an in-memory network, each with its own store. */
 
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
 import { Settings as NodeSettings, type Settings } from "../../../src/base/settings/settings.ts";

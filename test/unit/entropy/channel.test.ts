@@ -1,5 +1,5 @@
-// The entropy channel from end to end in memory: snapshots of a store that come out as the format
-// says, and go into another one.
+// Tests the entropy channel end to end in memory. A store's snapshot must follow the format and
+// load into another store.
 import { describe, expect, it } from "vitest";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
 import { recordFrames } from "../../../src/store/replication/apply.ts";

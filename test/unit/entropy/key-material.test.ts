@@ -1,3 +1,5 @@
+// Tests how the key of an entropy channel is read from text and PEM files.
+
 import { describe, expect, it } from "vitest";
 import { readMaterial } from "../../../src/entropy/key-material.ts";
 import { codeOf } from "../codec/codec-under-test.ts";

@@ -1,3 +1,5 @@
+// Tests the set of known keys that the entropy channel keeps for each database.
+
 import { expect, it } from "vitest";
 import { KnownKeys } from "../../../src/entropy/commands/known-keys.ts";
 

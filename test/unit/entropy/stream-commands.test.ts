@@ -1,4 +1,5 @@
-// Streams of a node that is alone in a snapshot: as records, and as commands for Redis servers.
+// Tests streams in the snapshot of a standalone node, both as records and as commands for Redis
+// servers.
 import { describe, expect, it } from "vitest";
 import type { Runtime } from "../../../src/base/runtime.ts";
 import { RecordTranslator } from "../../../src/entropy/commands/record-commands.ts";
@@ -67,7 +68,7 @@ describe("a stream in a snapshot", () => {
         count,
       ]);
     expect(idOf(other.run(...pending))).toEqual(idOf(harness.run(...pending)));
-    // What was deleted last counts still.
+    // The ID of the last entry still counts although the entry was deleted.
     expect(other.raw("XADD", "s", "5-1", "f", "v")).toMatch(
       /^-ERR The ID specified in XADD is equal or smaller/,
     );

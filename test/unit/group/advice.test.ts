@@ -1,4 +1,6 @@
-/** What members log and report when they have no leader: nothing false, and nothing destructive. */
+/**
+ * Tests that members without a leader log and report nothing false, and give no destructive advice.
+ */
 import { expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import type { GroupNode, GroupWorldOptions } from "../../../src/sim/group/group-world.ts";

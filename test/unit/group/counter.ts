@@ -1,6 +1,6 @@
 /**
- * The smallest machine that shows whether commands were done in one order and once: it adds what it
- * is told, and answers the sum.
+ * A minimal state machine that shows whether commands were applied once and in the same order. It
+ * adds each number and returns the sum.
  */
 import { FieldReader, FieldWriter } from "../../../src/base/fields.ts";
 import type { Machine, MachineKind } from "../../../src/group/machine.ts";

@@ -1,4 +1,4 @@
-/** A group that counts, as tests begin it. */
+/** Starts a Raft group with the counter state machine for tests. */
 import { GroupMachines } from "../../../src/group/open-machine.ts";
 import {
   type GroupNode,

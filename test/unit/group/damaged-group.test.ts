@@ -1,6 +1,6 @@
 /**
- * What a member keeps of its group is as it was written, or found to be damaged: whichever record
- * has changed, moved or gone.
+ * Tests that a member's stored group data is either read back intact or reported as corrupt,
+ * whichever record is changed, moved or removed.
  */
 import { beforeEach, describe, expect, test } from "vitest";
 import { GroupStore, type PersistedGroup } from "../../../src/group/group-store.ts";

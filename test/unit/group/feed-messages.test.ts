@@ -1,4 +1,7 @@
-/** What members tell who follows a machine: it comes as it was sent, or is refused as a whole. */
+/**
+ * Tests that messages to the followers of a state machine are decoded exactly as sent, or rejected
+ * as a whole.
+ */
 import { describe, expect, it } from "vitest";
 import {
   decodeFeedMessage,

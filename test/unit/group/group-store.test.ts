@@ -1,4 +1,4 @@
-/** What is kept of groups: which there are, and each by itself. */
+/** Tests the storage of groups: the list of groups, and the separate data of each. */
 import { expect, it } from "vitest";
 import { GroupStore } from "../../../src/group/group-store.ts";
 import { MemoryPersistence } from "../../../src/store/memory-persistence.ts";

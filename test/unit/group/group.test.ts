@@ -1,5 +1,6 @@
 /**
- * Groups over links and disks, in virtual time: what programs are told, and what members become.
+ * Tests Raft groups over links and disks in virtual time: the results that applications get, and
+ * the members' state changes.
  */
 import { describe, expect, it } from "vitest";
 import { decodePacket } from "../../../src/group/packets.ts";
@@ -67,7 +68,7 @@ describe("a group", () => {
     const leader = group.leader!;
     const others = group.nodes.filter((node) => node !== leader);
     group.partition([leader], others);
-    // What the leader has taken before it knows, may still be done.
+    // A command that the leader accepted before it noticed may still be applied.
     const taken = add(leader, 1);
     await expect(done(group, taken)).rejects.toMatchObject({ outcome: "unknown" });
     await expect(done(group, add(leader, 1))).rejects.toMatchObject(OFFLINE);
@@ -251,7 +252,7 @@ describe("an operator", () => {
     await Promise.all(ends);
     await expect(add(others[0], 1)).rejects.toMatchObject({ code: "GROUP_CLOSED" });
     expect(group.world.failures).toEqual([]);
-    // Who begins with nothing belongs to it again.
+    // A member that restarts empty rejoins the group.
     others[0].loseDisk();
     others[0].start();
     await group.world.until(() => others[0].group!.isOnline, 10_000);

@@ -1,6 +1,6 @@
 /**
- * Groups whose voters restart without their logs: they go on where anybody has the log, and begin
- * anew only where nobody has.
+ * Tests groups whose voters restart without their logs. A group continues if any member has the
+ * log, and starts over only if none has.
  */
 import { describe, expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";

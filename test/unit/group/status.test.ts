@@ -1,6 +1,4 @@
-/**
- * What a node says of its group while a member takes over the vote that it had before its restart.
- */
+/** Tests the group status while a restarted member takes over its previous vote. */
 import { expect, it } from "vitest";
 import { statusOf } from "../../../src/group/status.ts";
 import type { Configuration } from "../../../src/raft/configuration.ts";

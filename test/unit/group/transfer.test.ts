@@ -1,4 +1,4 @@
-/** A state on its way to a member, from those that have it. */
+/** Tests the transfer of a group's state to a member from the members that have it. */
 import { expect, it } from "vitest";
 import { Settings } from "../../../src/base/settings/settings.ts";
 import type { Packet } from "../../../src/group/packets.ts";

@@ -1,6 +1,6 @@
 /**
- * Who votes while nodes join and leave: whatever happens, steps end at voters that stay and are
- * spread out, and each leaves a majority that is there.
+ * Tests the choice of voters while nodes join and leave. The steps must always end with voters that
+ * stay and are spread out, and each step must keep a live majority.
  */
 import { describe, expect, it } from "vitest";
 import { Settings } from "../../../src/base/settings/settings.ts";
@@ -60,7 +60,7 @@ describe("a leader", () => {
       expect(steps, `seed ${seed} never ends`).toBeLessThan(30);
       const free = who.candidates.filter((node) => present.includes(node));
       const left = configuration.voters.filter((id) => isGoing(id, who));
-      // Who cannot be replaced without a standstill, keeps its vote.
+      // A voter keeps its vote if replacing it would stall the group.
       if (free.length >= 3) {
         expect(left, `seed ${seed}`).toEqual([]);
         const racks = racksOf(free.map(idOf));

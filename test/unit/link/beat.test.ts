@@ -1,4 +1,4 @@
-// How sessions count the time in which nothing comes.
+// Tests how link sessions measure idle time.
 import { expect, test } from "vitest";
 import { beatOf } from "../../../src/link/beat.ts";
 

@@ -1,4 +1,4 @@
-/** Capabilities: typed values, agreed on for each link. */
+/** Tests capabilities, which are typed values negotiated for each link. */
 import { expect, test } from "vitest";
 import type { CapabilityEntry } from "../../../src/codec/capabilities.ts";
 import { type Capability, CapabilityRegistry } from "../../../src/link/capability.ts";

@@ -1,6 +1,6 @@
 /**
- * Frames of version 2: the numbers are the kernel's, what is written is read again, and a stream of
- * them may be cut anywhere.
+ * Tests version 2 frames: the constants match the kernel's, frames survive a round trip, and a
+ * stream may be split anywhere.
  */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";

@@ -1,4 +1,4 @@
-/** What a program may register as a capability, and what it is told where it cannot. */
+/** Tests which capabilities an application may register, and the errors for invalid ones. */
 import { expect, it } from "vitest";
 import { type Capability, CapabilityRegistry } from "../../../src/link/capability.ts";
 import { capabilityList, ProgramCapabilities } from "../../../src/link/given-capabilities.ts";
@@ -7,7 +7,7 @@ import { codec } from "./link-under-test.ts";
 const read = (...given: unknown[]) => capabilityList(given, "capabilities");
 const VALUES = { name: "n", supportedValues: [1] };
 
-/** What two programs agree on. */
+/** Returns the capabilities that two applications negotiate. */
 function agreed(mine: readonly Capability<unknown>[], theirs: readonly Capability<unknown>[]) {
   return new CapabilityRegistry(mine).agree(new CapabilityRegistry(theirs).advertisement());
 }

@@ -1,4 +1,4 @@
-/** How two nodes become sure of each other, and what makes them refuse. */
+/** Tests how two nodes authenticate each other, and when they refuse a link. */
 import { expect, test } from "vitest";
 import { concat } from "../../../src/codec/concat.ts";
 import { DNODE_TYPE } from "../../../src/codec/dnode.ts";
@@ -291,7 +291,7 @@ test("the dialler's first bytes are a frame that version 1 passes over, of at mo
   expect(advertised).toEqual(advertised.toSorted());
 });
 
-/** What a dialler sends behind its advertisement: a Dynomite node answers it. */
+/** The probe that the connecting node sends after its advertisement. A Dynomite node answers it. */
 const PROBE = "   $2014$ 0 3 0 1 1 *1 d *14\r\n*1\r\n$4\r\nPING\r\n";
 
 test("a dialler whose PING is answered has a peer of version 1, wherever the answer is cut", () => {

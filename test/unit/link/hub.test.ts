@@ -1,4 +1,4 @@
-/** Sessions between nodes: how they come about, how long they stay, what ends them. */
+/** Tests how sessions between nodes are opened, kept alive and closed. */
 import { expect, test } from "vitest";
 import { CONTROL, pingFrame } from "../../../src/link/control-frame.ts";
 import { newFrame } from "../../../src/link/frame.ts";
@@ -227,7 +227,7 @@ test("what waits beyond maxLinkQueueBytes beside two long frames closes the sess
   expect(session.isOpen).toBe(true);
   expect(session.bufferedBytes).toBe(50_000);
   expect(session.queuedBytes).toBe(0);
-  // What is short finds room behind two such frames, as long as it is less than the bound.
+  // Short frames can be queued after two such frames, as long as their total is below the limit.
   session.send(large);
   session.send(newFrame(9000, 0x10));
   session.send(newFrame(1001, 0x10));
@@ -376,7 +376,7 @@ test("a session tells for how long pings have not come back, and what has surely
   const session = sessionOf(nodes[0]!, 1);
   expect(session.lagMs).toBe(0);
   expect(session.reachedAt).toBeGreaterThan(world.monotonic() - 1100);
-  // What comes from the peer is held up; a pause of this process alone would not count.
+  // Stall the peer's data. A pause of only this process would not count.
   network.connections[0]!.acceptor.isStalled = true;
   const before = session.reachedAt;
   await world.advance(5000);
@@ -394,7 +394,7 @@ test("a node that is slow to advertise is not taken for one of Dynomite", async 
     const [one, other] = nodes as [TestNode, TestNode];
     if (dialled === "by one") other.hub.setPeers([]);
     while (network.connections.length === 0) await world.advance(1);
-    // What the dialler sends waits until the other has begun to serve its connection as one of
+    // Delay the connecting node's data until the other node has started to treat the connection as
     // version 1.
     const { dialler } = network.connections[0]!;
     dialler.isStalled = true;

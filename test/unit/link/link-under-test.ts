@@ -1,6 +1,6 @@
 /**
- * Nodes with nothing but links, in a world of their own: what a ring would do with sessions is
- * written down here.
+ * Nodes that have only links, in a simulated world. They record the session events that a ring
+ * would handle.
  */
 import type { Logger } from "../../../src/base/logger.ts";
 import type { Runtime } from "../../../src/base/runtime.ts";
@@ -43,7 +43,7 @@ export class TestNode implements LinkEvents {
   readonly hub: LinkHub;
   readonly link: number;
   readonly address: { readonly host: string; readonly port: number };
-  /** What it has said as a warning. */
+  /** The warnings that the node has logged. */
   readonly warnings: string[] = [];
   readonly openedSessions: LinkSession[] = [];
   /** "link reason" of every session that ended. */

@@ -1,6 +1,5 @@
 /**
- * A clock that tests turn, and a network in memory: streams that cut bytes anywhere, stall, break
- * and change what passes.
+ * A manual clock and an in-memory network, whose streams can split, stall, break and alter data.
  */
 import { RingletError } from "../../../src/base/errors.ts";
 import type { Runtime, Timer } from "../../../src/base/runtime.ts";
@@ -74,7 +73,7 @@ export class TestWorld implements Runtime {
     this.#elapsed = end;
   }
 
-  /** Has promises settle that wait for others, a few at most. */
+  /** Lets short chains of promises settle. */
   protected async settle(): Promise<void> {
     for (let i = 0; i < 10; i++) await Promise.resolve();
   }
@@ -94,7 +93,7 @@ export class TestWorld implements Runtime {
   }
 }
 
-/** What streams need of a world. */
+/** The part of a world that streams need. */
 export type NetworkWorld = Runtime & Pick<TestWorld, "below">;
 
 /** All streams of a test. */
@@ -171,7 +170,7 @@ export class MemoryStream implements ByteStream {
   peer!: MemoryStream;
   /** Bytes that this end has sent, in the order of its writes. */
   readonly written: Uint8Array[] = [];
-  /** What this end sends does not arrive while this is set; nor does its end. */
+  /** While true, this end's data and its end-of-stream are not delivered. */
   isStalled = false;
   /** Changes what this end sends. */
   tamper: (bytes: Uint8Array) => Uint8Array = (bytes) => bytes;
@@ -266,7 +265,7 @@ export class MemoryStream implements ByteStream {
     if (this.isStalled || !this.#hasEnded || peer.#endArrived || peer.#isClosed) return;
     peer.#endArrived = true;
     peer.#handler?.ended();
-    // What the other end has said before its own end arrives first.
+    // Data that the peer sent before closing is delivered first.
     if (this.#endArrived) {
       this.#close();
       peer.#close();

@@ -1,4 +1,7 @@
-/** Encrypted records: what one side seals the other opens, and nothing else. */
+/**
+ * Tests encrypted records. The receiver must decrypt what the sender sealed, and reject everything
+ * else.
+ */
 import { expect, test } from "vitest";
 import { concat } from "../../../src/codec/concat.ts";
 import { equalBytes, hkdfExpandKey, hkdfExtract } from "../../../src/link/crypto.ts";

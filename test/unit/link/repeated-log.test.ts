@@ -1,4 +1,4 @@
-/** What repeats at every retry is said once. */
+/** Tests that a message which repeats on every retry is logged once. */
 import { expect, test } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import { RepeatedLog } from "../../../src/link/repeated-log.ts";

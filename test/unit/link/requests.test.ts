@@ -1,4 +1,7 @@
-/** Requests between hosts: each ends once, by a response, its deadline or the end of the link. */
+/**
+ * Tests that each request between hosts completes exactly once: by a response, a timeout or the
+ * loss of the link.
+ */
 import { expect, test, vi } from "vitest";
 import { RingletError } from "../../../src/base/errors.ts";
 import { FRAME, newFrame } from "../../../src/link/frame.ts";

@@ -1,4 +1,7 @@
-/** Sessions under a cluster secret, refusals as operators see them, and what strangers can do. */
+/**
+ * Tests sessions with a cluster secret, how refusals are reported, and what unauthenticated peers
+ * can do.
+ */
 import { expect, test } from "vitest";
 import { CapabilityRegistry } from "../../../src/link/capability.ts";
 import { encodeStatus } from "../../../src/link/host-frame.ts";
@@ -241,7 +244,7 @@ test("two builds with different capabilities talk, and each link has its own res
 });
 
 test("a connection that breaks after any number of bytes never leaves a session on one side", async () => {
-  // What each side sends until the session is open.
+  // Measure the bytes that each side sends before the session opens.
   const whole = await secured();
   const lengths = [whole.dialler, whole.acceptor].map(({ written }) =>
     written.slice(0, 2).reduce((sum, { length }) => sum + length, 0),

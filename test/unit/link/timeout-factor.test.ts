@@ -1,4 +1,6 @@
-/** Time that a process gives to others: it does not pass while the process itself stands still. */
+/**
+ * Tests that a process's timeouts for its peers do not advance while the process itself is paused.
+ */
 import { expect, test } from "vitest";
 import type { Timer } from "../../../src/base/runtime.ts";
 import { afterTurns, longerTimeoutFactor } from "../../../src/link/timeout-factor.ts";

@@ -1,4 +1,4 @@
-/** The cluster-wide map: which write wins, and what is refused. */
+/** Tests the cluster-wide map: conflict resolution and rejected writes. */
 import { describe, expect, it } from "vitest";
 import { ClusterMap } from "../../../src/members/cluster-map.ts";
 import { isNewer, MAX_U64, type MapEntry } from "../../../src/members/map-entry.ts";

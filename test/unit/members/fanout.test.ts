@@ -1,4 +1,4 @@
-/** To how many members news is passed on. */
+/** Tests to how many members an update is forwarded. */
 import { expect, it } from "vitest";
 import { Draw } from "../../../src/members/draw.ts";
 import { defaultFanout, fanoutOf } from "../../../src/members/fanout.ts";

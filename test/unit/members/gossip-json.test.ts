@@ -1,6 +1,6 @@
 /**
- * Gossip JSON: the five messages byte for byte, cut anywhere, and what a program gets that sends
- * something else.
+ * Tests gossip JSON: the exact bytes of the five messages, input split at any point, and the
+ * responses to invalid input.
  */
 import { describe, expect, it } from "vitest";
 import { ClusterMap } from "../../../src/members/cluster-map.ts";
@@ -250,7 +250,7 @@ describe("a connection", () => {
       1n,
     ]);
     expect(program.map.clock).toBe(1000n);
-    // What it has seen has grown, and so has what it takes.
+    // The highest version seen has grown, and so has the highest version accepted.
     program.gossip({ version: 2000n, value: 9n });
     expect(program.map.get("k")).toBe(9n);
   });

@@ -1,4 +1,4 @@
-/** Members keep their maps equal, whatever is lost on the way, and whoever was away. */
+/** Tests that members' maps converge despite lost messages and absent members. */
 import { describe, expect, it } from "vitest";
 import { ClusterMap } from "../../../src/members/cluster-map.ts";
 import { MapReplication } from "../../../src/members/map-replication.ts";

@@ -1,4 +1,4 @@
-/** Messages about members: each as its layout says, whole or refused. */
+/** Tests that membership messages follow their layouts, and are decoded completely or rejected. */
 import { describe, expect, it } from "vitest";
 import { toHex } from "../../../src/base/hex.ts";
 import {

@@ -1,6 +1,6 @@
 /**
- * The table of members: a record counts when its member wrote it last, and what cannot be is
- * refused and counted.
+ * Tests the member table. A member's own latest record wins, and invalid records are rejected and
+ * counted.
  */
 import { describe, expect, it } from "vitest";
 import {

@@ -1,6 +1,6 @@
 /**
- * Members in virtual time: what one says comes to all, the dead are found, and the living are not
- * held for dead.
+ * Tests membership in virtual time. Updates reach all members, dead members are detected, and live
+ * ones are not declared dead.
  */
 import { describe, expect, it } from "vitest";
 import type { Health } from "../../../src/members/failure-detector.ts";

@@ -1,4 +1,4 @@
-/** Members that stand still again and again, each time at another moment between two pings. */
+/** Tests members that pause repeatedly, each time at a different point between two pings. */
 import { expect, it } from "vitest";
 import { type HealthChange, MemberWorld } from "../../../src/sim/member-world.ts";
 

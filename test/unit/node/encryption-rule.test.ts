@@ -1,4 +1,4 @@
-// When a member of a ring that requires encryption may start.
+// Tests when a member of a ring that requires encryption may start.
 import { expect, it } from "vitest";
 import { Settings } from "../../../src/base/settings/settings.ts";
 import { requireMeansToEncrypt } from "../../../src/node/encryption-rule.ts";

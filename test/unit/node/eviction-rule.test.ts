@@ -1,4 +1,4 @@
-// Which policies of eviction a member of a ring may have.
+// Tests which eviction policies a ring member may use.
 import { describe, expect, it } from "vitest";
 import { SETTINGS } from "../../../src/base/settings/setting-table.ts";
 import { Settings } from "../../../src/base/settings/settings.ts";

@@ -1,4 +1,4 @@
-// A client of one connection: replies to commands, and pushes between them.
+// Tests a single-connection client: replies to commands, and pushes between them.
 import { describe, expect, it } from "vitest";
 import { MemoryClient } from "../../../src/client/memory-client.ts";
 import { ANY_NODE } from "../../../src/client/request-limits.ts";

@@ -1,4 +1,4 @@
-// What an error reply is to a program that embeds a node or is connected to one.
+// Tests how error replies are presented to an application that embeds or connects to a node.
 import { expect, it } from "vitest";
 import { replyError } from "../../../src/client/plain-reply.ts";
 

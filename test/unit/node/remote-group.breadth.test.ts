@@ -1,6 +1,6 @@
 /**
- * Machines of a group on programs that reach it through one member at a time: they never go back,
- * and what they want is done once.
+ * Tests state machines in applications that reach a group through one member at a time. Their state
+ * never goes back, and each command is applied once.
  */
 import { describe, expect, it } from "vitest";
 import { RemoteMachine } from "../../../src/client/remote-machine.ts";

@@ -1,6 +1,6 @@
 /**
- * Programs that reach a group in virtual time through one of its members, over connections that
- * take their time and are lost.
+ * Simulates applications that reach a group through one of its members, over connections with
+ * latency and failures.
  */
 import { RingletError } from "../../../src/base/errors.ts";
 import { SILENT } from "../../../src/base/logger.ts";
@@ -58,14 +58,14 @@ export class RemoteProgram {
   }
 }
 
-/** What the door does between a program and the guests of a member's group. */
+/** Stands in for the listener between an application and the observers of a member's group. */
 class TestConnection {
   readonly #program: RemoteProgram;
   readonly #member: GroupNode;
   readonly #settings: Settings;
   readonly #observers = new Map<CommandArgument, Observer>();
   #listener: PushListener | undefined;
-  /** What is under way. */
+  /** The messages in flight. */
   readonly #toMember: (() => void)[] = [];
   readonly #toProgram: (() => void)[] = [];
   #isLost = false;

@@ -1,5 +1,5 @@
-// Replies that come in parts: the same values, wherever they are cut, and long ones are made while
-// they come.
+// Tests replies that arrive in parts. The result must not depend on the split points, and long
+// replies are built incrementally.
 import { describe, expect, it } from "vitest";
 import { PLAIN_REPLIES, plainReply } from "../../../src/client/plain-reply.ts";
 import { type ReplyMaker, ReplyReader } from "../../../src/client/reply-reader.ts";

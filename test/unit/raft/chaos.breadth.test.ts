@@ -1,4 +1,4 @@
-/** Random histories, and the broken rules that they must find. */
+/** Checks random Raft histories, and that they expose rules which are broken on purpose. */
 import { afterAll, describe, expect, test } from "vitest";
 import { Raft } from "../../../src/raft/raft.ts";
 import { type Change, Mutants } from "../mutant.ts";

@@ -1,7 +1,7 @@
 /**
- * Random histories of a group: messages come in any order, late, twice or never, members die at any
- * point of their work and start again, members are added and removed, snapshots taken. After every
- * step the promises of the algorithm are held against all members.
+ * Generates random histories of a Raft group. Messages are reordered, delayed, duplicated or lost,
+ * members crash at any point and restart, the membership changes, and snapshots are taken. Raft's
+ * safety properties are checked on all members after every step.
  */
 import type { Entry } from "../../../src/raft/entry.ts";
 import type { Message } from "../../../src/raft/message.ts";
@@ -30,12 +30,12 @@ const USUAL = {
 };
 type Rates = Record<keyof typeof USUAL, number>;
 /**
- * What a run has more or less of: some bugs need much of one thing, others that there is none of
- * another.
+ * Weights that vary the mix of events between runs. Some bugs need many events of one kind, and
+ * others need none of another.
  */
 const MORE_OR_LESS = [0, 1, 1, 1, 5];
 
-/** What was met on the way: histories that never meet it prove nothing. */
+/** Counts the situations that a history reached. Histories that never reach them prove nothing. */
 export interface Met {
   elections: number;
   committed: number;
@@ -164,7 +164,7 @@ class Chaos {
     return member;
   }
 
-  /** What a read promises: all that was committed anywhere when it began. */
+  /** Starts a read, which must see everything that was committed on any member when it started. */
   #read(member: Member): void {
     const id = this.#promises.readBegins();
     member.raft.readIndex(id);
@@ -188,13 +188,13 @@ class Chaos {
   }
 }
 
-/** What holds in every history. */
+/** Checks the invariants that hold in every history. */
 class Promises {
   readonly #leaders = new Map<Term, NodeId>();
-  /** What an entry is, and the term before it, by index and term. */
+  /** The content of each entry and the term of the entry before it, by index and term. */
   readonly #entries = new Map<string, string>();
   readonly #committed: string[] = [];
-  /** What was committed when a read began. */
+  /** The commit index at the start of each read. */
   readonly #reads: LogIndex[] = [];
   readonly #seen = new Map<Member, { committed: LogIndex; applied: LogIndex; raft: unknown }>();
 

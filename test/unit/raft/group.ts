@@ -1,7 +1,7 @@
 /**
- * A group of raft members in one process, without time: whoever uses it decides what happens next.
- * Each member has a disk that may be found again as it was at any point of what a Ready asks for,
- * and a state that is the list of what was applied.
+ * An in-process Raft group without a clock, in which the caller decides what happens next. Each
+ * member has a disk that can be recovered at any point of processing a Ready, and a state that is
+ * the list of applied entries.
  */
 import { type Configuration, membersOf } from "../../../src/raft/configuration.ts";
 import type { Entry, Snapshot } from "../../../src/raft/entry.ts";
@@ -11,12 +11,12 @@ import { type LogIndex, type NodeId, START } from "../../../src/raft/position.ts
 import type { Raft, RaftOptions } from "../../../src/raft/raft.ts";
 import type { HardState, Persist, Ready } from "../../../src/raft/ready.ts";
 
-/** What a member finds again when it starts. */
+/** The data that a member recovers when it starts. */
 export interface Disk {
   state: HardState;
   snapshot: Snapshot;
   entries: Entry[];
-  /** What had been applied where the snapshot stands. */
+  /** The entries that had been applied at the snapshot's index. */
   applied: readonly Entry[];
 }
 
@@ -27,7 +27,7 @@ export interface Member {
   /** All that its state consists of. */
   applied: Entry[];
   isUp: boolean;
-  /** What is left to do of the last Ready. */
+  /** The remaining work of the last Ready. */
   work: (() => void)[];
   /** Reads that it was told of, by their number, and what was applied then at least. */
   readonly reads: Map<number, number>;

@@ -1,6 +1,6 @@
 /**
- * A leader sends entries at once to those that commit them, and many together to the others. Who is
- * behind catches up at a pace.
+ * Tests that a leader sends entries immediately to the followers needed for a commit, and in
+ * batches to the others. A lagging follower catches up at a limited rate.
  */
 
 import { expect, test } from "vitest";

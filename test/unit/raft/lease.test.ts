@@ -1,6 +1,6 @@
 /**
- * Leases of leaders: the shortest histories in which a rule decides. While one holds, nobody else
- * may lead, and nobody may be ahead.
+ * Tests leader leases with the shortest histories in which each rule matters. While a lease holds,
+ * no other member may lead or be ahead.
  */
 import { afterAll, describe, expect, test } from "vitest";
 import type { Message } from "../../../src/raft/message.ts";

@@ -1,3 +1,5 @@
+// Tests the Raft state machine in small scripted scenarios.
+
 import { describe, expect, test } from "vitest";
 import type { Message } from "../../../src/raft/message.ts";
 import type { NodeId } from "../../../src/raft/position.ts";

@@ -1,6 +1,6 @@
 /**
- * The shortest histories in which a rule of the algorithm decides: they end well, and badly when
- * the rule is broken.
+ * Tests each Raft rule with the shortest history in which it matters. The history must pass, and
+ * must fail when the rule is broken.
  */
 import { afterAll, describe, expect, test } from "vitest";
 import type { Message } from "../../../src/raft/message.ts";
@@ -84,7 +84,7 @@ const RULES: Record<string, Rule> = {
       to: ") return;",
     },
     history(raft) {
-      // The history of figure 8 in the paper.
+      // The scenario of Figure 8 in the Raft paper.
       const on = group(raft, "a", "b", "c", "d", "e");
       elect(on, "a", "b", "c");
       on.member("a").raft.propose([text("x")]);

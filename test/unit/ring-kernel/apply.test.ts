@@ -1,6 +1,6 @@
 /**
- * Records applied by stamp: which of two wins, whatever comes first; tombstones, expiry, floors,
- * objects.
+ * Tests applying records by stamp: the same record wins in any order, including tombstones, expiry,
+ * floors and objects.
  */
 import { describe, expect, test } from "vitest";
 import { FRAME_FLAG } from "../../../src/link/frame.ts";

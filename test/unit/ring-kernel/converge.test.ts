@@ -1,6 +1,6 @@
 /**
- * Replicas that have received the same records hold the same, in whatever order and however often
- * these came.
+ * Tests that replicas which received the same records hold the same data, regardless of order and
+ * duplicates.
  */
 import { expect, test } from "vitest";
 import { concat } from "../../../src/codec/concat.ts";
@@ -111,7 +111,7 @@ test("a table whose segments split, and that loses entries, while chunks of many
   const next = () => ++stamp;
   let floor = 0n;
   peer.onHost = (link) => {
-    // What lies at or below the floor goes while the rest of the chunk waits.
+    // Records at or below the floor are removed while the rest of the chunk waits.
     peer.kernel.setFloor(0, floor, 1);
     peer.kernel.peerAnswer(link, 0, 0, 0);
   };

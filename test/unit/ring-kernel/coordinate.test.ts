@@ -1,6 +1,6 @@
 /**
- * The kernel as coordinator: what each level waits for, what disagreement does to replies, and what
- * failures tell the client.
+ * Tests the kernel as coordinator: what each consistency level waits for, replies when replicas
+ * disagree, and errors on failures.
  */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";

@@ -1,6 +1,6 @@
 /**
- * Range copy: the walk that writes records as frames, and the digest that says whether two tables
- * hold the same.
+ * Tests range copy: the scan that writes records as frames, and the digest that compares two
+ * tables.
  */
 import { describe, expect, test } from "vitest";
 import { FRAME_FLAG } from "../../../src/link/frame.ts";
@@ -191,7 +191,7 @@ describe("copyWalk", () => {
             flags: dead ? FRAME_FLAG.tombstone : 0,
           });
         }
-        // What is dropped moves others to other slots.
+        // Dropping records moves other records to different slots.
         kernel.settleRange(0, stampAt(2, 0) + BigInt(counter));
         kernel.collectTombstones(0, 0, 1 << 20);
         kernel.hostMaintain();

@@ -1,4 +1,4 @@
-// What the kernel counts of a ring: each counter is moved by its event, and by how much.
+// Tests that each ring counter in the kernel increases by the right amount on its event.
 import { describe, expect, it } from "vitest";
 import { FRAME_FLAG } from "../../../src/link/frame.ts";
 import {
@@ -11,7 +11,7 @@ import { batch, read, write } from "./peer-bytes.ts";
 import { PeerKernel, stampAt } from "./peer-kernel.ts";
 import { ONE, QUORUM, WiredKernels, type WiredNode } from "./wired-kernels.ts";
 
-/** How much each figure that moved has grown; gauges and bytes are left out. */
+/** Returns the increase of each counter that changed. Gauges and byte counts are omitted. */
 function moved(counter: (name: RingCounter) => number, work: () => void): Record<string, number> {
   const names = (Object.keys(RING_COUNTER) as RingCounter[]).filter(
     (name) => RING_COUNTER[name] >= RING_COUNTER.acksSent && RING_COUNTER[name] < 64,

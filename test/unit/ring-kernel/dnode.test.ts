@@ -1,6 +1,7 @@
 /**
- * Version 1 in the kernel against the machines without a socket, which take every frame by itself:
- * the same bytes in, however cut and whatever lies between frames, the same bytes and replies out.
+ * Compares the kernel's framing version 1 with the socket-free state machines, which handle one
+ * frame at a time. The same input must produce the same bytes and replies, however it is split and
+ * whatever lies between frames.
  */
 import { describe, expect, it } from "vitest";
 import { DNODE_TYPE } from "../../../src/codec/dnode.ts";
@@ -394,7 +395,7 @@ describe("requests of the kernel to version 1 peers", () => {
     expect(a.expire()).toBe(1);
     endTurn();
     expect(client.replies()).toEqual(["again"]);
-    // What comes after that is no news.
+    // Later answers are ignored.
     answer(3, "$1\r\nv\r\n");
     endTurn();
     expect(client.replies()).toEqual([]);

@@ -1,4 +1,4 @@
-/** Commands on keys that the node which is asked does not hold. */
+/** Tests commands on keys that the receiving node does not hold. */
 import { describe, expect, test } from "vitest";
 import { LINK_FLAG, SELF_FLAG } from "../../../src/store/kernel/kernel-ring.ts";
 import { START_MS } from "../store/store-under-test.ts";

@@ -1,4 +1,4 @@
-/** Acknowledgements of a replica that has lost its memory since. */
+/** Tests acknowledgements from a replica that has since lost its memory. */
 import { expect, test } from "vitest";
 import { noQuorum, QUORUM, WiredKernels } from "./wired-kernels.ts";
 
@@ -8,7 +8,7 @@ function fourth() {
   return { ring, d: ring.node(3), client: ring.node(3).client(QUORUM) };
 }
 
-/** Has a replica acknowledge what the coordinator has sent. */
+/** Makes a replica acknowledge the coordinator's requests. */
 function acknowledge(ring: WiredKernels, replica: number): void {
   ring.node(3).endTurn();
   ring.deliver(3, replica);

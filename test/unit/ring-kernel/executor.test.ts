@@ -1,5 +1,6 @@
 /**
- * Who runs a command: the executor, a replica that is fenced, the host, and a node without a ring.
+ * Tests where a command runs: on the executor, with a fenced replica, on the host, and on a node
+ * without a ring.
  */
 import { describe, expect, test } from "vitest";
 import { LINK_FLAG, SELF_FLAG } from "../../../src/store/kernel/kernel-ring.ts";

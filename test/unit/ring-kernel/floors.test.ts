@@ -1,6 +1,6 @@
 /**
- * Reads and deletions between a flush that some replicas have heard of and those that have not:
- * what it removed stays removed.
+ * Tests reads and deletions while only some replicas have received a flush. Flushed data must stay
+ * removed.
  */
 import { describe, expect, test } from "vitest";
 import { START_MS } from "../store/store-under-test.ts";

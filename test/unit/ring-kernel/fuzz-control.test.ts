@@ -1,6 +1,5 @@
 /**
- * Shows that the fuzzer of frames between nodes finds a kernel that was handed something else than
- * what came.
+ * Negative control for the peer frame fuzzer: it must detect a kernel that is fed altered input.
  */
 import { expect, test } from "vitest";
 import { breadth } from "../../breadth.ts";

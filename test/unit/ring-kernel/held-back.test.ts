@@ -1,6 +1,6 @@
 /**
- * Links that take no more requests: who goes on without them, who is refused, and what is noted of
- * what they were not sent.
+ * Tests links under backpressure: which requests proceed without them, which are refused, and how
+ * skipped writes are recorded.
  */
 import { describe, expect, test } from "vitest";
 import { LINK_FLAG } from "../../../src/store/kernel/kernel-ring.ts";
@@ -48,7 +48,7 @@ describe("a link with too many unanswered requests", () => {
     expect(a.missed(2)).toBe(stampOf(a, "k:0"));
     expect(a.counter("unsentRecords")).toBe(5);
     expect(b.value("k:4")).toBe("later");
-    // What it was sent it still gets, and then it takes requests again.
+    // The replica still receives what was already sent, and then accepts requests again.
     ring.stopped.delete(2);
     ring.settle();
     expect(c.value(`load:${BOUND - 1}`)).toBe("v");

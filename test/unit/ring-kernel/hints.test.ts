@@ -1,6 +1,6 @@
 /**
- * Hints: the frames that the kernel keeps for members that take no requests now, and where it has
- * no room for them.
+ * Tests hints, the frames that the kernel stores for unavailable members, including when there is
+ * no space for them.
  */
 import { describe, expect, test } from "vitest";
 import { latin1 } from "../../../src/base/latin1.ts";
@@ -16,7 +16,7 @@ function tell({ link, frame }: Hint): string {
   return flags === 0 ? text : `${text} ${flags.toString(16)}`;
 }
 
-/** Has a node apply frames as those of a copy. */
+/** Makes a node apply frames as part of a range copy. */
 function apply({ store }: WiredNode, frames: readonly Uint8Array[]): void {
   const { kernel, memory } = store;
   const bytes = Buffer.concat(frames);
@@ -67,7 +67,7 @@ describe("a member that is gone", () => {
     d!.client(ONE).call("set", "elsewhere", "v");
     ring.settle();
     expect(d!.takeHints().map(tell)).toEqual(["2 elsewhere=v"]);
-    // What goes to another datacenter is to be passed on there.
+    // A hint for another datacenter is flagged to be forwarded there.
     ring.cut(0, 1);
     a!.client(ONE).call("set", "far", "v");
     expect(a!.takeHints().map(tell)).toEqual([`1 far=v ${FRAME_FLAG.spread.toString(16)}`]);

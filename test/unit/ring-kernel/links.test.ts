@@ -1,5 +1,5 @@
 /**
- * Links: which request an answer belongs to, how many may wait, and what becomes of them when the
+ * Tests links: matching answers to requests, the limit on pending requests, and their fate when the
  * link goes down.
  */
 import { describe, expect, test } from "vitest";
@@ -275,7 +275,8 @@ describe("requests that wait", () => {
       expect(askMuch(peer, 30_000)).toBe(most);
       expect(kernel.linkSettle(PEER, 0)).toBe(LINK_FLAG.up | LINK_FLAG.full);
       expect(kernel.ringCounter(RING_COUNTER.linkOverflows)).toBe(1);
-      // What was sent is still answered, and the peer too.
+      // Requests that were already sent still get their answers, and the peer's requests are still
+      // answered.
       peer.feed(PEER, concat([bytes.acks(1), bytes.write("key", "value", stampAt(1))]));
       expect(peer.frames(PEER)).toMatchObject([{ name: "acks", number: 1 }]);
       const half = Math.floor(most / 2);

@@ -1,4 +1,4 @@
-/** Writes of a range that moves: the next owner takes them beside the replicas. */
+/** Tests that writes to a moving range go to the next owner as well as the replicas. */
 import { describe, expect, test } from "vitest";
 import { agreed, alone } from "./replicas.ts";
 import { noQuorum, QUORUM, WiredKernels } from "./wired-kernels.ts";

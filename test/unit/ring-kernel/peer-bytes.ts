@@ -1,6 +1,4 @@
-/**
- * Frames between nodes as the tests write them: keys and values are text, one character per byte.
- */
+/** Builds peer frames for tests. Keys and values are text, one character per byte. */
 
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import {

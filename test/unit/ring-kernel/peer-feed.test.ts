@@ -1,6 +1,6 @@
 /**
- * Frames that come over a link: what a replica answers, in which order, and what it does with bytes
- * that are no frames.
+ * Tests incoming frames on a link: a replica's answers, their order, and the handling of invalid
+ * bytes.
  */
 import { describe, expect, test } from "vitest";
 import { concat } from "../../../src/codec/concat.ts";
@@ -451,7 +451,7 @@ describe("bytes cut anywhere", () => {
 
   test("come to the same as in one piece", () => {
     const whole = asking();
-    // What is older there is repaired: one request more.
+    // The peer's older version is repaired, which takes one more request.
     const expected = outcome(whole, whole.feed(PEER, all));
     expect(expected).toMatchObject({ status: PEER_STATUS.done, left: 0, pending: 1 });
     for (let cut = 0; cut <= all.length; cut++) {

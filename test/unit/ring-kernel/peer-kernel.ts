@@ -1,6 +1,6 @@
 /**
- * One kernel as a replica: links to made-up peers, frames that come over them cut anywhere, and
- * what it answers.
+ * Runs one kernel as a replica with links to fake peers. Feeds it frames split at any point, and
+ * collects its answers.
  */
 import { concat } from "../../../src/codec/concat.ts";
 import { CONTEXT, type KernelExports } from "../../../src/store/kernel/kernel.ts";
@@ -14,7 +14,7 @@ export function stampAt(ms: number, counter = 0): bigint {
   return (BigInt(START_MS + ms) << 16n) | BigInt(counter);
 }
 
-/** What became of bytes that came over a link. */
+/** The result of feeding bytes to a link. */
 export interface Fed {
   /** PEER_STATUS at the end: done, broken or noMemory. */
   readonly status: number;
@@ -49,7 +49,7 @@ export class PeerKernel {
   /** Links whose outboxes were full, in order; each was sealed and taken. */
   readonly fullLinks: number[] = [];
   readonly #sent = new Map<number, Uint8Array[]>();
-  /** What the host does with a frame; it acknowledges requests by default. */
+  /** The host's frame handler. By default it acknowledges requests. */
   onHost: (link: number, frame: Uint8Array) => void = (link, frame) => {
     if (frame[4]! >= 0x10 && frame[4]! < 0x18) this.kernel.peerAnswer(link, 0, 0, 0);
   };
@@ -214,7 +214,7 @@ export class PeerKernel {
     return entry === 0 ? undefined : this.#record(entry).value;
   }
 
-  /** What the table holds, tombstones too. */
+  /** Returns the stored record of a key, including a tombstone. */
   held(key: string, database = 0): HeldRecord | undefined {
     const entry = this.at(key, (at, length) => this.kernel.hostPeek(database, at, length)) >>> 0;
     return entry === 0 ? undefined : this.#record(entry);

@@ -1,6 +1,6 @@
 /**
- * Random pipelines of many clients over a ring whose links cut and delay at random: every reply
- * right and in its place.
+ * Tests random pipelines from many clients in a ring whose links split and delay data at random.
+ * Every reply must be correct and in order.
  */
 import { describe, expect, test } from "vitest";
 import { breadth } from "../../breadth.ts";
@@ -225,7 +225,7 @@ describe("clients of all nodes that share keys", () => {
       entry.got += entry.client.replies().length;
       expect(entry.got).toBe(entry.sent);
     }
-    // What DC_ONE has left apart is brought together by reading.
+    // Reads repair the differences that DC_ONE left between replicas.
     const reader = ring.node(0).client(QUORUM);
     for (let round = 0; round < 3; round++) {
       for (const node of ring.nodes) {

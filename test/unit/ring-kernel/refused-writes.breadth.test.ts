@@ -1,6 +1,6 @@
 /**
- * Writes that a replica refuses for something newer: which of them stand, which get a new stamp,
- * and which fail.
+ * Tests writes that a replica refuses because it has a newer version: which succeed, which get a
+ * new stamp, and which fail.
  */
 import { describe, expect, test } from "vitest";
 import { NOT_TOLD } from "../../../src/store/kernel/kernel-ring.ts";

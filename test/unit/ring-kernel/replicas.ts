@@ -1,6 +1,6 @@
 /**
- * What tests of the coordinator say of wired kernels: three replicas of every key, and what they
- * hold.
+ * Helpers for coordinator tests with wired kernels: three replicas of every key, and the data that
+ * they hold.
  */
 import { expect } from "vitest";
 import { WiredKernels, type WiredNode, type WiredOptions } from "./wired-kernels.ts";

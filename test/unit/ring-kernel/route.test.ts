@@ -1,4 +1,4 @@
-/** Which replicas a key has, as the kernel finds them, and where its frames go. */
+/** Tests how the kernel finds a key's replicas and routes its frames. */
 import { describe, expect, test } from "vitest";
 import { agreed, three } from "./replicas.ts";
 import { ONE, QUORUM, WiredKernels } from "./wired-kernels.ts";

@@ -1,6 +1,6 @@
 /**
- * Requests that wait for other nodes, and the replies behind them: bounds, memory, and clients that
- * leave.
+ * Tests requests that wait for other nodes, and the replies queued after them: limits, memory, and
+ * disconnecting clients.
  */
 import { describe, expect, test } from "vitest";
 import { START_MS } from "../store/store-under-test.ts";

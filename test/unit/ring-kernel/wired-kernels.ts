@@ -1,7 +1,7 @@
 /**
- * Several kernels in one process as the nodes of a ring: outboxes are copied into each other's
- * peerFeed(), cut and delayed as a test wants, and clients send requests to any of them. Everything
- * else is the real thing: feeder, peer feeder, streams, tables.
+ * Runs several kernels in one process as the nodes of a ring. Each outbox is copied into the
+ * receiver's peerFeed(), split and delayed as the test chooses, and clients can send requests to
+ * any node. The kernel driver, peer driver, streams and tables are real.
  */
 
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
@@ -68,7 +68,7 @@ export interface Hint {
 export class WiredKernels {
   readonly nodes: readonly WiredNode[];
   readonly options: WiredOptions;
-  /** What is on its way, by sender and receiver. */
+  /** The bytes in flight, by sender and receiver. */
   readonly #wires: Uint8Array[][][];
   readonly #cut = new Set<string>();
   /** Nodes that do nothing. */
@@ -89,7 +89,7 @@ export class WiredKernels {
     return this.nodes[index]!;
   }
 
-  /** Opens the link between two nodes, anew if there is one. */
+  /** Opens the link between two nodes, replacing any existing link. */
   link(a: number, b: number): void {
     this.cut(a, b);
     this.#cut.delete(wireName(a, b));
@@ -186,7 +186,7 @@ export class WiredNode {
   readonly hosted: { readonly link: number; readonly frame: Uint8Array }[] = [];
   /** Times that an outbox was full within a run. */
   fullOutboxes = 0;
-  /** What was kept for members that take no requests. */
+  /** The hints stored for unavailable members. */
   #hints: Hint[] = [];
 
   constructor(ring: WiredKernels, index: number) {
@@ -269,7 +269,7 @@ export class WiredNode {
       throw new Error(`node ${this.index}: ${link} sent no frame`);
   }
 
-  /** What a node does at the end of a turn: frames first, then replies. */
+  /** Ends a turn as a node does: sends frames first, then replies. */
   endTurn(): void {
     for (const link of this.#linksUp) this.flush(link);
     this.store.kernel.turnFlushed();
@@ -288,7 +288,7 @@ export class WiredNode {
     kernel.linkSettle(link, this.found.get(link) ?? 0);
   }
 
-  /** What has been kept for others since the last time. */
+  /** Returns the hints stored since the last call. */
   takeHints(): readonly Hint[] {
     const { kernel, memory } = this.store;
     const start = kernel.hintsAddress() >>> 0;

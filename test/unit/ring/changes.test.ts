@@ -1,5 +1,5 @@
-// Changes of keys that a member does not hold: other members tell it of them, and when one is gone
-// another one does.
+// Tests change events for keys that a member does not hold. Another member reports them, and a
+// third takes over if that one fails.
 import { describe, expect, it } from "vitest";
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
 import { decodeWrite } from "../../../src/link/frame.ts";
@@ -65,7 +65,7 @@ class Following {
     return { reader, cover };
   }
 
-  /** What has been told since the last call. */
+  /** Returns the events received since the last call. */
   async told(ms = 10): Promise<string[]> {
     await this.cluster.runtime.advance(ms);
     return this.#told.splice(0);

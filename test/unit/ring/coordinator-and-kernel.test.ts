@@ -1,5 +1,6 @@
-// The kernel against the readable coordinator: the same request, the same answers in the same
-// random order, the same replies at the same moments, and the same records in the end.
+// Compares the kernel with the reference coordinator. Given the same request and the same answers
+// in the same random order, both must reply alike at the same moments and end with the same
+// records.
 import { describe, expect, it } from "vitest";
 import { LEVELS } from "../../../src/ring/quorum/levels.ts";
 import { LINK_FLAG, NOT_TOLD, SELF_FLAG } from "../../../src/store/kernel/kernel-ring.ts";
@@ -51,17 +52,17 @@ class Trial {
   readonly #ring: WiredKernels;
   readonly #client;
   readonly #coordination: Coordination;
-  /** What each replica holds by the model. */
+  /** The data of each replica according to the model. */
   readonly #held = new Map<number, Held>();
   /** Values by stamp. */
   readonly #values = new Map<string, string | null>();
-  /** What the model has asked of each node and was not answered. */
+  /** The model's unanswered requests to each node. */
   readonly #asked = new Map<number, Decision[]>();
   #hasAsked = false;
   readonly #cut = new Set<number>();
-  /** Who is fenced, whether the coordinator knows or not. */
+  /** The fenced replicas, whether or not the coordinator knows of the fence. */
   readonly #refusing = new Set<number>();
-  /** Who has lost its memory, and has not been told what it may have acknowledged. */
+  /** The replicas that lost their memory and have not learned what they may have acknowledged. */
   readonly #forgetful = new Set<number>();
   #expected: Decoded | undefined;
   #replied: Decoded | "rerun" | undefined;
@@ -136,8 +137,8 @@ class Trial {
   }
 
   /**
-   * What the nodes hold and how they are before the request; who is fenced as far as the
-   * coordinator knows.
+   * Sets up the nodes' data and state before the request. Returns the replicas that the coordinator
+   * knows to be fenced.
    */
   #prepare(set: readonly number[]): ReadonlySet<number> {
     const random = this.#random;
@@ -283,7 +284,7 @@ class Trial {
     this.#compare(`deliver ${id}`);
   }
 
-  /** What the model's replica says, and what the coordinator decides then. */
+  /** Computes a model replica's answer, and returns the coordinator's resulting decisions. */
   #answer(id: number, decision: Decision): Decision[] {
     const { stamp: held } = this.#held.get(id)!;
     if (decision.do === "read" && this.#refusing.has(id)) {
@@ -340,8 +341,9 @@ class Trial {
       return;
     }
     const about = `${kind} at ${LEVELS[level]} of ${replicas}${isReplica ? "" : " elsewhere"}, ${when}: ${this.#log.join(" · ")}`;
-    // Each replica that tells of something newer has the kernel write back anew: it may answer
-    // later, or not in time, but never before the coordinator would, and never less.
+    // Each replica that reports a newer version makes the kernel write back again. The kernel may
+    // therefore reply later or time out, but never earlier than the model and never with an older
+    // version.
     if (kind === "read" && level === 2 && this.#expected !== undefined) {
       const replied = JSON.stringify(this.#replied);
       expect(this.#mayBeAnswered(), `${about}: ${replied}`).toContainEqual(this.#replied);
@@ -350,7 +352,10 @@ class Trial {
     expect(this.#replied, about).toEqual(this.#expected);
   }
 
-  /** What a read that the coordinator has answered may be answered with later. */
+  /**
+   * Returns the replies that the kernel may give later to a read that the model has already
+   * answered.
+   */
   #mayBeAnswered(): (Decoded | "rerun" | undefined)[] {
     const least = this.#least;
     const newer = [...this.#held.values()].filter(
@@ -389,7 +394,7 @@ function replicasOf({ replicas, isReplica }: Omit<Scenario, "seed" | "level" | "
   return Array.from({ length: replicas }, (_, i) => (isReplica ? i : i + 1));
 }
 
-/** Opens a link anew: nothing is on its way. */
+/** Reopens a link, discarding any data in flight. */
 function relink(ring: WiredKernels, a: WiredNode, b: WiredNode): void {
   ring.cut(a.index, b.index);
   ring.link(a.index, b.index);

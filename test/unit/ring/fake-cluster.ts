@@ -1,7 +1,7 @@
 /**
- * Several nodes with real stores and the real code of the ring's host, and between them a RingPort
- * that delivers at once: links can be cut, members fenced, answers lost. What replicas hold is
- * decided by src/store/replication/apply.ts.
+ * Several nodes with real stores and the real ring host code, connected by a RingPort that delivers
+ * immediately. Tests can cut links, fence members and drop answers. Replicas apply writes with
+ * src/store/replication/apply.ts.
  */
 import { RingletError } from "../../../src/base/errors.ts";
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
@@ -52,7 +52,7 @@ export class FakeCluster {
   readonly requestTimeoutMs: number;
   /** Pairs of indexes without a link, "low-high". */
   readonly #cut = new Set<string>();
-  /** What happens to the next host request, by kind of accident. */
+  /** The fault to inject into the next host request. */
   accident: "none" | "lost-before" | "lost-after" | "silent" = "none";
   /** Indexes of members whose answers to data frames are lost. */
   readonly mute = new Set<number>();
@@ -113,7 +113,7 @@ export class FakeCluster {
     }
   }
 
-  /** What each member holds of a string key in database 0; null for nothing. */
+  /** Returns each member's value of a string key in database 0, or null if it has none. */
   held(key: string): (string | null)[] {
     return this.nodes.map((node) => node.held(key));
   }
@@ -276,7 +276,7 @@ export class FakeNode implements RingPort {
     await this.#begin(deadline);
     const frame = recordFrame(this.store, database, bytes);
     if (frame === undefined) return { ok: true, got: need, need, stale: false, mayBeHeld: false };
-    // Who holds something newer holds enough.
+    // A replica with a newer version counts as holding the write.
     const receivers = among ?? this.#others(bytes);
     return this.#deliver(receivers, frame, need, true);
   }

@@ -1,5 +1,5 @@
-// Right after its start a node looks for the others: what clients ask of it waits, and has no more
-// time for that than anything else.
+// Tests requests that arrive while a starting node is still looking for its peers. They wait, but
+// only for the normal timeout.
 import { describe, expect, it } from "vitest";
 import { RingletError } from "../../../src/base/errors.ts";
 import { fromLatin1 } from "../../../src/base/latin1.ts";

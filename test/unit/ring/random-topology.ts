@@ -1,6 +1,6 @@
 /**
- * Random clusters for the tests of placement: any hash, tag and distribution, several datacenters,
- * racks and tokens.
+ * Generates random clusters for placement tests, with any hash, tag and distribution, and several
+ * datacenters, racks and tokens.
  */
 import { HASH_NAMES, type HashName, wordsOf } from "../../../src/codec/hash.ts";
 import type { ClusterOptions, Distribution } from "../../../src/ring/placement/cluster-options.ts";

@@ -1,4 +1,5 @@
-// Two kinds of requests with one number would reach the wrong part of a member.
+// Tests that request kinds have unique numbers. A duplicate would route requests to the wrong
+// handler.
 import { expect, it } from "vitest";
 import { REQUEST_KIND } from "../../../src/ring/ring-api.ts";
 

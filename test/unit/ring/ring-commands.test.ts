@@ -1,4 +1,5 @@
-// The host's commands in a ring: who runs them, what is replicated, what is said when that fails.
+// Tests host commands in a ring: where they run, what is replicated, and the errors when that
+// fails.
 import { describe, expect, it } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { failed, settle } from "../doors/resp/node-under-test.ts";

@@ -1,4 +1,4 @@
-/** A ring as operators see it, whose every part a test can set. */
+/** A fake of the ring as operators see it. Tests can set every part. */
 
 import { newLinkCounters } from "../../../src/link/counters.ts";
 import type { Finding } from "../../../src/members/failure-detector.ts";
@@ -33,7 +33,7 @@ export class RingViewUnderTest implements RingView {
   awaitsLater = false;
   isCutOff = false;
   isJoining = false;
-  /** What is found of the one that is down. */
+  /** The failure detector's result for the member that is down. */
   silence: Partial<Finding> = { health: "dead", phi: 12 };
   readonly memberCounts = {
     messagesIn: 0,

@@ -1,5 +1,4 @@
-// Which keys the commands of a ring with Redis servers behind its nodes have, and which of them
-// write.
+// Tests which keys each command has, and whether it writes, in a ring with Redis backends.
 import { describe, expect, it } from "vitest";
 import { keyIndexes } from "../../../src/ring/commands/command-keys.ts";
 import { ServerCommands } from "../../../src/ring/redis-servers/server-commands.ts";

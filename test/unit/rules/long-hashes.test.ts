@@ -1,5 +1,5 @@
-// What a command on some fields of a long hash costs between the members of a ring: as much as
-// these fields, however long the hash is.
+// Tests that the ring traffic of a command on a large hash depends only on the fields that it
+// touches.
 import { describe, expect, it } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { applyFrame } from "../../../src/store/replication/apply.ts";

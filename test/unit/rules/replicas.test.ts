@@ -1,5 +1,5 @@
-// The rules of replicas without their state, of commands on several keys, and of eviction, each on
-// whole nodes in a simulated network.
+// Tests the rules for replicas that lost their state, for multi-key commands and for eviction, on
+// complete nodes in a simulated network.
 import { describe, expect, it } from "vitest";
 import { RuleRing, TWO_RACKS_OF_TWO } from "./ring-under-rule.ts";
 

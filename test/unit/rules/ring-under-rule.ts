@@ -1,7 +1,4 @@
-/**
- * A ring of whole nodes in a simulated network, and clients at their doors: what the tests of the
- * rules run on.
- */
+/** A ring of complete nodes with clients in a simulated network, for the rule tests. */
 import { expect, onTestFinished } from "vitest";
 import { plainReply, type Reply } from "../../../src/client/plain-reply.ts";
 import type { ConsistencyLevel } from "../../../src/ring/quorum/levels.ts";
@@ -124,7 +121,7 @@ export class RuleRing {
     return (await this.client(index)).ask(...command);
   }
 
-  /** What each node answers by itself. */
+  /** Returns each node's own answer to a command. */
   async askEach(...command: string[]): Promise<Told[]> {
     const told: Told[] = [];
     for (const index of this.cluster.nodes.keys()) {
@@ -133,7 +130,10 @@ export class RuleRing {
     return told;
   }
 
-  /** What each node holds of a key of database 0: value, expiry, stamp, or that it is dead. */
+  /**
+   * Returns each node's record of a key in database 0: the value, expiry and stamp, or that the key
+   * is dead.
+   */
   held(key: string): (string | undefined)[] {
     return this.cluster.nodes.map(({ served }) =>
       served === undefined ? undefined : replicaState(served.node.store).get(`0/${key}`),
@@ -146,7 +146,7 @@ export class RuleRing {
     return this.held(key)[0];
   }
 
-  /** What a node has logged. */
+  /** Returns a node's log. */
   log(index: number): string {
     const { host } = this.node(index);
     return this.cluster.log

@@ -1,5 +1,5 @@
-// The rules of clocks, expiries and deletions that keep data right, each on whole nodes in a
-// simulated network.
+// Tests the correctness rules for clocks, expiry and deletions, on complete nodes in a simulated
+// network.
 import { describe, expect, it } from "vitest";
 import { RuleRing } from "./ring-under-rule.ts";
 

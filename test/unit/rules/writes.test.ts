@@ -1,5 +1,4 @@
-// The rules of writes that keep data right, each on whole nodes in a simulated network: what is
-// replicated, and which write wins.
+// Tests what is replicated and which write wins, on complete nodes in a simulated network.
 import { describe, expect, it } from "vitest";
 import type { ByteStream } from "../../../src/transport/stream.ts";
 import type { Transport } from "../../../src/transport/transport.ts";

@@ -1,5 +1,5 @@
-// When Node.js sends what a turn has brought: at its end where much comes, at once where little
-// does.
+// Tests when output is flushed on Node.js: at the end of the event loop turn under high load, and
+// immediately under low load.
 
 import { describe, expect, it } from "vitest";
 import { endOfTurn } from "../../../src/runtime/node/end-of-turn.ts";

@@ -1,3 +1,5 @@
+// Tests waiting for the next turn of the event loop.
+
 import { expect, it } from "vitest";
 import { eventLoopTurns } from "../../../src/runtime/node/turns.ts";
 

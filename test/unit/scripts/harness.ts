@@ -1,4 +1,4 @@
-/** A store that runs scripts on a clock that stands still, as in Workers and the simulator. */
+/** A store that runs scripts with a frozen clock, as in Workers and the simulator. */
 import { SILENT } from "../../../src/base/logger.ts";
 import { CommandTable } from "../../../src/engine/command-table.ts";
 import { loadLua } from "../../../src/runtime/node/lua.ts";

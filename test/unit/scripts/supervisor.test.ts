@@ -1,4 +1,4 @@
-/** What a strict database learns about the scripts that it supervises. */
+/** Tests the information that a strict database collects about the scripts that it supervises. */
 import { describe, expect, it } from "vitest";
 import { latin1 } from "../../../src/base/latin1.ts";
 import { LOG_VERSION } from "../../../src/base/log-version.ts";

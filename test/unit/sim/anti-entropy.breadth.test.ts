@@ -1,5 +1,5 @@
-// Anti-entropy in a simulated network: replicas that differ without knowing it become equal,
-// tombstones go when all hold them, and what was deleted stays so.
+// Tests anti-entropy in a simulated network. Silently diverged replicas converge, tombstones are
+// collected once all replicas hold them, and deleted keys stay deleted.
 import { describe, expect, it } from "vitest";
 import { encodeWrite, FRAME_FLAG } from "../../../src/link/frame.ts";
 import { askNode } from "../../../src/sim/audit.ts";

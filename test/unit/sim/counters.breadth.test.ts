@@ -1,5 +1,5 @@
-// Declared counters in a simulated network: whatever is cut, paused or killed, each increment that
-// was acknowledged counts, once.
+// Tests declared counters in a simulated network. Each acknowledged increment counts exactly once,
+// despite partitions, pauses and kills.
 
 import { describe, expect, it } from "vitest";
 import { NodeClient } from "../../../src/client/node-client.ts";
@@ -9,7 +9,10 @@ const SEEDS = Array.from({ length: 12 }, (_, seed) => `${seed}`);
 const STEPS = 60;
 const UNKNOWN = /the outcome of the write is unknown/;
 
-/** Has a fault happen; returns what ends it. `draw`: a random whole number below another. */
+/**
+ * Starts a fault and returns a function that ends it. `draw` returns a random integer below its
+ * argument.
+ */
 type Disturb = (ring: RuleRing, draw: (below: number) => number) => () => void;
 
 /** Lets clients of all nodes count at a level while `disturb` happens; what they were told. */

@@ -1,5 +1,5 @@
-// Hinted handoff in a simulated network: what a member that is away gets later, from whom, and what
-// it copies instead.
+// Tests hinted handoff in a simulated network: what an absent member receives later, from which
+// member, and what it copies instead.
 
 import { describe, expect, it } from "vitest";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
@@ -32,7 +32,7 @@ async function start(
   };
   const cluster = new SimCluster(world, network, platform, facts);
   cluster.startAll();
-  // What they copy of each other in the beginning is no concern of these tests.
+  // Wait for the initial catch-up, which these tests do not cover.
   const isCalm = () => cluster.isWhole && cluster.nodes.every((node) => !ringOf(node).isCatchingUp);
   expect(await world.until(isCalm, LONG_MS)).toBe(true);
   const hosts = cluster.nodes.map(({ host }) => host);
@@ -57,7 +57,7 @@ async function start(
 
 const ringOf = (node: SimNode) => node.served!.node.ring!;
 
-/** What is waiting for a node at another one. */
+/** Returns the amount of hints that `node` holds for `away`. */
 function waitingAt(node: SimNode, away: SimNode): number {
   const { topology, hints } = ringOf(node);
   const member = topology.members.find(({ address }) => address.host === away.host)!;
@@ -122,7 +122,7 @@ describe("a member that was cut off", () => {
     const [one, , away] = cluster.nodes as [SimNode, SimNode, SimNode];
     cut("block", away);
     await world.advance(AWAY_MS);
-    // What is copied because it may have been under way is as new as the last write.
+    // The data that is copied because it may have been in flight is as recent as the last write.
     for (const name of ["long ago", "last"]) {
       const writing = write(one, name, 10);
       await world.advance(AWAY_MS);

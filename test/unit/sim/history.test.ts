@@ -1,3 +1,5 @@
+// Tests how a simulated history classifies the outcomes of operations.
+
 import { expect, test } from "vitest";
 import { outcomeOfError } from "../../../src/sim/history.ts";
 

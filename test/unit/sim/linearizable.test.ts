@@ -1,4 +1,7 @@
-/** Finding an order for a history: beside trying all orders, and histories that have none. */
+/**
+ * Compares the linearizability checker with trying all orders, and tests histories that are not
+ * linearizable.
+ */
 import { expect, it } from "vitest";
 import {
   type Call,

@@ -1,5 +1,5 @@
-// The cluster-wide map in a simulated network: whatever is cut, killed or paused, it ends the same
-// on all nodes, by the last writer.
+// Tests that the cluster-wide map converges by last write wins in a simulated network, despite
+// partitions, kills and pauses.
 import { describe, expect, it } from "vitest";
 import type { NodeMap } from "../../../src/node/node-map.ts";
 import { places, SimCluster } from "../../../src/sim/cluster.ts";

@@ -1,5 +1,5 @@
-// The simulated network: streams that deliver every byte in order until something ends them, and
-// what each fault does.
+// Tests the simulated network: streams deliver every byte in order until they end, and each fault
+// has its intended effect.
 import { describe, expect, it } from "vitest";
 import type { Connection } from "../../../src/sim/network/connection.ts";
 import type { PathModel } from "../../../src/sim/network/pipe.ts";

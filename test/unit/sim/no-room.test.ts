@@ -1,5 +1,5 @@
-// A member that can take nothing more, since its disk is full or its memory is: what it answers at
-// a quorum is the newest, or an error.
+// Tests a member whose disk or memory is full. At quorum it must return the newest value or an
+// error.
 
 import { expect, it } from "vitest";
 import { NodeClient } from "../../../src/client/node-client.ts";
@@ -64,8 +64,8 @@ it.each([
           ["HGET", `h${key}`, "f"],
         ],
       ] as const) {
-        // What depends on what is there runs at one of the replicas, and that may be the one
-        // without room.
+        // A write that depends on the old value runs on one of the replicas, which may be the full
+        // one.
         if (!/^(OK|0|1)$/.test(await ask(one, ...write))) continue;
         acknowledged++;
         const answer = `${read[1]}: ${await ask(full, ...read)}`;

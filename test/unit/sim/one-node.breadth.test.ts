@@ -1,5 +1,5 @@
-// Clients of one simulated node: real requests through the real door over simulated streams, with
-// faults in between.
+// Tests clients of one simulated node, with real requests and the real listener over simulated
+// streams with faults.
 import { describe, expect, it } from "vitest";
 import { checkDeadlines } from "../../../src/sim/checkers/deadlines.ts";
 import { checkRegisters } from "../../../src/sim/checkers/registers.ts";

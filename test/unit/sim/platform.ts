@@ -1,4 +1,4 @@
-/** What Node.js lends to simulations in tests. */
+/** The Node.js platform services that simulations use in tests. */
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { nodeLinkCrypto } from "../../../src/runtime/node/link-crypto.ts";
 import type { SimPlatform } from "../../../src/sim/cluster.ts";

@@ -1,5 +1,5 @@
-// The seeded source of random numbers: it repeats, it splits by name, and its numbers have the
-// distributions that they should.
+// Tests that the seeded random source is repeatable, can be split by name, and has the expected
+// distributions.
 import { describe, expect, it } from "vitest";
 import { hashBytes, hashText, Random } from "../../../src/sim/random.ts";
 

@@ -1,4 +1,4 @@
-// Nodes that have just started, in a simulated network: a few seeds.
+// Tests the readiness of newly started nodes in a simulated network, with a few seeds.
 
 import { breadth } from "../../breadth.ts";
 import { testReadiness } from "./ready.ts";

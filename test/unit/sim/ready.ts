@@ -1,5 +1,5 @@
-// Nodes that have just started, in a simulated network: from when they say that they are ready,
-// their clients have what is promised.
+// Simulates newly started nodes, and checks that the guarantees to clients hold from the moment a
+// node reports ready.
 
 import { describe, expect, it } from "vitest";
 import { NodeClient } from "../../../src/client/node-client.ts";

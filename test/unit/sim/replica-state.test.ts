@@ -1,3 +1,5 @@
+// Tests the comparison of replica states in the simulator.
+
 import { expect, test } from "vitest";
 import { replicaState } from "../../../src/sim/replica-state.ts";
 import { Replica } from "../store/replica.ts";

@@ -1,4 +1,6 @@
+// Lets simulator tests wait for pending promises.
+
 import { eventLoopTurns } from "../../../src/runtime/node/turns.ts";
 
-/** Resolves when every promise that can settle now has. */
+/** Resolves when all promises that can settle now have settled. */
 export const settle = eventLoopTurns();

@@ -1,5 +1,5 @@
-// Shrinking a list of faults: what is left is what the failure needs, within the runs that it may
-// take.
+// Tests that shrinking a list of faults keeps only those that the failure needs, within the allowed
+// number of runs.
 import { expect, it } from "vitest";
 import type { Fault } from "../../../src/sim/faults/fault.ts";
 import { shrinkFaults } from "../../../src/sim/shrink.ts";

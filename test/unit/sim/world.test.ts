@@ -1,4 +1,4 @@
-// The world of the simulator: virtual time, the order of events, processes that pause and die.
+// Tests the simulator's world: virtual time, event order, and processes that pause and crash.
 import { describe, expect, it } from "vitest";
 import { START_MS } from "../../../src/sim/process.ts";
 import { World } from "../../../src/sim/world.ts";

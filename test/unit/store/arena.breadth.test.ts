@@ -1,6 +1,6 @@
 /**
- * The arena: records of every size come and go, compaction moves them, and nothing is lost or
- * leaks.
+ * Tests that the arena loses and leaks nothing while records of every size are added, removed and
+ * compacted.
  */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
@@ -84,8 +84,8 @@ describe("the arena", () => {
       model.store.afterCommand();
     }
     model.verify();
-    // A value that doubles its place is written anew 14 times on the way from 100 bytes to a
-    // million, never 10,000 times.
+    // A value whose capacity doubles is rewritten 14 times as it grows from 100 bytes to a million,
+    // not 10,000 times.
     expect(model.store.counter("liveBytes")).toBeLessThan(2_200_000);
   });
 });

@@ -1,6 +1,6 @@
 /**
- * Commands that come in one chunk, which the kernel looks up together, reply and leave what the
- * same ones do one at a time.
+ * Tests that commands which arrive in one chunk, and which the kernel looks up together, have the
+ * same replies and effects as when sent one at a time.
  */
 import { expect, test } from "vitest";
 import { type Argument, Harness } from "./harness.ts";

@@ -1,4 +1,4 @@
-// The build refuses rows of commands that lack a fact or contradict themselves
+// Tests that the build rejects incomplete or inconsistent command definitions
 // (tools/command-checks.mjs).
 import { expect, it } from "vitest";
 import { sessionCommands } from "../../../src/server/session-commands.ts";

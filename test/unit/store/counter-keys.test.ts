@@ -1,4 +1,4 @@
-// Which keys are declared counters: the host and the kernel say the same of every key.
+// Tests that the host and the kernel agree on which keys are declared counters.
 import { describe, expect, it } from "vitest";
 import { CounterKeys } from "../../../src/store/counter-keys.ts";
 

@@ -1,4 +1,4 @@
-/** Replies as plain values, for tests that look at one at a time. */
+/** Decodes replies to plain values, for tests that inspect one reply at a time. */
 
 /** An error of the server; everything else is a plain value. */
 export interface DecodedError {

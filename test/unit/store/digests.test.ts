@@ -1,6 +1,6 @@
 /**
- * The digests that replicas compare: that every way of changing the table keeps them, and that they
- * are equal where replicas are.
+ * Tests that every kind of table change updates the digests, and that equal replicas have equal
+ * digests.
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -49,7 +49,7 @@ function filled(store: EmbeddedStore): string[] {
   return [...sums(store).entries()].filter(([, sum]) => sum !== 0n).map(String);
 }
 
-/** What they are when everything is counted anew. */
+/** Returns the digests after recomputing them from scratch. */
 function recounted(store: EmbeddedStore): string[] {
   store.kernel.digestsOpen(1, BITS);
   return filled(store);

@@ -1,6 +1,5 @@
 /**
- * Every command that writes, replicated by its effects: what it leaves on one store, it leaves on
- * another.
+ * Tests that replicating the effects of every write command leaves the same data on another store.
  */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
@@ -25,7 +24,7 @@ function dumped(value: string): Uint8Array {
   return fromLatin1(reply.slice(reply.indexOf("\r\n") + 2, -2));
 }
 
-/** What is there before: a string, one that expires, a hash, one that expires. */
+/** The initial data: a string and a hash, each with and without an expiry. */
 const BEFORE: readonly Argument[][] = [
   ["set", "a", "10"],
   ["set", "b", "12", "ex", 500],

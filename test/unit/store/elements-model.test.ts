@@ -1,4 +1,4 @@
-// Collections in the kernel beside plain objects: one seed for each size.
+// Compares the kernel's collections with plain objects, with one seed for each size.
 import { compareWithModels } from "./elements-model.ts";
 
 compareWithModels([0, 1, 2]);

@@ -1,6 +1,6 @@
 /**
- * Collections of the kernel against plain ones of JavaScript: random commands on small and large
- * ones, with short and long elements.
+ * Compares the kernel's collections with plain JavaScript ones, using random commands on small and
+ * large collections with short and long elements.
  */
 import { describe, expect, test } from "vitest";
 import { breadth } from "../../breadth.ts";

@@ -1,4 +1,4 @@
-/** The memory limit: what is refused, what is evicted, and that the data stays under it. */
+/** Tests the memory limit: refused writes, eviction, and that the data stays below the limit. */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";

@@ -1,7 +1,4 @@
-/**
- * Expiry: an entry is there until its time, and not a millisecond longer, whether it is looked up
- * or swept.
- */
+/** Tests that an entry exists until exactly its expiry time, with both lazy and active expiry. */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { RandomSource } from "./random-source.ts";

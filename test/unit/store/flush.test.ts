@@ -1,5 +1,5 @@
 /**
- * Flushes of much: nothing is there at once, and what was there is freed in parts, whatever happens
+ * Tests large flushes. The data disappears immediately and is freed incrementally, whatever happens
  * in between.
  */
 import { describe, expect, test } from "vitest";

@@ -1,7 +1,7 @@
 /**
- * Runs commands as a client would, one at a time: a request goes through feed(), the kernel answers
- * it or hands it over, and what is handed over runs by its row in src/store/commands/. With `host`,
- * every command is handed over.
+ * Runs commands against a store as a client would, one at a time. Each request goes through feed().
+ * The kernel either answers it or passes it to the host, which runs its definition in
+ * src/store/commands/. With `runBy: "host"`, every command is passed to the host.
  */
 
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
@@ -23,22 +23,22 @@ import type { LongWork } from "../../../src/store/slices/steps.ts";
 import { type Decoded, decodeReply } from "./decode-reply.ts";
 import { openStore } from "./store-under-test.ts";
 
-/** An argument: text is one character per byte. */
+/** A command argument. Strings hold one character per byte. */
 export type Argument = string | number | bigint | Uint8Array;
 
 export interface HarnessOptions extends EmbeddedStoreOptions {
-  /** Who runs a command that both know: the kernel by default. */
+  /** Selects which side runs the commands that both implement. Defaults to the kernel. */
   readonly runBy?: "kernel" | "host";
   /**
    * True: the store of a standalone node (types.wasm). False: the store of a ring member
    * (kernel.wasm, with tombstones). The default is true unless `tombstones` is set.
    */
   readonly types?: boolean;
-  /** Of the replies; 2 by default. */
+  /** The RESP version of the replies. Defaults to 2. */
   readonly protocol?: 2 | 3;
 }
 
-/** A store and one client of it. */
+/** A store with one client. */
 export class Harness {
   readonly store: EmbeddedStore;
   readonly #driver: KernelDriver;
@@ -47,9 +47,9 @@ export class Harness {
   readonly #table = new CommandTable(commands, []);
   #sent = "";
   #selected = 0;
-  /** What begin() waits for; undefined: nobody does. */
+  /** The incremental work that begin() captures. Undefined outside begin(). */
   #begun: LongWork | "nothing" | undefined;
-  /** Commands that the host ran. */
+  /** The number of commands that the host has run. */
   get hostCommands(): number {
     return this.#driver.hostCommands;
   }
@@ -69,12 +69,12 @@ export class Harness {
     return this.store.databases[0]!;
   }
 
-  /** The entry of a key in database 0, 0 for none. */
+  /** Returns the entry of a key in database 0, or 0 if the key does not exist. */
   find(key: string): Entry {
     return this.database.find(this.store.place(fromLatin1(key)));
   }
 
-  /** Puts what is no string at a key. */
+  /** Stores a hash at a key, for tests that need a value that is not a string. */
   setHash(key: string): void {
     this.run("hset", key, "field", "value");
   }
@@ -90,8 +90,8 @@ export class Harness {
   }
 
   /**
-   * Runs a command that leaves its work to be done in steps, and none of these: step() does one and
-   * returns whether that was the last, and then reply() says what was answered.
+   * Starts an incremental command without running any of its steps. step() runs one step and
+   * returns true if it was the last. reply() then returns the command's reply.
    */
   begin(...words: readonly Argument[]): { step(): boolean; reply(): Decoded } {
     this.#begun = "nothing";
@@ -109,8 +109,8 @@ export class Harness {
   }
 
   /**
-   * Runs commands that come in one chunk; SELECT is among those that it knows. Returns the bytes of
-   * their replies.
+   * Runs commands that arrive in one chunk, and returns the bytes of their replies. SELECT is
+   * supported too.
    */
   chunk(commands: readonly (readonly Argument[])[]): string {
     this.#sent = "";
@@ -159,7 +159,7 @@ export class Harness {
   }
 }
 
-/** A request as RESP, one character per byte. */
+/** Encodes a request as RESP, one character per byte. */
 export function encodeRequest(words: readonly Argument[]): string {
   let request = `*${words.length}\r\n`;
   for (const word of words) {

@@ -1,7 +1,6 @@
 /**
- * The commands that the kernel answers, against the host's versions of them, which say the same in
- * readable form: equal replies in both protocols, and equal entries in the end, down to the
- * encoding.
+ * Compares the kernel's commands with the host's more readable versions. The replies must be equal
+ * in both protocols, and so must the final entries, including their encodings.
  */
 import { describe, expect, test } from "vitest";
 import { KERNEL_COMMANDS } from "../../../src/base/generated/commands.ts";

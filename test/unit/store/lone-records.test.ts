@@ -1,6 +1,6 @@
 /**
- * Records of a node that is alone change their form with what they hold: keys, values and expiries
- * of every length come back.
+ * Tests that keys, values and expiry times of every length round-trip on a standalone node, whose
+ * record format depends on the contents.
  */
 import { describe, expect, test } from "vitest";
 import { Harness } from "./harness.ts";
@@ -22,7 +22,7 @@ describe.each([1, 63, 64, 511, 512, 5000])("a key of %i bytes", (keyLength) => {
     expect(harness.run("GET", key)).toBe(value);
     expect(harness.run("EXPIRETIME", key)).toBe(LATER);
     let held = value;
-    // What is free behind a value is used, and then all of it moves.
+    // Appends first use the spare capacity after the value, and then move the whole record.
     for (let added = 1; added <= 200; added += 13) {
       held += "a".repeat(added);
       expect(harness.run("APPEND", key, "a".repeat(added))).toBe(held.length);

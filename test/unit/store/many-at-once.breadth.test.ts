@@ -1,3 +1,5 @@
+// Runs the tests of many-at-once.test.ts more broadly.
+
 import { describe, it } from "vitest";
 import { checkLists, checkSets, checkSortedSets, checkStreams } from "./many-at-once.ts";
 

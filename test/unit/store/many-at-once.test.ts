@@ -1,3 +1,5 @@
+// Tests removing very many elements of a collection at once.
+
 import { describe, it } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { checkLists, checkSets, checkSortedSets, checkStreams } from "./many-at-once.ts";

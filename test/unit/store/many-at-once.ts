@@ -1,6 +1,6 @@
-// Commands that remove very many elements at once, on large collections, beside plain ones of
-// JavaScript. Readers that go through the collection in steps go on meanwhile, and members come
-// again whose scores are not forgotten yet.
+// Compares bulk removals from large collections with plain JavaScript collections. Incremental
+// readers keep running meanwhile, and members are added again before their old scores have been
+// freed.
 
 import { expect } from "vitest";
 import { type Argument, Harness } from "./harness.ts";

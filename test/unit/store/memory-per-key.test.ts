@@ -1,6 +1,6 @@
 /**
- * What short strings and small collections take on a node that is alone: the figures of
- * docs/performance.md, as the kernel counts them.
+ * Checks the memory use of short strings and small collections on a standalone node, as the kernel
+ * counts it. docs/performance.md quotes these numbers.
  */
 import { expect, test } from "vitest";
 import { breadth } from "../../breadth.ts";

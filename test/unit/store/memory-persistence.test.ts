@@ -1,3 +1,5 @@
+// Tests the in-memory implementation of Persistence.
+
 import { expect, test } from "vitest";
 import { MemoryPersistence } from "../../../src/store/memory-persistence.ts";
 import { persistenceContract } from "./persistence-contract.ts";

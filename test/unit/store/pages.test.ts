@@ -1,5 +1,5 @@
-// Pages of the kernel's memory: the lowest that fit are handed out, whatever was taken and given
-// back before.
+// Tests that the kernel allocates the lowest pages that fit, whatever was allocated and freed
+// before.
 import { expect, it } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { RandomSource } from "./random-source.ts";
@@ -11,7 +11,7 @@ it("hands out the lowest pages that are free and fit", () => {
   const kernel = openKernel("types");
   openStore({}, kernel);
   const random = new RandomSource(7);
-  // What the store has taken stays taken: the test knows of pages from its own first one on.
+  // The store's own pages stay allocated, so the test tracks pages from its first allocation on.
   const first = (kernel.takePages(1, 1) >>> 0) / PAGE;
   const own = new Map<number, number>([[first, 1]]);
   const taken = new Set([first]);

@@ -1,4 +1,4 @@
-/** What holds of every Persistence, whatever keeps it. */
+/** The contract that every implementation of Persistence must satisfy. */
 import { describe, expect, test } from "vitest";
 import type { Change, Persistence } from "../../../src/store/persistence.ts";
 

@@ -1,4 +1,4 @@
-/** Redis's own format where no server here writes it: old and new encodings, byte by byte. */
+/** Tests exact bytes of old and new RDB encodings that none of the installed servers writes. */
 import { describe, expect, it } from "vitest";
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
 import { behindZeros, Crc64 } from "../../../src/store/rdb/crc64.ts";

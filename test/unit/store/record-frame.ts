@@ -1,4 +1,4 @@
-/** Records of small objects and of strings as frames. */
+/** Encodes the records of strings and small objects as frames. */
 
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
 import { recordFrames } from "../../../src/store/replication/apply.ts";

@@ -1,4 +1,4 @@
-/** Stores that replicate one another by effects, as the tests of replication use them. */
+/** Stores that replicate to each other by effects, for the replication tests. */
 
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
 import type { HashObject } from "../../../src/store/objects/hash.ts";
@@ -44,7 +44,7 @@ export class Replica {
     return `${kind} ${stamp} ${node} ${expiry} ${digest} ${content}`;
   }
 
-  /** What a client sees of a key, as text. */
+  /** Returns the client-visible contents of a key as text. */
   content(key: string, index = 0): string {
     const database = this.store.databases[index]!;
     const entry = database.find(this.store.place(fromLatin1(key)));

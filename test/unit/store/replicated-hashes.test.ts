@@ -1,6 +1,6 @@
 /**
- * What becomes of a hash whose replicas hear of writes in different orders, around deletions,
- * expiries and floors.
+ * Tests a hash whose replicas receive writes in different orders, combined with deletions, expiry
+ * and floors.
  */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
@@ -54,7 +54,7 @@ class Scene {
     for (const node of whose) this.at(node).store.setNow(now);
   }
 
-  /** What all replicas hold, which must be the same. */
+  /** Returns the contents of a key, and checks that they are the same on all replicas. */
   content(key = "h"): string {
     const states = new Set(this.replicas.map((replica) => replica.state(key)));
     expect(states.size, [...states].join(" | ")).toBe(1);

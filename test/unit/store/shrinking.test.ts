@@ -1,4 +1,6 @@
-/** Memory of collections that have been ten times as long, or were removed. */
+/**
+ * Tests the memory use of collections that have shrunk to a tenth of their size or were removed.
+ */
 import { expect, test } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { Harness } from "./harness.ts";
@@ -10,7 +12,7 @@ const AT_ONCE = 500;
 interface Growing {
   readonly add: string;
   readonly remove: string;
-  /** What adds an element, and what removes it. */
+  /** The commands that add and remove an element. */
   readonly added: (i: number) => string[];
   readonly removed: (i: number) => string[];
 }

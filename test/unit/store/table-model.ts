@@ -1,14 +1,14 @@
 /**
- * A store beside a Map: every change is made to both, and verify() compares all that is there:
- * keys, values, expiry, stamps, counts, and the bytes that the arena says live. Values are slices
- * of a fixed pattern, so that a long one costs nothing to remember.
+ * A store paired with a Map as its model. Every change is applied to both, and verify() compares
+ * keys, values, expiry times, stamps, counts and the arena's live bytes. Values are slices of a
+ * fixed pattern, so the model needs no memory for long values.
  */
 import { expect } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import type { Key } from "../../../src/store/database.ts";
 import { type EmbeddedStore, OutOfMemory } from "../../../src/store/embedded-store.ts";
 
-/** What the model remembers of an entry. */
+/** The model's record of an entry. */
 interface ModelEntry {
   length: number;
   /** Where in the pattern the value begins. */
@@ -26,7 +26,7 @@ const PATTERN_BYTES = 64 * 1024;
 const SEEDS = 4096;
 const pattern = makePattern();
 
-/** What a removal tells, and what a write does at the ceiling. */
+/** The result of a removal, or of a write at the memory ceiling. */
 export type Outcome = "done" | "missing" | "refused";
 
 export class TableModel {

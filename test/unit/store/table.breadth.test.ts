@@ -1,6 +1,6 @@
 /**
- * The kernel's table against a Map: what is written is there, whatever else happens; a walk sees
- * each key once.
+ * Compares the kernel's table with a Map. Written keys stay readable whatever else happens, and a
+ * scan visits each key once.
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";

@@ -1,6 +1,6 @@
 /**
- * Tombstones: what a removal leaves in a replicated table, what is never seen of it, and how it is
- * collected.
+ * Tests tombstones in a replicated table: how removals create them, that they stay invisible, and
+ * how they are collected.
  */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";

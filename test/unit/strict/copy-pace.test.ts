@@ -1,4 +1,4 @@
-/** How long a member rests while it gives its state. */
+/** Tests how long a member pauses between steps while it sends its state. */
 import { expect, it } from "vitest";
 import { CopyPace } from "../../../src/strict/copy-pace.ts";
 

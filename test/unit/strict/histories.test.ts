@@ -1,5 +1,5 @@
-// Strict databases under faults, in virtual time: a few seeds here, and rules that are broken on
-// purpose in test/long/.
+// Checks strict databases under faults in virtual time, with a few seeds. The negative controls are
+// in test/long/.
 import { expect, it } from "vitest";
 import type { Logger } from "../../../src/base/logger.ts";
 import { CrossDatabaseGuard } from "../../../src/engine/cross-database-guard.ts";

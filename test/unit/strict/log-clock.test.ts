@@ -1,4 +1,4 @@
-/** The time of the log of strict databases. */
+/** Tests the clock of the Raft log of strict databases. */
 import { expect, it } from "vitest";
 import { LogClock } from "../../../src/strict/log-clock.ts";
 

@@ -1,3 +1,5 @@
+// Tests the allocation and reuse of memory for Raft log entries.
+
 import { expect, it } from "vitest";
 import { LogMemory } from "../../../src/strict/log-memory.ts";
 

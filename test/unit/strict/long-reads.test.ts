@@ -1,6 +1,6 @@
 /**
- * Reads that go over very much, at a member that leads: clients come in between, and no member gets
- * another state by them.
+ * Tests long-running reads on the leader. Other clients are served in between, and the reads change
+ * no member's state.
  */
 import { expect, it } from "vitest";
 import { Settings } from "../../../src/base/settings/settings.ts";
@@ -80,7 +80,7 @@ it("are as of their beginning, and change nothing", async () => {
       await writeWhole(served.later, writer);
       sent.push(new TextDecoder().decode(writer.view()));
     }
-    // Who is drawn is another one each time.
+    // Random members differ between calls.
     if (read.startsWith("SRANDMEMBER")) expect(sent.join("").length).toBeGreaterThan(6000);
     else expect(sorted(sent.join("")) === sorted(before), read).toBe(true);
     expect(one.machine.of, read).toEqual(other.machine.of);

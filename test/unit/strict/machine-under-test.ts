@@ -1,4 +1,4 @@
-/** The state machine of strict databases by itself, for tests that write its entries. */
+/** Runs the state machine of strict databases in isolation, for tests that write its entries. */
 import { SILENT } from "../../../src/base/logger.ts";
 import { CommandTable } from "../../../src/engine/command-table.ts";
 import { encodeRequest } from "../../../src/engine/kernel-driver.ts";
@@ -75,7 +75,7 @@ export class Member {
     return replies;
   }
 
-  /** What a command that changes nothing would answer, in one go. */
+  /** Runs a read-only command in a single step and returns its reply. */
   read(line: string): string {
     const parts: string[] = [];
     this.machine.read(

@@ -1,4 +1,4 @@
-// What an entry does depends on the log and the state alone.
+// Tests that the effect of an entry depends only on the log and the state.
 import { expect, it } from "vitest";
 import { joined } from "../../../src/strict/proposal-runner.ts";
 import { MOST_ENDS } from "../../../src/strict/reply-marks.ts";

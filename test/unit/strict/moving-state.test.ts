@@ -1,4 +1,4 @@
-/** The state that goes to a disk while entries are applied. */
+/** Tests writing the state to disk while entries are being applied. */
 import { expect, it } from "vitest";
 import { Random } from "../../../src/sim/random.ts";
 import type { StatePart } from "../../../src/strict/moving-state.ts";

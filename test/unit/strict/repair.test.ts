@@ -1,4 +1,7 @@
-/** Members whose data has become wrong, as by faulty memory, in a simulated network. */
+/**
+ * Tests members whose data has become corrupt, for example through faulty memory, in a simulated
+ * network.
+ */
 import { describe, expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import type { Settings } from "../../../src/base/settings/settings.ts";

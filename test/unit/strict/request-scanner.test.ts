@@ -1,4 +1,4 @@
-/** How far the requests of a chunk go as they are. */
+/** Tests how many requests of a chunk can be passed on unchanged. */
 import { expect, it } from "vitest";
 import { RequestScanner } from "../../../src/strict/request-scanner.ts";
 import { TestNode } from "../doors/resp/node-under-test.ts";

@@ -1,4 +1,4 @@
-/** What clients want done by the log, while nobody takes it. */
+/** Tests client requests that wait while the Raft log accepts no proposals. */
 import { describe, expect, it } from "vitest";
 import { StrictRequests } from "../../../src/strict/requests.ts";
 

@@ -1,4 +1,6 @@
-/** What members do in the place of scripts that the leader has run. */
+/**
+ * Tests the writes that members apply instead of running a script that the leader has already run.
+ */
 import { createHash } from "node:crypto";
 import { expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
@@ -100,8 +102,8 @@ function entryOf(proposals: readonly Proposal[], index: number): Uint8Array {
 }
 
 /**
- * Has a follower hear what the leader says before it tells that an entry is committed; how many
- * entries it has heard of.
+ * Delivers the leader's messages that precede the commit of an entry to a follower. Returns the
+ * number of entries that they cover.
  */
 function tell(leader: Member, follower: Member, committed: number): number {
   let heard = 0;
@@ -164,7 +166,7 @@ it("a member does the writes that it was told, and does not run the script", () 
   const call = ["EVALSHA", DIGESTS[0]!, "1", "counter"];
   follower.apply(entryOf([proposalOf(call)], 3), 3);
   expect(follower.state.at(-1)).toBe("$4\r\ntold\r\n");
-  // What was said of another entry counts for nothing.
+  // Writes that were announced for a different entry are ignored.
   follower.apply(entryOf([proposalOf(["DEL", "counter"]), proposalOf(call)], 4), 4);
   expect(follower.state.at(-1)).toBe("$1\r\n1\r\n");
 });

@@ -1,4 +1,4 @@
-/** Scripts that members of strict databases remember. */
+/** Tests the script cache of strict members. */
 import { createHash } from "node:crypto";
 import { expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
@@ -38,7 +38,7 @@ const makeMachine = () =>
 const writer = new BatchWriter();
 const replies = new Replies();
 
-/** Has a machine run a request as the entry of the log with an index; the reply. */
+/** Applies a request as the log entry at `index`, and returns the reply. */
 function run(machine: StrictMachine, index: number, words: readonly string[]): string {
   const bytes = encodeRequest(words.map((word) => TEXT.encode(word)));
   const choices = { protocol: 2, noTouch: false, isRead: false, isTransaction: false } as const;

@@ -1,4 +1,4 @@
-/** What --strict may say. */
+/** Tests the accepted values of --strict. */
 import { expect, it } from "vitest";
 import { strictDatabasesIn, strictNameOf } from "../../../src/store/strict-setting.ts";
 

@@ -1,6 +1,5 @@
 /**
- * What a member of strict databases finds again on its disk, after crashes, losses of power and
- * damage.
+ * Tests what a strict member recovers from its disk after crashes, power failures and corruption.
  */
 import { expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
@@ -99,7 +98,7 @@ it.each(["always", "everysec"] as const)(
       const word = `w${words.length}`;
       const mayLeaveAtOnce = !write(store, entriesFrom(words.length + 1, word));
       words.push(word);
-      // Who hears of it counts on it though the process ends now.
+      // Once the write is reported, it must survive even if the process exits now.
       if (mayLeaveAtOnce) expect(machine.disk.files()).toSatisfy(has(word));
       if (words.length > 500) throw new Error("the state is never written");
     };
@@ -138,7 +137,7 @@ it("has log, vote and state again after a crash, and lets go of what the state s
     parts: [{ kind: "change", bytes: change } as const, { kind: "page", bytes: page! } as const],
     end: () => ({ parts: [{ kind: "head", bytes: head! } as const], snapshot }),
   };
-  // What is not wanted any more leaves nothing behind.
+  // An abandoned compaction leaves no files.
   expect(await machine.done(store.compact({ ...state, end: () => undefined }))).toBeUndefined();
   expect(machine.files("strict-state")).toEqual([]);
   expect(await machine.done(store.compact(state))).toBe(snapshot);
@@ -223,7 +222,7 @@ it("comes back as nobody after a loss of power that may have taken entries, and 
   const accepted = machine.open({ ...options, acceptsLoss: true });
   const kept = (await machine.done(accepted.load()))!;
   expect([kept.id, kept.state.vote, ...commandsOf(kept.entries)]).toEqual(["a", "a", "x"]);
-  // Who is alone goes on, and an orderly end leaves nothing in doubt.
+  // A sole member continues, and a clean shutdown leaves no uncertainty.
   machine.disk.losePower();
   expect(
     await machine.done(machine.open({ ...options, isSoleFounder: true }).load()),

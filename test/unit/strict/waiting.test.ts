@@ -1,5 +1,5 @@
-// Clients of several members that wait at keys: one log, a machine for each member, and time that
-// the test moves.
+// Tests blocking commands on several members, with one log, a state machine for each member, and a
+// manual clock.
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { RespWriter } from "../../../src/codec/resp-writer.ts";
 import { encodeRequest } from "../../../src/engine/kernel-driver.ts";
@@ -43,7 +43,7 @@ class Cluster {
     return lines;
   });
   readonly dead = new Set<number>();
-  /** What clients have heard, in the order of that. */
+  /** The replies that clients have received, in order. */
   readonly heard: string[] = [];
   readonly releases = new Map<string, Parameters<ClientRegistry["setWaiting"]>[1]>();
   /** Clients that have disconnected. */

@@ -1,5 +1,5 @@
 /**
- * How values become bytes. The vectors were made after the specification of MessagePack, without
+ * Tests the value codecs. The test vectors were derived from the MessagePack specification, without
  * msgpackr.
  */
 import fc from "fast-check";
@@ -12,7 +12,7 @@ import { ordered } from "../../../../src/collections/codec/ordered.ts";
 import { breadth } from "../../../breadth.ts";
 import vectors from "../../../fixtures/msgpack-vectors.json" with { type: "json" };
 
-/** What JSON cannot say is said by an object with one key. */
+/** Decodes a vector. Values that JSON cannot represent are written as an object with one key. */
 function valueFrom(written: unknown): unknown {
   if (Array.isArray(written)) return written.map(valueFrom);
   if (typeof written !== "object" || written === null) return written;

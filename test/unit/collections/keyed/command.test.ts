@@ -1,4 +1,4 @@
-/** What is written into the log for a cell, and answered, byte for byte and in both directions. */
+/** Tests the exact encoding and decoding of a cell's log commands and their answers. */
 import { describe, expect, it } from "vitest";
 import {
   decodeKeyedAnswer,

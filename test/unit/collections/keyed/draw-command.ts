@@ -1,4 +1,4 @@
-/** Random commands over few keys and values, so that most of them meet something. */
+/** Generates random commands on few keys and values, so that most commands find existing data. */
 import type {
   Expected,
   KeyAndValue,

@@ -1,4 +1,4 @@
-/** What a keyed machine does, on a Map and with nothing clever. */
+/** A simple model of the keyed state machine, built on a Map. */
 import type {
   Expected,
   Held,

@@ -1,4 +1,4 @@
-/** The machine behind Cell, Once, Map and Set, beside a plain Map that does the same. */
+/** Compares the state machine of Cell, Once, Map and Set with a plain Map. */
 import { describe, expect, it } from "vitest";
 import { FieldWriter } from "../../../../src/base/fields.ts";
 import {

@@ -1,4 +1,4 @@
-/** The machine behind List, beside an array that does the same. */
+/** Compares the state machine of List with an array. */
 import { describe, expect, it } from "vitest";
 import {
   decodeListAnswer,
@@ -40,7 +40,7 @@ function draw(random: Random, length: number): ListCommand {
   }
 }
 
-/** What an array does for a command. */
+/** Runs a list command on an array. */
 function runOn(array: number[], command: ListCommand): ListAnswer {
   const indexOf = (place: Place) =>
     place === "first" ? 0 : place === "last" ? array.length - 1 : place;

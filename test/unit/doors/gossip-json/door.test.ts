@@ -1,4 +1,5 @@
-// The gossip JSON door of a node alone, through streams in memory: who is let in, and who must go.
+// Tests the gossip JSON listener of a standalone node over in-memory streams: which clients are
+// accepted and which are disconnected.
 import { describe, expect, it } from "vitest";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import { listenGossipJson } from "../../../../src/doors/gossip-json/listen.ts";

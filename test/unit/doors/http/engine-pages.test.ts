@@ -1,5 +1,5 @@
-// The pages of Dynomite: log levels, the timeout factor, peers, and what is refused with the
-// reason.
+// Tests Dynomite's HTTP endpoints: log levels, the timeout factor, peers, and the errors for
+// refused requests.
 import { describe, expect, it } from "vitest";
 import type { Logger, LogLevel } from "../../../../src/base/logger.ts";
 import { SILENT } from "../../../../src/base/logger.ts";

@@ -1,4 +1,4 @@
-// What the HTTP door tells of a ring, and who may change the node over it.
+// Tests the HTTP endpoints that describe a ring, and access control for those that change the node.
 import { describe, expect, it } from "vitest";
 import { SILENT } from "../../../../src/base/logger.ts";
 import { MetricRegistry } from "../../../../src/base/metrics.ts";

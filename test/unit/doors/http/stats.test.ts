@@ -1,3 +1,5 @@
+// Tests the HTTP endpoints for health and statistics.
+
 import { describe, expect, it } from "vitest";
 import { SILENT } from "../../../../src/base/logger.ts";
 import { type MetricFamily, MetricRegistry } from "../../../../src/base/metrics.ts";

@@ -1,5 +1,5 @@
-// The memcached door of a node alone, through streams in memory: cut anywhere, quiet where it
-// should be, and held to its limits.
+// Tests the memcached listener of a standalone node over in-memory streams: input split at any
+// point, suppressed replies, and limits.
 import { describe, expect, it } from "vitest";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import { openMetrics } from "../../../../src/doors/http/open-metrics.ts";

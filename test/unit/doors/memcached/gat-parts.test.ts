@@ -1,3 +1,5 @@
+// Tests splitting a gat command with many keys into several lines.
+
 import { describe, expect, it } from "vitest";
 import { MergedParts, partsOfGat } from "../../../../src/doors/memcached/gat-parts.ts";
 import { BackendError } from "../../../../src/store/backend/failure.ts";

@@ -1,4 +1,4 @@
-// The metrics of the members: that each thing that is counted shows, under one name, as what it is.
+// Tests that each membership counter is exported under one name and with the right metric type.
 import { describe, expect, it } from "vitest";
 import { MetricRegistry } from "../../../../src/base/metrics.ts";
 import { openMetrics } from "../../../../src/doors/http/open-metrics.ts";

@@ -1,6 +1,6 @@
 /**
- * A node with a server behind it, all in memory: a small server that speaks RESP, a clock that
- * tests turn, and clients.
+ * An in-memory node in proxy mode, with a small RESP server as its backend, a manual clock, and
+ * clients.
  */
 import { SILENT } from "../../../../src/base/logger.ts";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
@@ -205,7 +205,7 @@ export interface BackendNodeOptions {
   readonly settings?: Partial<SettingValues>;
   readonly backend?: Partial<BackendOptions>;
   readonly limits?: Partial<BackendLimits>;
-  /** What is done with the server before the node starts. */
+  /** Prepares the server before the node starts. */
   readonly prepare?: (server: MemoryServer) => void;
 }
 

@@ -1,4 +1,4 @@
-// A node with a server behind it: what clients get, whatever the server does.
+// Tests the replies of a node in proxy mode for every behaviour of its backend.
 import { describe, expect, it } from "vitest";
 import { openMetrics } from "../../../../src/doors/http/open-metrics.ts";
 import { BackendNode } from "./backend-under-test.ts";
@@ -436,7 +436,7 @@ describe("a slow server", () => {
     expect(node.backend.queues.out).toBeGreaterThanOrEqual(10);
     const sent = node.server.commands.length;
     expect(sent).toBeLessThan(100);
-    // What is neither sent nor held here waits in the streams of the clients.
+    // Commands that are neither forwarded nor buffered in the node stay in the clients' streams.
     for (const client of clients) expect(client.stream.bufferedBytes).toBeGreaterThan(10_000);
     node.server.isStalled = false;
     await node.world.advance(3000);

@@ -1,4 +1,4 @@
-// Commands that wait until there is something at their keys, on a node alone.
+// Tests blocking commands on a standalone node.
 import { describe, expect, it } from "vitest";
 import { failed, settle, TestNode } from "./node-under-test.ts";
 

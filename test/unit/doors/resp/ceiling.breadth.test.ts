@@ -1,6 +1,5 @@
-// At the ceiling of the kernel's memory: an evicting policy makes room for what needs pages in a
-// row, large commands and large values; without one, what does not fit is refused and nothing else
-// changes.
+// Tests the kernel's memory ceiling. An eviction policy frees contiguous pages for large commands
+// and values. Without one, anything that does not fit is refused and nothing else changes.
 import { describe, expect, it } from "vitest";
 import { RandomSource } from "../../store/random-source.ts";
 import { TestNode } from "./node-under-test.ts";

@@ -1,4 +1,4 @@
-// RINGLET CHANGES: what clients are told of keys that they follow.
+// Tests the key change events of RINGLET CHANGES.
 import { describe, expect, it } from "vitest";
 import { type Grant, readGrant } from "../../../../src/server/tickets/grant.ts";
 import type { Argument } from "../../store/harness.ts";

@@ -1,4 +1,4 @@
-// CLIENT: who is connected, closing others, and holding them back.
+// Tests CLIENT: listing, killing and pausing clients.
 import { describe, expect, it } from "vitest";
 import { failed, settle, TestNode } from "./node-under-test.ts";
 

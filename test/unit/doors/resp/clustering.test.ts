@@ -1,4 +1,4 @@
-// What clients of Redis Cluster and Sentinel are told, where one node is enough to see it.
+// Tests the replies to Redis Cluster and Sentinel clients that can be checked with one node.
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { Reply } from "../../../../src/client/plain-reply.ts";
 import { readAdvertised } from "../../../../src/doors/advertised.ts";

@@ -1,5 +1,5 @@
-// RINGLET COLLECTION: what it refuses, and what clients are told that follow a collection as bare
-// RESP.
+// Tests RINGLET COLLECTION: its errors, and the events for clients that follow a collection over
+// plain RESP.
 import { describe, expect, it } from "vitest";
 import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
 import { encodeKeyedCommand } from "../../../../src/collections/keyed/command.ts";
@@ -101,7 +101,7 @@ describe("a client that takes nothing of what it is sent", () => {
 describe("a client with a ticket", () => {
   const tickets = () => new Tickets({ subtle: crypto.subtle, audiences: [] });
 
-  /** Has the client that came last in with a ticket of this claim. */
+  /** Authenticates the most recent client with a ticket that has this claim. */
   function admit(node: TestNode, claim: object): void {
     const sessions = [...node.served.dispatcher.clients].map(({ session }) => session);
     const grant = readGrant(claim) as Grant;

@@ -1,4 +1,4 @@
-// COMMAND: what it tells of commands, in the shapes that clients parse.
+// Tests that COMMAND returns command metadata in the shapes that clients parse.
 import { describe, expect, it } from "vitest";
 import { KERNEL_COMMANDS } from "../../../../src/base/generated/commands.ts";
 import { failed, TestNode } from "./node-under-test.ts";

@@ -1,4 +1,4 @@
-// CONFIG: settings by Redis's names, and what they change.
+// Tests CONFIG: settings under their Redis names, and their effects.
 import { describe, expect, it } from "vitest";
 import { failed, settle, TestNode } from "./node-under-test.ts";
 

@@ -1,5 +1,4 @@
-// One client of the RESP door: commands that come in parts, long commands, late replies, and the
-// limits of a connection.
+// Tests one RESP connection: partial commands, long commands, late replies, and connection limits.
 import { describe, expect, it } from "vitest";
 import { breadth } from "../../../breadth.ts";
 import { encodeRequest } from "../../store/harness.ts";

@@ -1,4 +1,5 @@
-// Which commands a client may run when, and what it is told otherwise: the texts are Redis 7's.
+// Tests when a client may run which commands, and the errors otherwise. The error texts are those
+// of Redis 7.
 import { describe, expect, it } from "vitest";
 import { failed, TestNode } from "./node-under-test.ts";
 

@@ -1,5 +1,5 @@
-// A node that begins with few commands: the others come with the first of them that a client sends,
-// and nobody notices.
+// Tests lazy loading of commands. A node starts with a few, and transparently loads the rest when a
+// client first sends one of them.
 import { expect, it } from "vitest";
 import { nodeCommands } from "../../../../src/runtime/node/all-commands.ts";
 import type { CommandSet } from "../../../../src/server/command-set.ts";

@@ -1,4 +1,5 @@
-// What the kernel runs by itself: a command that it leaves to the host takes several times as long.
+// Checks which commands the kernel runs itself, because a command that it passes to the host takes
+// several times as long.
 import { expect, it } from "vitest";
 import { TestNode } from "./node-under-test.ts";
 

@@ -1,4 +1,4 @@
-// INFO: sections, and figures that are true.
+// Tests the sections of INFO and the accuracy of its values.
 import { describe, expect, it } from "vitest";
 import { TestNode } from "./node-under-test.ts";
 

@@ -1,4 +1,5 @@
-// SUBSCRIBE and PUBLISH on one node: how messages leave, and who is cut off.
+// Tests SUBSCRIBE and PUBLISH on one node: how messages are sent, and when a subscriber is
+// disconnected.
 import { describe, expect, it } from "vitest";
 import { failed, TestNode } from "./node-under-test.ts";
 

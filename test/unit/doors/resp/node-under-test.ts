@@ -1,6 +1,5 @@
 /**
- * A node with its RESP door in memory: a clock that tests turn, and clients whose bytes go through
- * the real door.
+ * An in-memory node with a manual clock, and clients whose bytes go through the real RESP listener.
  */
 
 import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";

@@ -1,4 +1,4 @@
-/** Clients that send more than they may, and addresses with more connections than they may have. */
+/** Tests the rate limit per client and the connection limit per address. */
 import { describe, expect, it } from "vitest";
 import { openMetrics } from "../../../../src/doors/http/open-metrics.ts";
 import { readGrant } from "../../../../src/server/tickets/grant.ts";
@@ -6,7 +6,7 @@ import { failed, type TestClient, TestNode } from "./node-under-test.ts";
 
 const ALL = readGrant({ admin: true });
 
-/** Has a client be somebody, as by a ticket. */
+/** Gives the most recent client an identity, as a ticket would. */
 function name(node: TestNode, subject: string): void {
   if (typeof ALL === "string") throw new Error(ALL);
   const { session } = [...node.served.dispatcher.clients].at(-1)!;

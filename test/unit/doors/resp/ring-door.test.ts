@@ -1,5 +1,5 @@
-// What clients of the door have of a ring: levels of their connection, transactions, the commands
-// that tell about it.
+// Tests ring features over RESP: per-connection consistency levels, transactions, and the commands
+// that describe the ring.
 import { describe, expect, it } from "vitest";
 import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
 import { SILENT } from "../../../../src/base/logger.ts";

@@ -1,4 +1,5 @@
-// SAVE and its kin say what is on the disk of --data, and that there is none without it.
+// Tests that SAVE and related commands report the state of the --data directory, or that there is
+// no persistence without it.
 import { expect, it } from "vitest";
 import { decodeReply } from "../../store/decode-reply.ts";
 import { TestNode } from "./node-under-test.ts";

@@ -1,4 +1,5 @@
-// What a client chooses for its connection: protocol, password, database, name; and how it ends.
+// Tests per-connection state (protocol, authentication, database and name), and closing a
+// connection.
 import { describe, expect, it } from "vitest";
 import { failed, settle, TestNode } from "./node-under-test.ts";
 

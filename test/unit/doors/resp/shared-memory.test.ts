@@ -1,6 +1,6 @@
 /**
- * Nodes that have their memory together: none takes what another one has, and each says which
- * setting bounds them.
+ * Tests nodes that share a memory budget. No node takes another's memory, and each reports the
+ * setting that limits them.
  */
 import { describe, expect, it } from "vitest";
 import { SharedMemory } from "../../../../src/base/shared-memory.ts";

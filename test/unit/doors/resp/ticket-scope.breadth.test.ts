@@ -1,7 +1,7 @@
 /**
- * A client whose ticket names some keys tries to get at the others, by every command that there is.
- * Two nodes are asked the same, which differ in nothing but the keys that it may not touch: it must
- * not be able to tell them apart, nor to change those keys.
+ * Tests that a client whose ticket covers only some keys cannot reach the other keys with any
+ * command. The same commands go to two nodes that differ only in the forbidden keys. The client
+ * must not be able to tell the nodes apart or to change those keys.
  */
 import { describe, expect, it } from "vitest";
 import type { CommandRow } from "../../../../src/engine/command-table.ts";
@@ -102,7 +102,7 @@ class Guarded extends TestNode {
     this.#admin.run("DEL", "other:hidden:touched");
   }
 
-  /** What is there but for the client's own keys. */
+  /** Returns all data except the client's own keys. */
   foreign(): unknown {
     const keys = (this.#admin.run("KEYS", "*") as string[]).filter((key) => !/^own:/.test(key));
     return keys.sort().map((key) => {

@@ -1,4 +1,4 @@
-// RINGLET RESUME and ONCE: what a client sends again is run once.
+// Tests that RINGLET RESUME and ONCE run a resent command only once.
 import { describe, expect, it } from "vitest";
 import { MAX_SERIES_WRITES } from "../../../../src/edge/protocol.ts";
 import {

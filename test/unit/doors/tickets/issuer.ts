@@ -1,4 +1,4 @@
-/** Who makes tickets, with the library that most programs use for it. */
+/** Issues tickets with a widely used JWT library. */
 import { exportJWK, generateKeyPair, type JWK, type JWTPayload, SignJWT } from "jose";
 
 /** The secret of HS256 in tests. */

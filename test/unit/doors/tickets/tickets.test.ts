@@ -1,6 +1,6 @@
 /**
- * Which tickets hold, made by a library of others, and which do not: of each claim and each trick,
- * one.
+ * Tests which tickets from a third-party library are accepted, with one case for each claim and
+ * each known attack.
  */
 import { createHmac } from "node:crypto";
 import { beforeAll, describe, expect, it } from "vitest";
@@ -131,7 +131,7 @@ describe("a ticket is refused", () => {
 
 describe("a key set of an identity provider", () => {
   /**
-   * What such sets have besides: keys for other programs, of later kinds, and some that are broken.
+   * Real key sets also contain keys for other applications, keys of newer types, and invalid keys.
    */
   const others = [
     { kty: "RSA", kid: "rsa", use: "sig", alg: "RS256", n: "AQAB", e: "AQAB" },

@@ -1,4 +1,4 @@
-/** Which requests are refused because a page may have sent them, that the node does not know. */
+/** Tests which requests are refused because they may come from a web page of an unknown origin. */
 import { expect, it } from "vitest";
 import { refusePage } from "../../../../src/doors/web/origins.ts";
 

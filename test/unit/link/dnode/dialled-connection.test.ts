@@ -1,6 +1,6 @@
 /**
- * A connection to a Dynomite node: which requests fail when it is slow, and how many leave when
- * they are bounded.
+ * Tests a connection to a Dynomite node: which requests fail when it is slow, and how many are sent
+ * under a limit.
  */
 import { describe, expect, it } from "vitest";
 import { newDnodeCounters } from "../../../../src/link/dnode/counters.ts";

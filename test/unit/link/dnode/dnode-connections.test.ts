@@ -1,3 +1,5 @@
+// Tests connections that use dnode framing version 1.
+
 import { describe, expect, it } from "vitest";
 import { newDnodeCounters } from "../../../../src/link/dnode/counters.ts";
 import { gossipFrame } from "../../../../src/link/dnode/gossip-sender.ts";

@@ -1,4 +1,4 @@
-/** The text of gossip: the same as that of Dynomite, and nothing else leaves or is taken. */
+/** Tests that gossip text matches Dynomite's format, and that no other text is sent or accepted. */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import {

@@ -1,6 +1,6 @@
 /**
- * Every recorded connection between Dynomite nodes through both machines of this node's links: the
- * same requests in, the same frames out.
+ * Replays every recorded Dynomite connection through the state machines of both link directions,
+ * and expects the recorded frames.
  */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";

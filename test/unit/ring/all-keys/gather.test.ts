@@ -1,5 +1,5 @@
-// Commands over all owners: each range is told about by one replica, and no answer that lacks a
-// part is taken for the whole.
+// Tests commands that span all owners. One replica answers for each range, and a partial result is
+// never returned as complete.
 import { describe, expect, it } from "vitest";
 import { isShort, SCAN_START, ScanCursors } from "../../../../src/ring/all-keys/scan-cursor.ts";
 import { buildTopology } from "../../../../src/ring/placement/topology.ts";

@@ -1,6 +1,6 @@
 /**
- * Two replicas that compare what they hold: what they find, what it costs, and that they are equal
- * afterwards.
+ * Tests the anti-entropy comparison of two replicas: the differences found, the cost, and that the
+ * replicas are equal afterwards.
  */
 import { describe, expect, test } from "vitest";
 import { RingletError } from "../../../../src/base/errors.ts";
@@ -45,7 +45,7 @@ class Side {
   }
 }
 
-/** What a comparison of one side with the other did and cost. */
+/** The outcome and cost of one comparison. */
 interface Run {
   readonly outcome: RangeOutcome;
   readonly requests: number;
@@ -73,7 +73,7 @@ async function compare(here: Side, there: Side, settledBefore = 2n ** 63n): Prom
   return { outcome: outcome!, requests, bytes, detectedWith };
 }
 
-/** Has both write: what only one of them hears of is missing at the other. */
+/** Writes to the given sides. A side that is left out misses the write. */
 function write(sides: readonly Side[], ...commands: readonly (readonly string[])[]): void {
   const [first, ...others] = sides;
   for (const command of commands) {
@@ -195,6 +195,6 @@ test("whoever has copied a range from one replica is told where the next one hol
   // Nearly all of many: so many that no sketch tells them apart.
   write([there], ...Array.from({ length: 30_000 }, (_, i) => ["SET", `other${i}`, "v"]));
   expect((await apart())?.size).toBeGreaterThan(10_000);
-  // Who does not know the range cannot tell: all of it is copied then.
+  // A replica that does not know the range cannot compare it, so the whole range is copied.
   expect(await apart([{ number: 0, name: 8, members: [] }])).toBeUndefined();
 });

@@ -1,4 +1,4 @@
-/** Sketches: that they tell what two sets differ in, or that they cannot. */
+/** Tests that a sketch either decodes the difference between two sets or reports that it cannot. */
 import { describe, expect, test } from "vitest";
 import { type Element, Sketch, SYMBOL_BYTES } from "../../../../src/ring/anti-entropy/sketch.ts";
 import { RandomSource } from "../../store/random-source.ts";

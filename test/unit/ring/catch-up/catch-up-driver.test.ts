@@ -1,4 +1,7 @@
-/** What a node copies when a peer is back, by what that says that it has kept for the node. */
+/**
+ * Tests what a node copies when a peer returns, depending on the hints that the peer reports for
+ * it.
+ */
 import { expect, test } from "vitest";
 import { SILENT } from "../../../../src/base/logger.ts";
 import { Settings } from "../../../../src/base/settings/settings.ts";
@@ -19,7 +22,7 @@ function open() {
   const cluster = new FakeCluster();
   const ring = cluster.node(0);
   const { store, topology } = ring;
-  /** What is copied from the first peer. */
+  /** The stamp intervals copied from the first peer. */
   const copied: [since: bigint, until: bigint][] = [];
   ring.request = ({ index }, _, body) => {
     const data = new DataView(body.buffer);

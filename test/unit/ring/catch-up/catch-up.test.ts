@@ -1,3 +1,5 @@
+// Tests how a node catches up from other replicas, and when it may serve reads.
+
 import { describe, expect, test } from "vitest";
 import { CatchUp, type PeerState } from "../../../../src/ring/catch-up/catch-up.ts";
 import { buildPlacement } from "../../../../src/ring/placement/placement.ts";

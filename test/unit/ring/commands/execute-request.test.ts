@@ -1,4 +1,4 @@
-// Requests to run a command, between nodes.
+// Tests the requests with which one node asks another to run a command.
 import { describe, expect, it } from "vitest";
 import { RingletError } from "../../../../src/base/errors.ts";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";

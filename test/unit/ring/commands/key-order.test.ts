@@ -1,3 +1,5 @@
+// Tests the ordering of operations that have keys in common.
+
 import { describe, expect, it } from "vitest";
 import { KeyOrder } from "../../../../src/ring/commands/key-order.ts";
 

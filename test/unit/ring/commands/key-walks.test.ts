@@ -1,5 +1,5 @@
-// HSCAN in a ring: replicas have the fields of a hash in orders of their own, and clients may ask
-// another member each time.
+// Tests HSCAN in a ring, where each replica orders the fields differently and a client may use
+// another member for each call.
 import { describe, expect, it } from "vitest";
 import { Walker } from "../../../../src/store/walker.ts";
 import { FakeCluster, type FakeNode, SIX_MEMBERS } from "../fake-cluster.ts";

@@ -1,4 +1,4 @@
-// Transactions in a ring: one replica set, one executor, one frame, one stamp.
+// Tests that a transaction in a ring uses one replica set, one executor, one frame and one stamp.
 import { describe, expect, it } from "vitest";
 import { RingletError } from "../../../../src/base/errors.ts";
 import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";

@@ -1,4 +1,4 @@
-// What heartbeats of members come to, in a time that the test sets.
+// Tests the effects of members' heartbeats, with a manual clock.
 import { beforeEach, expect, it } from "vitest";
 import type { Logger } from "../../../../src/base/logger.ts";
 import { DNODE_TYPE } from "../../../../src/codec/dnode.ts";

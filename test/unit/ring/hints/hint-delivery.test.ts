@@ -1,6 +1,6 @@
 /**
- * Hints on their way to a member: one batch at a time, within the rate, behind clients, and again
- * where they did not arrive.
+ * Tests hint delivery: one batch at a time, within the rate limit, at lower priority than clients,
+ * and with retries.
  */
 import { describe, expect, test } from "vitest";
 import { RingletError } from "../../../../src/base/errors.ts";

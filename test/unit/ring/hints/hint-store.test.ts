@@ -1,7 +1,4 @@
-/**
- * Hints as they are kept: in pages by member and range, within bounds of bytes and age, and over a
- * restart.
- */
+/** Tests hint storage: pages by member and range, size and age limits, and restarts. */
 import { describe, expect, test } from "vitest";
 import { compareBytes } from "../../../../src/base/compare-bytes.ts";
 import { encodeWrite } from "../../../../src/link/frame.ts";

@@ -1,4 +1,4 @@
-/** What a member does with the hints that another has kept for it. */
+/** Tests how a member applies the hints that another member stored for it. */
 import { describe, expect, it } from "vitest";
 import { concat } from "../../../../src/codec/concat.ts";
 import { encodeBatch, frameHead } from "../../../../src/link/frame.ts";

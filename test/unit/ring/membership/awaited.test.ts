@@ -1,4 +1,4 @@
-// How long a member goes on with its topology when it has heard of the next one.
+// Tests how long a member keeps using its topology after learning of a newer one.
 import { expect, it } from "vitest";
 import { AwaitedDocument } from "../../../../src/ring/membership/awaited.ts";
 import type { TopologyDocument } from "../../../../src/ring/membership/document.ts";

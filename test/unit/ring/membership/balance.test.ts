@@ -1,4 +1,4 @@
-// How a rack's ring is shared out anew: evenly, and with little moved.
+// Tests that rebalancing a rack's ring spreads it evenly and moves little data.
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { balanced, movedShare, type Ownership } from "../../../../src/ring/membership/balance.ts";

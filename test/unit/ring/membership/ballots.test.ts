@@ -1,4 +1,5 @@
-// Members agree on one next version, whoever asks, and though some forget what they have voted.
+// Tests that members agree on one next topology version, whoever proposes it and even if some
+// forget their votes.
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { decide, type Vote, Voter, type Votes } from "../../../../src/ring/membership/ballots.ts";

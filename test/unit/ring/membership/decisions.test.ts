@@ -1,4 +1,4 @@
-// How a member that has started without its votes becomes able to vote.
+// Tests how a member that started without its votes becomes able to vote.
 import { expect, it } from "vitest";
 import { Decisions } from "../../../../src/ring/membership/decisions.ts";
 

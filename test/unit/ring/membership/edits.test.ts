@@ -1,4 +1,4 @@
-// What a join, a leave and a cancelled change make of the topology, and what is refused.
+// Tests how a join, a leave and a cancelled change edit the topology, and which edits are refused.
 import { describe, expect, it } from "vitest";
 import { movedShare, shareOf } from "../../../../src/ring/membership/balance.ts";
 import type { TopologyDocument } from "../../../../src/ring/membership/document.ts";

@@ -1,4 +1,4 @@
-/** One member of a large cluster in virtual time: see keepers.ts. */
+/** One member of a large simulated cluster. See keepers.ts. */
 import { RingletError } from "../../../../src/base/errors.ts";
 import { Settings } from "../../../../src/base/settings/settings.ts";
 import { concat } from "../../../../src/codec/concat.ts";
@@ -21,7 +21,7 @@ import type { EmbeddedStore } from "../../../../src/store/embedded-store.ts";
 import { openStore } from "../../store/store-under-test.ts";
 import type { Keepers } from "./keepers.ts";
 
-/** What a member has sent to another one. */
+/** A message from one member to another. */
 interface Letter {
   readonly from: number;
   readonly kind: number;
@@ -51,9 +51,9 @@ export class KeeperMember {
   readonly #ring: Placement & { readonly runId: string; readonly isFenced: boolean };
   readonly #pages: EmbeddedPages;
   readonly #handlers = new Map<number, LinkRequestHandler>();
-  /** What is on its way to it. */
+  /** The messages in flight to this member. */
   #letters: Letter[] = [];
-  /** What it has sent last: mostly the same goes to all. */
+  /** The last message sent. The same message usually goes to all members. */
   #last: Letter | undefined;
 
   constructor(world: Keepers, document: TopologyDocument, index: number) {
@@ -140,12 +140,12 @@ export class KeeperMember {
     this.#pages.applyRow(concat([encodeWrite(frame)]));
   }
 
-  /** Who holds a key, as it knows the ring. */
+  /** Returns the owners of a key according to this member's view of the ring. */
   ownersOf(key: Uint8Array): readonly KeeperMember[] {
     return this.#ring.replicasOf(key).local.map(({ index }) => this.#world.members.get(index)!);
   }
 
-  /** Has had a link with another member for long. */
+  /** Sets up a link with another member as if it had existed for a long time. */
   meets(other: KeeperMember): void {
     const progress = { version: 0, isReady: true, isClean: true, isLinked: true };
     this.#open(other, other.#session);

@@ -1,7 +1,7 @@
 /**
- * Members of a large cluster in virtual time: their keepers of the topology, and kernels whose
- * records move. Links deliver everything in order after a while, and nobody coordinates commands.
- * So there can be a thousand members.
+ * Simulates a large cluster in virtual time, with each member's topology keeper and a kernel whose
+ * records move. Links deliver everything in order after a delay, and no commands are coordinated,
+ * so a thousand members are feasible.
  */
 import type { LinkSession } from "../../../../src/link/link.ts";
 import { MEMBERS_CHANGE } from "../../../../src/link/ringlet-capabilities.ts";
@@ -20,7 +20,7 @@ interface Event extends SimEvent {
   readonly run: () => void;
 }
 
-/** What happens within this time counts as at once, in ms. */
+/** Events within this interval count as simultaneous, in ms. */
 const GRAIN_MS = 0.25;
 const TICK_MS = 100;
 
@@ -110,7 +110,7 @@ export class Keepers {
     }
   }
 
-  /** What all see alike of a document: it is made once. */
+  /** Returns the placement for a document. It is computed once and shared by all members. */
   viewOf(document: TopologyDocument): Placement {
     const known = this.#views.get(document.version);
     if (known !== undefined) return known;

@@ -1,5 +1,5 @@
-// A whole change of a large cluster: one member joins, one leaves, and one that has died is
-// replaced.
+// Tests complete membership changes in a large cluster: a join, a leave, and the replacement of a
+// dead member.
 import { expect, it } from "vitest";
 import { breadth } from "../../../breadth.ts";
 import type { KeeperMember } from "./keeper-member.ts";
@@ -14,7 +14,8 @@ const VERSIONS = 6;
 
 it(`lets members come and go among ${MEMBERS}`, { timeout: 600_000 }, async () => {
   const world = new Keepers(MEMBERS);
-  // Each of another rack, so that one is shared anew for who comes, and one for who goes.
+  // Each is in a different rack, so that one rack is rebalanced for the join and another for the
+  // leave.
   const [first, leaving, dead] = [0, MEMBERS - 1, MEMBERS >> 1].map(
     (index) => world.members.get(index)!,
   ) as [...[KeeperMember, KeeperMember, KeeperMember]];
@@ -76,7 +77,7 @@ it(`lets members come and go among ${MEMBERS}`, { timeout: 600_000 }, async () =
   expect(usual / MEMBERS / VERSIONS).toBeLessThan(400);
 });
 
-/** What a promise of the world comes to, with the time that it takes there. */
+/** Advances virtual time until a promise settles, and returns its result. */
 async function resolved<T>(world: Keepers, work: Promise<T>): Promise<T> {
   let isDone = false;
   const done = () => {

@@ -1,4 +1,5 @@
-// What operators are told who want something that cannot be now, and how they may write an address.
+// Tests the errors for membership requests that are not currently possible, and the accepted
+// address formats.
 import { expect, it } from "vitest";
 import type { KeeperMember } from "./keeper-member.ts";
 import { Keepers } from "./keepers.ts";

@@ -1,4 +1,4 @@
-// When a change goes on from the step in which a new member starts.
+// Tests when a membership change advances from the step in which a new member starts.
 import { expect, it } from "vitest";
 import type { TopologyDocument } from "../../../../src/ring/membership/document.ts";
 import type { TopologyKeeperParts } from "../../../../src/ring/membership/keeper-parts.ts";

@@ -1,4 +1,4 @@
-// How members hear of a topology that is too long for each hello.
+// Tests how members learn a topology that is too large to send in every hello.
 import { expect, it } from "vitest";
 import type { LinkSession } from "../../../../src/link/link.ts";
 import { differenceOf, withDifference } from "../../../../src/ring/membership/differences.ts";

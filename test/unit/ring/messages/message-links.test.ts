@@ -1,4 +1,5 @@
-// Messages between members: who gets them, and what becomes of those that a link does not take.
+// Tests messages between members: who receives them, and what happens when a link does not accept
+// them.
 import { expect, it } from "vitest";
 import { FieldWriter } from "../../../../src/base/fields.ts";
 import { latin1 } from "../../../../src/base/latin1.ts";

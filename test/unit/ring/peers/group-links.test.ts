@@ -1,4 +1,4 @@
-// Packets of groups over the links of a ring that a test plays.
+// Tests Raft group packets over the links of a fake ring.
 import { expect, it } from "vitest";
 import { FieldReader, type FieldWriter } from "../../../../src/base/fields.ts";
 import type { LinkCrypto } from "../../../../src/link/crypto.ts";

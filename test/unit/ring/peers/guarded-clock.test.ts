@@ -1,3 +1,5 @@
+// Tests the clock that guards against jumps of the wall clock.
+
 import { expect, test } from "vitest";
 import { GuardedClock } from "../../../../src/ring/peers/guarded-clock.ts";
 

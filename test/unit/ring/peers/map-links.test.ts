@@ -1,5 +1,5 @@
-// The cluster-wide map over the links of a ring that a test plays: who is sent what, and when
-// again.
+// Tests the cluster-wide map over the links of a fake ring: what is sent to each member, and when
+// it is resent.
 import { describe, expect, it } from "vitest";
 import { RingletError } from "../../../../src/base/errors.ts";
 import { Settings } from "../../../../src/base/settings/settings.ts";

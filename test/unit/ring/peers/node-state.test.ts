@@ -1,4 +1,4 @@
-/** What nodes say of themselves, on its way as JSON. */
+/** Tests the JSON encoding of the state that nodes report about themselves. */
 import { expect, test } from "vitest";
 import {
   type NodeState,

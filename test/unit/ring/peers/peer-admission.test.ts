@@ -1,11 +1,12 @@
-// Whom a member links with: hsieh, and what earlier releases have called so.
+// Tests which peers a member accepts, given that earlier releases used the name hsieh for a
+// different hash.
 import { expect, it } from "vitest";
 import type { HashName } from "../../../../src/codec/hash.ts";
 import { admitPeer } from "../../../../src/ring/peers/peer-admission.ts";
 import { seenBy } from "../random-topology.ts";
 
 const SEEDS = ["10.0.0.1:8101:r1:dc:0", "10.0.0.2:8101:r2:dc:0"];
-/** What the last release with the other reading tells of SEEDS with `hash: hsieh`. */
+/** The digest of SEEDS with `hash: hsieh` in the last release that had the old meaning. */
 const EARLIER_DIGEST = "09d47549cc6a1357";
 
 const topologyWith = (hash: HashName, self = 0) => seenBy(SEEDS, self, { hash });

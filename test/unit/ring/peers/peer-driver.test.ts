@@ -1,6 +1,6 @@
 /**
- * Frames that the host hands on without the kernel arrive whole and in their order, wherever the
- * stream is cut.
+ * Tests that frames which the host forwards without the kernel arrive complete and in order,
+ * wherever the stream is split.
  */
 import { expect, test } from "vitest";
 import { FRAME } from "../../../../src/link/frame.ts";

@@ -1,6 +1,6 @@
 /**
- * What a node remembers of the members: it is there in the next process, and a disk that fails
- * stops nobody.
+ * Tests that a node's member records survive a restart, and that a disk failure does not stop the
+ * node.
  */
 import { expect, it } from "vitest";
 import { latin1 } from "../../../../src/base/latin1.ts";

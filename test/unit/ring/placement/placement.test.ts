@@ -1,5 +1,5 @@
-// Which members hold a key: against a search of each rack's tokens, for every hash, tag and
-// distribution; and how evenly.
+// Compares key placement with a linear search of each rack's tokens, for every hash, tag and
+// distribution. Also checks the balance.
 import { describe, expect, it } from "vitest";
 import { HASH_NAMES } from "../../../../src/codec/hash.ts";
 import { compareTokens, type Token } from "../../../../src/codec/token.ts";
@@ -18,7 +18,7 @@ import { codec } from "../../codec/codec-under-test.ts";
 import { RandomSource } from "../../store/random-source.ts";
 import { randomKey, randomSeeds, randomShape, seenBy } from "../random-topology.ts";
 
-/** Who owns a token in a rack, found by looking at every token or slice of it. */
+/** Finds the owner of a token in a rack by scanning all of the rack's tokens or slices. */
 function ownerIn(rack: Rack, token: Token, topology: Topology): Member {
   const table = topology.slices.find(
     (slices) => slices.rack === rack.name && slices.datacenter === rack.members[0]!.datacenter,

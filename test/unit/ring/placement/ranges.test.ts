@@ -1,4 +1,4 @@
-/** Ranges: that all members see the same ones, whatever the order of the replicas. */
+/** Tests that all members compute the same ranges, whatever the order of the replicas. */
 import { describe, expect, test } from "vitest";
 import { buildPlacement } from "../../../../src/ring/placement/placement.ts";
 import {

@@ -1,4 +1,4 @@
-// The kernel's tables: the layout byte by byte, and that they say what the placement says.
+// Tests the byte layout of the kernel's routing tables, and that they agree with the placement.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { HASH_NAMES } from "../../../../src/codec/hash.ts";

@@ -1,4 +1,4 @@
-// The topology of a cluster from its configuration: order, names, and what is refused.
+// Tests building a topology from the configuration: order, names, and rejected input.
 import { describe, expect, it } from "vitest";
 import { HASH_NAMES } from "../../../../src/codec/hash.ts";
 import type { ClusterOptions } from "../../../../src/ring/placement/cluster-options.ts";

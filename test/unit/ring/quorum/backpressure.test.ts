@@ -1,6 +1,6 @@
 /**
- * When a link takes no more requests, as the host finds it, and when its peer is told what it was
- * not sent.
+ * Tests when the host considers a link overloaded, and when the peer is notified of the writes that
+ * it missed.
  */
 import { describe, expect, test } from "vitest";
 import { Settings } from "../../../../src/base/settings/settings.ts";
@@ -61,7 +61,7 @@ function open() {
     at: (ms: number) => {
       nowMs = ms;
     },
-    /** What a tick does, when both peers have answered all pings. */
+    /** Runs a tick after both peers have answered all pings. */
     tick: (ms: number, reachedAt = ms) => {
       nowMs = ms;
       peer.reachedAt = ms;

@@ -1,4 +1,4 @@
-// The rules of consistency: one request on one key, answers in any order.
+// Tests the consistency rules for one request on one key, with answers in any order.
 import { describe, expect, it } from "vitest";
 import type { ConsistencyLevel } from "../../../../src/ring/quorum/levels.ts";
 import { OLDEST, type Stamp, stampFrom } from "../../../../src/store/replication/stamp.ts";

@@ -1,4 +1,4 @@
-/** What the host answers as a replica to the frames that the kernel leaves to it. */
+/** Tests the host's answers, as a replica, to the frames that the kernel passes to it. */
 import { expect, test } from "vitest";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";
 import { SILENT } from "../../../../src/base/logger.ts";

@@ -1,4 +1,4 @@
-// How many replicas each level needs, written out.
+// Checks the number of replicas that each consistency level needs against an explicit table.
 import { describe, expect, it } from "vitest";
 import {
   countsEveryDatacenter,

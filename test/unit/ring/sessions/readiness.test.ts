@@ -1,4 +1,4 @@
-// Whom a node must have reached after its start before clients should come.
+// Tests which members a starting node must reach before it is ready for clients.
 import { describe, expect, it } from "vitest";
 import { SILENT } from "../../../../src/base/logger.ts";
 import { Settings } from "../../../../src/base/settings/settings.ts";

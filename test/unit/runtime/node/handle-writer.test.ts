@@ -1,4 +1,6 @@
-/** Writes to the handle of a socket, beside a system that takes bytes when it likes. */
+/**
+ * Tests writes to a socket handle, with a fake operating system that accepts bytes at its own pace.
+ */
 import type { Socket } from "node:net";
 import { beforeEach, expect, test } from "vitest";
 import { HandleWriter, WriteParts } from "../../../../src/runtime/node/handle-writer.ts";
@@ -14,7 +16,7 @@ class Request {
   }
 }
 
-/** What a write leaves in the hands of the system. */
+/** The part of a write that is still pending in the operating system. */
 type Left = "nothing" | "request" | "bytes";
 
 class Handle {

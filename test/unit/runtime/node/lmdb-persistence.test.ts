@@ -1,3 +1,5 @@
+// Tests the LMDB implementation of Persistence.
+
 import { mkdtemp, rm, stat, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// What createNode() makes of the options that a program gives it, right ones and wrong ones.
+// Tests how createNode() reads valid and invalid options.
 import { describe, expect, it, vi } from "vitest";
 import { optionOf } from "../../../../src/base/settings/flag.ts";
 import type { Setting } from "../../../../src/base/settings/setting.ts";
@@ -11,7 +11,7 @@ import {
   readNodeOptions,
 } from "../../../../src/runtime/node/node-options.ts";
 
-/** What is said of options that cannot be. */
+/** Returns the error message for invalid options. */
 function refusal(options: unknown): string {
   try {
     readNodeOptions(options);

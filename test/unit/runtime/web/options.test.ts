@@ -1,4 +1,4 @@
-// What clients and edge nodes make of the options that a program gives them.
+// Tests how clients and edge nodes read their options.
 import { describe, expect, it } from "vitest";
 import { readEdgeOptions } from "../../../../src/edge/edge-options.ts";
 import { type CreateClientOptions, clientMaker } from "../../../../src/runtime/web/client.ts";

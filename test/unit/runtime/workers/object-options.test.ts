@@ -1,4 +1,4 @@
-/** What a node in a Durable Object does not have is refused when it starts. */
+/** Tests that a node in a Durable Object rejects unsupported options when it starts. */
 import { expect, it } from "vitest";
 import { readObjectOptions } from "../../../../src/runtime/workers/object-options.ts";
 

@@ -1,4 +1,4 @@
-/** Histories written by hand, for the tests of the checkers. */
+/** Builds explicit histories for the checker tests. */
 import type { Reply } from "../../../../src/sim/client/replies.ts";
 import { isError } from "../../../../src/sim/client/replies.ts";
 import { type Operation, outcomeOfError } from "../../../../src/sim/history.ts";

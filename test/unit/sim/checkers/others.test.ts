@@ -1,5 +1,5 @@
-// The checkers of deadlines, of the order of replies, of the replicas and of the members: what is
-// right passes, and what is wrong is found.
+// Tests that the checkers for deadlines, reply order, replicas and members accept correct histories
+// and reject incorrect ones.
 import { describe, expect, it } from "vitest";
 import { checkDeadlines, type DeadlineFacts } from "../../../../src/sim/checkers/deadlines.ts";
 import { checkDeparted, HEARING_MS } from "../../../../src/sim/checkers/departed.ts";

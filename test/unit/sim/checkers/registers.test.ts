@@ -1,4 +1,4 @@
-// The checker of registers: correct histories pass, and each way of being wrong is found.
+// Tests that the register checker accepts correct histories and detects each kind of violation.
 import { describe, expect, it } from "vitest";
 import { checkRegisters, type RegisterFacts } from "../../../../src/sim/checkers/registers.ts";
 import { HistoryBuilder } from "./history-builder.ts";

@@ -1,3 +1,5 @@
+// Tests the order between writes that the checkers derive from a history.
+
 import { describe, expect, it } from "vitest";
 import {
   earliestSettled,
@@ -21,7 +23,7 @@ function drawWrites(random: Random, datacenters: number): Settling[] {
   }));
 }
 
-/** What comes after a write, by looking at all, again and again. */
+/** Finds all writes that come after a write, by brute force. */
 function allAfter(write: Settling, writes: readonly Settling[]): Set<Settling> {
   const found = new Set<Settling>();
   const from = [write];

@@ -1,5 +1,5 @@
-// Which errors of a Redis or Valkey server tell of the server, and which are the answer to a
-// command.
+// Tests which errors of a Redis or Valkey backend indicate a server problem, and which are normal
+// command replies.
 import { expect, it } from "vitest";
 import { troubleIn } from "../../../../src/store/backend/server-trouble.ts";
 

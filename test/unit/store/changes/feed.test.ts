@@ -1,4 +1,4 @@
-// One feed of what has changed serves the disk and those who follow, whatever becomes of either.
+// Tests that one change feed serves both the disk and subscribers, whatever happens to either.
 import { expect, it } from "vitest";
 import { latin1 } from "../../../../src/base/latin1.ts";
 import { frameHead } from "../../../../src/link/frame.ts";

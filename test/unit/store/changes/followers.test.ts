@@ -1,4 +1,4 @@
-// Who follows a key is found among many, as looking at all of them would find.
+// Compares the lookup of a key's subscribers with a linear search.
 import { expect, it } from "vitest";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";
 import { encodeFloor, encodeWrite } from "../../../../src/link/frame.ts";

@@ -1,4 +1,4 @@
-// The log of latest changes: numbers, what is let go, and those who read it at their own pace.
+// Tests the log of recent changes: sequence numbers, trimming, and readers at different speeds.
 import { describe, expect, it } from "vitest";
 import { isGap } from "../../../../src/store/changes/change.ts";
 import { type ChangeCursor, ChangeLog } from "../../../../src/store/changes/log.ts";

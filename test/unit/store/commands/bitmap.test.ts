@@ -1,6 +1,6 @@
 /**
- * The bitmap family, command by command, and against slow versions of the same over text of "0" and
- * "1".
+ * Tests each bitmap command, and compares it with a reference version that works on strings of "0"
+ * and "1".
  */
 import fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";

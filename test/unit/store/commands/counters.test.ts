@@ -1,4 +1,4 @@
-/** INCR and its kind on a node that is alone, which changes most counters in their place. */
+/** Tests INCR and related commands on a standalone node, which updates most counters in place. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Harness } from "../harness.ts";

@@ -1,4 +1,4 @@
-// Fields of hashes that expire, on nodes that are alone.
+// Tests hash field expiry on standalone nodes.
 import { describe, expect, it, test } from "vitest";
 import { frameHead } from "../../../../src/link/frame.ts";
 import { ANY_LINK, LATEST_STAMP } from "../../../../src/store/kernel/kernel-ring.ts";

@@ -1,6 +1,6 @@
 /**
- * The generic family, and FLUSHALL and its kin: every command run by the kernel, where it knows it,
- * and by the host.
+ * Tests the generic commands and the flush commands. Each runs on the host, and in the kernel if it
+ * is implemented there.
  */
 import { beforeEach, describe, expect, test } from "vitest";
 import { commands } from "../../../../src/store/commands/commands.ts";

@@ -1,4 +1,7 @@
-/** Glob patterns against a slow reference, and against what would take for ever. */
+/**
+ * Compares glob matching with a reference implementation, and tests patterns that could take
+ * extremely long.
+ */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";

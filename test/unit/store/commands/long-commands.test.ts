@@ -1,5 +1,5 @@
-// Commands over very much that work in steps: what they answer and store is as of one moment,
-// whatever others write between the steps.
+// Tests that incremental commands on large data read and store a point-in-time view, whatever other
+// clients write between the steps.
 import { describe, expect, it } from "vitest";
 import { type Argument, Harness } from "../harness.ts";
 

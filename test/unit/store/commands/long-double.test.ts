@@ -1,5 +1,6 @@
 /**
- * Floats of 80 bits. The expected texts are what redis-server 7.0 on x86-64 answers to INCRBYFLOAT.
+ * Tests 80-bit floats. The expected texts are the INCRBYFLOAT replies of redis-server 7.0 on
+ * x86-64.
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";

@@ -1,4 +1,5 @@
-// LPOS, LREM and LINSERT look through a long list in steps, and do what they do to a short one.
+// Tests that LPOS, LREM and LINSERT scan a long list incrementally, with the same results as on a
+// short list.
 import { expect, it } from "vitest";
 import { type Argument, Harness } from "../harness.ts";
 

@@ -1,5 +1,5 @@
-// Commands over very long strings, very many HyperLogLogs, or very many entries: they work in
-// steps, and answer as of one moment.
+// Tests that commands on very long strings, many HyperLogLogs or many entries work incrementally
+// and return a point-in-time result.
 import { describe, expect, it } from "vitest";
 import { type Argument, Harness } from "../harness.ts";
 

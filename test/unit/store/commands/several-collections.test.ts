@@ -1,4 +1,4 @@
-/** Commands that read several sets or sorted sets, or walk through one, on a node that is alone. */
+/** Tests commands that read several sets or sorted sets, or scan one, on a standalone node. */
 import { describe, expect, it } from "vitest";
 import { latin1 } from "../../../../src/base/latin1.ts";
 import { frameHead } from "../../../../src/link/frame.ts";

@@ -1,4 +1,4 @@
-// Commands of the kernel that the host has it run.
+// Tests kernel commands that the host invokes.
 import { expect, it } from "vitest";
 import { RespWriter } from "../../../../src/codec/resp-writer.ts";
 import { Arguments } from "../../../../src/store/arguments.ts";

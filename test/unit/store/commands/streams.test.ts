@@ -1,4 +1,4 @@
-// Streams of a node that is alone: what differential tests cannot see.
+// Tests the aspects of streams on a standalone node that differential tests cannot observe.
 import { describe, expect, it } from "vitest";
 import { settle, TestNode } from "../../doors/resp/node-under-test.ts";
 import { Harness } from "../harness.ts";

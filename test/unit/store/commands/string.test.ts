@@ -1,4 +1,6 @@
-/** The string family: every command run by the kernel, where it knows it, and by the host. */
+/**
+ * Tests the string commands. Each runs on the host, and in the kernel if it is implemented there.
+ */
 import fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
 import { Harness } from "../harness.ts";

@@ -1,6 +1,6 @@
 /**
- * A folder whose files are damaged, shortened or missing: it is noticed, also where every entry
- * that is left is whole.
+ * Tests that corrupt, truncated or missing files in a data directory are detected, even if all
+ * remaining entries are intact.
  */
 import { describe, expect, test } from "vitest";
 import { crc32 } from "../../../../src/base/crc32.ts";
@@ -28,7 +28,7 @@ async function written(end: "in order" | "killed"): Promise<{ disk: SimDisk; con
       await table;
     }
   }
-  // What a process notes of its files, it notes every second.
+  // A process records the state of its files once a second.
   await kept.runtime.advance(1100);
   const content = kept.content();
   if (end === "in order") await kept.close();
@@ -40,8 +40,8 @@ const namesOf = (disk: SimDisk): string[] =>
   Object.keys(disk.files()).filter((name) => name !== "reserve");
 
 /**
- * What a node finds on a disk, which stays as it is: its content, or the code with which it does
- * not start.
+ * Returns the data that a node loads from a disk, or the error code if it refuses to start. The
+ * disk is not modified.
  */
 function found(disk: SimDisk): string {
   const before = new Set(namesOf(disk));

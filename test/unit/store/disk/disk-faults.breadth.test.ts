@@ -1,6 +1,6 @@
 /**
- * What becomes of a kept table when its disk is full, fails, is damaged or is somebody else's, and
- * when the power goes.
+ * Tests a persisted table when its disk is full, fails, is corrupt or belongs to another node, and
+ * when power is lost.
  */
 import { describe, expect, test } from "vitest";
 import type { Owner } from "../../../../src/store/disk/files.ts";
@@ -46,7 +46,7 @@ async function answeredAndLost(seed: number, fsync: FsyncMode): Promise<string[]
   for (let i = Math.max(1, answered - KEYS + 1); i <= answered; i++) {
     if (!(Number(next.harness.run("get", `key${i % KEYS}`)) >= i)) missing.push(`write ${i}`);
   }
-  // Who lacks something must know it.
+  // A node that has lost data must know that.
   if (missing.length !== 0) expect(next.restored.isWhole).toBe(false);
   return missing;
 }

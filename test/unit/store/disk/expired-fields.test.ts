@@ -1,4 +1,4 @@
-/** Fields that go by themselves while changes are noted for a disk. */
+/** Tests fields that expire while changes are being recorded for the disk. */
 import { expect, test } from "vitest";
 import { Harness } from "../harness.ts";
 

@@ -1,5 +1,5 @@
-// What goes from large collections many elements at a time, and what is made or told aside, on a
-// disk: the table is there again as it was, whenever the process ended.
+// Tests persistence of bulk removals from large collections, and of results that are built or sent
+// incrementally. The table must be restored correctly whenever the process stops.
 import { expect, test } from "vitest";
 import { breadth } from "../../../breadth.ts";
 import { RandomSource } from "../random-source.ts";

@@ -1,5 +1,6 @@
 /**
- * A table that outlives its process: random commands, and processes and power that end anywhere.
+ * Tests that a persisted table survives random commands with crashes and power failures at any
+ * point.
  */
 import { describe, expect, test } from "vitest";
 import { breadth } from "../../../breadth.ts";

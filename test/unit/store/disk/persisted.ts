@@ -1,4 +1,4 @@
-/** A store with a client and a disk, whose process and whose power may end at any time. */
+/** A store with a client and a disk, which can crash or lose power at any time. */
 
 import { latin1 } from "../../../../src/base/latin1.ts";
 import { SILENT } from "../../../../src/base/logger.ts";
@@ -67,7 +67,7 @@ export class PersistedStore {
     this.#isAlive = false;
   }
 
-  /** Has its disk ready, as a node that starts. */
+  /** Prepares the disk, as a starting node does. */
   async begin(): Promise<void> {
     await this.#until(this.table.begin());
   }

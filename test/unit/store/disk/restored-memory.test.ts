@@ -1,4 +1,4 @@
-/** Memory of small collections that come from a disk. */
+/** Tests the memory use of small collections that are loaded from disk. */
 import { expect, test } from "vitest";
 import { newDisk, PersistedStore } from "./persisted.ts";
 

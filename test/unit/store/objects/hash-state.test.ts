@@ -1,6 +1,6 @@
 /**
- * The bytes of a hash's state: fixed by a vector, whole again after a round trip, refused where
- * they are anything else.
+ * Tests the encoding of a hash's state: a fixed vector, round trips, and rejection of invalid
+ * bytes.
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";

@@ -1,6 +1,5 @@
 /**
- * The hash object against a Map: what it holds, what it counts, its encoding, and that a scan
- * misses nothing.
+ * Compares the hash object with a Map: contents, counts, encoding, and that a scan misses nothing.
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";

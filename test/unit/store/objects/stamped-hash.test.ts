@@ -1,6 +1,6 @@
 /**
- * The hash with stamps: it is like any hash to a command, and merging is commutative, associative
- * and idempotent.
+ * Tests that the stamped hash behaves like any hash for commands, and that merging is commutative,
+ * associative and idempotent.
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -18,7 +18,10 @@ import { breadth } from "../../../breadth.ts";
 
 const LIMITS = DEFAULT_HASH_LIMITS;
 
-/** What one write did: what its stamp is says everything else, so that one stamp is one write. */
+/**
+ * Returns the effect of one write. It is derived from the stamp, so that one stamp always means the
+ * same write.
+ */
 function writeAt(stamp: Stamp): HashState {
   const number = stamp.ms * 7 + stamp.tail;
   const fields: StampedField[] = [];
@@ -90,7 +93,7 @@ test("it tells what in it is the work of a span of time", () => {
     ...[undefined, undefined, ["f20"], ["f30"], ["f10"], undefined],
   ]);
   expect(told(15, 35)).toEqual(["f20", "f30"]);
-  // Who knows nothing of the expiry may have let go of them all.
+  // A replica that has not seen the expiry change may have dropped all fields.
   hash.setExpiry(5000, at(50), NEVER);
   expect(told(50, 50)).toEqual(["f20", "f30", "f10"]);
 });

@@ -1,5 +1,5 @@
-// Hashes of a node that is alone, as frames: it has no stamps in them, and what it tells and takes
-// is the same as with them.
+// Tests hash frames of a standalone node. Its hashes have no stamps, but it must send and accept
+// the same frames as with stamps.
 import { describe, expect, it } from "vitest";
 import type { EmbeddedStore } from "../../../../src/store/embedded-store.ts";
 import { applyFrame, recordFrames } from "../../../../src/store/replication/apply.ts";

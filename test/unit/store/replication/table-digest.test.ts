@@ -1,7 +1,4 @@
-/**
- * The digest of a database: equal for replicas that hold the same, another one for anything that
- * differs.
- */
+/** Tests that a database's digest is equal for equal replicas, and changes with any difference. */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";
 import type { EmbeddedStore } from "../../../../src/store/embedded-store.ts";

@@ -1,4 +1,4 @@
-// A table in pages: every key comes once, also where a long value ends a page.
+// Tests that paging through a table returns every key once, even when a long value ends a page.
 import { expect, it } from "vitest";
 import { frameHead } from "../../../../src/link/frame.ts";
 import { ANY_LINK, LATEST_STAMP } from "../../../../src/store/kernel/kernel-ring.ts";

@@ -1,5 +1,5 @@
-// Collections of the kernel that are told in steps: what is told is what there was when the command
-// came. What is right is kept here, in plain collections of JavaScript.
+// Tests that kernel collections which are returned incrementally show their contents at the start
+// of the command. Plain JavaScript collections provide the expected results.
 import { describe, expect, it } from "vitest";
 import { breadth } from "../../../breadth.ts";
 import { type Argument, Harness } from "../harness.ts";

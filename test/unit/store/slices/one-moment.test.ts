@@ -1,5 +1,5 @@
-// Commands that go over very much answer as of one moment, whatever others write between their
-// steps. What is right is kept here, in Maps.
+// Tests that commands on large data return a point-in-time result, whatever other clients write
+// between their steps. Maps provide the expected results.
 import { describe, expect, it } from "vitest";
 import { breadth } from "../../../breadth.ts";
 import { type Argument, Harness } from "../harness.ts";

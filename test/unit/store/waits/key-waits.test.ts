@@ -1,4 +1,5 @@
-// Who waits at keys: served in the order of asking, by whatever writes, and once.
+// Tests that clients blocked on keys are served once each, in arrival order, after any kind of
+// write.
 import { beforeEach, describe, expect, it } from "vitest";
 import type { KeyWait, KeyWaits } from "../../../../src/store/waits/key-waits.ts";
 import { Harness } from "../harness.ts";

@@ -1,5 +1,5 @@
-// What a client's next command in a ring with servers behind its nodes comes after, and which keys
-// WAIT counts the replicas of.
+// Tests which earlier commands a client's next command waits for in a ring with backends, and for
+// which keys WAIT counts replicas.
 import { describe, expect, it } from "vitest";
 import { WAIT_KEYS, WrittenKeys } from "../../../../../src/proxy/ring/recent-writes.ts";
 import { CommandOrder } from "../../../../../src/proxy/ring/ring-order.ts";
