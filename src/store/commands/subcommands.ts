@@ -8,6 +8,7 @@ type ContainerFacts = Pick<Command, "name" | "summary" | "since" | "group">;
 
 /** A subcommand, and what HELP says about it. */
 export interface Subcommand extends Command {
+  /** Scripts can store these lines, so rewording them needs a new log version. */
   readonly help: readonly string[];
 }
 

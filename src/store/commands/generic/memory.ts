@@ -20,8 +20,8 @@ const usage: Subcommand = {
   complexity: "O(1)",
   summary: "Estimates the memory used by a key and its value, in bytes.",
   help: [
-    "Estimates the memory used by <key> and its value, in bytes. No sampling is",
-    "needed, so <count> is accepted and has no effect.",
+    "Answers about how many bytes <key> and its value take. Nothing needs to be",
+    "sampled for that: <count> is read and changes nothing.",
   ],
   run(call) {
     const { args, database, reply } = call;
@@ -54,7 +54,7 @@ const stats: Subcommand = {
   since: "4.0.0",
   complexity: "O(1)",
   summary: "Reports the memory used by the data, in bytes.",
-  help: ["Reports the memory used by the data, in bytes."],
+  help: ["Shows how many bytes the data takes."],
   run({ reply, store }) {
     const used = store.counter("usedBytes");
     const index = store.counter("indexBytes");
@@ -93,7 +93,7 @@ const purge: Subcommand = {
   ...PLAIN,
   name: "purge",
   summary: "Frees the memory of deleted keys now instead of in the background.",
-  help: ["Frees the memory of deleted keys now instead of in the background."],
+  help: ["Frees what was removed, as the node does in the background anyway."],
   run({ reply, store }) {
     for (let part = 0; part < FREED_PARTS && store.free(); part++);
     store.afterCommand();
@@ -105,7 +105,7 @@ const doctor: Subcommand = {
   ...PLAIN,
   name: "doctor",
   summary: "Reports whether memory usage is close to the limit.",
-  help: ["Reports whether memory usage is close to the limit."],
+  help: ["Says whether the memory for the data is nearly full."],
   run({ reply, store }) {
     const used = store.counter("usedBytes");
     const limit = store.maxMemoryBytes;
@@ -125,7 +125,7 @@ const mallocStats: Subcommand = {
   ...PLAIN,
   name: "malloc-stats",
   summary: "Reports a breakdown of the memory allocated for the data.",
-  help: ["Reports a breakdown of the memory allocated for the data."],
+  help: ["Shows what the memory for the data consists of."],
   run({ reply, store }) {
     const lines = (["usedBytes", "liveBytes", "indexBytes", "segments", "tablePages"] as const).map(
       (name) => `${name}: ${store.counter(name)}`,

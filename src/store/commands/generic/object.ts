@@ -12,7 +12,7 @@ const encoding: Subcommand = {
     "2.2.3",
     "Returns the encoding of a key's value, using the Redis encoding names.",
   ),
-  help: ["Returns the encoding of the value at <key>."],
+  help: ["Answers how the value at <key> is represented."],
   run: withEntry(({ database, reply }, entry) => {
     reply.latin1(encodingOf(database, entry));
   }),
@@ -24,7 +24,7 @@ const freq: Subcommand = {
     "4.0.0",
     "Returns the access frequency of a key. Requires an LFU eviction policy.",
   ),
-  help: ["Returns the access frequency of <key>. Not tracked, because there is no LFU policy."],
+  help: ["Answers how often <key> is looked at. There is no LFU policy, so it is not known."],
   run: withEntry(() => {
     throw new CommandError(
       "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.",
@@ -34,7 +34,7 @@ const freq: Subcommand = {
 
 const idletime: Subcommand = {
   ...about("idletime", "2.2.3", "Returns the number of seconds since a key was last accessed."),
-  help: ["Returns the number of seconds since <key> was last accessed."],
+  help: ["Answers how many seconds ago <key> was last looked at."],
   readsClock: true,
   run: withEntry(({ database, reply }, entry) => {
     reply.integer(database.idleSeconds(entry));
@@ -43,7 +43,7 @@ const idletime: Subcommand = {
 
 const refcount: Subcommand = {
   ...about("refcount", "2.2.3", "Returns the reference count of a key's value, which is always 1."),
-  help: ["Returns the reference count of the value at <key>: always 1, as values are not shared."],
+  help: ["Answers how many keys share the value at <key>: 1, values are not shared."],
   run: withEntry(({ reply }) => {
     reply.integer(1);
   }),

@@ -14,7 +14,7 @@ const create: Subcommand = {
   ...about("create", -5, "5.0.0", "Creates a consumer group for a stream."),
   syntax: "key groupname <id | $> [MKSTREAM] [ENTRIESREAD entries_read:integer]",
   flags: ["write", "denyoom"],
-  help: ["Creates a group that starts after an ID. MKSTREAM also creates the stream."],
+  help: ["Makes a group that begins behind an ID. MKSTREAM: makes the stream, too."],
   run: standaloneOnly("streams", (call) => {
     const { args, reply } = call;
     const { makes, entriesRead } = readOptions(call, true);
@@ -38,7 +38,7 @@ const create: Subcommand = {
 const setId: Subcommand = {
   ...about("setid", -5, "5.0.0", "Sets the ID after which a consumer group continues reading."),
   syntax: "key groupname <id | $> [ENTRIESREAD entries_read:integer]",
-  help: ["Sets the ID after which the group continues reading."],
+  help: ["Has a group go on behind an ID."],
   run: standaloneOnly("streams", (call) => {
     const { args, reply } = call;
     const { entriesRead } = readOptions(call, false);
@@ -55,7 +55,7 @@ const setId: Subcommand = {
 const destroy: Subcommand = {
   ...about("destroy", 4, "5.0.0", "Deletes a consumer group."),
   syntax: "key groupname",
-  help: ["Deletes a consumer group with its consumers and pending entries."],
+  help: ["Removes a group with its consumers and what is pending."],
   run: standaloneOnly("streams", (call) => {
     const { args, reply } = call;
     const stream = StreamValue.at(call, 2);
@@ -73,7 +73,7 @@ const createConsumer: Subcommand = {
   ...about("createconsumer", 5, "6.2.0", "Adds a consumer to a consumer group."),
   syntax: "key groupname consumername",
   flags: ["write", "denyoom"],
-  help: ["Adds a consumer to a consumer group."],
+  help: ["Makes a consumer in a group."],
   run: standaloneOnly("streams", (call) => {
     const { args, reply, store } = call;
     groupAt(call);
@@ -91,7 +91,7 @@ const createConsumer: Subcommand = {
 const deleteConsumer: Subcommand = {
   ...about("delconsumer", 5, "5.0.0", "Removes a consumer from a group."),
   syntax: "key groupname consumername",
-  help: ["Deletes a consumer and its pending entries, and returns the number of those entries."],
+  help: ["Removes a consumer with all that is pending for it, and answers how much that was."],
   run: standaloneOnly("streams", (call) => {
     const { args, reply } = call;
     const { stream, group } = groupAt(call);

@@ -13,7 +13,7 @@ import { StreamValue } from "./stream-value.ts";
 const consumers: Subcommand = {
   ...about("consumers", 4, "Lists the consumers in a consumer group."),
   syntax: "key groupname",
-  help: ["Lists the consumers in a consumer group."],
+  help: ["Tells the consumers of a group."],
   readsClock: true,
   run: standaloneOnly("streams", (call) => {
     const { args, reply, store } = call;
@@ -35,7 +35,7 @@ const consumers: Subcommand = {
 const groups: Subcommand = {
   ...about("groups", 3, "Lists the consumer groups of a stream."),
   syntax: "key",
-  help: ["Lists the consumer groups of a stream."],
+  help: ["Tells the groups of a stream."],
   run: standaloneOnly("streams", (call) => {
     const { reply } = call;
     const stream = streamAt(call);
@@ -56,7 +56,7 @@ const groups: Subcommand = {
 const stream: Subcommand = {
   ...about("stream", -3, "Returns the length and other metadata of a stream."),
   syntax: "key [FULL [COUNT count]]",
-  help: ["Returns stream metadata. FULL adds entries, groups and pending entries."],
+  help: ["Tells what a stream is like; FULL: with entries, groups and what is pending."],
   run: standaloneOnly("streams", (call) => {
     const { args } = call;
     streamAt(call);
