@@ -338,7 +338,7 @@ export class Group {
     if (this.#news.isNewLeader(leader)) {
       // Proposals that were sent to the previous leader may not be in any log.
       this.#requests.sendAgain();
-      this.#news.sendToLeader(leader);
+      this.#news.emitLeader(leader);
     }
     this.#news.noteOnline(leader !== undefined && this.#hasCaughtUp);
     if (leader === undefined) return;

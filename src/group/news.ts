@@ -45,7 +45,7 @@ export class GroupEvents {
   }
 
   /** Records the new leader and emits a "leader" event. */
-  sendToLeader(leader: NodeId | undefined): void {
+  emitLeader(leader: NodeId | undefined): void {
     this.#leader = leader;
     this.emit({ type: "leader", leader: leader === undefined ? undefined : nodeOf(leader) });
   }

@@ -141,6 +141,9 @@ it("goes on where a majority is left, and says that it is offline where none is"
   await nodes[1]!.close();
   await offline;
   expect([cell.isOnline, cell.value]).toEqual([false, "two of three"]);
+  const { group } = nodes[0]!;
+  expect(group.unavailableReason).toEqual(expect.any(String));
+  expect(group.hindrance).toBe(group.unavailableReason);
   nodes[0]!.served.node.settings.set("groupTimeoutMs", 200);
   const refused = await cell.set("alone").catch((error: unknown) => error);
   expect(refused).toMatchObject({ value: "alone" });

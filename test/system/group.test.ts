@@ -46,7 +46,7 @@ it("agrees on what programs of several nodes write, and goes on without one of t
   };
   expect((await ask("lead", "--member", "dc/rack1/0")).said).toBe("OK\n");
   expect((await ask("status")).said).toMatch(/^leader: dc\/rack1\/0\nterm: \d+\n/);
-  expect((await ask("status")).said).toMatch(/\nrestart: one node at a time; .+\n$/);
+  expect((await ask("status")).said).toMatch(/\nrestart: one node, .+\n$/);
   expect(await ask("status", "--group", "x")).toMatchObject({
     code: 1,
     said: expect.stringContaining("there is no group x on this node"),

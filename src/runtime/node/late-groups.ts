@@ -55,6 +55,9 @@ export class LateGroups implements GroupsOfNode {
       get unavailableReason() {
         return machines?.unavailableReason;
       },
+      get hindrance() {
+        return machines?.unavailableReason;
+      },
       open: async (...wanted) => (await begun).open(...wanted),
     };
   }

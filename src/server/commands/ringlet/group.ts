@@ -98,15 +98,15 @@ const ROLES: Readonly<Record<GroupRole, string>> = {
   returns: "lost its log, votes again after catching up",
 };
 
-/** Returns advice on whether it is safe to restart a node now. */
+/** Returns advice on whether it is safe to restart a node now. Operators' scripts match it. */
 function restartOf({ all, present, needed }: Votes, members: readonly GroupMember[]): string {
-  if (present > needed) return "one node at a time; check this line again before the next";
+  if (present > needed) return "one node, then wait until this line says so again";
   const there = `${present} of ${all} voters are connected, ${needed} are needed`;
   if (present === needed) {
     return `none now: ${there}; without --data, another restart would leave the group without a majority`;
   }
   const returned = members.filter(({ role }) => role === "returns").length;
-  return present + returned < all ? `the members that are down: ${there}` : `none: ${there}`;
+  return present + returned < all ? `those that are down: ${there}` : `none: ${there}`;
 }
 
 async function manage(found: Agreeing, action: Management, member: string): LaterReply {
