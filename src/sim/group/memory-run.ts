@@ -41,6 +41,7 @@ class MemoryRun {
   #isOver = false;
   #operations = 0;
   #unanswered = 0;
+  #hasBegun = false;
 
   constructor(seed: string, durationMs: number) {
     const random = new GroupWorld({ seed, nodes: 0, kinds: [] }).world.random.fork("memory");
@@ -55,7 +56,7 @@ class MemoryRun {
       settings: { groupSnapshotEntries: 100, groupTimeoutMs: 1500 },
       logOf: (node) => ({
         ...SILENT,
-        info: (text) => text.includes(" begins ") && this.#begun(node),
+        info: (text) => text.includes(" starts with the voters ") && this.#begun(node),
         warn: (text) => text.includes("because no member has kept its log") && this.#begun(node),
       }),
     });
@@ -92,6 +93,8 @@ class MemoryRun {
     for (const { process, error } of world.failures) {
       this.#problems.push(`${process} threw: ${error}`);
     }
+    // #begun() depends on the wording of log lines, and must not stop working unnoticed.
+    if (!this.#hasBegun) this.#problems.push("no member logged that it started the group");
     const { size } = this.#answered;
     return {
       operations: this.#operations + size,
@@ -103,6 +106,7 @@ class MemoryRun {
 
   /** Called when a node starts a new log. Checks that no other node has a log. */
   #begun(name: string): void {
+    this.#hasBegun = true;
     this.#count("began anew");
     this.#answered.clear();
     for (const node of this.#group.nodes) {
