@@ -91,7 +91,7 @@ export async function bullMqRows(
   return {
     rows,
     goals,
-    method: `One process adds ${JOBS} jobs, ${AT_A_TIME} at a time. Then its worker does them, as many at a time.`,
+    method: `One process adds ${JOBS} jobs, ${AT_A_TIME} at a time. Then its worker processes them with the same concurrency.`,
   };
 }
 
