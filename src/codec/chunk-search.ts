@@ -6,6 +6,8 @@
  * splits therefore come first, and the limits below bound the cost of a hostile payload.
  */
 
+import { areEqualBytes } from "../base/compare-bytes.ts";
+
 const BLOCK_BYTES = 16;
 /** Maximum number of irregular chunks in a payload. */
 const MAX_IRREGULAR_CHUNKS = 3;
@@ -183,7 +185,7 @@ class ChunkSearch {
     const best = this.#best;
     if (best === undefined) {
       this.#best = candidate;
-    } else if (equal(best.plain, candidate.plain)) {
+    } else if (areEqualBytes(best.plain, candidate.plain)) {
       best.score = Math.max(best.score, candidate.score);
     } else {
       const loser = candidate.score > best.score ? best : candidate;
@@ -207,8 +209,4 @@ function paddingOf(bytes: Uint8Array, at: number): number {
     if (bytes[at + i] !== padding) return 0;
   }
   return padding;
-}
-
-function equal(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i]);
 }

@@ -1,6 +1,7 @@
 // Metadata of the commands without keys that scripts may call in every keyspace. The server and the
 // scripts of strict databases implement them separately, because only the server has connections.
 
+import type { RespWriter } from "../codec/resp-writer.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError, type CommandFacts, NO_KEYS } from "../store/commands/command.ts";
 import { readInteger } from "../store/commands/parse.ts";
@@ -95,4 +96,12 @@ export function selectedBy(args: Arguments): number {
   }
   if (index < 0n || index >= DATABASES) throw new CommandError("ERR DB index is out of range");
   return Number(index);
+}
+
+/** Writes the reply of TIME. `now` is in ms since the Unix epoch. */
+export function replyTime(reply: RespWriter, now: number): void {
+  const seconds = Math.floor(now / 1000);
+  reply.array(2);
+  reply.bulk(String(seconds));
+  reply.bulk(String(Math.floor((now - seconds * 1000) * 1000)));
 }

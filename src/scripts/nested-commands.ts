@@ -4,6 +4,7 @@
  */
 import { fromLatin1 } from "../base/latin1.ts";
 import { RespWriter } from "../codec/resp-writer.ts";
+import { replyTime } from "../engine/connection-commands.ts";
 import { errorText } from "../engine/error-text.ts";
 import { runCommand } from "../engine/run-command.ts";
 import { Arguments } from "../store/arguments.ts";
@@ -305,6 +306,7 @@ export class NestedCommands {
     reply.protocol = rights.protocol;
     reply.limitBytes = this.#lua.isOriginal ? ORIGINAL_REPLY_BYTES : this.#scriptBytes;
     try {
+      // The clock stands still while a script runs.
       if (command.fullName === "time") replyTime(reply, store.now);
       else if (command.keyspace === undefined) {
         this.#host.run(rights.client, command, args, reply, rights);
@@ -437,14 +439,6 @@ function isSameName(
     if (byte !== letter && !(byte === letter - LOWER_CASE && letter >= 97)) return false;
   }
   return true;
-}
-
-/** Writes the reply of TIME. The clock stands still while a script runs. */
-function replyTime(reply: RespWriter, now: number): void {
-  const seconds = Math.floor(now / 1000);
-  reply.array(2);
-  reply.bulk(String(seconds));
-  reply.bulk(String(Math.floor((now - seconds * 1000) * 1000)));
 }
 
 const tooLong = () => "ERR the reply is longer than scripts can take";

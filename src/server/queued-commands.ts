@@ -1,10 +1,11 @@
 // Runs commands that were queued by MULTI or delayed by CLIENT PAUSE. They go through separate
 // KernelDrivers, so that the kernel can still run the commands that it implements.
 
-import { ReplyTooLong, type RespWriter } from "../codec/resp-writer.ts";
+import type { RespWriter } from "../codec/resp-writer.ts";
+import { errorText } from "../engine/error-text.ts";
 import { encodeRequest, KernelDriver, type LaterReply } from "../engine/kernel-driver.ts";
 import type { Arguments } from "../store/arguments.ts";
-import { type EmbeddedStore, OutOfMemory } from "../store/embedded-store.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { replyTooLong } from "../store/reply.ts";
 import type { ClientState } from "./client-state.ts";
 
@@ -43,9 +44,8 @@ export class QueuedCommands {
     try {
       return driver.feed(client, [request], request.length).later;
     } catch (error) {
-      if (error instanceof ReplyTooLong) reply.errorInstead(before, replyTooLong(reply));
-      else if (error instanceof OutOfMemory) reply.error(`${error.code} ${error.message}`);
-      else throw error;
+      const tooLong = () => replyTooLong(reply);
+      reply.errorInstead(before, errorText(error, { command: "", tooLong }));
       return undefined;
     } finally {
       this.#free.push(driver);

@@ -1,5 +1,6 @@
 /** Runs proposals on this member's table, using the same command code as a standalone node. */
 import type { Logger } from "../base/logger.ts";
+import { joined } from "../codec/concat.ts";
 import { type RespWriter, tooLong } from "../codec/resp-writer.ts";
 import type { CommandRow, CommandTable } from "../engine/command-table.ts";
 import { fitsArity } from "../engine/command-table.ts";
@@ -482,16 +483,4 @@ function* catching(steps: Steps, fail: (error: unknown) => void): Steps {
 function* continued<Result>(first: Pause, steps: RunSteps<Result>): RunSteps<Result> {
   yield first;
   return yield* steps;
-}
-
-/** Concatenates byte arrays. A single array is returned without copying. */
-export function joined(parts: readonly Uint8Array[]): Uint8Array {
-  if (parts.length === 1) return parts[0]!;
-  const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
 }

@@ -4,10 +4,10 @@
  * connection commands, go to the wrapped driver.
  */
 
+import { joined } from "../codec/concat.ts";
 import type { Client, RequestDriver, SessionClient } from "../engine/client.ts";
 import type { FeedOutcome, KernelDriver, LaterReply } from "../engine/kernel-driver.ts";
 import type { Proposal } from "./entry.ts";
-import { joined } from "./proposal-runner.ts";
 import type { RequestScanner } from "./request-scanner.ts";
 
 /** Runs the proposals that a StrictDriver creates. */

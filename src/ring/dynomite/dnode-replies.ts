@@ -1,6 +1,7 @@
 // Replies of the replicas of a key that a Dynomite node is among: compared as it does, since they
 // have no stamps there.
 
+import { areEqualBytes } from "../../base/compare-bytes.ts";
 import { concat } from "../../codec/concat.ts";
 import type { ReplicaCommand } from "../commands/own-copy.ts";
 import { isError, itemsOf } from "../commands/reply-parts.ts";
@@ -38,7 +39,7 @@ export function agreed(
         good.push(reply);
         const shape = together === undefined ? reply : inOrder(reply, together);
         shapes.push(shape);
-        if (shapes.filter((one) => isSame(one, shape)).length >= need) resolve(reply);
+        if (shapes.filter((one) => areEqualBytes(one, shape)).length >= need) resolve(reply);
       }
       settle();
     };
@@ -64,17 +65,13 @@ function compareBytes(one: Uint8Array, other: Uint8Array): number {
 
 const STAR = 42;
 
-function isSame(one: Uint8Array, other: Uint8Array): boolean {
-  return one.length === other.length && one.every((byte, i) => byte === other[i]);
-}
-
 const NULL = new TextEncoder().encode("$-1\r\n");
 const NULL_3 = new TextEncoder().encode("_\r\n");
 
 /** A reply of RESP 2 in the client's protocol, as far as the commands of Dynomite need it. */
 export function inProtocol(reply: Uint8Array, { found, options }: ReplicaCommand): Uint8Array {
   if (options.protocol === 2) return reply;
-  if (isSame(reply, NULL)) return NULL_3;
+  if (areEqualBytes(reply, NULL)) return NULL_3;
   if (found.name !== "hgetall" || isError(reply)) return reply;
   const end = reply.indexOf(13);
   const count = Number(new TextDecoder().decode(reply.subarray(1, end))) / 2;

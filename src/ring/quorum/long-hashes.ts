@@ -7,6 +7,8 @@
  *   answer    u8 0: the same    u8 1: not the same, and no fields were named    u8 3: there is no long hash here, or none at all
  *             u8 2   bytes a WRITE frame with the named fields and those changed last here   list of all these   u64 digest of all others
  */
+
+import { areEqualBytes } from "../../base/compare-bytes.ts";
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
@@ -140,7 +142,7 @@ export class LongHashes {
     if (hash?.digestWithout(told) !== others || outcome === "malformed") return undefined;
     const here = partFrame(database, key, partOf(store, database, key, told)!);
     const hasNews = outcome === "merged" || outcome === "applied";
-    return { lacks: isSame(here, frame) ? undefined : here, hasNews };
+    return { lacks: areEqualBytes(here, frame) ? undefined : here, hasNews };
   }
 
   async #request(
@@ -201,9 +203,6 @@ export interface HashPlace {
   readonly key: Uint8Array;
   readonly deadline: number | undefined;
 }
-
-const isSame = (one: Uint8Array, other: Uint8Array): boolean =>
-  one.length === other.length && one.every((byte, at) => byte === other[at]);
 
 /** A member that does not answer is a replica that has not; anything else is a fault of ours. */
 function failed(error: unknown): Said {

@@ -4,6 +4,8 @@
  * only these are asked about, told and repaired: what differs in others has nothing to do with it,
  * and is found when replicas are compared.
  */
+
+import { areEqualBytes } from "../../base/compare-bytes.ts";
 import { RingletError } from "../../base/errors.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import {
@@ -147,7 +149,7 @@ export class ReadFrames {
     const write = decodeWrite(frame);
     const { database, key } = write;
     const parts = this.#untold(write) ?? recordFrames(this.#store, database, key);
-    if (parts.length === 1 && isEqual(parts[0]!, frame)) return;
+    if (parts.length === 1 && areEqualBytes(parts[0]!, frame)) return;
     for (const part of parts) this.#outboxes.repair(link, part);
   }
 
@@ -201,7 +203,3 @@ function asNewer(write: Uint8Array): Uint8Array {
 }
 
 const textOf = (element: Uint8Array): string => latin1(element);
-
-function isEqual(one: Uint8Array, other: Uint8Array): boolean {
-  return one.length === other.length && one.every((byte, index) => byte === other[index]);
-}

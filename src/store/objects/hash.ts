@@ -1,3 +1,4 @@
+import { areEqualBytes } from "../../base/compare-bytes.ts";
 import { Capture } from "../slices/capture.ts";
 import type { HostObject } from "./objects.ts";
 
@@ -220,7 +221,7 @@ export class HashObject implements HostObject {
 
 export function isSameValue(one: HashValue | undefined, other: HashValue | undefined): boolean {
   if (typeof one !== "object" || typeof other !== "object") return one === other;
-  return one.length === other.length && one.every((byte, at) => byte === other[at]);
+  return areEqualBytes(one, other);
 }
 
 /** Fields from which on there is an index. */

@@ -1,5 +1,6 @@
 // Streams of the kernel in Redis's own format: see read-stream.ts.
 
+import { areEqualBytes } from "../../base/compare-bytes.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { Group, NO_CONSUMER } from "../commands/stream/groups.ts";
 import { FIRST_ID, type StreamId, ZERO_ID } from "../commands/stream/ids.ts";
@@ -85,7 +86,7 @@ function packOf(entries: readonly Entry[]): { id: StreamId; pack: Uint8Array } {
     const [entryMs, entrySequence] = numbersOf(fromLatin1(entry.id));
     const isSame =
       entry.items.length === items.length &&
-      fields.every((field, at) => isEqual(field, entry.items[at * 2]!));
+      fields.every((field, at) => areEqualBytes(field, entry.items[at * 2]!));
     writer
       .number(isSame ? SAME_FIELDS : 0)
       .number(entryMs - ms)
@@ -125,7 +126,7 @@ function withoutReleased(group: StreamGroup): StreamGroup {
   const { consumers, released } = group;
   if (released.length === 0) return group;
   const name = fromLatin1(NO_CONSUMER);
-  const existing = consumers.find((consumer) => isEqual(consumer.name, name));
+  const existing = consumers.find((consumer) => areEqualBytes(consumer.name, name));
   const pending = [...(existing?.pending ?? []), ...released];
   const owner = { name, seenMs: 0, activeMs: -1, ...existing, pending };
   const others = consumers.filter((consumer) => consumer !== existing);
@@ -166,6 +167,3 @@ function numbersOf(id: EntryId): readonly [ms: bigint, sequence: bigint] {
   const view = new DataView(id.buffer, id.byteOffset);
   return [view.getBigUint64(0), view.getBigUint64(8)];
 }
-
-const isEqual = (one: Uint8Array, other: Uint8Array): boolean =>
-  one.length === other.length && one.every((byte, at) => byte === other[at]);

@@ -1,6 +1,6 @@
 // Tests that the effect of an entry depends only on the log and the state.
 import { expect, it } from "vitest";
-import { joined } from "../../../src/strict/proposal-runner.ts";
+import { joined } from "../../../src/codec/concat.ts";
 import { MOST_ENDS } from "../../../src/strict/reply-marks.ts";
 import { Member, proposalOf } from "./machine-under-test.ts";
 

@@ -1,5 +1,6 @@
 // RENAME key newkey
 
+import { areEqualBytes } from "../../../base/compare-bytes.ts";
 import { type Call, type Command, CommandError } from "../command.ts";
 
 export const rename: Command = {
@@ -30,7 +31,5 @@ export function requireSource(call: Call): void {
 
 /** Whether both keys of a command are the same. */
 export function isSameKey({ args }: Call): boolean {
-  if (args.size(1) !== args.size(2)) return false;
-  const other = args.view(2);
-  return args.view(1).every((byte, i) => byte === other[i]);
+  return areEqualBytes(args.view(1), args.view(2));
 }
