@@ -1,16 +1,14 @@
 /** Parses the event class letters of notify-keyspace-events. */
 import { SettingError } from "../../base/settings/settings.ts";
 
-/**
- * The letter of an event class. g: generic, $: string, l: list, s: set, h: hash, z: sorted set,
- * x: expired, e: evicted, t: stream, n: new key, m: key miss.
- */
-export type EventClass = "g" | "$" | "l" | "s" | "h" | "z" | "x" | "e" | "t" | "n" | "m";
-
 export interface WantedEvents {
   /** Whether to publish on the __keyspace channels (K) and on the __keyevent channels (E). */
   readonly byKey: boolean;
   readonly byEvent: boolean;
+  /**
+   * The letters of the event classes. g: generic, $: string, l: list, s: set, h: hash, z: sorted
+   * set, x: expired, e: evicted, t: stream, n: new key, m: key miss.
+   */
   readonly classes: ReadonlySet<string>;
 }
 
