@@ -18,7 +18,7 @@ for (const commit of process.argv.slice(2)) {
     process.exit(2);
   }
   if (spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: root }).status !== 0) {
-    console.error(`the git history lacks the release ${commit}: run git fetch --unshallow`);
+    console.error(`the git history does not contain release ${commit}: run git fetch --unshallow`);
     process.exit(3);
   }
   const folder = join(root, "build", `released-${commit}`);

@@ -263,7 +263,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   for (const name of named) {
     if (!parts.some((part) => part.name === name)) {
       console.error(
-        `build: no part named ${name}; there are ${parts.map((p) => p.name).join(", ")}`,
+        `build: no part named ${name}; the parts are ${parts.map((p) => p.name).join(", ")}`,
       );
       process.exit(2);
     }

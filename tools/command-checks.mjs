@@ -70,16 +70,15 @@ function checkPlaces(row, parent) {
   const say = (what) => wrong(row, what, parent);
   const { arity, flags, keys, keyFlags, cursor } = row;
   if (!Number.isInteger(arity) || arity === 0)
-    say(
-      "arity must be the number of arguments, the name included, or below 0 for at least as many",
-    );
+    say("arity must be the number of arguments including the name, or negative for a minimum");
   if (!Array.isArray(flags)) say("flags are missing");
   if (keys === undefined) say("keys are missing");
   const { first, last, step } = keys;
-  if (first === 0 && (last !== 0 || step !== 0)) say("without keys, keys must be NO_KEYS");
+  if (first === 0 && (last !== 0 || step !== 0))
+    say("keys must be NO_KEYS for a command without keys");
   if (first !== 0 && step < 1) say("keys.step must be at least 1");
   if (Math.max(first, last) >= Math.abs(arity)) say(`keys go beyond the arity, ${arity}`);
-  if (last === -1 && arity > 0) say("a command with any number of keys has an arity below 0");
+  if (last === -1 && arity > 0) say("a command with any number of keys must have a negative arity");
   if (keyFlags !== undefined && first === 0 && row.findKeys === undefined)
     say("keyFlags are only for commands with keys");
   if (cursor !== undefined && cursor >= Math.abs(arity))
@@ -103,7 +102,7 @@ function checkKernel(row) {
     );
   }
   if (row.subcommands !== undefined || row.findKeys !== undefined) {
-    wrong(row, "the kernel runs no commands with subcommands or findKeys");
+    wrong(row, "the kernel cannot run commands with subcommands or findKeys");
   }
 }
 
@@ -111,17 +110,14 @@ function checkOtherEngines(row, names) {
   const { name, redisServer = {}, dynomite = {} } = row;
   const { way, isLocalInRing, tries, withoutKeys, withoutStore } = redisServer;
   if ((way !== undefined || isLocalInRing) && name.length > MAX_NAMED_BYTES)
-    wrong(row, `a name with a way of its own has at most ${MAX_NAMED_BYTES} letters`);
+    wrong(row, `a name that the proxy looks up must have at most ${MAX_NAMED_BYTES} characters`);
   if (way === "blocking" && tries === undefined)
-    wrong(
-      row,
-      "redisServer.tries is missing: what a ring tries in the place of a command that blocks",
-    );
+    wrong(row, "redisServer.tries is missing: a ring needs a non-blocking command to poll with");
   for (const other of [tries?.name, withoutKeys, withoutStore]) {
     if (other !== undefined && !names.has(other))
       wrong(row, `redisServer names ${other}, which is no command`);
   }
   const { takes } = dynomite;
   if (Array.isArray(takes) && !(takes[0] >= 1 && takes[0] <= takes[1]))
-    wrong(row, "dynomite.takes must be the fewest and the most arguments");
+    wrong(row, "dynomite.takes must be the minimum and maximum number of arguments");
 }

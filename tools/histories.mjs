@@ -62,7 +62,7 @@ while (runs < most && (values.ms === undefined || Date.now() - begin < Number(va
   failed++;
   console.log(`failed: seed ${seed}\n${problems.join("\n")}`);
   console.log(
-    `again: npm run histories -- ${values.strict ? "--strict " : ""}--seed ${seed} --runs 1`,
+    `to reproduce: npm run histories -- ${values.strict ? "--strict " : ""}--seed ${seed} --runs 1`,
   );
   if (!values["keep-going"]) break;
 }

@@ -209,7 +209,7 @@ export default class NoInline extends Transform {
     );
     for (const name of RARELY_CALLED[entry?.normalizedPath] ?? []) {
       const whole = `assembly/${name}`;
-      if (module.getFunction(whole) === 0) throw new Error(`no function is called ${whole}`);
+      if (module.getFunction(whole) === 0) throw new Error(`no function is named ${whole}`);
       this.binaryen.setPassArgument("no-inline", whole);
       module.runPasses(["no-inline"]);
     }

@@ -20,7 +20,7 @@ export async function runTool(command, args, options) {
     if (code === 0) return;
     const said = Buffer.concat(output).toString().trimEnd();
     throw new ToolError(
-      `${said}\n${command} ${args.join(" ")} ended with ${signal ?? code}`.trimStart(),
+      `${said}\n${command} ${args.join(" ")} exited with ${signal ?? code}`.trimStart(),
     );
   } catch (error) {
     if (error.code === "ENOENT")

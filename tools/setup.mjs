@@ -14,7 +14,7 @@ if (process.env.npm_lifecycle_event === "prepare" && process.env.RINGLET_SETUP) 
 const [major, minor] = process.versions.node.split(".").map(Number);
 if (major < leastNode[0] || (major === leastNode[0] && minor < leastNode[1])) {
   console.error(
-    `ringlet needs Node.js ${leastNode.join(".")} or newer, and this is ${process.versions.node}: install a newer one from https://nodejs.org and run the command again.`,
+    `ringlet needs Node.js ${leastNode.join(".")} or newer, but this is ${process.versions.node}. Install a newer version from https://nodejs.org and run the command again.`,
   );
   process.exit(1);
 }
@@ -24,7 +24,7 @@ const own = process.argv.slice(2, run === -1 ? undefined : run);
 for (const flag of own) {
   if (flag === "--quiet") continue;
   console.error(
-    `setup: unknown argument ${flag}; there are --quiet and --run <module> [arguments…]`,
+    `setup: unknown argument ${flag}; the options are --quiet and --run <module> [arguments…]`,
   );
   process.exit(2);
 }

@@ -42,23 +42,23 @@ const SITUATION_RUNS = [
 ];
 
 const HELP = `npm run sim -- [options]
-  --seed N          the first seed; the others follow it (default 1). Any text with --runs 1
-  --runs N          how many seeds (default 100). Behind each of several, there are ${SHORT_RUNS} short runs,
-                    and behind each ${CHANGES_EVERY}th one a run with --changes
-  --ms N            stop after so many ms, whatever --runs says
-  --duration N      how long faults happen in each run, in ms of the simulation (default: drawn)
+  --seed N          the first of consecutive seeds (default 1); can be any text with --runs 1
+  --runs N          the number of seeds (default 100). With more than one, each seed is followed by
+                    ${SHORT_RUNS} short runs, and every ${CHANGES_EVERY}th seed by a run with --changes
+  --ms N            stop after N ms, even if --runs has not been reached
+  --duration N      inject faults for N simulated ms in each run (default: random)
   --sabotage NAME   break a rule on purpose: ${Object.keys(SABOTAGES).join("; ")}
-  --focus NAME      dwell on what shows a sabotage, without it
-  --changes         have members join, leave, die and be replaced meanwhile
-  --short           short runs: one change of the members of a small cluster, and a fault in the middle
+  --focus NAME      run the scenarios that expose a sabotage, without breaking the rule
+  --changes         make members join, leave, die and be replaced during the run
+  --short           use short runs: one membership change in a small cluster, with a fault during it
   --trace FILE      write every event of the runs to FILE
-  --shrink N        runs that shrinking a failure may take (default 60; 0: none)
-  --keep-going      run the other seeds when one has failed
-  --save FILE       write the plan of the first failing run, with the faults that it needs, to FILE
-  --plan FILE       run a plan that was saved; can be given several times
-  --situations      fail when a situation that runs should meet was never met. Without --runs, --ms
-                    or --plan, runs a fixed list of seeds that meets all of them
-  --verbose         print each run with the expected situations that it was the first to meet`;
+  --shrink N        the maximum number of runs for shrinking a failure (default 60; 0 disables it)
+  --keep-going      continue with the remaining seeds after a failure
+  --save FILE       write the plan of the first failing run, with only the necessary faults, to FILE
+  --plan FILE       run a saved plan; can be repeated
+  --situations      fail if an expected situation never occurs. Without --runs, --ms or --plan, runs
+                    a fixed list of seeds that covers all of them
+  --verbose         print each run with the expected situations that it was the first to cover`;
 
 const { values } = parseArgs({
   options: {
@@ -136,7 +136,7 @@ if (failed !== 0) process.exitCode = 1;
 if (values.situations) {
   for (const situation of EXPECTED_SITUATIONS) {
     if (met.of(situation) !== 0) continue;
-    console.log(`never met: ${situation}`);
+    console.log(`never occurred: ${situation}`);
     process.exitCode = 1;
   }
 }
@@ -194,7 +194,7 @@ async function run({ seed, plan: saved, focus }, faults) {
     const report = await runSimulation(options);
     const problems = rejections.map((error) => ({
       checker: "errors",
-      text: `a promise was rejected and nobody handled it: ${error?.stack ?? error}`,
+      text: `unhandled promise rejection: ${error?.stack ?? error}`,
       operations: [],
     }));
     return { ...report, problems: [...problems, ...report.problems] };
@@ -206,7 +206,7 @@ async function run({ seed, plan: saved, focus }, faults) {
 function sabotage(name) {
   const found = SABOTAGES[name];
   if (found !== undefined) return found;
-  console.error(`sim: there is no sabotage ${name}\n${HELP}`);
+  console.error(`sim: unknown sabotage ${name}\n${HELP}`);
   process.exit(2);
 }
 
@@ -233,7 +233,7 @@ async function tell(start, report) {
   const others = options.map((name) => ` --${name} ${JSON.stringify(values[name])}`).join("");
   const flags = ["changes", "short"].filter((name) => values[name]).map((name) => ` --${name}`);
   console.log(
-    `again: npm run sim -- ${start.again}${others}${flags.join("")}   (commit ${commit()})`,
+    `to reproduce: npm run sim -- ${start.again}${others}${flags.join("")}   (commit ${commit()})`,
   );
 }
 

@@ -20,7 +20,7 @@ export async function setUp({ quiet }) {
     return true;
   }
   const release = await takeLock(join(root, "build/setup.lock"), (pid) => {
-    say(`waiting for the set-up that process ${pid} is running`);
+    say(`waiting for another setup to finish (process ${pid})`);
   });
   const interrupted = (signal) => {
     killTools(signal);
@@ -100,7 +100,7 @@ function matchesRecord() {
 function refuseLink() {
   if (lstatSync(modules, { throwIfNoEntry: false })?.isSymbolicLink() !== true) return;
   throw new ToolError(
-    `setup: node_modules is a symbolic link to ${readlinkSync(modules)}, and what is there are not the packages of package-lock.json. Nothing was changed: npm ci would delete the packages at the other end, which another checkout may use. Remove the link (rm node_modules) and run the command again.`,
+    `setup: node_modules is a symbolic link to ${readlinkSync(modules)}, whose packages do not match package-lock.json. Nothing was changed, because npm ci would delete the packages in the link's target, which another checkout may use. Remove the link (rm node_modules) and run the command again.`,
   );
 }
 
