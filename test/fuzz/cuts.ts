@@ -1,7 +1,7 @@
 /** Chooses the points at which an input is split before it is fed to a parser in pieces. */
 import type { Random } from "./random.ts";
 
-/** Ascending offsets, the last of them `length`: mostly a few, sometimes every one. */
+/** Returns ascending offsets that end with `length`: usually a few, and sometimes every offset. */
 export function cutsOf(random: Random, length: number): number[] {
   const cuts: number[] = [];
   if (length <= 200 && random.oneIn(8)) {

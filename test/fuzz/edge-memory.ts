@@ -7,7 +7,7 @@ import type { CodecMemoryExports } from "../../src/codec/instance.ts";
 import { loadModule } from "../../src/runtime/node/wasm-file.ts";
 import { Mismatch, show } from "./target.ts";
 
-/** Room for the output, and for the longest input. */
+/** The space for the output and for the longest input. */
 const OUT_BYTES = 512 * 1024;
 const INPUT_BYTES = 1024 * 1024;
 const GUARD_BYTES = 48;
@@ -25,9 +25,9 @@ const POISON = Array.from({ length: 16 }, (_, i) => {
 
 export class EdgeMemory<Exports> {
   readonly exports: Exports & { readonly memory: WebAssembly.Memory };
-  /** Where the output goes. */
+  /** The address of the output. */
   readonly out: number;
-  /** First address behind the memory. */
+  /** The first address after the end of the memory. */
   readonly end: number;
   readonly #bytes: Uint8Array;
   readonly #words: Uint32Array;
@@ -49,7 +49,7 @@ export class EdgeMemory<Exports> {
     return at;
   }
 
-  /** Writes the input between bytes that depend on `variant`, and returns its address. */
+  /** Writes the input between filler bytes that depend on `variant`, and returns its address. */
   placeInside(input: Uint8Array, variant: number): number {
     const at = this.out + OUT_BYTES + GUARD_BYTES + (variant & 15);
     this.#bytes.set(POISON[variant & 15]!, at - GUARD_BYTES);
@@ -68,9 +68,9 @@ export class EdgeMemory<Exports> {
   }
 
   /**
-   * Calls `index` with the input at the end and inside, and throws a Mismatch unless it wrote the
-   * same both times, nothing at or behind `capacity` words, and nothing around the input. Word
-   * `usedAt` of what it writes says how many words it has written.
+   * Calls `index` with the input at the end of the memory and in the middle. Throws a Mismatch if
+   * the outputs differ, exceed `capacity` words, or if bytes around the input changed. Word
+   * `usedAt` of the output holds the number of words written.
    */
   compare(
     input: Uint8Array,

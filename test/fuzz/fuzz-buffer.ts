@@ -22,7 +22,7 @@ export class FuzzBuffer {
     if (this.length < this.bytes.length) this.bytes[this.length++] = byte;
   }
 
-  /** One byte per character. */
+  /** Appends a text, one byte per character. */
   text(text: string): void {
     for (let i = 0; i < text.length; i++) this.byte(text.charCodeAt(i));
   }
@@ -39,14 +39,14 @@ export class FuzzBuffer {
     this.length = end;
   }
 
-  /** So many random bytes, often such as mean something in a text protocol. */
+  /** Appends `count` random bytes, often ones that are significant in a text protocol. */
   noise(random: Random, count: number): void {
     for (let i = 0; i < count; i++) {
       this.byte(random.oneIn(3) ? random.pick(TELLING) : random.below(256));
     }
   }
 
-  /** Changes a few places: flips, replaces, removes, inserts and repeats. */
+  /** Applies a few random mutations: flips, replacements, removals, insertions and repetitions. */
   mutate(random: Random): void {
     for (let changes = random.between(1, 3); changes > 0 && this.length > 0; changes--) {
       const at = random.below(this.length);
@@ -74,7 +74,7 @@ export class FuzzBuffer {
           break;
         }
         case 7:
-          // A digit more, or another one: lengths that do not fit what follows.
+          // Write a digit, which produces lengths that do not match their data.
           this.bytes[at] = 48 + random.below(10);
           break;
       }
@@ -86,7 +86,7 @@ export class FuzzBuffer {
     this.length = Math.max(at, this.length - count);
   }
 
-  /** Makes room at `at`; what is in it afterwards is what was there. */
+  /** Opens a gap at `at`. The gap keeps its previous bytes. */
   #insert(at: number, count: number): void {
     const end = Math.min(this.length + count, this.bytes.length);
     this.bytes.copyWithin(at + count, at, end - count);
@@ -94,7 +94,7 @@ export class FuzzBuffer {
   }
 }
 
-/** Bytes that a text protocol looks for. */
+/** Bytes that are significant in text protocols. */
 const TELLING = [..."\r\n \r\n *$+-:_#,(!=%~>|.;?0129tfVEk\0\t\"'\\x\x7f\x80\xff"].map((letter) =>
   letter.charCodeAt(0),
 );

@@ -8,7 +8,7 @@ const SBOX = Array.from({ length: 256 }, (_, byte) => sbox(byte));
 const INVERSE_SBOX = SBOX.map((_, byte) => SBOX.indexOf(byte));
 
 const double = (x: number) => ((x << 1) ^ (x & 0x80 ? 0x11b : 0)) & 0xff;
-/** x times y in GF(256). */
+/** Multiplies x and y in GF(256). */
 function times(x: number, y: number): number {
   let product = 0;
   for (let bit = 0, power = x; bit < 8; bit++, power = double(power)) {

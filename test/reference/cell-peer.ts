@@ -22,9 +22,9 @@ const optional = (text: string | undefined) =>
 export class CellPeer {
   value: string | undefined;
   isOnline = false;
-  /** Why the member refused it. */
+  /** The reason why the member refused the request. */
   refusal: string | undefined;
-  /** Where the log is. */
+  /** The current position in the log. */
   version = 0;
   readonly #name: string;
   readonly #socket: Socket;
@@ -66,7 +66,7 @@ export class CellPeer {
     await this.#propose(Buffer.concat([Buffer.of(1), u32(1), KEY, sized(value)]));
   }
 
-  /** Whether the value was the expected one; undefined stands for none. */
+  /** Returns true if the cell had the expected value. Undefined means an empty cell. */
   async compareExchange(current: string | undefined, next: string | undefined): Promise<boolean> {
     const swap = Buffer.concat([Buffer.of(4), KEY, optional(current), optional(next)]);
     return (await this.#propose(swap)).equals(Buffer.of(1, 1));
@@ -99,7 +99,8 @@ export class CellPeer {
     const integer = (at: number) => Number(message.readBigUInt64LE(at));
     switch (message[0]) {
       case 1: {
-        // A part of the state: where it changed last, and one item: key, version, value.
+        // A part of the state holds the version of the last change and one item (key, version,
+        // value).
         const items = message.readUInt32LE(13);
         const valueAt = 17 + 4 + 8;
         const length = items === 0 ? 0 : message.readUInt32LE(valueAt);
@@ -157,7 +158,7 @@ function listAt(bytes: Buffer, at: number): Buffer[] {
   return items;
 }
 
-/** The reply at a place; undefined: it has not come whole. */
+/** Reads the reply at an offset. Returns undefined if it is incomplete. */
 function readReply(bytes: Buffer, at: number): { value: Reply; end: number } | undefined {
   const lineEnd = bytes.indexOf("\r\n", at);
   if (lineEnd < 0) return undefined;

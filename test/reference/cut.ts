@@ -2,7 +2,7 @@
  * Helpers for the reference parsers: bytes as text, and signals for incomplete or invalid input.
  */
 
-/** Thrown where the input ends before the message does: it must have `needed` bytes at least. */
+/** Thrown if the input ends before the message does. `needed` is the minimum input length. */
 export class Incomplete {
   readonly needed: number;
 
@@ -11,7 +11,7 @@ export class Incomplete {
   }
 }
 
-/** One character per byte: the slow parsers read text. */
+/** Decodes one character per byte, because the reference parsers work on text. */
 export function latin1(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
 }
@@ -19,19 +19,19 @@ export function latin1(bytes: Uint8Array): string {
 /** The result of running a reference parser on a stream of messages. */
 export interface SlowStream<Message> {
   readonly messages: Message[];
-  /** Offset behind each message. */
+  /** The end offset of each message. */
   readonly ends: number[];
-  /** Offset behind the last message. */
+  /** The end offset of the last message. */
   readonly consumed: number;
-  /** "complete", "incomplete", or the code of what is wrong. */
+  /** "complete", "incomplete", or an error code. */
   readonly status: string;
-  /** With "incomplete": how many more bytes are needed at least. Else 0. */
+  /** The minimum number of missing bytes if the status is "incomplete", and otherwise 0. */
   readonly wanted: number;
 }
 
 /**
- * Calls `read` for one message after the other. It returns the message and its end, throws
- * Incomplete, or throws a code.
+ * Calls `read` for each message in turn. `read` returns the message and its end, or throws
+ * Incomplete or an error code.
  */
 export function readAll<Message>(
   length: number,

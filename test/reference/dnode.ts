@@ -33,13 +33,13 @@ const MAX_DATA = 65536;
 const MAX_STATED = (1n << 32n) - 1n;
 const MAGIC = "$2014$";
 
-/** The fields up to the data's length, and all of them that the end of the input may cut. */
+/** Patterns for the header fields before and after the data, and for a truncated tail. */
 const HEAD =
   /^\$2014\$ ([0-9]{1,20}) ([0-9]{1,20}) ([0-9]{1,20}) ([0-9]{1,20}) ([0-9]{1,20}) \*?([0-9]{1,20}) /;
 const TAIL = /^ {0,20}\*([0-9]{1,20})\r\n/;
 const CUT_TAIL = /^ {0,20}(?:\*(?:([0-9]{1,20})(\r)?)?)?$/;
 
-/** The frames of `bytes`. */
+/** Parses the frames in `bytes`. */
 export function readFrames(
   bytes: Uint8Array,
   kind: "redis" | "memcached",
@@ -85,14 +85,14 @@ export function readFrames(
   return { frames, end, skipped: 0, status: "complete", wanted: 0 };
 }
 
-/** At most three of the spaces in front of `at` belong to a frame. */
+/** Up to three spaces before `at` belong to the frame. */
 function withSpaces(text: string, at: number, from: number): number {
   let start = at;
   while (start > from && at - start < 3 && text[start - 1] === " ") start--;
   return start;
 }
 
-/** The frame whose magic is at `magic`; null if its header is none. */
+/** Parses the frame whose magic is at `magic`. Returns null if its header is invalid. */
 function readFrame(
   bytes: Uint8Array,
   text: string,
@@ -154,12 +154,10 @@ function readFrame(
   };
 }
 
-/** Longest text up to the data, in bytes, or more. */
+/** An upper bound for the header length before the data, in bytes. */
 const MAX_HEAD = 160;
 
-/**
- * Whether all there is from `magic` on may be the beginning of the fields up to the data's length.
- */
+/** Returns true if the text from `magic` on could be a truncated header, up to the data length. */
 function isCutHead(text: string, magic: number): boolean {
   if (text.length - magic > MAX_HEAD) return false;
   const fields = text.slice(magic + MAGIC.length).split(" ");
@@ -184,7 +182,7 @@ function statedLength(payload: Uint8Array, stated: number, max: number): number 
 }
 
 /**
- * Where the request or reply in the payload ends. Nothing behind the longest payload is looked at.
+ * Finds the end of the request or reply in the payload, reading no further than the payload limit.
  */
 function payloadLength(
   payload: Uint8Array,
@@ -220,7 +218,7 @@ function readPayload(
   }
   if (response) return readReplies(payload, 1);
   const begin = latin1(payload.subarray(0, 5));
-  // Of the inline commands only PING is passed between nodes.
+  // PING is the only inline command that nodes send to each other.
   if (begin[0] !== "*") {
     if (!"PING".startsWith(begin.slice(0, 4).toUpperCase())) throw "DNODE_BAD_PAYLOAD";
     if (begin.length === 5 && begin.charCodeAt(4) > 32) throw "DNODE_BAD_PAYLOAD";

@@ -11,13 +11,13 @@ export interface PeerKey {
 }
 
 export interface PeerSending {
-  /** Undefined: chunks are plain. */
+  /** If undefined, chunks are not encrypted. */
   readonly key?: PeerKey | undefined;
   readonly headerSize?: number;
   readonly bufferSize?: number;
-  /** Sends fewer bytes than there are, and then closes. */
+  /** Closes the connection after this many bytes. */
   readonly cutAt?: number;
-  /** Leaves its half of the connection open, and waits until the other side closes. */
+  /** Keeps the sending side open and waits for the receiver to close. */
   readonly staysOpen?: boolean;
 }
 
@@ -27,7 +27,7 @@ const u32 = (...values: number[]): Buffer => {
   return bytes;
 };
 
-/** All that a sender writes. */
+/** Yields all bytes that a sender writes. */
 export function* peerStream(
   snapshot: Uint8Array,
   { key, headerSize = 1024, bufferSize = 16_384 }: PeerSending,
@@ -63,7 +63,7 @@ export function peerSaysBytes(port: number, bytes: Uint8Array, staysOpen = false
     // Data from the receiver is not part of the format.
     socket.on("data", () => {});
     socket.on("end", () => socket.end());
-    // It may close before it has read all.
+    // The receiver may close before it has read everything.
     socket.on("error", () => {});
     socket.on("close", () => resolve());
     socket.write(bytes);
@@ -73,18 +73,18 @@ export function peerSaysBytes(port: number, bytes: Uint8Array, staysOpen = false
 
 export interface PeerReceiver {
   readonly port: number;
-  /** Snapshots that have come whole, in their order. */
+  /** The complete snapshots received, in order. */
   readonly snapshots: readonly Buffer[];
   /** The errors found in the other, invalid snapshots. */
   readonly faults: readonly string[];
   /** The first words of each negotiation. */
   readonly negotiations: readonly (readonly number[])[];
-  /** Ports that senders had. */
+  /** The ports that the senders used. */
   readonly senders: readonly string[];
   close(): void;
 }
 
-/** Takes snapshots in. */
+/** Starts a receiver for snapshots. */
 export async function peerReceives(key?: PeerKey): Promise<PeerReceiver> {
   const snapshots: Buffer[] = [];
   const faults: string[] = [];
@@ -147,7 +147,7 @@ function readStream(bytes: Buffer, key: PeerKey | undefined, negotiations: numbe
   return Buffer.concat(chunks);
 }
 
-/** Commands as an append-only file has them. */
+/** Encodes commands as an append-only file. */
 export function appendOnlyFile(...commands: (readonly (string | Buffer | number)[])[]): Buffer {
   const parts: Buffer[] = [];
   for (const command of commands) {

@@ -6,9 +6,9 @@ import { createDecipheriv } from "node:crypto";
 import { Incomplete } from "./cut.ts";
 
 export interface SlowSnapshot {
-  /** The plain chunks in front of where reading ended. */
+  /** The decrypted chunks up to the point where parsing stopped. */
   readonly chunks: Uint8Array[];
-  /** "finished", "incomplete", or the code of what is wrong. */
+  /** "finished", "incomplete", or an error code. */
   readonly status: string;
 }
 

@@ -3,7 +3,8 @@
  * star tries every length. Each character represents one byte.
  */
 export function matchesGlobSlowly(pattern: string, text: string): boolean {
-  // Nothing but these fits an empty text: Redis does not look at a pattern then.
+  // Only these patterns match an empty text, because Redis does not evaluate the pattern in that
+  // case.
   if (text === "") return pattern === "" || pattern === "*";
   return fits(pattern, text);
 }
@@ -32,7 +33,7 @@ function firstOf(pattern: string): { accepts: (character: string) => boolean; re
   return { accepts: (character) => character === first, rest: pattern.slice(1) };
 }
 
-/** A class, from behind its bracket. */
+/** Parses a character class, starting after its opening bracket. */
 function classOf(pattern: string): { accepts: (character: string) => boolean; rest: string } {
   const negated = pattern[0] === "^";
   let rest = negated ? pattern.slice(1) : pattern;

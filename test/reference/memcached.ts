@@ -8,14 +8,14 @@ import { Incomplete, latin1, readAll, type SlowStream } from "./cut.ts";
 const MAX_LINE = 65536;
 const MAX_EXPTIME = 2n ** 53n - 1n;
 
-/** A line in error. `discard` bytes of its data have not come yet. */
+/** An invalid line. `discard` is the number of its data bytes that have not arrived yet. */
 export interface SlowInvalid {
   readonly command: "invalid";
   readonly code: string;
   readonly discard: number;
 }
 
-/** The requests of `bytes`. */
+/** Parses the requests in `bytes`. */
 export function readMemcachedRequests(
   bytes: Uint8Array,
   maxValueBytes: number,
@@ -37,7 +37,7 @@ export function readMemcachedRequests(
   return readAll<MemcachedRequest | SlowInvalid>(text.length, read, most);
 }
 
-/** Something is wrong with one line; `passed` bytes behind it go with it. */
+/** An error in one line. The `passed` bytes after the line are skipped with it. */
 class LineError {
   readonly code: string;
   readonly passed: number;
@@ -48,7 +48,7 @@ class LineError {
   }
 }
 
-/** A line without its end, and where the next one begins. */
+/** Returns a line without its terminator, and the offset of the next line. */
 function readLine(text: string, at: number): [line: string, next: number] {
   const lf = text.indexOf("\n", at);
   if (lf < 0 || lf - at > MAX_LINE) {
@@ -199,7 +199,7 @@ function readRequest(
 
 const STATUSES = /^(STORED|NOT_STORED|EXISTS|NOT_FOUND|DELETED|TOUCHED|OK|RESET|MN)$/;
 
-/** The replies of `bytes`. */
+/** Parses the replies in `bytes`. */
 export function readMemcachedReplies(
   bytes: Uint8Array,
   maxValueBytes: number,

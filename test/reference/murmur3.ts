@@ -9,8 +9,8 @@ const rotl32 = (x: bigint, n: bigint) => u32((x << n) | (x >> (32n - n)));
 const rotl64 = (x: bigint, n: bigint) => u64((x << n) | (x >> (64n - n)));
 
 /**
- * Little-endian words of `size` bytes; the last block is filled up with zero bytes, as the
- * algorithm's tail amounts to.
+ * Splits a key into little-endian words of `size` bytes. The last block is padded with zeros, which
+ * is equivalent to the algorithm's tail handling.
  */
 function words(key: Uint8Array, size: number): bigint[][] {
   const perBlock = 16 / size;

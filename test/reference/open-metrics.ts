@@ -26,7 +26,7 @@ const SAMPLE = new RegExp(
   String.raw`^(${METRIC_NAME})(\{(?:${LABEL}(?:,${LABEL})*)?\})? (${NUMBER})$`,
 );
 
-/** Endings that the samples of each type must have. Summaries are not among ours. */
+/** The allowed sample suffixes for each metric type. Ringlet exports no summaries. */
 const SAMPLE_ENDINGS: Readonly<Record<string, readonly string[]>> = {
   counter: ["_total", "_created"],
   gauge: [""],
@@ -35,7 +35,7 @@ const SAMPLE_ENDINGS: Readonly<Record<string, readonly string[]>> = {
   histogram: ["_bucket", "_count", "_sum", "_created"],
 };
 
-/** Parses a whole exposition. Throws where it breaks the grammar or a rule on families. */
+/** Parses a whole exposition. Throws if it violates the grammar or a rule for metric families. */
 export function parseOpenMetrics(text: string): Map<string, ParsedFamily> {
   if (!text.endsWith("# EOF\n")) throw new Error("the text does not end with # EOF");
   const families = new Map<string, ParsedFamily>();
@@ -98,8 +98,8 @@ function checkFamily(
 }
 
 /**
- * Each set of labels must have ascending buckets up to +Inf that never fall, a count that is the
- * last of them, and a sum.
+ * Checks that each label set has ascending, cumulative buckets up to +Inf, a count equal to the
+ * last bucket, and a sum.
  */
 function checkHistogram(name: string, samples: readonly ParsedSample[]): void {
   const metrics = new Map<string, ParsedSample[]>();

@@ -15,7 +15,7 @@ export const OLDER = 0x1b;
 export const FAIL = 0x1c;
 export const PRIOR = 0x1d;
 
-/** Names of the types, "host" for those that the kernel hands on. */
+/** The names of the frame types. "host" marks the types that the kernel passes to the host. */
 const NAMES: Readonly<Record<number, string>> = {
   [WRITE]: "write",
   [READ]: "read",
@@ -37,22 +37,24 @@ export interface PeerFrame {
   readonly database: number;
   readonly stamp: bigint;
   readonly node: number;
-  /** In ms since the epoch, of WRITE and NEWER. */
+  /** For WRITE and NEWER, in ms since the epoch. */
   readonly expiry: number;
   readonly key: string;
   /** The bytes after the key. For READ, these are intended for the host. */
   readonly value: string;
-  /** Of ACKS, BATCH: the count; of FAIL: the code; of PRIOR: whether it was alive. */
+  /** The count for ACKS and BATCH, the code for FAIL, and whether the key was alive for PRIOR. */
   readonly number: number;
-  /** Of STALE: the frame that was refused; of BATCH: its frames. */
+  /** The refused frame for STALE, and the contained frames for BATCH. */
   readonly inner: readonly PeerFrame[];
   readonly bytes: Uint8Array;
 }
 
-/** Longest frame that a node takes by default, in bytes. */
+/** The default maximum frame size, in bytes. */
 const MAX_FRAME_BYTES = 72 * 1024 * 1024;
 
-/** Reads frames; the status is "complete", "incomplete", or why the bytes are no frame. */
+/**
+ * Parses frames. The status is "complete", "incomplete", or the reason why the bytes are invalid.
+ */
 export function readPeerFrames(
   input: Uint8Array,
   maxFrameBytes = MAX_FRAME_BYTES,
@@ -76,7 +78,7 @@ function checkLength(type: number, length: number): void {
   if (length < least || (exact !== undefined && length > exact)) throw "FRAME_LENGTH";
 }
 
-/** Reads one whole frame whose length is that of `bytes`. */
+/** Parses one frame that fills all of `bytes`. */
 function readFrame(bytes: Uint8Array): PeerFrame {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const type = bytes[4]!;
@@ -125,7 +127,7 @@ function readBatch(bytes: Uint8Array, count: number): PeerFrame[] {
   return writes;
 }
 
-/** Reads WRITE frames that take all of `bytes`; throws `code` for anything else. */
+/** Parses WRITE frames that fill all of `bytes`. Throws `code` for anything else. */
 function readWrites(bytes: Uint8Array, code: string): PeerFrame[] {
   const read = readPeerFrames(bytes, bytes.length);
   if (read.status !== "complete" || read.messages.some(({ type }) => type !== WRITE)) throw code;

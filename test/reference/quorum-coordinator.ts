@@ -11,26 +11,33 @@ import { compareStamps, OLDEST, type Stamp } from "../../src/store/replication/s
 export interface Replica {
   readonly id: number;
   readonly isUp: boolean;
-  /** Up, and not fenced as far as the coordinator knows; of itself it knows for certain. */
+  /**
+   * True if the replica is up and not known to be fenced. The coordinator always knows its own
+   * state.
+   */
   readonly isReadable: boolean;
 }
 
 export interface CoordinatedRequest {
   /**
-   * "effect": the outcome of a command that depends on what was there, run on this node at DC_ONE.
+   * "effect" is the result of a command that depends on the old value and ran on this node at
+   * DC_ONE.
    */
   readonly kind: "read" | "blind" | "effect";
   readonly level: ConsistencyLevel;
   /** The replicas by datacenter, the coordinator's own first, each in the key's fixed order. */
   readonly datacenters: readonly (readonly Replica[])[];
-  /** The coordinator, where it is one of the replicas. */
+  /** The coordinator's ID, if it is one of the replicas. */
   readonly self: number | undefined;
   /**
-   * The coordinator has lost its memory, and may have acknowledged writes that it does not know of
-   * any more: at levels above DC_ONE it is no replica that holds this one as the newest.
+   * True if the coordinator has lost its memory and may have acknowledged writes that it no longer
+   * knows. Above DC_ONE, it then does not count as holding this write as the newest.
    */
   readonly hasForgotten?: boolean;
-  /** Of a write: its own. Of a read: of the record that the coordinator holds, OLDEST for none. */
+  /**
+   * For a write, its stamp. For a read, the stamp of the coordinator's record, or OLDEST if it has
+   * none.
+   */
   readonly stamp: Stamp;
 }
 
@@ -56,7 +63,8 @@ export type Decision =
   /** Ask a replica whether it holds something newer than `stamp`. */
   | { readonly do: "read"; readonly from: number; readonly stamp: Stamp }
   /**
-   * Send a replica the record with this stamp; `spread`: it passes it on to its whole datacenter.
+   * Send the record with this stamp to a replica. With `spread`, the replica forwards it to its
+   * whole datacenter.
    */
   | {
       readonly do: "write";
@@ -64,15 +72,13 @@ export type Decision =
       readonly stamp: Stamp;
       readonly spread: boolean;
     }
-  /** The coordinator, a replica itself, takes over the newer record that it was told of. */
+  /** Store the newer record on the coordinator, which is itself a replica. */
   | { readonly do: "adopt"; readonly stamp: Stamp }
-  /** Mint a stamp newer than `after`, and go on with restamped(). */
+  /** Generate a stamp newer than `after`, and continue with restamped(). */
   | { readonly do: "restamp"; readonly after: Stamp }
-  /**
-   * Answer the client: of a read, with the record that has this stamp (OLDEST: nothing is there).
-   */
+  /** Reply to the client. A read returns the record with this stamp, or nothing for OLDEST. */
   | { readonly do: "reply"; readonly stamp: Stamp }
-  /** Answer the error; `unknown`: the write may have been done. */
+  /** Reply with an error. `unknown` means that the write may have been applied. */
   | {
       readonly do: "fail";
       readonly got: number;
@@ -81,7 +87,7 @@ export type Decision =
       readonly unknown: boolean;
     };
 
-/** The replicas of a datacenter that the level counts. */
+/** The replicas of one datacenter that count toward the consistency level. */
 interface Group {
   readonly replicas: readonly Replica[];
   readonly need: number;
@@ -110,7 +116,7 @@ export class Coordination {
   readonly #request: CoordinatedRequest;
   readonly #groups: readonly Group[];
   readonly #isSafe: boolean;
-  /** Of a write: the stamp that is being sent. Of a read: the newest that was heard of. */
+  /** For a write, the stamp that is being sent. For a read, the newest stamp seen. */
   #stamp: Stamp;
   /** The replicas that are known to hold #stamp. */
   readonly #holders = new Set<number>();
@@ -119,9 +125,9 @@ export class Coordination {
   /** The replicas with an unanswered read, and those with an unanswered write of #stamp. */
   readonly #asked = new Set<number>();
   readonly #sent = new Set<number>();
-  /** Whose link is gone. */
+  /** The replicas whose link was lost. */
   readonly #lost = new Set<number>();
-  /** Of a read of one: who was asked already. */
+  /** For a read that needs one answer, the replicas that were already asked. */
   readonly #tried = new Set<number>();
   #wroteSomething = false;
   #isOver = false;
@@ -139,8 +145,8 @@ export class Coordination {
   }
 
   /**
-   * Whether the client has its answer. What a replica says later is still repaired, where the
-   * coordinator holds the record.
+   * True once the client has its reply. Later answers still trigger repairs if the coordinator
+   * holds the record.
    */
   get isOver(): boolean {
     return this.#isOver;
@@ -157,10 +163,10 @@ export class Coordination {
     return this.#request.kind === "read" ? this.#startRead() : this.#startWrite();
   }
 
-  /** A replica has answered. */
+  /** Handles an answer from a replica. */
   answered(from: number, answer: ReplicaAnswer): Decision[] {
     if (answer.to === "read") return this.#readAnswered(from, answer);
-    // An answer to a stamp that has been given up says nothing about the one that is being sent.
+    // An answer for an abandoned stamp says nothing about the current stamp.
     if (compareStamps(answer.stamp, this.#stamp) !== 0 || !this.#sent.delete(from)) return [];
     switch (answer.says) {
       case "acknowledged":
@@ -173,7 +179,7 @@ export class Coordination {
     }
   }
 
-  /** The link to a replica is gone: what it was asked and sent has no answer. */
+  /** Handles the loss of a replica's link. Its pending reads and writes will get no answer. */
   lost(replica: number): Decision[] {
     this.#lost.add(replica);
     const wasAsked = this.#asked.delete(replica);
@@ -181,7 +187,7 @@ export class Coordination {
     return wasAsked || wasSent ? this.#decide() : [];
   }
 
-  /** The stamp that restamp asked for: newer than all that the coordinator knows. */
+  /** Continues with the stamp that "restamp" asked for, which is newer than all known stamps. */
   restamped(stamp: Stamp): Decision[] {
     if (this.#isOver) return [];
     this.#stamp = stamp;
@@ -214,7 +220,8 @@ export class Coordination {
     if (self !== undefined && this.#selfCounts()) this.#holders.add(self);
     const decisions: Decision[] = [];
     for (const [index, replicas] of datacenters.entries()) {
-      // A datacenter that the level does not count gets one copy, which its receiver spreads.
+      // A datacenter that does not count toward the level gets one copy, which its receiver
+      // forwards.
       const spread = index > 0 && this.#groups.length === 1;
       for (const { id, isUp } of replicas) {
         if (id === self || !isUp || this.#lost.has(id)) continue;
@@ -250,7 +257,9 @@ export class Coordination {
     return decisions;
   }
 
-  /** Asks the next replica of those that are to answer alone; none is left: the read fails. */
+  /**
+   * Asks the next replica for a read that needs one answer. The read fails if no replica is left.
+   */
   #askNext(): Decision[] {
     const { self, stamp } = this.#request;
     const left = this.#groups[0]!.replicas.filter(
@@ -277,13 +286,19 @@ export class Coordination {
     return [...repairs, ...this.#decide()];
   }
 
-  /** The stamp that a replica holds by its answer; "less": an older one than it was asked about. */
+  /**
+   * Returns the stamp that a replica holds according to its answer, or "less" if it is older than
+   * the requested stamp.
+   */
   #heldBy(answer: ReplicaAnswer & { readonly to: "read" }): Stamp | "less" {
     if (answer.says === "newer") return answer.stamp;
     return answer.says === "equal" ? this.#request.stamp : "less";
   }
 
-  /** Something newer is known: the coordinator takes it over, and sends it to who lacks it. */
+  /**
+   * Handles a newer version: the coordinator adopts it and sends it to the replicas that do not
+   * have it.
+   */
   #learn(from: number, stamp: Stamp): Decision[] {
     const { self } = this.#request;
     const decisions: Decision[] = [];
@@ -295,8 +310,8 @@ export class Coordination {
       this.#holders.add(self);
       decisions.push({ do: "adopt", stamp });
     }
-    // A replica passes on what is new to it to all others; who is none, to those that have said
-    // that they have less.
+    // A coordinator that is a replica forwards the version to all others. Otherwise it repairs only
+    // the replicas that reported an older one.
     const behind = self === undefined ? [...this.#heard] : this.#everybodyUp();
     return [...decisions, ...this.#repair(behind.filter((id) => id !== from && id !== self))];
   }
@@ -321,14 +336,14 @@ export class Coordination {
       case "effect":
         return this.#decide();
       case "read":
-        // Something was written after the read began: who holds that cannot fall behind what is to
-        // be answered.
+        // A write happened after the read began. A replica that holds it cannot fall behind the
+        // version to be returned.
         this.#holders.add(from);
         return this.#decide();
     }
   }
 
-  /** Whether the client can be answered, or never will be. */
+  /** Replies if enough answers have arrived, or fails if they never can. */
   #decide(): Decision[] {
     if (this.#isOver) return [];
     if (this.#groups.every((group) => this.#isReached(group))) {
@@ -348,7 +363,7 @@ export class Coordination {
     return !this.#isSafe || nothingIsThere || count(this.#holders) >= need;
   }
 
-  /** Whether open answers can still bring enough. */
+  /** Returns true if the pending answers can still reach the required count. */
   #isReachable({ replicas, need }: Group): boolean {
     const count = (may: (id: number) => boolean) => replicas.filter(({ id }) => may(id)).length;
     const mayBeHeard = (id: number) => this.#heard.has(id) || this.#asked.has(id);
@@ -360,7 +375,7 @@ export class Coordination {
     return count(mayBeHeard) >= need && (!this.#isSafe || count(mayHold) >= need);
   }
 
-  /** Fails with the numbers of the datacenter that is missing most. */
+  /** Fails with the counts of the datacenter that is missing the most answers. */
   #failNow(): Decision[] {
     const certain = this.#request.kind === "read" && !this.#isSafe ? this.#heard : this.#holders;
     const short = this.#groups

@@ -21,7 +21,7 @@ const TOMBSTONE = 0x10;
 const OBJECT = 0x40;
 const TAGGED = 0x80;
 
-/** A record or a tombstone; of an object of the host the value is not known. */
+/** A record or a tombstone. The value of a host object is unknown. */
 export interface SlowRecord {
   readonly stamp: bigint;
   readonly node: number;
@@ -37,9 +37,9 @@ export interface SlowSettings {
   readonly now: number;
   readonly maxStampAheadMs: number;
   readonly fenced: boolean;
-  /** Whether its memory takes no new value. */
+  /** True if the replica has no memory for new values. */
   readonly full: boolean;
-  /** Requests that it has sent, and nobody waits for. */
+  /** The number of requests that the replica has sent and that no client waits for. */
   readonly pending: number;
 }
 
@@ -50,16 +50,18 @@ interface Version {
 
 const NOTHING: Version = { stamp: 0n, node: 0 };
 
-/** Thrown for an answer to nothing. */
+/** Thrown for an answer without a matching request. */
 const ANSWER_TO_NOTHING = "ANSWER_TO_NOTHING";
 
 export class SlowReplica {
   readonly records = new Map<string, SlowRecord>();
   readonly #floors = new Map<number, Version>();
-  /** The answers as text, acknowledgements in runs, and the repairs that were sent. */
+  /**
+   * The answers as text, with consecutive acknowledgements merged, and the repairs that were sent.
+   */
   readonly answers: string[] = [];
   readonly repairs: string[] = [];
-  /** Frames that the host was handed. */
+  /** The frames that were passed to the host. */
   readonly hosted: PeerFrame[] = [];
   lastStamp = 0n;
   pending: number;
@@ -71,7 +73,7 @@ export class SlowReplica {
     this.pending = settings.pending;
   }
 
-  /** Takes frames that were read, and returns "" or why the link breaks. */
+  /** Processes parsed frames. Returns "", or the reason why the link breaks. */
   take(frames: readonly PeerFrame[]): string {
     let broken = "";
     try {
@@ -203,7 +205,7 @@ export class SlowReplica {
     if (count > this.pending) throw ANSWER_TO_NOTHING;
     this.pending -= count;
     if (frame.type === ACKS || frame.type === FAIL || this.#isAhead(frame.stamp)) return;
-    // Without a state, it says only that there is an object.
+    // Without a state, the frame only reports that an object exists.
     if (frame.type === NEWER && (frame.flags & OBJECT) !== 0 && frame.value !== "") {
       this.hosted.push(frame);
       this.#install(frame);
@@ -215,7 +217,7 @@ export class SlowReplica {
     else if (frame.type !== STALE && frame.type !== PRIOR) throw new Error(`type ${frame.type}`);
   }
 
-  /** The peer holds less: it is sent the record, an object by the host. */
+  /** Sends the record to a peer that has an older version. The host sends objects. */
   #repair(frame: PeerFrame): void {
     const record = this.records.get(keyOf(frame));
     if (record === undefined) {
@@ -251,7 +253,7 @@ export class SlowReplica {
     this.records.set(keyOf(frame), { stamp, node, expiry: 0, kind: "object", value: "" });
   }
 
-  /** Whether a frame is newer than the floor and what is held. */
+  /** Returns true if a frame is newer than both the floor and the stored record. */
   installs(frame: PeerFrame): boolean {
     const floor = this.#floors.get(frame.database) ?? NOTHING;
     return isNewer(frame, floor) && isNewer(frame, this.records.get(keyOf(frame)) ?? NOTHING);
@@ -286,7 +288,7 @@ export class SlowReplica {
   }
 }
 
-/** A frame that a node has sent, as the slow replica writes it. */
+/** Formats a frame from a real node in the text format of the reference replica. */
 export function sentText(frame: PeerFrame): string {
   const { name, type, stamp, node, number, expiry, flags, value } = frame;
   if (type === ACKS || type === FAIL) return `${name} ${number}`;
@@ -299,7 +301,7 @@ export function sentText(frame: PeerFrame): string {
   return `${name} ${keyOf(frame)} ${stamp}/${node} ${expiry} ${text}`;
 }
 
-/** Database and key. */
+/** Returns a map key made of the database and the key. */
 export function keyOf({ database, key }: PeerFrame): string {
   return `${database}:${key}`;
 }

@@ -10,7 +10,7 @@ const MAX_BULK = 512 * 1024 * 1024;
 const MAX_COUNT = 16 * 1024 * 1024;
 const MAX_DEPTH = 32;
 
-/** The replies of `bytes`. */
+/** Parses the replies in `bytes`. */
 export function readReplies(bytes: Uint8Array, most?: number): SlowStream<RespValue> {
   const text = latin1(bytes);
   return readAll(
@@ -34,7 +34,7 @@ class Cursor {
     this.at = at;
   }
 
-  /** The next value, inside of `depth` aggregates. */
+  /** Parses the next value, which is nested in `depth` aggregates. */
   value(depth: number): RespValue {
     const type = this.peek();
     if (type === ";") throw "RESP_BAD_CHUNK";
@@ -117,7 +117,7 @@ class Cursor {
     return items;
   }
 
-  /** The line of an end. */
+  /** Parses the line of an end marker, which must be empty. */
   emptyLine(): void {
     if (this.line() !== "") throw "RESP_BAD_END";
   }
@@ -142,7 +142,7 @@ class Cursor {
     const chunks: number[] = [];
     while (true) {
       const type = this.peek();
-      // A byte that begins nothing at all is named as such everywhere.
+      // An unknown type byte gets the same error in every position.
       if (!"+-:,(#_$!=*~%>|.;".includes(type)) throw "RESP_BAD_TYPE";
       if (type !== ";") throw "RESP_BAD_CHUNK";
       const line = this.line();
@@ -151,7 +151,7 @@ class Cursor {
     }
   }
 
-  /** So many bytes, and the CR LF behind them. */
+  /** Reads `length` bytes and the CR LF after them. */
   take(length: number): Uint8Array {
     const end = this.at + length;
     if (this.text.length > end && this.text[end] !== "\r") throw "RESP_NO_CRLF";
@@ -162,7 +162,7 @@ class Cursor {
     return bytes;
   }
 
-  /** The rest of the line behind its first byte. */
+  /** Reads the rest of the line after its first byte. */
   line(): string {
     const start = this.at + 1;
     const found = this.text.slice(start, start + MAX_LINE + 1).search(/[\r\n]/);
@@ -191,7 +191,7 @@ function pairs(flat: readonly RespValue[]): RespEntry[] {
   return entries;
 }
 
-/** A length or count without sign and leading zeros. */
+/** Parses a length or count, which must have no sign and no leading zeros. */
 function size(line: string, bad: string): number {
   if (!/^(0|[1-9][0-9]*)$/.test(line) || BigInt(line) >= 1n << 63n) throw bad;
   return Number(line);

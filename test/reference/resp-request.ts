@@ -8,7 +8,7 @@ const MAX_ARGUMENTS = 1024 * 1024;
 const MAX_BULK = 512 * 1024 * 1024;
 
 /**
- * The commands of `bytes`, the empty ones included. Arguments are text of one character per byte.
+ * Parses the commands in `bytes`, including empty ones. Arguments are text, one character per byte.
  */
 export function readRequests(
   bytes: Uint8Array,
@@ -44,7 +44,7 @@ function readArray(text: string, at: number, unauthenticated: boolean): [string[
   return [args, next];
 }
 
-/** A number and its CR LF. A line is judged when its CR has come. */
+/** Parses a number and its CR LF. The line is validated as soon as its CR has arrived. */
 function readNumber(text: string, at: number, bad: string, long: string): [number, number] {
   const cr = text.indexOf("\r", at);
   if (cr < 0 || cr - at >= MAX_LINE) {
@@ -53,7 +53,7 @@ function readNumber(text: string, at: number, bad: string, long: string): [numbe
   }
   const digits = text.slice(at, cr);
   if (!/^(0|-?[1-9][0-9]*)$/.test(digits) || BigInt.asIntN(64, BigInt(digits)) !== BigInt(digits)) {
-    // Minus zero is found out only when the line is whole.
+    // "-0" is rejected only when the line is complete.
     if (digits === "-0" && cr + 1 === text.length) throw new Incomplete(text.length + 1);
     throw bad;
   }

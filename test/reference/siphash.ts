@@ -32,7 +32,9 @@ type State = [bigint, bigint, bigint, bigint];
 
 const MASK = (1n << 64n) - 1n;
 
-/** The bytes that are left, and the length of all the input, modulo 256, in the highest byte. */
+/**
+ * Builds the last block: the remaining bytes, with the input length modulo 256 in the highest byte.
+ */
 function lastBlock(input: Uint8Array, start: number): bigint {
   const block = new Uint8Array(8);
   block.set(input.subarray(start));

@@ -23,7 +23,7 @@ function valueText({ name, type, arguments: parts = [] }: Argument): string {
   return type === typeOfName(name) ? name : `${name}:${type}`;
 }
 
-/** The arguments in what a server has answered to COMMAND DOCS about one command. */
+/** Extracts the arguments from a server's COMMAND DOCS reply for one command. */
 export function argumentsIn(docs: Decoded): readonly Argument[] {
   return listOf(mapOf(docs).get("arguments") ?? []).map(argumentIn);
 }
@@ -43,7 +43,7 @@ function argumentIn(decoded: Decoded): Argument {
   };
 }
 
-/** A map of RESP 2: names and values by turns. */
+/** Converts a RESP2 map, in which names and values alternate. */
 export function mapOf(decoded: Decoded): ReadonlyMap<string, Decoded> {
   const items = listOf(decoded);
   return new Map(

@@ -7,20 +7,20 @@ import { createServer, connect as dial, type Server, type Socket } from "node:ne
 
 export interface EngineConfig {
   readonly nodeId: string;
-  /** How many of so many peers are told at a time; all if left out. */
+  /** Returns how many of the peers receive each gossip round. Defaults to all. */
   readonly fanout?: (peers: number) => number;
   readonly gossipIntervalMs?: number;
   readonly port?: number;
 }
 
-/** One message: its name, and its fields with whole numbers as bigints. */
+/** A message: its name and its fields, with integers as bigints. */
 export type EngineMessage = readonly [string, Readonly<Record<string, string | bigint | boolean>>];
 
 export class TcpClusterNode {
   readonly nodeId: string;
-  /** By key: value and version. */
+  /** The value and version of each key. */
   readonly entries = new Map<string, readonly [value: bigint, version: bigint]>();
-  /** All that came, in its order. */
+  /** All received messages, in order. */
   readonly received: EngineMessage[] = [];
   readonly #config: EngineConfig;
   readonly #peers: number[] = [];
@@ -133,7 +133,7 @@ export class TcpClusterNode {
   }
 }
 
-/** A length of four bytes, the most significant first, and as many bytes of JSON. */
+/** Builds a frame: a four-byte big-endian length, followed by the JSON. */
 export function frame(body: string): Buffer {
   const bytes = Buffer.from(body);
   const length = Buffer.alloc(4);
@@ -141,7 +141,7 @@ export function frame(body: string): Buffer {
   return Buffer.concat([length, bytes]);
 }
 
-/** Whole numbers have up to 64 bits, and JSON.parse() keeps 53. */
+/** Parses a message. Its integers have up to 64 bits, but JSON.parse() preserves only 53. */
 function read(body: string): EngineMessage {
   const marked = body.replace(/:(\d+)(?=[,}])/g, ':"#$1"');
   const [[type, fields] = ["", {}]] = Object.entries(JSON.parse(marked) as object);

@@ -6,7 +6,7 @@
 type Hash = (key: Uint8Array) => number;
 
 export const tokenHashes: Readonly<Record<string, Hash>> = {
-  /** Bytes from 0x80 on are negative there. */
+  /** Dynomite treats bytes from 0x80 up as negative. */
   one_at_a_time: (key) => {
     let hash = 0;
     for (const byte of key) {
@@ -18,13 +18,13 @@ export const tokenHashes: Readonly<Record<string, Hash>> = {
     hash ^= hash >>> 11;
     return add(hash, hash << 15) >>> 0;
   },
-  /** The register has 32 bits there, and what leaves the lower 16 stays. */
+  /** Dynomite uses a 32-bit register, and keeps the bits that are shifted out of the lower 16. */
   crc16: (key) => {
     let crc = 0;
     for (const byte of key) crc = (crc << 8) ^ crc16Of(((crc >>> 8) ^ byte) & 0xff);
     return crc >>> 0;
   },
-  /** Bits 16 to 30, as memcached clients have it. */
+  /** Bits 16 to 30, as in memcached clients. */
   crc32: (key) => (crc32(key) >>> 16) & 0x7fff,
   crc32a: crc32,
   fnv1_64: (key) => fnv(key, FNV_64, false),
@@ -89,7 +89,7 @@ export const tokenHashes: Readonly<Record<string, Hash>> = {
     for (; left.length > 12; left = left.slice(12)) {
       take();
       for (const by of [4, 6, 8, 16, 19, 4]) {
-        // Each round mixes one of the three, and the next round the next of them.
+        // Each round mixes one of the three words, in rotation.
         a = add(a, -c) ^ rotate(c, by);
         c = add(c, b);
         [a, b, c] = [b, c, a];
@@ -100,21 +100,21 @@ export const tokenHashes: Readonly<Record<string, Hash>> = {
       c = add(c ^ b, -rotate(b, by));
       [a, b, c] = [b, c, a];
     }
-    // The last one that was mixed.
+    // Return the word that was mixed last.
     return b >>> 0;
   },
 };
 
 const add = (a: number, b: number): number => (a + b) | 0;
 const rotate = (x: number, by: number): number => (x << by) | (x >>> (32 - by));
-/** Little-endian; bytes that are not there are 0. */
+/** Reads a little-endian word. Missing bytes count as 0. */
 const word = (bytes: readonly number[], length: number): number =>
   bytes.slice(0, length).reduce((sum, byte, i) => sum | (byte << (8 * i)), 0);
 
 const FNV_32 = { basis: 0x811c9dc5n, prime: 0x01000193n, bits: 32 };
 const FNV_64 = { basis: 0xcbf29ce484222325n, prime: 0x100000001b3n, bits: 64 };
 
-/** The lower 32 bits of it. */
+/** Returns the lower 32 bits of the FNV hash. */
 function fnv(key: Uint8Array, { basis, prime, bits }: typeof FNV_32, isXorFirst: boolean): number {
   let hash = basis;
   for (const byte of key) {

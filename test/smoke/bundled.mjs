@@ -31,7 +31,7 @@ const FEATURES = {
   webSocket: () =>
     withNode({ listen, webListen: listen }, ({ webAddress }) =>
       withNode({ role: "edge", connect: `ws://127.0.0.1:${webAddress.port}` }, async (edge) => {
-        // ws masks long messages in another way than short ones.
+        // ws masks long messages differently from short ones.
         await edge.set("long", "x".repeat(1000));
         return setAndGet(edge);
       }),

@@ -4,7 +4,7 @@
 import { CodecError, DNODE_TYPE, loadCodec } from "ringlet/codec";
 import { vectors } from "./vectors.mjs";
 
-/** Runs every check; throws at the first that fails. Returns how many there were. */
+/** Runs all checks and returns their number. Throws at the first failure. */
 export function smoke() {
   const codec = loadCodec();
   const checks = [

@@ -1,8 +1,8 @@
 // The smoke test of a node, which runs in every runtime. It is copied next to an installed package.
 
 /**
- * Checks createNode() of an entry point, alone and as three members at these ports. Returns how
- * many checks have passed.
+ * Checks createNode() of an entry point, as a standalone node and as three members on the given
+ * ports. Returns the number of checks that passed.
  */
 export async function smoke(entry, ports) {
   const { createNode } = await import(entry);
@@ -36,7 +36,7 @@ export async function smoke(entry, ports) {
 
 const SECRET = "what the members know and nobody else";
 
-/** Checks a node with get(), set(), del() and execute(), be it in this process or elsewhere. */
+/** Checks get(), set(), del() and execute() on a local or remote node. */
 export async function checkNode(node) {
   const { check, count } = checker();
   await node.set("text", "grüß dich");
@@ -59,7 +59,7 @@ export async function checkNode(node) {
 
 const NO_INTEGER = "ERR value is not an integer or out of range";
 
-/** Checks three members of which each holds everything. */
+/** Checks three members that each hold all keys. */
 async function checkRing(members) {
   const { check, count } = checker();
   await Promise.all(members.map((member) => member.ready()));

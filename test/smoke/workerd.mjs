@@ -9,7 +9,7 @@ const { Miniflare } = createRequire(join(installation, "package.json"))("minifla
 
 const worker = new Miniflare({
   compatibilityDate: "2026-01-01",
-  // Neither looks anything up outside of this machine.
+  // Prevent miniflare from fetching anything from outside this machine.
   cf: false,
   modules: [
     { type: "ESModule", path: basename(script), contents: readFileSync(script, "utf8") },

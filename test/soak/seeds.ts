@@ -7,8 +7,8 @@ import { fileURLToPath } from "node:url";
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
 /**
- * Exit codes of the processes that shared `runs` seeds from `seed` on. What they print goes to this
- * process's output.
+ * Splits `runs` seeds, starting at `seed`, among several processes, and returns their exit codes.
+ * Their output goes to this process's output.
  */
 export function runSeeds(
   program: string,

@@ -11,7 +11,7 @@ export interface Pair {
   readonly key: string;
 }
 
-/** A directory for files of this test; it goes when the test ends. */
+/** Creates a temporary directory that is removed when the test finishes. */
 export function testDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), "ringlet-tls-"));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
@@ -32,12 +32,15 @@ export class Authority {
     openssl("req", "-x509", ...KEY, key, "-out", cert, "-subj", `/CN=${name}`, "-days", "30");
   }
 
-  /** The file of its own certificate. */
+  /** The path of the authority's own certificate. */
   get file(): string {
     return this.#own.cert;
   }
 
-  /** A certificate for this machine. `days`: how long it is valid; below 0, it has expired. */
+  /**
+   * Issues a certificate for this machine that is valid for `days` days. A negative number gives an
+   * expired certificate.
+   */
   issue(name: string, { days = 30 } = {}): Pair {
     const pair = this.#paths(`${this.#name}-${name}`);
     const request = `${pair.key}.csr`;

@@ -49,7 +49,7 @@ const ORDERS = {
     }
   },
   async read({ keys }) {
-    // As new as anything that was answered before.
+    // Write first, so that the reads see everything that was acknowledged earlier.
     await map.set("read", "");
     const values = [];
     for (let i = 0; i < keys; i++) values.push(text(await node.get(`key${i}`)), map.get(`key${i}`));

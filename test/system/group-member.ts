@@ -4,7 +4,7 @@ import { ELECTION } from "./cluster-harness.ts";
 
 export const GROUP_HOST = "127.0.0.1";
 
-/** One of three racks; `dataFolder`: where it keeps its data. */
+/** Starts the member of one of three racks. `dataFolder` is its data directory. */
 export function startMember(ports: readonly number[], i: number, dataFolder = ""): Promise<Node> {
   return createNode({
     ...ELECTION,

@@ -16,7 +16,7 @@ export async function newDirectory(): Promise<string> {
 export const connect = ({ port }: RunningNode) =>
   RawClient.connect({ host: "127.0.0.1", port, noDelay: true });
 
-/** Sends commands until the node is gone; the last round that was answered. */
+/** Sends commands until the node is gone. Returns the last round that was acknowledged. */
 async function writeOn(client: RawClient, name: string): Promise<number> {
   for (let round = 1; ; round++) {
     const commands = Array.from({ length: 50 }, (_, i) => ["SET", `${name}:${i}`, round]);
@@ -28,7 +28,7 @@ async function writeOn(client: RawClient, name: string): Promise<number> {
   }
 }
 
-/** `modes`: values of --fsync. */
+/** `modes` are the values of --fsync to test. */
 export function testKilledUnderLoad(modes: readonly string[]): void {
   it.each(modes)(
     "has all that it has answered after kill -9 under load, with --fsync %s",

@@ -13,12 +13,12 @@ const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 const MAIN = join(ROOT, "dist/cli/main.js");
 
 export interface Block {
-  /** The word behind the fence. */
+  /** The language tag of the code fence. */
   readonly language: string;
   readonly text: string;
 }
 
-/** The blocks of code between a heading of a page and the next one. */
+/** Returns the code blocks between a heading of a page and the next heading. */
 export function blocksOf(page: string, heading: string): Block[] {
   const blocks: Block[] = [];
   let at = "";
@@ -40,18 +40,18 @@ export function blocksOf(page: string, heading: string): Block[] {
 
 export class PageShell {
   readonly folder = mkdtempSync(join(tmpdir(), "ringlet-page-"));
-  /** The first digits of the ports on the page, and those in their place. */
+  /** Maps the leading digits of the ports on the page to their replacements. */
   readonly #ports = new Map<string, string>();
   readonly #environment: Record<string, string>;
 
-  /** `redisCli`: its path. */
+  /** `redisCli` is the path of redis-cli. */
   constructor(redisCli: string) {
     const programs = join(this.folder, "programs");
     for (const name of [programs, join(this.folder, "bin")]) mkdirSync(name);
     const program = (name: string, text: string) =>
       writeFileSync(join(programs, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
     program("npx", `shift\nexec node '${MAIN}' "$@"`);
-    // It prints as it does on a terminal.
+    // Make redis-cli format its output as on a terminal.
     program("redis-cli", `exec '${redisCli}' --no-raw "$@"`);
     writeFileSync(
       join(this.folder, "bin/ringlet.mjs"),
@@ -71,19 +71,19 @@ export class PageShell {
     onTestFinished(() => rmSync(this.folder, { recursive: true, force: true }));
   }
 
-  /** Sets a variable for all that is run from now on. */
+  /** Sets an environment variable for all later commands. */
   set(name: string, value: string): void {
     this.#environment[name] = value;
   }
 
-  /** The port that stands for one of the page. */
+  /** Returns the actual port for a port on the page. */
   async port(onPage: number): Promise<number> {
     return Number((await this.#withOtherPorts(`:${onPage}`)).slice(1));
   }
 
   /**
-   * Starts lines whose programs go on; they end with the test. Returns what they have printed so
-   * far.
+   * Starts long-running commands, which are stopped when the test finishes. Returns a function that
+   * returns their output so far.
    */
   async start(text: string): Promise<() => string> {
     const shell = this.#spawn(`${await this.#withOtherPorts(text)}\nwait\n`);
@@ -91,9 +91,7 @@ export class PageShell {
     return outputOf(shell);
   }
 
-  /**
-   * Runs lines to their end, and returns what they have printed. Rejects where the last one fails.
-   */
+  /** Runs commands and returns their output. Rejects if the last one fails. */
   async run(text: string): Promise<string> {
     const shell = this.#spawn(await this.#withOtherPorts(text));
     const output = outputOf(shell);
@@ -103,8 +101,8 @@ export class PageShell {
   }
 
   /**
-   * Runs each line that begins with "$ ", and returns all of it with what was printed in place of
-   * what the page says.
+   * Runs each line that starts with "$ ", and returns the session with the actual output in place
+   * of the page's.
    */
   async session(text: string): Promise<string> {
     let session = "";
@@ -116,8 +114,8 @@ export class PageShell {
   }
 
   /**
-   * Runs a program of the page to its end; `before` and `after` stand around it. Node.js 20 has no
-   * WebSocket of its own.
+   * Runs a program from the page, wrapped in `before` and `after`. Adds a WebSocket, which Node.js
+   * 20 does not have.
    */
   async program(text: string, before = "", after = ""): Promise<string> {
     const webSocket = `import { WebSocket as OfWs } from "ws";\nglobalThis.WebSocket ??= OfWs;\n`;
@@ -126,7 +124,7 @@ export class PageShell {
     return await this.run("node program.mjs");
   }
 
-  /** Waits until somebody listens on a port of the page. */
+  /** Waits until a port of the page accepts connections. */
   async listens(onPage: number): Promise<void> {
     const port = await this.port(onPage);
     await until(
@@ -167,11 +165,11 @@ function endGroup({ pid }: ChildProcess): void {
   try {
     process.kill(-pid!, "SIGKILL");
   } catch {
-    // All of the group have ended.
+    // All processes of the group have exited.
   }
 }
 
-/** The first digits of ten ports that nothing listens on, where no other test looks for ports. */
+/** Returns the leading digits of ten free ports, in a range that no other test uses. */
 async function freeTen(): Promise<string> {
   for (;;) {
     const digits = 500 + Math.floor(Math.random() * 130);
@@ -181,8 +179,8 @@ async function freeTen(): Promise<string> {
 }
 
 /**
- * By a connection: a listener of its own could take the port from the program that is about to
- * listen.
+ * Probes by connecting, because a test listener could take the port from the program that is about
+ * to listen.
  */
 function isAnswered(port: number): Promise<boolean> {
   return new Promise((resolve) => {

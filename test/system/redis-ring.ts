@@ -25,8 +25,8 @@ export interface RedisRing {
 }
 
 /**
- * All levels are `level`. `serverFlags`: of each server, besides where it listens; `portOf`: where
- * its node reaches it.
+ * Starts a ring with all consistency levels set to `level`. `serverFlags` are extra flags for each
+ * server, and `portOf` returns the port at which its node reaches it.
  */
 export async function startRing(
   context: TestContext,
@@ -69,7 +69,7 @@ export function clientOf({ port }: { readonly port: number }, db = 0): Redis {
   return client;
 }
 
-/** All that a server holds: values and expiries as DUMP has them, and the side records. */
+/** Returns all data of a server: DUMP values, expiry times and side records. */
 export async function contentsOf(server: RestartableServer): Promise<Record<string, string>> {
   const contents: Record<string, string> = {};
   const values = clientOf(server);
@@ -83,13 +83,13 @@ export async function contentsOf(server: RestartableServer): Promise<Record<stri
   return contents;
 }
 
-/** A set has no order, and servers keep each its own. */
+/** Sorts sets, because each server stores them in its own order. */
 async function shownValue(client: Redis, key: string): Promise<string> {
   if ((await client.type(key)) === "set") return (await client.smembers(key)).sort().join();
   return (await client.dumpBuffer(key))?.toString("hex") ?? "";
 }
 
-/** Waits until all hold the same; resolves to that. */
+/** Waits until all servers hold the same data, and returns it. */
 export async function becomeEqual(
   servers: readonly RestartableServer[],
 ): Promise<Record<string, string>> {

@@ -29,7 +29,7 @@ export class RestartableServer {
     this.#flags = flags;
   }
 
-  /** Starts redis-server; it ends with the test. */
+  /** Starts redis-server. It is stopped when the test finishes. */
   static redis(
     context: TestContext,
     address?: ServerAddress,
@@ -43,7 +43,7 @@ export class RestartableServer {
     );
   }
 
-  /** Starts memcached with one thread; it ends with the test. */
+  /** Starts memcached with one thread. It is stopped when the test finishes. */
   static memcached(
     context: TestContext,
     address?: ServerAddress,
@@ -76,7 +76,7 @@ export class RestartableServer {
     return "port" in this.#address ? this.#address.port : 0;
   }
 
-  /** As it stands under "servers" in a configuration file. */
+  /** The server's entry under "servers" in a configuration file. */
   get entry(): string {
     return "port" in this.#address
       ? `127.0.0.1:${this.#address.port}:1`
@@ -94,8 +94,8 @@ export class RestartableServer {
   }
 
   /**
-   * Stops the process where it stands, until it gets SIGCONT. memcached works in a thread that goes
-   * on until another one has seen the signal.
+   * Pauses the process until it gets SIGCONT. Waits for all threads, because memcached's worker
+   * keeps running until another thread has seen the signal.
    */
   async pause(): Promise<void> {
     this.process.kill("SIGSTOP");
@@ -117,8 +117,8 @@ export class RestartableServer {
 }
 
 /**
- * Starts a node by a configuration file of Dynomite before a server. `dataStore`: 0 for redis, 1
- * for memcached.
+ * Starts a node with a Dynomite configuration file and the server as its backend. `dataStore` is 0
+ * for Redis and 1 for memcached.
  */
 export async function startBefore(
   server: Pick<RestartableServer, "entry">,
@@ -142,7 +142,7 @@ export async function startBefore(
   return await startNode({ flags });
 }
 
-/** A folder that is gone with the test. */
+/** Creates a folder that is removed when the test finishes. */
 export function temporaryFolder(): string {
   const path = mkdtempSync(join(tmpdir(), "ringlet-backend-"));
   onTestFinished(() => rmSync(path, { recursive: true, force: true }));

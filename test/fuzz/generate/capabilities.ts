@@ -2,7 +2,7 @@
 import type { FuzzBuffer } from "../fuzz-buffer.ts";
 import type { Random } from "../random.ts";
 
-/** Writes one advertisement to `out`, and cuts and changes some of them. */
+/** Writes one advertisement to `out`, sometimes truncated or mutated. */
 export function generateCapabilities(random: Random, out: FuzzBuffer): void {
   const entries = random.oneIn(300) ? random.between(1020, 1030) : random.below(5);
   out.text(random.oneIn(60) ? random.pick(["CAQ", "", "cap", "C"]) : "CAP");

@@ -21,7 +21,7 @@ const JUNK = [
 /** The payload's own length must be known before it is written. */
 const payload = new FuzzBuffer();
 
-/** Writes up to three frames to `out`, and cuts and changes some of them. */
+/** Writes a few frames to `out`, sometimes truncated or mutated. */
 export function generateFrames(random: Random, out: FuzzBuffer, kind: "redis" | "memcached"): void {
   const frames = random.oneIn(20) ? random.between(4, 12) : random.between(1, 3);
   for (let i = 0; i < frames; i++) {
@@ -33,7 +33,7 @@ export function generateFrames(random: Random, out: FuzzBuffer, kind: "redis" | 
   if (random.oneIn(3)) out.length = random.below(out.length + 1);
 }
 
-/** Writes one frame, mostly right. */
+/** Writes one frame, which is usually valid. */
 export function generateFrame(random: Random, out: FuzzBuffer, kind: "redis" | "memcached"): void {
   const type = random.oneIn(3) ? random.below(15) : random.between(3, 5);
   const flags = random.oneIn(6) ? random.below(18) : 0;
@@ -56,7 +56,7 @@ export function generateFrame(random: Random, out: FuzzBuffer, kind: "redis" | "
   const dataLength = random.oneIn(10) ? random.pick([0, 2, 128]) : 1;
   out.text(`${random.oneIn(20) ? "" : "*"}${numberOr(random, dataLength, 40)} `);
   if (random.oneIn(300)) {
-    // Too long, and just not.
+    // Lengths on both sides of the limit.
     const length = random.pick([65535, 65536]);
     out.length -= String(dataLength).length + 1;
     out.text(`${length} `);

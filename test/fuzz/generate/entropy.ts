@@ -9,7 +9,7 @@ export const FUZZ_CIPHER = {
   iv: Uint8Array.from({ length: 16 }, (_, i) => 255 - i),
 };
 
-/** Writes one channel to `out`, and cuts and changes some of them. */
+/** Writes one channel stream to `out`, sometimes truncated or mutated. */
 export function generateEntropy(random: Random, out: FuzzBuffer): void {
   const headerBytes = random.oneIn(10) ? 1024 : random.between(8, 20);
   const cipherBytes = random.oneIn(20) ? 64 : 17408;

@@ -6,7 +6,7 @@ import { awkwardNumber, numberOr } from "./numbers.ts";
 
 const LONG_ONE_IN = 500;
 
-/** Writes up to four requests to `out`, and cuts and changes some of them. */
+/** Writes a few requests to `out`, sometimes truncated or mutated. */
 export function generateMemcachedRequests(random: Random, out: FuzzBuffer): void {
   const requests = random.oneIn(20) ? random.between(5, 30) : random.between(1, 4);
   for (let i = 0; i < requests; i++) generateMemcachedRequest(random, out);
@@ -14,7 +14,7 @@ export function generateMemcachedRequests(random: Random, out: FuzzBuffer): void
   if (random.oneIn(4)) out.length = random.below(out.length + 1);
 }
 
-/** Writes one request, mostly right. */
+/** Writes one request, which is usually valid. */
 export function generateMemcachedRequest(random: Random, out: FuzzBuffer): void {
   if (random.oneIn(LONG_ONE_IN)) {
     out.text(random.pick(["get ", "", "set a 0 0 1 ", "stats "]));
@@ -183,7 +183,7 @@ const STATUSES = [
   "MN",
 ];
 
-/** Writes up to three replies to `out`, and cuts and changes some of them. */
+/** Writes a few replies to `out`, sometimes truncated or mutated. */
 export function generateMemcachedReplies(random: Random, out: FuzzBuffer): void {
   const replies = random.oneIn(20) ? random.between(4, 20) : random.between(1, 3);
   for (let i = 0; i < replies; i++) generateMemcachedReply(random, out);
@@ -191,7 +191,7 @@ export function generateMemcachedReplies(random: Random, out: FuzzBuffer): void 
   if (random.oneIn(4)) out.length = random.below(out.length + 1);
 }
 
-/** Writes one reply, mostly right. */
+/** Writes one reply, which is usually valid. */
 export function generateMemcachedReply(random: Random, out: FuzzBuffer): void {
   if (random.oneIn(LONG_ONE_IN)) {
     out.text(random.pick(["VERSION ", "STAT a ", "", "VALUE "]));

@@ -1,7 +1,7 @@
 /** Generates numbers as text, including edge cases. */
 import type { Random } from "../random.ts";
 
-/** Around every limit that a parser has, and not quite numbers. */
+/** Numbers near every parser limit, and texts that are almost numbers. */
 const AWKWARD = [
   "",
   "-",
@@ -63,7 +63,7 @@ export function awkwardNumber(random: Random): string {
   return random.pick(AWKWARD);
 }
 
-/** `value`, or once in `oneIn` times something awkward. */
+/** Returns `value`, or an edge case with a probability of 1 in `oneIn`. */
 export function numberOr(random: Random, value: number | bigint, oneIn: number): string {
   return random.oneIn(oneIn) ? awkwardNumber(random) : String(value);
 }

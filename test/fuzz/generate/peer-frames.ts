@@ -11,7 +11,7 @@ const SPREAD = 0x20;
 const OBJECT = 0x40;
 const TAGGED = 0x80;
 
-/** Writes up to 40 frames to `out`, and cuts and changes some of them. */
+/** Writes up to 40 frames to `out`, sometimes truncated or mutated. */
 export function generatePeerFrames(random: Random, out: FuzzBuffer): void {
   const frames = random.oneIn(3) ? random.between(10, 40) : random.between(1, 8);
   for (let i = 0; i < frames; i++) generateFrame(random, out);
@@ -115,7 +115,7 @@ function database(random: Random): number {
   return random.oneIn(8) ? random.below(16) : 0;
 }
 
-/** A stamp and its node, in eight bytes each. */
+/** Writes a stamp and its node, eight bytes each. */
 function version(random: Random, out: FuzzBuffer): void {
   if (random.oneIn(4)) {
     out.fill(0, 16);
@@ -126,13 +126,13 @@ function version(random: Random, out: FuzzBuffer): void {
   out.fill(0, 6);
 }
 
-/** One of few stamps; seldom one that is too far ahead, or none. */
+/** Writes one of a few stamps. Rarely writes one that is invalid or too far in the future. */
 function stamp(random: Random, out: FuzzBuffer): void {
   if (random.oneIn(40)) {
     out.fill(random.oneIn(2) ? 0 : 0xff, 8);
     return;
   }
-  // Behind one that is as far ahead as it may be, there may be another.
+  // A stamp at the limit advances the clock, so a later stamp may be further ahead.
   const ahead = random.oneIn(3) ? 20_000 : 10_000;
   const ms = START_MS + (random.oneIn(30) ? ahead + random.between(-2, 3) : random.below(4));
   u16(out, random.below(3));
@@ -146,7 +146,7 @@ function key(random: Random, out: FuzzBuffer): void {
   out.text(text);
 }
 
-/** Changes bytes, mostly in front of keys and values: lengths, types and flags are there. */
+/** Corrupts bytes, mostly the lengths, types and flags that precede keys and values. */
 function damage(random: Random, out: FuzzBuffer): void {
   if (random.oneIn(2)) {
     out.mutate(random);

@@ -3,12 +3,10 @@ import type { FuzzBuffer } from "../fuzz-buffer.ts";
 import type { Random } from "../random.ts";
 import { anyInteger, awkwardNumber, numberOr } from "./numbers.ts";
 
-/**
- * Once in so many inputs something as long as the longest line, or as deep as the deepest value.
- */
+/** One in this many inputs approaches the maximum line length or nesting depth. */
 const EXTREME_ONE_IN = 200;
 
-/** Writes up to three replies to `out`, and cuts and changes some of them. */
+/** Writes a few replies to `out`, sometimes truncated or mutated. */
 export function generateReplies(random: Random, out: FuzzBuffer): void {
   const replies = random.oneIn(20) ? random.between(4, 30) : random.between(1, 3);
   for (let i = 0; i < replies; i++) {
@@ -20,7 +18,7 @@ export function generateReplies(random: Random, out: FuzzBuffer): void {
   if (random.oneIn(4)) out.length = random.below(out.length + 1);
 }
 
-/** Writes one reply that is inside of `depth` aggregates. */
+/** Writes one reply that is nested in `depth` aggregates. */
 export function generateReply(random: Random, out: FuzzBuffer, depth: number): void {
   const kind = random.below(depth > 3 ? 13 : 19);
   switch (kind) {

@@ -20,10 +20,10 @@ const NAMES = [
 ];
 const KEYS = ["k", "key", "k1", "user:1000", "{tag}a", "a b", '"', "\\", "", "0"];
 
-/** Once in so many inputs something as long as the longest line. */
+/** One in this many inputs approaches the maximum line length. */
 const LONG_ONE_IN = 500;
 
-/** Writes up to four requests to `out`, and cuts and changes some of them. */
+/** Writes a few requests to `out`, sometimes truncated or mutated. */
 export function generateRequests(random: Random, out: FuzzBuffer): void {
   const commands = random.oneIn(20) ? random.between(5, 40) : random.between(1, 4);
   for (let i = 0; i < commands; i++) generateRequest(random, out);
@@ -31,7 +31,7 @@ export function generateRequests(random: Random, out: FuzzBuffer): void {
   if (random.oneIn(4)) out.length = random.below(out.length + 1);
 }
 
-/** Writes one request, mostly right. */
+/** Writes one request, which is usually valid. */
 export function generateRequest(random: Random, out: FuzzBuffer): void {
   if (random.oneIn(LONG_ONE_IN)) generateLong(random, out);
   else if (random.oneIn(6)) generateInline(random, out);
@@ -111,7 +111,7 @@ const IN_DOUBLE_QUOTES = [
 ];
 const IN_SINGLE_QUOTES = ["a", " ", "\\'", "\\n", "\\", '"', "\\x41"];
 
-/** Something about as long as the longest line. */
+/** Writes a line of about the maximum length. */
 function generateLong(random: Random, out: FuzzBuffer): void {
   const length = 65536 + random.between(-3, 3);
   const begin = random.pick(["*", "$", "*1\r\n$", "a", "*9", '"']);

@@ -13,12 +13,12 @@ import { generateFrames } from "../generate/dnode.ts";
 import { Random } from "../random.ts";
 import { type Coverage, expectSame, type FuzzTarget, Mismatch } from "../target.ts";
 
-/** Small enough that many a payload is longer; and one that none is. */
+/** Payload limits: two that many payloads exceed, and one that none does. */
 const LIMITS = [40, 300, 512 * 1024 * 1024];
 const STATE_BYTES = 64 + 16 + 8 * 32;
 const INCOMPLETE = 1;
 
-/** The codes, in the order of the parser's statuses from 2 on. */
+/** The error codes, in the order of the parser's statuses starting at 2. */
 const CODES = ["DNODE_LONG_DATA", "DNODE_LONG_PAYLOAD", "DNODE_BAD_PAYLOAD"];
 
 const STATES = [
@@ -40,7 +40,7 @@ const STATES = [
   "resumed in a payload",
 ];
 
-/** `kind` is what the payload of plain frames is. */
+/** `kind` is the protocol of unencrypted payloads. */
 export function dnodeTarget(kind: "redis" | "memcached"): FuzzTarget {
   const exports = loadModule<DnodeExports>("codec");
   const face = dnodeFace(new CodecInstance(exports));
@@ -93,7 +93,7 @@ export function dnodeTarget(kind: "redis" | "memcached"): FuzzTarget {
   }
 
   /**
-   * Feeds the input in pieces, each at another place, with nothing in front of it but what the
+   * Feeds the input in pieces. Each piece is at a new address, preceded only by the bytes that the
    * parser asked to keep.
    */
   function feed(
@@ -126,7 +126,8 @@ export function dnodeTarget(kind: "redis" | "memcached"): FuzzTarget {
       if (status > INCOMPLETE) break;
       if (status !== INCOMPLETE) continue;
       const next = slow.frames[frames];
-      // A header that turns out to be none wants what a frame would have needed.
+      // A header that turns out to be invalid asks for the bytes that a valid frame would have
+      // needed.
       const sameFrame = next !== undefined && next.start === at;
       if (sameFrame && cut + dnodeWanted.value > next.end) {
         throw new Mismatch(

@@ -87,7 +87,7 @@ export function entropyTarget(): FuzzTarget {
       );
     }
     expectSame("status", status === "ENTROPY_TRUNCATED" ? "incomplete" : status, slow.status);
-    // The chunks of the piece that brought an error are not handed out.
+    // The chunks of the piece that caused an error are not returned.
     const whole = status === "finished" || status === "ENTROPY_TRUNCATED";
     const wanted = whole ? slow.chunks : slow.chunks.slice(0, chunks.length);
     if (!same(chunks.map(plain), wanted.map(plain))) expectSame("chunks", chunks, wanted);
@@ -99,7 +99,7 @@ export function entropyTarget(): FuzzTarget {
     if (chunks.length === 0) coverage.hit("no chunks");
   }
 
-  /** The checks of the kernel read nothing behind the fields they are given. */
+  /** Checks that the kernel's validators do not read beyond their fields. */
   function atEdge(input: Uint8Array): void {
     const { entropyNegotiation, entropySnapshotHeader, entropyChunkLength } = edge.exports;
     const calls = [

@@ -12,8 +12,8 @@ import { Random } from "../random.ts";
 import { type Coverage, expectSame, type FuzzTarget } from "../target.ts";
 
 /**
- * The texts of protocol errors by the code of the slow parser. The bulk limit of a node is lower
- * than the codec's.
+ * The protocol error text for each code of the reference parser. A node has a lower bulk limit than
+ * the codec.
  */
 const TEXTS: Readonly<Record<string, string>> = {
   RESP_BAD_COUNT: "invalid multibulk length",
@@ -32,8 +32,8 @@ const PASSWORD = "secret";
 const STATES = ["complete", "incomplete", "with a password", "without a password"];
 
 /**
- * `deliver` brings a part of the input to the client, all of it unless a test puts something else
- * in its place.
+ * `deliver` transforms each part of the input before it is sent. Negative controls use it to alter
+ * the input.
  */
 export function kernelFeedTarget(deliver = (part: string): string => part): FuzzTarget {
   const limits = { maxBulkBytes: 512 * 1024 * 1024, maxRequestBytes: 1024 * 1024 * 1024 };
@@ -60,7 +60,7 @@ export function kernelFeedTarget(deliver = (part: string): string => part): Fuzz
     const other = whole.connect();
     for (const [i, args] of slow.messages.entries()) {
       if (args.length === 0) continue;
-      // As an array it would be over the limits of a client without the password.
+      // As an array, the command would exceed the limits for unauthenticated clients.
       const inlineOnly = unauthenticated && !fitsUnauthenticated(args);
       const start = i === 0 ? 0 : slow.ends[i - 1]!;
       other.sendBytes(inlineOnly ? text.slice(start, slow.ends[i]) : encodeRequest(args));
@@ -104,7 +104,7 @@ function fitsUnauthenticated(args: readonly string[]): boolean {
   return args.length <= 10 && args.every((argument) => argument.length <= 16384);
 }
 
-/** Replies without the number of the connection, which HELLO tells. */
+/** Removes the connection ID that HELLO returns from the replies. */
 function comparable(replies: string): string {
   return replies.replace(/(\$2\r\nid\r\n):\d+/g, "$1:0");
 }

@@ -32,7 +32,7 @@ interface Sent {
 /** The result of feeding a stream of replies. */
 interface Given {
   readonly taken: string;
-  /** Requests without a reply. */
+  /** The number of unanswered requests. */
   readonly left: number;
   readonly isMidReply: boolean;
 }
@@ -75,8 +75,8 @@ export function memcachedJoinedTarget(): FuzzTarget {
   }
 
   /**
-   * The server says in the middle of a line that it cannot go on: what has a value is answered, and
-   * the others get the error.
+   * Checks a server error in the middle of a merged get. Requests whose values have arrived are
+   * answered, and the others get the error.
    */
   function checkError(sent: Sent, salt: number): void {
     const [command, ...keys] = latin1(sent.joined!).trimEnd().split(" ");
@@ -90,7 +90,7 @@ export function memcachedJoinedTarget(): FuzzTarget {
     expectSame("with an error", taken, ends.join("") + ERROR.repeat(keys.length - answered));
   }
 
-  /** Gives `stream` to those that wait, in pieces. */
+  /** Feeds `stream` in pieces to the waiting requests. */
   function feed(sent: readonly Sent[], stream: string): Given {
     const waiting = sent.map(({ count, joined }) => ({ count, joined }));
     let taken = "";
@@ -168,7 +168,7 @@ function answersTo(bytes: Uint8Array, salt: number): string[] {
   });
 }
 
-/** Gets of few keys and many, with other requests between them. */
+/** Generates gets of few and many keys, mixed with other requests. */
 function generate(random: Random, out: FuzzBuffer): void {
   const keys = random.pick([3, 20, 1000]);
   const length = random.pick([1, 8, 9, 60]);

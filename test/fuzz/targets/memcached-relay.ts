@@ -13,7 +13,9 @@ import { Random } from "../random.ts";
 import { type Coverage, expectSame, type FuzzTarget, Mismatch } from "../target.ts";
 
 const LIMITS = [8, 100, 64 * 1024 * 1024];
-/** Longer lines of most requests are not passed on, and more flags of ms neither. */
+/**
+ * Most requests with longer lines are not forwarded, and neither is an ms command with more flags.
+ */
 const MAX_SERVER_LINE = 2048;
 const MAX_MS_FLAGS = 16;
 

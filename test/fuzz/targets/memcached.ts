@@ -19,7 +19,7 @@ const INCOMPLETE = 1;
 const RECORD_FULL = 11;
 const REPLY_FULL = 7;
 
-/** Small enough that many a data block is longer. */
+/** Value limits, some small enough that many data blocks exceed them. */
 const LIMITS = [8, 100, 64 * 1024 * 1024];
 
 export function memcachedRequestTarget(): FuzzTarget {
@@ -158,7 +158,7 @@ interface ReplyParserExports extends MemcachedExports {
   readonly memcachedReplyWanted: WebAssembly.Global;
 }
 
-/** The codes, in the order of the parser's statuses from 2 on. */
+/** The error codes, in the order of the parser's statuses starting at 2. */
 const REPLY_CODES = [
   "MEMCACHED_BAD_WORD",
   "MEMCACHED_BAD_REPLY_LINE",
@@ -223,7 +223,7 @@ export function memcachedReplyTarget(): FuzzTarget {
   }
 
   /**
-   * Feeds the input in pieces, each at another place, with nothing in front of it but what the
+   * Feeds the input in pieces. Each piece is at a new address, preceded only by the bytes that the
    * parser asked to keep.
    */
   function feed(

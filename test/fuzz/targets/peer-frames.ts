@@ -13,7 +13,7 @@ import { Random } from "../random.ts";
 import { type Coverage, expectSame, type FuzzTarget, Mismatch } from "../target.ts";
 
 const PEER = 1;
-/** Most bytes of linear memory for inputs of this size. */
+/** The maximum linear memory for inputs of this size, in bytes. */
 const MEMORY_BYTES = 64 * 1024 * 1024;
 const AHEAD_MS = 10_000;
 
@@ -31,8 +31,8 @@ const CODES = [
 ];
 
 /**
- * `deliver` brings a part of the input to the kernel, all of it unless a test puts something else
- * in its place.
+ * `deliver` transforms each part of the input before the kernel gets it. Negative controls use it
+ * to alter the input.
  */
 export function peerFramesTarget(deliver = (part: Uint8Array): Uint8Array => part): FuzzTarget {
   const kernel = openKernel();
@@ -77,7 +77,7 @@ export function peerFramesTarget(deliver = (part: Uint8Array): Uint8Array => par
     kernel.ringSetSelf(settings.fenced ? 3 : 1);
     if (settings.full) kernel.setMaxMemory(1, 0);
     for (let i = 0; i < settings.pending; i++) kernel.linkRequest(PEER, 0, 0, 0xffffffff);
-    // The same host as the slow replica's.
+    // Behave like the host of the reference replica.
     let handle = 0;
     fast.onHost = (link, bytes) => {
       const frame = readPeerFrames(bytes).messages[0]!;
@@ -106,7 +106,7 @@ export function peerFramesTarget(deliver = (part: Uint8Array): Uint8Array => par
     );
   }
 
-  /** Feeds the input in pieces; what is not done is fed again with the next. */
+  /** Feeds the input in pieces. Unconsumed bytes are fed again with the next piece. */
   function feed(
     fast: PeerKernel,
     input: Uint8Array,

@@ -16,7 +16,7 @@ import { generateRequest, generateRequests } from "../generate/resp-request.ts";
 import { Random } from "../random.ts";
 import { type Coverage, expectSame, type FuzzTarget, Mismatch } from "../target.ts";
 
-/** Names that are stopped at; the first is common among the generated ones. */
+/** The command names at which the relay stops. The first is common in generated input. */
 const NAMES = ["get", "set", "multi"];
 
 function open(): { relay: RespRelay; memoryBytes: () => number } {
@@ -37,7 +37,9 @@ export function relayRequestTarget(): FuzzTarget {
     const slow = readRequests(input, unauthenticated);
     let at = 0;
     let command = 0;
-    /** Passes over commands of the slow parser up to `end`; how many of them are answered. */
+    /**
+     * Skips the reference parser's commands up to `end`, and returns how many of them get a reply.
+     */
     const passOver = (end: number): number => {
       let answered = 0;
       while (command < slow.ends.length && slow.ends[command]! <= end) {
@@ -70,7 +72,7 @@ export function relayRequestTarget(): FuzzTarget {
     hold(input, slow.ends, slow.status, coverage);
   }
 
-  /** A command that comes in pieces is known to be whole when it is. */
+  /** Checks that a command which arrives in pieces is reported complete exactly when it is. */
   function hold(input: Uint8Array, ends: readonly number[], status: string, coverage: Coverage) {
     if (ends.length !== 1 || status !== "complete" || input[0] !== STAR || input.length < 4) return;
     const held = new HeldRequests(relay.rest.bind(relay), () => {});
@@ -105,7 +107,7 @@ export function relayRequestTarget(): FuzzTarget {
   };
 }
 
-/** Mostly as for the parser; some commands that are long. */
+/** Generates mostly the same input as for the parser, plus some long commands. */
 function generate(random: Random, out: FuzzBuffer): void {
   if (!random.oneIn(400)) {
     if (random.oneIn(3)) generateRequest(random, out);
@@ -133,7 +135,7 @@ export function relayReplyTarget(): FuzzTarget {
     const slow = readReplies(input);
     const wrong = slow.status !== "complete" && slow.status !== "incomplete";
     const taken: string[] = [];
-    /** Replies that each of those who wait still expects. */
+    /** The number of replies that each waiting client still expects. */
     const left: number[] = [];
     const counts: number[] = [];
     for (let sum = 0; sum <= slow.ends.length; sum += counts.at(-1)!) {

@@ -61,7 +61,7 @@ const STATES = [
   "cut in a streamed aggregate",
 ];
 
-/** The codes, in the order of the parser's statuses from 2 on. */
+/** The error codes, in the order of the parser's statuses starting at 2. */
 const CODES = [
   "RESP_BAD_TYPE",
   "RESP_BAD_LINE",
@@ -125,7 +125,7 @@ export function respReplyTarget(): FuzzTarget {
     }
 
     feed(input, coverage, slow);
-    // Bytes that are no UTF-8 are longer when written again, and a line may become too long.
+    // Invalid UTF-8 grows when it is written again, which could make a line too long.
     if (random.oneIn(4) && input.length < 10_000) {
       for (const value of slow.messages) rewrite(value);
     }
@@ -135,7 +135,7 @@ export function respReplyTarget(): FuzzTarget {
   }
 
   /**
-   * Feeds the input in pieces, each at another place, with nothing in front of it but what the
+   * Feeds the input in pieces. Each piece is at a new address, preceded only by the bytes that the
    * scanner asked to keep.
    */
   function feed(input: Uint8Array, coverage: Coverage, slow: ReturnType<typeof readReplies>): void {
@@ -173,8 +173,7 @@ export function respReplyTarget(): FuzzTarget {
   }
 
   /**
-   * Notes where a reply was cut, by the scanner's state and how many bytes of a line it left
-   * unread.
+   * Records where a reply was split, based on the scanner's state and the unread bytes of the line.
    */
   function coverState(state: number, unread: number, coverage: Coverage): void {
     const need = edge.word(state);
@@ -217,7 +216,7 @@ export function respReplyTarget(): FuzzTarget {
   };
 }
 
-/** RESP 3 has one null only. */
+/** RESP3 has only one null type. */
 function asRead(value: RespValue): RespValue {
   switch (value.type) {
     case "null-array":

@@ -39,7 +39,7 @@ const STATES = [
   "resumed behind an argument",
 ];
 
-/** The codes, in the order of the parser's statuses from 2 on. */
+/** The error codes, in the order of the parser's statuses starting at 2. */
 const CODES = [
   "RESP_BAD_COUNT",
   "RESP_LONG_COUNT",
@@ -56,7 +56,7 @@ const CODES = [
 const INCOMPLETE = 1;
 const INDEX_FULL = 12;
 
-/** `parse` and `index` are the codec's unless a test puts others in their place. */
+/** `parse` and `index` replace the codec's functions in negative controls. */
 export function respRequestTarget(
   broken: {
     readonly parse?: (face: RespRequestFace) => RespRequestFace["parseRequests"];
@@ -109,7 +109,7 @@ export function respRequestTarget(
   }
 
   /**
-   * Feeds the input in pieces, each at another place, with nothing in front of it but what the
+   * Feeds the input in pieces. Each piece is at a new address, preceded only by the bytes that the
    * parser asked to keep.
    */
   function feed(
@@ -168,7 +168,7 @@ export function respRequestTarget(
   };
 }
 
-/** Where a command was cut, by what the parser left unread of it. */
+/** Describes where a command was split, based on the bytes that the parser left unread. */
 function stateAt(rest: Uint8Array, left: number): string {
   if (left === 0) return rest[0] === 42 ? "cut in a count" : "cut in an inline command";
   if (rest.length === 0) return "cut between arguments";

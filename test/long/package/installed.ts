@@ -10,9 +10,9 @@ const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 export interface InstalledPackage {
   /** The folder that the package is installed in, with the hash vectors beside it. */
   readonly folder: string;
-  /** The packed package. */
+  /** The path of the package tarball. */
   readonly tarball: string;
-  /** The files in it. */
+  /** The files in the tarball. */
   readonly files: readonly string[];
   remove(): void;
 }
@@ -34,13 +34,13 @@ export function installPackage(): InstalledPackage {
 }
 
 /**
- * A smoke test beside the installed package: `smoke()` of a module of test/smoke, called with
- * `args`, as each runtime runs it.
+ * Copies a module of test/smoke next to the installed package, with entry points that call its
+ * `smoke()` with `args` in each runtime.
  */
 export function addSmokeTest({ folder }: InstalledPackage, name: string, args = ""): void {
   copyFileSync(join(ROOT, `test/smoke/${name}.mjs`), join(folder, `${name}.mjs`));
   const begin = `import { smoke } from "./${name}.mjs";\n`;
-  // Node.js 20 has no WebSocket of its own, and ringlet/web brings none.
+  // Node.js 20 has no built-in WebSocket, and ringlet/web does not include one.
   const socket = 'import * as ws from "ws";\nglobalThis.WebSocket ??= ws.WebSocket;\n';
   const write = (kind: string, text: string) =>
     writeFileSync(join(folder, `${name}.${kind}.mjs`), `${begin}${text}\n`);

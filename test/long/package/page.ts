@@ -14,7 +14,7 @@ const FLAGS = [
   "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
 ];
 
-/** As far as tests use it. */
+/** The part of Playwright's API that the tests use. */
 interface Playwright {
   readonly chromium: {
     launch(options: { executablePath: string; args: readonly string[] }): Promise<Browser>;
@@ -36,15 +36,15 @@ export interface Page {
   };
 }
 
-/** Starts Chromium; `runtimes`: the folder that playwright-core is installed in. */
+/** Starts Chromium. `runtimes` is the folder in which playwright-core is installed. */
 export function launchChromium(runtimes: string, executablePath: string): Promise<Browser> {
   const { chromium }: Playwright = createRequire(join(runtimes, "package.json"))("playwright-core");
   return chromium.launch({ executablePath, args: FLAGS });
 }
 
 /**
- * Runs the module script in Chromium; resolves to the global `checks` that it sets, rejects with
- * what it throws.
+ * Runs a module script in Chromium. Resolves to the global `checks` that the script sets, or
+ * rejects with its error.
  */
 export async function runInPage(
   runtimes: string,

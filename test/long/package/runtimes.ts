@@ -7,7 +7,7 @@ import type { TestContext } from "vitest";
 import type { RunOptions } from "../../system/harness.ts";
 import { requireFound } from "../../system/programs.ts";
 
-/** The folder of the installation. */
+/** The folder in which the runtimes are installed. */
 export const RUNTIMES = fileURLToPath(new URL("../../../tools/runtimes", import.meta.url));
 
 /** The Node.js versions that the package supports. */
@@ -15,10 +15,10 @@ export const NODE_MAJORS = [20, 22, 24, 26] as const;
 
 export type NodeMajor = (typeof NODE_MAJORS)[number];
 
-/** A runtime and how it runs a program. */
+/** A runtime's executable, flags and environment. */
 export type Runtime = Required<Pick<RunOptions, "node" | "nodeFlags" | "env">>;
 
-/** The executable of a Node.js version; the running one if it is of that version. */
+/** Returns the executable of a Node.js version, using the current one if its version matches. */
 export function requireNode(context: TestContext, major: NodeMajor): string {
   const running = Number(process.versions.node.split(".")[0]) === major;
   return running ? process.execPath : requireRuntime(context, `node${major}/bin/node`);
@@ -49,7 +49,7 @@ export function inBun(context: TestContext): Runtime {
   };
 }
 
-/** A file or folder of the installation, by its path in node_modules. */
+/** Returns the full path of a file or folder in the runtimes' node_modules. */
 export function requireRuntime(context: TestContext, path: string): string {
   const file = join(RUNTIMES, "node_modules", path);
   const advice = `${path} is missing: npm ci --prefix tools/runtimes`;

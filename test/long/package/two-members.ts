@@ -3,7 +3,7 @@ import { freePorts } from "../../system/cluster-harness.ts";
 import { startNode } from "../../system/harness.ts";
 
 export interface TwoMembers {
-  /** Where the third is to be, in rack3 with the token 0. */
+  /** The address reserved for the third member, which is in rack3 with token 0. */
   readonly third: { readonly host: string; readonly port: number };
   readonly seeds: string;
   /** Sends a command to one of the two members and returns the reply. */
@@ -12,7 +12,7 @@ export interface TwoMembers {
 
 const HOST = "127.0.0.1";
 
-/** `flags`: of both, besides those that say where they are. `secret`: of the cluster. */
+/** `flags` are additional flags for both members, and `secret` is the cluster secret. */
 export async function startTwoMembers(
   flags: readonly string[] = [],
   secret?: string,

@@ -5,8 +5,8 @@ import { type RingletProcess, startRinglet } from "../../system/harness.ts";
 import { requireRuntime } from "./runtimes.ts";
 
 /**
- * Bundles a Worker; the returned function starts it, each time with the storage that it had. `env`:
- * its variables and secrets.
+ * Bundles a Worker and returns a function that starts it. Its storage persists across starts. `env`
+ * holds its variables and secrets.
  */
 export async function workerStarter(
   context: TestContext,

@@ -15,10 +15,10 @@ export const Alone = nodeObject(
   collections,
 );
 
-// Any two of them have as much as one.
+// These objects share one memory budget.
 export const Sharing = nodeObject(() => ({ isolateMemoryBytes: 40 * 1024 ** 2 }));
 
-// Each is the other one's business.
+// Each of these uses options that belong to the other kind of object.
 export const Lost = nodeObject(() => ({ cluster: { rack: "rack1", tokens: "0" } }));
 export const Ringless = memberObject(() => ({ password: "pass" }));
 
@@ -41,7 +41,7 @@ export default {
     const [, kind, name] = new URL(request.url).pathname.split("/");
     if (kind === "kept") return env.KEPT.getByName(name).fetch(request);
     if (kind === "sharing") {
-      // Fills two objects in turns, until both refuse.
+      // Fill two objects alternately until both refuse writes.
       const refused = new Map();
       let bytes = 0;
       for (let i = 0; refused.size < 2; i++) {

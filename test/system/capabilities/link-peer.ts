@@ -18,8 +18,9 @@ const PONG = 5;
 const CAPABILITIES = 7;
 
 /**
- * "CAP", version 1, little-endian: u32 entries; of each u16 length and name, u16 values; of each
- * u32 length and bytes.
+ * Encodes an advertisement: "CAP", version 1, and a u32 entry count. Each entry has a u16 length
+ * and name, and a u16 value count. Each value has a u32 length and its bytes. All numbers are
+ * little-endian.
  */
 export function advertisement(offers: readonly Offer[]): Buffer {
   const parts = [Buffer.from("CAP\u0001"), u32(offers.length)];
@@ -50,12 +51,12 @@ export const openingFrame = (id: number, data: Buffer): Buffer =>
   ]);
 
 export interface PeerOptions {
-  /** The port of the node's peers. */
+  /** The node's port for peers. */
   readonly port: number;
   readonly rack: string;
-  /** In the first frame. */
+  /** The data of the first frame. */
   readonly first: Buffer;
-  /** In the CAPABILITIES frame; undefined: there is none. */
+  /** The data of the CAPABILITIES frame. If undefined, that frame is not sent. */
   readonly more?: Buffer;
 }
 
@@ -73,8 +74,8 @@ export class LinkPeer {
   readonly offered: Offer[] = [];
 
   /**
-   * Resolves when the node has proven itself, too; rejects with its words where it refuses, or
-   * closes.
+   * Resolves when the node has authenticated too. Rejects with the node's reason if it refuses or
+   * closes the link.
    */
   static async link(options: PeerOptions): Promise<LinkPeer> {
     const peer = await LinkPeer.dial(options.port);
@@ -121,7 +122,7 @@ export class LinkPeer {
     return taken;
   }
 
-  /** The data field of the next frame of version 1. */
+  /** Reads the data field of the next version 1 frame. */
   async openingData(): Promise<Buffer> {
     let head = "";
     while (!/\*\d+ $/.test(head)) head += (await this.#take(1)).toString("latin1");
@@ -130,7 +131,7 @@ export class LinkPeer {
     return data;
   }
 
-  /** The next frame of version 2: u32 length, u8 type, three bytes, body. */
+  /** Reads the next version 2 frame: u32 length, u8 type, three more header bytes, and the body. */
   async #frame(): Promise<{ type: number; body: Buffer }> {
     const head = await this.#take(8);
     return { type: head[4]!, body: await this.#take(head.readUInt32LE(0) - 8) };
@@ -194,7 +195,7 @@ export class LinkPeer {
         if (type === PING) this.write(versionTwo(PONG, body));
       }
     } catch {
-      // It is closed.
+      // The connection is closed.
     }
   }
 }

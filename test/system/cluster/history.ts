@@ -5,12 +5,12 @@ import { decodeReply } from "../../unit/store/decode-reply.ts";
 import type { ClusterMember } from "../cluster-harness.ts";
 import { until } from "../until.ts";
 
-/** Keys of each writer. */
+/** The number of keys per writer. */
 const KEYS = 200;
-/** Writes of a writer that are under way at a time. */
+/** The number of concurrent writes per writer. */
 const AT_ONCE = 20;
 
-/** An ioredis client of one member that gives up rather than to connect again. */
+/** Connects an ioredis client to one member, with reconnection disabled. */
 export async function connectRedis(
   { port }: ClusterMember,
   options: Record<string, unknown> = {},
@@ -30,11 +30,11 @@ export async function connectRedis(
   return client;
 }
 
-/** Sets keys of its own to ever greater numbers, each key again and again. */
+/** Repeatedly sets its own keys to increasing numbers. */
 export class Writer {
   readonly #client: Redis;
   readonly #keys: readonly string[];
-  /** By key: the greatest number that was sent, and that was acknowledged. */
+  /** The highest number sent, and the highest acknowledged, for each key. */
   readonly #sent = new Map<string, number>();
   readonly #acknowledged = new Map<string, number>();
   readonly errors: Error[] = [];
@@ -47,7 +47,7 @@ export class Writer {
     this.#keys = Array.from({ length: KEYS }, (_, i) => `${name}:${i}`);
   }
 
-  /** Begins to write over a client of `member`; `name` begins the names of its keys. */
+  /** Starts writing through `member`. `name` is the prefix of the keys. */
   static async start(member: ClusterMember, name: string): Promise<Writer> {
     const writer = new Writer(await connectRedis(member), name);
     onTestFinished(() => {
@@ -57,7 +57,7 @@ export class Writer {
     return writer;
   }
 
-  /** Waits until so many more writes have been acknowledged. */
+  /** Waits until `count` more writes have been acknowledged. */
   async more(count = 500): Promise<void> {
     const wanted = this.acknowledgements + count;
     await until(
@@ -73,8 +73,8 @@ export class Writer {
   }
 
   /**
-   * Holds what a member itself has against the history: no acknowledged write is lost, and no value
-   * is there that nobody sent.
+   * Checks a member's local data against the history. No acknowledged write may be lost, and every
+   * value must have been sent.
    */
   async check(member: ClusterMember): Promise<void> {
     const [reply] = await member.sendAtOne(["MGET", ...this.#keys]);

@@ -9,18 +9,17 @@ import { requireProgram } from "../programs.ts";
 const run = promisify(execFile);
 
 /**
- * By how much the others may grow: a link's queue (max-link-queue, 64 MiB), the commands that wait
- * for the replica (max-link-pending-requests, 1 M of about 48 B), twice that for what the process
- * keeps of its garbage.
+ * The allowed memory growth of the other members: a link's queue (max-link-queue, 64 MiB) plus the
+ * commands that wait for the replica (max-link-pending-requests, 1 M of about 48 B), doubled to
+ * allow for uncollected garbage.
  */
 const MOST_GROWTH_BYTES = 2 * (64 + 48) * 1024 * 1024;
 const KEYS = 20_000;
 
 /**
- * Pauses one of three replicas for `milliseconds`, while redis-benchmark loads another one at
- * DC_QUORUM: no command may fail or time out, memory must stay bounded, and the replica must be
- * equal when it has gone on. `flags`: of all members; `says`: what the one that is loaded must have
- * logged meanwhile.
+ * Pauses one of three replicas for `milliseconds` while redis-benchmark loads another at DC_QUORUM.
+ * No command may fail or time out, memory must stay bounded, and the replica must catch up after it
+ * resumes. `flags` apply to all members, and the loaded member must log `says` during the pause.
  */
 export async function pauseReplica(
   context: TestContext,
@@ -55,7 +54,7 @@ export async function pauseReplica(
   expect(await three.sendAtOne(["GET", "while"])).toEqual(["$6\r\npaused\r\n"]);
 }
 
-/** Sets and reads keys of 16 B through a member; fails with the first error that it answers. */
+/** Sets and reads keys of 16 B through a member. Fails on the first error reply. */
 async function benchmark(context: TestContext, { port }: ClusterMember): Promise<void> {
   const program = requireProgram(context, "redis-benchmark");
   const flags = ["-p", String(port), "-q", "-t", "set,get", "-P", "16", "-d", "100"];

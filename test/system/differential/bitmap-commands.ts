@@ -24,7 +24,7 @@ export const bitmapCommand = fromFamily({
 const anyBit = (random: RandomSource): string =>
   random.chance(0.9) ? random.pick(["0", "1"]) : anyInteger(random);
 
-/** Many equal bytes in a row, with something in between. */
+/** Returns runs of equal bytes with other bytes in between. */
 function runs(random: RandomSource): string {
   let value = "";
   for (let i = random.below(4); i >= 0; i--) {
@@ -43,12 +43,12 @@ function bitRange(random: RandomSource): string[] {
   return words;
 }
 
-/** A place in a string, in bytes or bits. */
+/** Returns a position in a string, in bytes or bits. */
 function anyPlace(random: RandomSource): string {
   return random.chance(0.5) ? String(random.below(1200) - 400) : anyInteger(random);
 }
 
-/** Offset of a bit, within a short string, near the end of the longest one, or none. */
+/** Returns a bit offset: in a short string, near the maximum string length, or invalid. */
 function anyOffset(random: RandomSource): string {
   if (random.chance(0.6)) return String(random.below(400));
   return random.chance(0.1) ? String(8 * 1_048_576 - 40 + random.below(80)) : anyInteger(random);
@@ -72,8 +72,8 @@ function operations(random: RandomSource, kinds: readonly string[]): Argument[] 
 }
 
 /**
- * Not so near to -2^63 that redis-server takes it for a large number when it saturates a field: an
- * overflow of its own.
+ * Avoids values close to -2^63, which redis-server treats as large positive numbers when it
+ * saturates a field, because of an overflow.
  */
 function anyFieldValue(random: RandomSource): string {
   const value = anyInteger(random);

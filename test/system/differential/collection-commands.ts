@@ -10,7 +10,7 @@ import {
   letters,
 } from "./command-source.ts";
 
-/** Mostly a key that never holds anything else. */
+/** Usually returns a key that only ever holds this type. */
 export function keyOf(random: RandomSource): string {
   return random.chance(0.85) ? random.pick(["a", "b"]) : anyKey(random);
 }
@@ -82,7 +82,7 @@ export const setCommand: CommandSource = fromFamily({
   ...OTHERS,
 });
 
-/** Scores that every release writes the same. */
+/** Scores that all Redis releases format the same way. */
 const SCORES = [
   ...["0", "-0", "1", "2", "3", "-1", "0.5", "-2.25", "1e3", "3e10", "inf", "-inf", "+inf"],
   ...["9007199254740993", "123456789012", "-5e-1", "0x10", ".5", "5.", "1e20"],
@@ -159,7 +159,7 @@ export const sortedSetCommand: CommandSource = fromFamily({
   ...OTHERS,
 });
 
-/** All members with one score, so that their names are in order. */
+/** Gives all members the same score, so that they are in lexicographic order. */
 export const sortedNamesCommand: CommandSource = fromFamily({
   zadd: (random) => [keyOf(random), ...several(random).flatMap((member) => ["0", member])],
   zrem: (random) => [keyOf(random), ...several(random)],

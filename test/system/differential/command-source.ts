@@ -3,12 +3,12 @@
 import type { Argument } from "../../unit/store/harness.ts";
 import type { RandomSource } from "../../unit/store/random-source.ts";
 
-/** Makes one command after the other, wrong ones among them. `now`: ms since the epoch. */
+/** Generates the next command, which may be invalid. `now` is in ms since the epoch. */
 export type CommandSource = (random: RandomSource, now: number) => Argument[];
 
 /**
- * The keys that commands are about, so few that they meet; the last one holds a hash at the
- * beginning.
+ * The keys that commands use. There are few, so that commands interact. The last initially holds a
+ * hash.
  */
 export const KEYS = ["a", "b", "c", "d", "{h}"] as const;
 export const HASH_KEY = KEYS[4];
@@ -31,7 +31,7 @@ const INTEGERS = [
   ...["", "-", "+1", "01", "-0", "00", " 1", "1 ", "1.0", "1e2", "0x10", "ten", "1\0", "1\xb2"],
 ];
 
-/** An integer, often small, sometimes at a limit, sometimes not one. */
+/** Returns an integer that is often small, and sometimes at a limit or invalid. */
 export function anyInteger(random: RandomSource): string {
   return random.chance(0.5) ? String(random.below(24) - 6) : random.pick(INTEGERS);
 }
@@ -106,7 +106,7 @@ const FLOATS = [
   ...["0xffffffffffffffff4p-1", "1 ", " 1", "1\0", "1,5", "1_000", "--1", "\xb9"],
 ];
 
-/** Bytes for a value: short or long, text, a number, or anything. */
+/** Returns a value: short or long, and text, a number or arbitrary bytes. */
 export function anyValue(random: RandomSource): string {
   const kind = random.below(10);
   if (kind < 4) return anyInteger(random);
@@ -116,7 +116,7 @@ export function anyValue(random: RandomSource): string {
   return letters(random, random.below(random.pick([8, 40, 300])), 256);
 }
 
-/** `length` bytes, each one of `many`; one character per byte. */
+/** Returns `length` bytes from an alphabet of size `many`, one character per byte. */
 export function letters(random: RandomSource, length: number, many: number): string {
   let text = "";
   const first = many === 256 ? 0 : 97;
@@ -124,7 +124,7 @@ export function letters(random: RandomSource, length: number, many: number): str
   return text;
 }
 
-/** The word with letters in upper or lower case. */
+/** Returns the word in random letter case. */
 export function anyCase(random: RandomSource, word: string): string {
   return random.chance(0.5) ? word : random.chance(0.5) ? word.toUpperCase() : mixed(random, word);
 }
@@ -133,7 +133,7 @@ function mixed(random: RandomSource, word: string): string {
   return [...word].map((c) => (random.chance(0.5) ? c.toUpperCase() : c)).join("");
 }
 
-/** One of the commands of a family, rarely with an argument too few or too many. */
+/** Generates commands of a family, occasionally with a missing or an extra argument. */
 export function fromFamily(
   family: Readonly<Record<string, (random: RandomSource, now: number) => readonly Argument[]>>,
   surplus: (random: RandomSource) => string = anyInteger,

@@ -6,9 +6,9 @@ import { MAX_EXPIRY_MS } from "../../../src/store/commands/parse.ts";
 import { type Decoded, decodeReply } from "../../unit/store/decode-reply.ts";
 import type { Argument } from "../../unit/store/harness.ts";
 
-/** Whether both replies, one character per byte, are right if one of them is. */
+/** Returns true if two replies (one character per byte) are equivalent. */
 export function saysTheSame(command: readonly Argument[], a: string, b: string): boolean {
-  // Valkey takes a start without an end, and so do we.
+  // Valkey accepts a start without an end, and so does Ringlet.
   if (command.length === 3 && /^bitcount$/i.test(String(command[0]))) return true;
   if (a === b || REWORDED.some((error) => error.test(a) && error.test(b))) return true;
   const rule = RULES[String(command[0]).toLowerCase()];
@@ -17,11 +17,11 @@ export function saysTheSame(command: readonly Argument[], a: string, b: string):
   return rule(decodeReply(a), decodeReply(b), command);
 }
 
-/** Errors that later releases word otherwise. */
+/** Errors whose wording differs in later releases. */
 const REWORDED = [
   /^-ERR Unbalanced /,
   /^-ERR (?:member .* does not exist|could not decode requested zset member)\r/s,
-  // Up to which length a string lies beside its object is a matter of each release.
+  // The maximum length of an embstr depends on the release.
   /^\$\d\r\n(?:embstr|raw)\r/,
 ];
 
@@ -79,8 +79,8 @@ const RULES: Readonly<Record<string, Rule>> = {
 };
 
 /**
- * Before 7.2, Redis writes all 17 digits of a score. The last digits of a distance depend on the
- * sines of the platform.
+ * Compares numbers approximately. Before 7.2, Redis writes all 17 digits of a score, and the last
+ * digits of a distance depend on the platform's sine function.
  */
 function hasSameNumbers(a: Decoded, b: Decoded): boolean {
   if (Array.isArray(a) && Array.isArray(b)) {
@@ -93,7 +93,7 @@ function hasSameNumbers(a: Decoded, b: Decoded): boolean {
 
 const LONG_NUMBER = 15;
 
-/** A member with the number that its score means, in as few digits as possible. */
+/** Normalizes the score of a member to its shortest form. */
 function withScore(pair: Decoded): Decoded {
   const [member, score] = list(pair);
   const value = Number(score);
@@ -123,7 +123,7 @@ const OF_REDIS = [
   "radix-tree-nodes",
 ];
 
-/** Pending entries without the times since they were delivered. */
+/** Removes the idle times from pending entries. */
 const pendingOf = (value: Decoded) =>
   list(value).map((entry) => list(entry).filter((_, i) => i !== 2));
 
@@ -141,14 +141,14 @@ function isPermutation(a: readonly Decoded[], b: readonly Decoded[]): boolean {
   return JSON.stringify(sorted(a)) === JSON.stringify(sorted(b));
 }
 
-/** Whether a cursor is not that of the beginning: everybody has their own. */
+/** Returns true if a cursor is not the initial one. Such cursors are specific to each server. */
 function isInside(cursor: Argument | undefined): boolean {
   return /[1-9]/.test(String(cursor));
 }
 
 /**
- * Whether two calls of a scan have told the same; where one of them has not told all, they need
- * not.
+ * Returns true if two scan calls returned the same elements. They may differ if either scan is
+ * incomplete.
  */
 function isSameScan(
   a: Decoded,
@@ -161,12 +161,12 @@ function isSameScan(
   return isPermutation(elements(list(items!)), elements(list(otherItems!)));
 }
 
-/** Types and lengths without the values. */
+/** Returns the types and lengths of a reply without its values. */
 function shapeOf(value: Decoded): string {
   return Array.isArray(value) ? `[${value.map(shapeOf)}]` : value === null ? "null" : typeof value;
 }
 
-/** The same of the times of several fields. */
+/** Like isNear(), for the times of several fields. */
 function areNear(tolerance: number, most: () => number): Rule {
   return (a, b) =>
     list(a).length === list(b).length &&
@@ -174,8 +174,8 @@ function areNear(tolerance: number, most: () => number): Rule {
 }
 
 /**
- * Whether two times are the same but for the clocks; both may be beyond `most`, the latest that a
- * field can have.
+ * Returns true if two times differ only by clock skew, or if both are beyond `most`, the latest
+ * expiry that a field can have.
  */
 function isNear(a: Decoded, b: Decoded, tolerance: number, most = Number.MAX_VALUE): boolean {
   const [one, other] = [Number(a), Number(b)];
@@ -186,8 +186,8 @@ function isNear(a: Decoded, b: Decoded, tolerance: number, most = Number.MAX_VAL
 }
 
 /**
- * Entries hold times behind the year 287,000 up to 132 s early or late (src/store/far-expiry.ts). A
- * tolerance is a minute, in the unit of the times.
+ * Expiry times after the year 287,000 are stored with an error of up to 132 s
+ * (src/store/far-expiry.ts). A tolerance is one minute, in the unit of the times.
  */
 const LATE_MINUTES = (2 ** 53 + 2 ** 42) / 60_000;
 const LATE_TOLERANCE = 1 + 132 / 60;

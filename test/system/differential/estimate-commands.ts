@@ -4,14 +4,13 @@ import { anyCase, anyInteger, type CommandSource, fromFamily } from "./command-s
 
 const keyOf = (random: RandomSource): string => random.pick(["a", "a", "a", "b", "b", "c", "{h}"]);
 
-// ---- Places
-// -----------------------------------------------------------------------------------------------------------
+// ---- Geo positions ----
 
 const anyMember = (random: RandomSource): string => `m:${random.below(60)}`;
 
 /**
- * A place and a member for it. No two members are equally far from anywhere, since their order
- * would be nobody's promise: those at edges that mirror each other have the same name.
+ * Returns a position and a member. No two members are equally far from any point, because their
+ * order would be unspecified. Mirrored edge positions therefore share a name.
  */
 function anyPlacedMember(random: RandomSource): string[] {
   const place = anyPlace(random);
@@ -19,7 +18,7 @@ function anyPlacedMember(random: RandomSource): string[] {
   return [...place, edge < 0 ? `m:${random.below(57)}` : `m:${57 + (edge >> 1)}`];
 }
 
-/** Mostly near one place, so that they meet. */
+/** Returns a position, usually near one point so that searches find results. */
 function anyPlace(random: RandomSource): readonly string[] {
   if (random.chance(0.06)) return random.pick(EDGES);
   const far = random.chance(0.3);
@@ -29,7 +28,7 @@ function anyPlace(random: RandomSource): readonly string[] {
   return [longitude.toFixed(6), latitude.toFixed(6)];
 }
 
-/** Two and two mirror each other; what is behind the fifth is refused. */
+/** Edge positions in mirrored pairs. Those after the fifth are invalid. */
 const EDGES: readonly (readonly string[])[] = [
   ["180", "85.05112878"],
   ["-180", "-85.05112878"],
@@ -57,7 +56,8 @@ const anyLength = (random: RandomSource): string =>
 
 function options(random: RandomSource, words: readonly string[]): string[] {
   const chosen = words.filter(() => random.chance(0.25)).map((word) => anyCase(random, word));
-  // In no order, and where only some are told, chance decides among equals.
+  // Always sort, because unsorted results have no defined order and COUNT would pick arbitrary
+  // ones.
   chosen.push(anyCase(random, random.pick(["asc", "desc"])));
   if (random.chance(0.2)) chosen.push(anyCase(random, "count"), anyInteger(random));
   if (random.chance(0.03)) chosen.push(random.pick(["any", "nearest", "count"]));
@@ -127,10 +127,9 @@ export const placeCommand: CommandSource = fromFamily({
   zrange: (random) => [random.pick(["b", "c"]), "0", "-1", "withscores"],
 });
 
-// ---- HyperLogLogs
-// -----------------------------------------------------------------------------------------------------
+// ---- HyperLogLogs ----
 
-/** Few, or so many that the string becomes dense. */
+/** Returns a few elements, or enough to make the encoding dense. */
 function elements(random: RandomSource): string[] {
   const count = random.chance(0.1) ? 400 : random.below(5);
   return Array.from({ length: count }, () =>
@@ -152,7 +151,7 @@ export const hyperLogLogCommand: CommandSource = fromFamily({
   get: (random) => [keyOf(random)],
   strlen: (random) => [keyOf(random)],
   expire: (random) => [keyOf(random), "10000"],
-  // Only the head is spoilt: of spoilt registers redis-server may read for ever.
+  // Corrupt only the header, because corrupt registers can make redis-server read forever.
   setrange: (random) => [
     "d",
     String(random.below(8)),

@@ -3,10 +3,11 @@ import type { RandomSource } from "../../unit/store/random-source.ts";
 import { anyCase, type CommandSource, fromFamily } from "./command-source.ts";
 
 /**
- * How far away a time is, in seconds: none is met twice, since the clocks of the two sides differ.
+ * Returns a distant time in seconds. Times must not repeat, because the clocks of the two sides
+ * differ.
  */
 const far = (random: RandomSource) => 100_000 + random.below(1_000_000);
-/** Numbers that are no times, or special ones. */
+/** Invalid and special time values. */
 const TIMES = ["0", "-1", "x", "", "1.5", "9223372036854775807", "9223372036854776", "-0"];
 
 const hashKey = (random: RandomSource): string =>
@@ -17,7 +18,7 @@ function anyField(random: RandomSource): string {
   return `${random.chance(0.1) ? "long".repeat(150) : "f:"}${random.below(600)}`;
 }
 
-/** FIELDS, their number, and so many fields, each with `more` behind it. */
+/** Returns FIELDS, a count, and that many fields, each followed by `more`. */
 function fields(random: RandomSource, more: () => string[] = () => []): string[] {
   const count = 1 + random.below(3);
   const words = Array.from({ length: count }, () => [anyField(random), ...more()]).flat();
@@ -39,7 +40,7 @@ function conditions(random: RandomSource): string[] {
 }
 const CONDITIONS = ["nx", "xx", "gt", "lt", "foo"];
 
-/** EX and its kin, or one of `others`. */
+/** Returns an expiry option such as EX, or one of `others`. */
 function expiry(random: RandomSource, now: number, others: readonly string[]): string[] {
   switch (random.below(8)) {
     case 0:

@@ -91,7 +91,10 @@ function conditions(random: RandomSource): string[] {
   return Array.from({ length: 2 }, () => anyCase(random, random.pick([...words, "ge"])));
 }
 
-/** Far from now, and no two of them near each other, so that the clocks may differ. */
+/**
+ * Returns a time that is far from now and from other generated times, so that clock skew does not
+ * matter.
+ */
 function anyTime(random: RandomSource, now: number, unit: number, absolute: boolean): string {
   if (random.chance(0.2)) return random.pick(TIMES);
   const hours = (random.chance(0.2) ? -1 : 1) * (1 + random.below(10_000));
@@ -108,13 +111,13 @@ export function anyCursor(random: RandomSource): string {
   return random.chance(0.8) ? "0" : random.pick(CURSORS);
 }
 
-/** The beginning, said otherwise, and what is no cursor. */
+/** Other spellings of the initial cursor, and invalid cursors. */
 const CURSORS = [
   ...["", "+0", "-0", "000", "18446744073709551616", "-18446744073709551616", "1x", " 0", "0 "],
   ...["+", "-", "0x0", "1.0", "ten"],
 ];
 
-/** Options of a scan that tells everything at once. */
+/** Returns options for a scan that completes in one call. */
 export function scanOptions(random: RandomSource, words: readonly string[]): string[] {
   const options: string[] = [];
   for (let i = random.below(4); i > 0; i--) {
@@ -133,7 +136,7 @@ const PATTERNS = [
   ...["", "*a", "*[bd]", "[]a]", "[a-]", "[c-a]", "[\\a-c]", "a", "f*", "[f-g]", "*?*", "[^f]"],
 ];
 
-/** A glob pattern: one of a kind, or anything made of what patterns are made of. */
+/** Returns a predefined glob pattern, or a random combination of pattern elements. */
 export function anyPattern(random: RandomSource): string {
   if (random.chance(0.7)) return random.pick(PATTERNS);
   const parts = ["*", "?", "[", "]", "^", "-", "\\", "a", "b", "c", "f", "{h}", "{", "h"];

@@ -14,7 +14,7 @@ import { anyCursor, scanOptions } from "./generic-commands.ts";
 
 export const hashCommand: CommandSource = (random, now) => {
   const command = anyHashCommand(random, now);
-  // redis-server would answer such a count without end.
+  // redis-server would send an endless reply for such a count.
   const isEndless = /^hrandfield$/i.test(String(command[0])) && Number(command[2]) < -1000;
   return isEndless ? [command[0]!, command[1]!, "-9223372036854775808"] : command;
 };
@@ -49,12 +49,12 @@ const anyHashCommand = fromFamily({
   expire: (random) => [hashKey(random), "100000"],
 });
 
-/** Mostly a key that never holds a string. */
+/** Usually returns a key that never holds a string. */
 function hashKey(random: RandomSource): string {
   return random.chance(0.8) ? random.pick(["a", "b", "{h}"]) : anyKey(random);
 }
 
-/** One of few fields, or one of many, or one that is long. */
+/** Returns a field from a small set or a large set, or a long field. */
 function anyField(random: RandomSource): string {
   if (random.chance(0.7)) return random.pick(["field", "f", "g", "", "1", "\0\xff"]);
   if (random.chance(0.95)) return `f:${random.below(700)}`;
@@ -70,7 +70,10 @@ function severalFields(random: RandomSource): string[] {
   return Array.from({ length: 1 + random.below(4) }, () => anyField(random));
 }
 
-/** Mostly few; sometimes more than a listpack takes; rarely a field without a value. */
+/**
+ * Returns field-value pairs: usually a few, sometimes more than fit in a listpack, and rarely with
+ * a value missing.
+ */
 function severalPairs(random: RandomSource): string[] {
   const words: string[] = [];
   if (random.chance(0.02)) {

@@ -9,13 +9,13 @@ import { until } from "../until.ts";
 import { RawClient } from "./raw-client.ts";
 import { RedisServer } from "./redis-server.ts";
 
-/** Nodes that hold the same data. The clients of a script are at one after the other. */
+/** Nodes that hold the same data. The clients of a script are assigned to them in turn. */
 interface Nodes {
   readonly addresses: readonly NetConnectOpts[];
   stop(): Promise<unknown>;
 }
 
-/** Nodes beside redis-server. */
+/** Ringlet nodes and a redis-server to compare them with. */
 export class Players {
   readonly #nodes: Nodes;
   readonly #redis: RedisServer;
@@ -36,9 +36,12 @@ export class Players {
   }
 
   /**
-   * Plays a script on both, and compares. Each line is a step of the client whose letter stands
-   * first. "a?": the command has to wait. "a!": a reply, or a message, that must come now; "a!3":
-   * so many. "a:3": the command has so many replies. Behind any other command its reply is read.
+   * Runs a script on both sides and compares the results. Each line is a step of the client named
+   * by its first letter:
+   * - "a?": the command must block.
+   * - "a!": a reply or message must arrive now. "a!3" expects three.
+   * - "a:3": the command has three replies.
+   * - After any other command, its reply is read.
    */
   async compare(script: string): Promise<void> {
     const [ours, theirs] = await Promise.all([
@@ -82,7 +85,7 @@ async function play(addresses: readonly NetConnectOpts[], script: string): Promi
     }
     if (who[1] === "!") waiting = Math.max(0, waiting - 1);
     const replies = await client.receive(Number(who.slice(2)) || 1);
-    // Which server it is, and which client.
+    // The HELLO reply identifies the server and the client, so it is not compared.
     if (command[0] !== "HELLO") heard.push(`${line} → ${replies.join("")}`);
   }
   for (const client of [...clients.values(), ...observers]) client.close();

@@ -22,7 +22,7 @@ export class RawClient {
       this.#received += text;
       this.#wake();
     });
-    // "close" follows, and send() tells of it.
+    // A "close" event follows, and send() reports it.
     socket.on("error", () => {});
     socket.on("close", () => this.#wake());
   }
@@ -38,7 +38,7 @@ export class RawClient {
     this.#socket.write(commands.map(encodeRequest).join(""), "latin1");
   }
 
-  /** The next replies, or pushes. */
+  /** Returns the next `count` replies or pushes. */
   async receive(count: number): Promise<string[]> {
     const replies: string[] = [];
     let at = 0;
@@ -68,8 +68,8 @@ export class RawClient {
 }
 
 /**
- * Where the reply at `start` ends; while a part of it is missing, a place behind the text that it
- * at least reaches.
+ * Returns the end of the reply at `start`. If the reply is incomplete, returns a lower bound that
+ * lies beyond the text.
  */
 function replyEnd(text: string, start: number): number {
   try {

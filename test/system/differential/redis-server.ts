@@ -21,9 +21,9 @@ const findServer = (name: string, folders: readonly string[]): string | undefine
 
 const FOLDERS = (process.env.PATH ?? "").split(delimiter);
 
-/** Path of redis-server; undefined where it is not installed. */
+/** The path of redis-server, or undefined if it is not installed. */
 export const redisServerPath = findServer("redis-server", FOLDERS);
-/** The same of valkey-server, which .ci/run puts into build/. */
+/** The path of valkey-server, which .ci/run installs into build/. */
 export const valkeyServerPath = findServer("valkey-server", ["build/valkey-9.1/bin", ...FOLDERS]);
 
 /** The skip message for tests that need redis-server. */
@@ -38,13 +38,13 @@ export class RedisServer {
   readonly #process: ChildProcess;
   readonly #folder: string;
 
-  /** Starts a server with nothing in it. `settings`: as on its command line. */
+  /** Starts an empty server. `settings` are command-line arguments. */
   static start(...settings: readonly string[]): Promise<RedisServer> {
     if (redisServerPath === undefined) throw new Error(REDIS_IS_MISSING);
     return RedisServer.startProgram(redisServerPath, settings);
   }
 
-  /** The same with a program of this family. */
+  /** Like start(), with the given Redis-compatible server program. */
   static async startProgram(program: string, settings: readonly string[]): Promise<RedisServer> {
     const folder = mkdtempSync(join(tmpdir(), "ringlet-redis-"));
     const path = join(folder, "socket");

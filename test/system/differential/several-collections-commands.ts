@@ -15,7 +15,7 @@ import { anyCursor, scanOptions } from "./generic-commands.ts";
 const someKeys = (random: RandomSource): string[] =>
   Array.from({ length: 1 + random.below(4) }, () => keyOf(random));
 
-/** Keys behind their number, which is rarely wrong. */
+/** Returns a key count, which is occasionally wrong, followed by the keys. */
 function numberedKeys(random: RandomSource): string[] {
   const keys = someKeys(random);
   return [random.chance(0.97) ? String(keys.length) : anyInteger(random), ...keys];
@@ -28,7 +28,7 @@ const mostly = (random: RandomSource, word: string): string[] =>
 const shared = (random: RandomSource): string =>
   random.chance(0.7) ? String(random.below(12)) : anyElement(random);
 
-/** Random members, but never so many that Redis would take hours. */
+/** Limits the count of random members, so that Redis does not take hours. */
 const withinReason =
   (source: CommandSource): CommandSource =>
   (random, now) => {

@@ -4,9 +4,9 @@ import { anyCase, anyInteger, anyKey, type CommandSource, fromFamily } from "./c
 
 const keyOf = (random: RandomSource): string => random.pick(["a", "a", "b", "b", "c", "d"]);
 
-/** Some are numbers, and there are keys with them at the end. */
-/** Without the texts that end at a 0, in which Redis finds no order. */
+/** Avoids texts that contain a NUL, for which Redis has no defined order. */
 const anyNumber = (random: RandomSource) => anyInteger(random).replace("\0", "0");
+/** Some elements are numbers, and some keys end with these elements. */
 const ELEMENTS = ["1", "2", "3", "10", "-4", "2.5", "1e2", "", "x", "y", "zz", "7"];
 const anyElement = (random: RandomSource): string =>
   random.chance(0.9) ? random.pick(ELEMENTS.slice(0, 7)) : random.pick(ELEMENTS);
@@ -17,7 +17,7 @@ const several = (random: RandomSource): string[] =>
 const BY = ["w:*", "h:*->f", "h:*->", "nosort", "*", "a*", "h:*->missing", "w:*", "h:*->f"];
 const GETS = [...BY, "#", "#"];
 
-/** A set has no order of its own. */
+/** A set has no defined order, so it must always be sorted. */
 function sorted(random: RandomSource): string[] {
   const key = keyOf(random);
   return [key, ...options(random, key === "d" ? BY.filter((by) => by.includes("*")) : BY)];
@@ -35,7 +35,7 @@ function options(random: RandomSource, patterns: readonly string[]): string[] {
     words.push(anyCase(random, "get"), random.pick(GETS));
   }
   if (random.chance(0.4)) words.push(anyCase(random, random.pick(["asc", "desc"])));
-  // Equal texts of other keys have no order.
+  // Equal values from other keys have no defined order.
   if (random.chance(0.6) && !words.some((word) => word.includes("*"))) {
     words.push(anyCase(random, "alpha"));
   }

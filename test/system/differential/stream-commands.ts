@@ -4,8 +4,9 @@ import { anyElement, keyOf, OTHERS, several } from "./collection-commands.ts";
 import { anyCase, anyInteger, type CommandSource, fromFamily } from "./command-source.ts";
 
 /**
- * Redis reads ids as texts of C, which end at a 0, and may have a sign: such ones are not tried.
- * Small ids, so that many are there already, and never one that the clock makes.
+ * Returns a stream ID. IDs are small, so that many already exist, and never come from the clock.
+ * Redis parses IDs as C strings, which end at a NUL and may have a sign, so such IDs are not
+ * tested.
  */
 function streamId(random: RandomSource): string {
   if (random.chance(0.04)) {
@@ -25,7 +26,7 @@ function streamId(random: RandomSource): string {
   return random.chance(0.3) ? ms : `${ms}-${random.below(12)}`;
 }
 
-/** Of a run: the time of the newest ids, and commands that must come next. */
+/** The state of a run: the time of the newest IDs, and commands that must come next. */
 interface Run {
   ms: number;
   readonly next: string[][];
@@ -116,8 +117,8 @@ const xreadgroup = (random: RandomSource) => {
 };
 
 /**
- * Redis 7.0 makes a consumer only when it gets something, later releases whenever it asks: so all
- * of them are made at once.
+ * Redis 7.0 creates a consumer only when it receives an entry, and later releases on every request.
+ * All consumers are therefore created up front.
  */
 export const streamGroupCommand: CommandSource = (random, now) => {
   const { next } = runOf(random);
@@ -143,7 +144,7 @@ const anyGroupCommand: CommandSource = fromFamily(
       keyOf(random),
       random.chance(0.2) ? "$" : knownId(random),
     ],
-    // Not below what was deleted: only later releases refuse that.
+    // Stay above the deleted IDs, because only later releases refuse a lower ID.
     xsetid: (random) => [
       keyOf(random),
       random.chance(0.9) ? `${runOf(random).ms}-60` : "x",

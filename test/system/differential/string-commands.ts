@@ -59,7 +59,7 @@ function options(random: RandomSource, now: number, others: readonly string[]): 
   return words;
 }
 
-/** A time that has passed long ago, comes only after the test, or is none. */
+/** Returns a time that is long past, later than the end of the test, or invalid. */
 function anyTime(random: RandomSource, now: number, form: (typeof FORMS)[number]): string {
   if (random.chance(0.3)) return random.pick(TIMES);
   const unit = form.startsWith("ex") ? 1000 : 1;
@@ -106,12 +106,12 @@ function lcsOptions(random: RandomSource): string[] {
   return words;
 }
 
-/** Near the longest string, or an offset as any. */
+/** Returns an offset near the maximum string length, or any integer. */
 function anyOffset(random: RandomSource): string {
   return random.chance(0.05) ? String(1_048_540 + random.below(40)) : anyInteger(random);
 }
 
-/** Longer than the kernel's output region. */
+/** Returns a value that is longer than the kernel's output region. */
 function longValue(random: RandomSource): string {
   return letters(random, 10, 256).repeat(26_000 + random.below(2_000));
 }

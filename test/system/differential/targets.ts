@@ -7,22 +7,22 @@ import { HASH_KEY, KEYS } from "./command-source.ts";
 import type { RawClient } from "./raw-client.ts";
 
 /**
- * A key's value (undefined: none; of a hash, its fields in order), and when it expires, in ms since
- * the epoch, 0 for never.
+ * A key's value and expiry time. The value is undefined for a missing key, and a hash's fields are
+ * sorted. The expiry is in ms since the epoch, or 0 for none.
  */
 export interface KeyState {
   readonly value: string | undefined;
   readonly expiry: number;
 }
 
-/** Runs commands and tells what they left behind. */
+/** Runs commands and reports the resulting state. */
 export interface Target {
   readonly name: string;
-  /** Makes it empty, but for a hash at HASH_KEY. `protocol`: of the replies to come. */
+  /** Removes all data except a hash at HASH_KEY, and selects the protocol for later replies. */
   reset(protocol: 2 | 3): Promise<void>;
   send(commands: readonly (readonly Argument[])[]): Promise<string[]>;
   state(): Promise<KeyState[]>;
-  /** Whether the reply to a command is a matter of this target's own, and not to be compared. */
+  /** Returns true if the reply to a command is specific to this target and must not be compared. */
   isOwn?(command: readonly Argument[]): boolean;
 }
 
@@ -55,7 +55,7 @@ export class SocketTarget implements Target {
       const expiry = BigInt(expiries[i]!.slice(1));
       return {
         value: typeof string === "string" ? string : isHash ? inOrder(fields) : undefined,
-        // We hold late ones in larger steps.
+        // Ringlet stores distant expiry times with lower precision.
         expiry: expiry < 0n ? 0 : storedExpiry(expiry),
       };
     });
@@ -63,8 +63,8 @@ export class SocketTarget implements Target {
 }
 
 /**
- * Several servers that should be as one, but for how each represents a value: each gets a few
- * commands, then the next one.
+ * Several servers that must behave as one, except for value encodings. Each gets a few commands in
+ * turn.
  */
 export class SharedTarget extends SocketTarget {
   readonly #clients: readonly RawClient[];
@@ -97,7 +97,7 @@ export class SharedTarget extends SocketTarget {
 
 const MOST_AT_ONCE = 5;
 
-/** The embedded store in this process, without a door. */
+/** The embedded store in this process, without a listener. */
 export class LocalTarget implements Target {
   readonly name: string;
   readonly #options: HarnessOptions;
@@ -137,7 +137,7 @@ export class LocalTarget implements Target {
   }
 }
 
-/** Fields and values by turns, in the order of the fields. */
+/** Formats alternating fields and values, sorted by field. */
 function inOrder(fields: readonly Decoded[]): string {
   const pairs = Array.from({ length: fields.length / 2 }, (_, i) => fields.slice(2 * i, 2 * i + 2));
   return JSON.stringify(pairs.map((pair) => JSON.stringify(pair)).sort());

@@ -4,7 +4,7 @@
  */
 import type { Argument } from "../../unit/store/harness.ts";
 
-/** Numbers that only strtod() of C reads, and cursors that only strtoul() does. */
+/** Numbers that only C's strtod() accepts, and cursors that only strtoul() accepts. */
 const LOOSE_NUMBER = /^\(?(?:$| |[+-]?0x)/i;
 const SMALL_NUMBER = /^(?:0|-?[1-9]\d{0,8})$/;
 const TYPE = /^(?:string|list|set|zset|hash|stream)$/i;
@@ -14,7 +14,7 @@ export function isAnsweredOtherwise(command: readonly Argument[]): boolean {
   const [name = "", ...words] = command.map(String);
   const isBehind = (option: string, i: number) => words[i - 1]?.toLowerCase() === option;
   switch (true) {
-    // It looks at all arguments before it looks at the key.
+    // Valkey validates all arguments before it looks up the key.
     case /^bit(?:count|pos)$/i.test(name): {
       const range = words.slice(/pos/i.test(name) ? 2 : 1);
       const isPlain = range.every((word, i) => (i < 2 ? SMALL_NUMBER : UNIT).test(word));
@@ -22,10 +22,10 @@ export function isAnsweredOtherwise(command: readonly Argument[]): boolean {
     }
     case /^getex$/i.test(name):
       return words.length === 3 && !/^[1-9]\d{0,11}$/.test(words[2]!);
-    // A place of 64 bits is cut off, or refused.
+    // A 64-bit index is truncated or refused.
     case /^l(?:set|rem)$/i.test(name):
       return words.length > 1 && /\d{10}/.test(words[1]!);
-    // Elements without a number are refused, where they count as 0 in Redis.
+    // Valkey refuses non-numeric elements, which count as 0 in Redis.
     case /^sort/i.test(name):
       return !words.some((word) => /^alpha$/i.test(word));
     case /^(?:z|.*scan$)/i.test(name):

@@ -21,16 +21,16 @@ export interface Frame {
   readonly payload: string;
 }
 
-/** The bytes of a frame. */
+/** Encodes a frame. */
 export function frame(id: number, type: number, payload: string, sameDc = 1): string {
   return `   $2014$ ${id} ${type} 0 1 ${sameDc} *1 d *${payload.length}\r\n${payload}`;
 }
 
-/** A command as an array of bulk strings. */
+/** Encodes a command as an array of bulk strings. */
 export const command = (...args: readonly string[]): string =>
   `*${args.length}\r\n${args.map((one) => `$${one.length}\r\n${one}\r\n`).join("")}`;
 
-/** The frames in a text, whose payloads are as long as they say, and what is left. */
+/** Parses the frames in a text, trusting their payload lengths. Also returns the remaining text. */
 function framesIn(text: string): { readonly frames: Frame[]; readonly rest: string } {
   const frames: Frame[] = [];
   for (;;) {
@@ -51,7 +51,7 @@ function framesIn(text: string): { readonly frames: Frame[]; readonly rest: stri
   return { frames, rest: text };
 }
 
-/** The side that asks. */
+/** The side that sends requests. */
 export class Asker {
   readonly #socket: Socket;
   readonly #frames: Frame[] = [];
@@ -81,7 +81,7 @@ export class Asker {
     this.#socket.write(frames.join(""), "latin1");
   }
 
-  /** The next so many answers. Rejects where the node closes before. */
+  /** Returns the next `count` answers. Rejects if the node closes the connection first. */
   async answers(count: number): Promise<Frame[]> {
     while (this.#frames.length < count) {
       if (this.#socket.destroyed) throw new Error(`closed after ${this.#frames.length} answers`);
@@ -92,7 +92,7 @@ export class Asker {
     return this.#frames.splice(0, count);
   }
 
-  /** Asks one thing, and returns the payload of its answer. */
+  /** Sends one request and returns the payload of its answer. */
   async ask(payload: string, type = REQ, sameDc = 1): Promise<string> {
     this.send(frame(1, type, payload, sameDc));
     return (await this.answers(1))[0]!.payload;
@@ -111,7 +111,7 @@ export class Asker {
   }
 }
 
-/** The side that others ask: it answers PONG and OK, and keeps what has come. */
+/** The side that receives requests. It answers PONG and OK, and records all frames. */
 export class Listener {
   readonly received: Frame[] = [];
   readonly #server: Server;

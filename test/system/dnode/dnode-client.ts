@@ -19,16 +19,16 @@ export interface Frame {
   readonly payload: string;
 }
 
-/** The bytes of a frame. */
+/** Encodes a frame. */
 export function frame(id: number, type: number, payload: string, sameDc = 1): string {
   return `   $2014$ ${id} ${type} 0 1 ${sameDc} *1 d *${payload.length}\r\n${payload}`;
 }
 
-/** A request of a command. */
+/** Encodes a command as a request frame. */
 export const request = (id: number, args: readonly Argument[], type = REQ): string =>
   frame(id, type, encodeRequest(args), type === REQ ? 1 : 0);
 
-/** A payload that was encrypted, in the clear; one character per byte. */
+/** Decrypts a payload, one character per byte. */
 export type Decrypt = (payload: string) => string;
 
 function refuseEncrypted(): never {
@@ -46,7 +46,7 @@ export class DnodeClient {
   #enough = 0;
   #wake = (): void => {};
 
-  /** `decrypt`: what makes a payload of one that is encrypted; without it, none may be. */
+  /** `decrypt` decrypts encrypted payloads. Without it, an encrypted answer is an error. */
   static async connect(port: number, decrypt: Decrypt = refuseEncrypted): Promise<DnodeClient> {
     const socket = createConnection({
       host: "127.0.0.1",
@@ -75,7 +75,7 @@ export class DnodeClient {
     this.#socket.write(bytes, "latin1");
   }
 
-  /** Sends nothing more. */
+  /** Closes the sending side. */
   end(): void {
     this.#socket.end();
   }
@@ -84,7 +84,7 @@ export class DnodeClient {
     this.#socket.destroy();
   }
 
-  /** The next so many frames, of answers. */
+  /** Returns the next `count` answer frames. */
   async frames(count: number): Promise<Frame[]> {
     const frames: Frame[] = [];
     while (frames.length < count) {
@@ -103,12 +103,12 @@ export class DnodeClient {
     return frames;
   }
 
-  /** Payloads of the next so many answers. */
+  /** Returns the payloads of the next `count` answers. */
   async answers(count: number): Promise<string[]> {
     return (await this.frames(count)).map(({ payload }) => payload);
   }
 
-  /** Waits until the node has closed the connection; what it sent and was not taken. */
+  /** Waits until the node closes the connection, and returns the unread data. */
   async closed(): Promise<string> {
     while (!this.#isOver) await this.#more();
     return this.#received;
@@ -128,8 +128,8 @@ export class DnodeClient {
 const HEADER = /^ {3}\$2014\$ (\d+) (\d+) (\d+) 1 ([01]) \*1 d \*(\d+)\r\n/;
 
 /**
- * The frame that a text begins with, and where it ends. While a part of it is missing there is no
- * frame, and it does not end before `end`. Throws for anything that a node must not send.
+ * Parses the frame at the start of a text, and returns it with its end. For an incomplete frame,
+ * `frame` is undefined and `end` is a lower bound. Throws for anything that a node must not send.
  */
 function readAnswer(
   text: string,

@@ -28,31 +28,33 @@ export class FakeCNode {
   readonly received: Received[] = [];
   pings = 0;
   /**
-   * Questions of diallers that do not know yet who is there: PING without encryption, with the id
-   * 0.
+   * The number of probes from peers that are detecting the node type. A probe is an unencrypted
+   * PING with ID 0.
    */
   probes = 0;
-  /** Texts of gossip. */
+  /** The gossip texts received. */
   readonly gossip: string[] = [];
   readonly strings = new Map<string, string>();
   readonly hashes = new Map<string, Map<string, string>>();
   readonly sets = new Map<string, Set<string>>();
-  /** Commands at which a connection was closed, and frames that would have killed the process. */
+  /** The commands that closed a connection, and the frames that would have crashed Dynomite. */
   readonly refused: string[] = [];
   readonly deaths: string[] = [];
-  /** Answers in the place of the table: an error of a server that is gone, or nothing at all. */
+  /**
+   * Overrides the table's answers, for example with the error of a lost backend, or with no answer.
+   */
   instead: ((args: readonly string[]) => string | "nothing") | undefined;
-  /** The port of a Redis server that runs what it is sent; then the table is not used. */
+  /** The port of a Redis server that runs the commands instead of the table. */
   serverPort: number | undefined;
-  /** Answers that must leave before the next one does. */
+  /** Resolves when all earlier answers have been sent. */
   #answered: Promise<void> | undefined;
-  /** How many requests came encrypted. */
+  /** The number of encrypted requests. */
   decrypted = 0;
   readonly #pem: string | undefined;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
 
-  /** `pem`: the key that it has; without one, an encrypted frame kills it. */
+  /** `pem` is the node's key. Without a key, an encrypted frame counts as a crash. */
   static async listen(port: number, pem?: string, host = "127.0.0.1"): Promise<FakeCNode> {
     const node = new FakeCNode(pem);
     await new Promise<void>((resolve, reject) => {
@@ -116,7 +118,7 @@ export class FakeCNode {
           continue;
         }
         if (type === GOSSIP_SYN) {
-          // It looks at the payload now, whether it has come or not.
+          // Dynomite reads the payload now, whether or not it has arrived.
           const payload = text.slice(start, start + Number(rest[1]));
           const isWhole = payload.length === Number(rest[1]);
           if (isWhole && flags === "0" && GOSSIP.test(payload)) this.gossip.push(payload);
@@ -184,8 +186,8 @@ export class FakeCNode {
   }
 
   /**
-   * A script that sets a string or field where it is what it was seen to be: "v" and the value, or
-   * "n".
+   * Emulates the repair script, which sets a string or field only if it still has the observed
+   * value: "v" followed by the value, or "n" for none.
    */
   #repair([
     ,
@@ -256,7 +258,7 @@ export class FakeCNode {
       "pttl",
       ([, key = ""]) => (this.strings.has(key) || this.hashes.has(key) ? ":-1\r\n" : ":-2\r\n"),
     ],
-    // The effect of other scripts is not looked at.
+    // The effects of other scripts are ignored.
     ["eval", (args) => (args[1]?.includes("ARGV[3] ~= '0'") ? this.#repair(args) : ":1\r\n")],
     ["hget", ([, key = "", field = ""]) => bulk(this.hashes.get(key)?.get(field))],
     [
@@ -274,7 +276,7 @@ const bulk = (value: string | undefined): string =>
 const list = (items: readonly string[]): string =>
   `*${items.length}\r\n${items.map(bulk).join("")}`;
 
-/** The command at `start`; undefined while a part of it is missing. */
+/** Parses the command at `start`. Returns undefined if it is incomplete. */
 function readRequest(text: string, start: number): { args: string[]; end: number } | undefined {
   const count = /^\*(\d+)\r\n/.exec(text.slice(start, start + 32));
   if (count === null) return undefined;

@@ -9,8 +9,8 @@ export interface MixedRing {
 }
 
 /**
- * Replaces the members from `from` on; resolves when those that are left serve clients with them.
- * `pem`: the key that they have, and that all connections are encrypted for.
+ * Replaces the members from index `from` on with fake Dynomite nodes. Resolves when the remaining
+ * members serve clients together with them. `pem` is the key that encrypts all connections.
  */
 export async function replacedByC(
   cluster: Cluster,
@@ -28,7 +28,7 @@ export async function replacedByC(
   return { ours, theirs };
 }
 
-/** Waits until a member is linked with so many Dynomite nodes. */
+/** Waits until a member is linked with `count` Dynomite nodes. */
 export async function sees(member: ClusterMember, count: number): Promise<void> {
   let info = "";
   await until(
@@ -40,6 +40,6 @@ export async function sees(member: ClusterMember, count: number): Promise<void> 
   );
 }
 
-/** The commands that a node has been sent. */
+/** Returns the commands that a node has received. */
 export const argsOf = (node: FakeCNode): string[] =>
   node.received.map(({ args }) => args.join(" "));

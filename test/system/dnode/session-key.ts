@@ -25,8 +25,8 @@ export class SessionKey {
   readonly #iv: Buffer;
 
   /**
-   * `pem`: the key that the nodes share; `mbufBytes`: the buffers that chunks are made of, or
-   * "whole" for a cipher that knows of none, and has the second half of the key as its iv.
+   * `pem` is the key that the nodes share. `mbufBytes` is the buffer size that determines the
+   * chunks, or "whole" for a cipher without chunks that uses the second half of the key as its IV.
    */
   constructor(pem: string, mbufBytes: number | "whole" = 16_384, bytes = randomBytes(32)) {
     this.#bytes = bytes;
@@ -37,7 +37,7 @@ export class SessionKey {
     this.#chunkBytes = mbufBytes === "whole" ? 2 ** 30 : mbufBytes - 64;
   }
 
-  /** The key that a peer has sent in a data field. Throws where it is none. */
+  /** Decrypts the key that a peer sent in a data field. Throws if it is invalid. */
   static unwrap(pem: string, wrapped: string): SessionKey {
     const padding = constants.RSA_PKCS1_OAEP_PADDING;
     const bytes = privateDecrypt(
@@ -47,19 +47,19 @@ export class SessionKey {
     return new SessionKey(pem, undefined, bytes);
   }
 
-  /** A request; the first one has the session key in its data field. */
+  /** Encodes a request. The first request carries the session key in its data field. */
   request(id: number, args: readonly string[], type = REQ): string {
     const data = this.#isSent ? "d" : this.#wrapped;
     this.#isSent = true;
     return this.frame(id, this.seal(encodeRequest(args)), data, type);
   }
 
-  /** A frame with a payload that is encrypted, or should be. */
+  /** Encodes a frame whose payload is marked as encrypted. */
   frame(id: number, payload: string, data = this.#wrapped, type = REQ): string {
     return `   $2014$ ${id} ${type} 1 1 1 *${data.length} ${data} *${payload.length}\r\n${payload}`;
   }
 
-  /** A payload of an answer in the clear. */
+  /** Decrypts the payload of an answer. */
   readonly open = (payload: string): string => {
     const bytes = Buffer.from(payload, "latin1");
     const parts: Buffer[] = [];
@@ -72,7 +72,7 @@ export class SessionKey {
     return latin1(Buffer.concat(parts));
   };
 
-  /** A payload, encrypted. */
+  /** Encrypts a payload. */
   seal(payload: string): string {
     const bytes = Buffer.from(payload, "latin1");
     const parts: Buffer[] = [];

@@ -16,7 +16,10 @@ export const KEY: PeerKey = {
   iv: Buffer.from("fedcba9876543210"),
 };
 
-/** Files of the key: text with a line's end, and a PEM block, both longer than what counts. */
+/**
+ * Creates the key files: a text with a line ending, and a PEM block. Both are longer than the part
+ * that is used.
+ */
 export function keyFiles(): { readonly reconKeyFile: string; readonly reconIvFile: string } {
   const folder = mkdtempSync(join(tmpdir(), "ringlet-entropy-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
@@ -28,9 +31,9 @@ export function keyFiles(): { readonly reconKeyFile: string; readonly reconIvFil
 }
 
 export interface ChannelNode extends Node {
-  /** Where snapshots come in. */
+  /** The port that receives snapshots. */
   readonly entropyPort: number;
-  /** The text at a key. */
+  /** Returns the value of a key as text. */
   text(key: string): Promise<string | undefined>;
   /** Runs a command and returns its reply, with bytes as text. */
   ask(...command: (string | number)[]): Promise<unknown>;
@@ -38,7 +41,7 @@ export interface ChannelNode extends Node {
   send(port: number): Promise<Record<string, unknown>>;
 }
 
-/** A node that takes snapshots, and ends with the test. */
+/** Starts a node that accepts snapshots. It is closed when the test finishes. */
 export async function channelNode(options: CreateNodeOptions = {}): Promise<ChannelNode> {
   const node = await createNode({
     listen: `${HOST}:0`,
@@ -59,7 +62,7 @@ export async function channelNode(options: CreateNodeOptions = {}): Promise<Chan
   });
 }
 
-/** Bytes as text, at any depth. */
+/** Recursively converts bytes to text. */
 export function plain(value: unknown): unknown {
   if (value instanceof Uint8Array) return Buffer.from(value).toString("latin1");
   if (Array.isArray(value)) return value.map(plain);

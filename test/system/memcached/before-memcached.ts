@@ -13,7 +13,7 @@ export async function metricOf(node: RunningNode, name: string): Promise<number>
 export const withoutTime = (answer: string) =>
   withoutPadding(answer).replace(/ t[1-9]\d*/g, " t<left>");
 
-/** All that is answered to bytes up to the end of the connection. */
+/** Sends bytes and returns everything received until the connection closes. */
 export async function exchange(node: RunningNode, bytes: Buffer): Promise<Buffer> {
   const socket = connect(node.port, node.host);
   onTestFinished(() => void socket.destroy());

@@ -4,12 +4,12 @@ import type { LineClient } from "./servers.ts";
 
 const WORDS = ["a", "b", "key:c", "d"];
 const NUMBERS = ["n1", "n2"];
-/** A version that no item comes to have. */
+/** A CAS value that no item ever has. */
 const NO_VERSION = "7777777777";
 
 /**
- * A command; "{cas:key}" in it stands for the version of a key. `suffix` ends the names of all
- * keys.
+ * Generates a command. "{cas:key}" is a placeholder for a key's CAS value. `suffix` is appended to
+ * all keys.
  */
 export function generateCommand(random: Random, suffix = ""): string {
   const word = random.pick(WORDS) + suffix;
@@ -59,7 +59,7 @@ export function generateCommand(random: Random, suffix = ""): string {
     case 9:
     case 10: {
       const delta = random.pick(["1", "5", "100", "18446744073709551615", "x", "-1"]);
-      // Of a line that cannot be read, memcached may read "noreply" all the same.
+      // memcached may honour "noreply" even on a line that it cannot parse.
       const quiet = /^\d/.test(delta) ? noreply : "";
       return `${random.pick(["incr", "decr"])} ${key} ${delta}${quiet}\r\n`;
     }
@@ -114,12 +114,12 @@ const METACOUNT = [
   ...["MI", "MD", "M+", "M-", "Mi", "Md", "Mx", "T100", "T0", "C{cas}", "C7", "Dx", "Jx", "%"],
 ];
 
-/** A key with some flags, now and then in base64. */
+/** Returns a key, sometimes in base64, with some flags. */
 function metaKey(random: Random, key: string, all: readonly string[]): string {
   const picked = Array.from({ length: random.below(5) }, () => random.pick(all)).map((flag) =>
     flag === "C{cas}" ? `C{cas:${key}}` : flag,
   );
-  // memcached tells how long the item would have lived where "t" stands before "T".
+  // If "t" comes before "T", memcached returns the item's old TTL.
   const isTouched = picked.some((flag) => flag.startsWith("T"));
   const timed = picked.filter((flag) => flag !== "t" || !isTouched);
   const flags = /^n\d/.test(key) ? timed.filter((flag) => !/^M[AP]/.test(flag)) : timed;
@@ -129,7 +129,7 @@ function metaKey(random: Random, key: string, all: readonly string[]): string {
   );
 }
 
-/** Runs a command, with the version of the key that it names in the place of "{cas}". */
+/** Runs a command after replacing its "{cas}" placeholder with the key's CAS value. */
 export async function runCommand(client: LineClient, command: string): Promise<string> {
   let text = command;
   const placed = /\{cas:(\S+?)\}/.exec(command);
@@ -141,8 +141,8 @@ export async function runCommand(client: LineClient, command: string): Promise<s
 }
 
 /**
- * An answer without the spaces that memcached may leave behind a number which it has counted down
- * to fewer digits: it does where nobody else looks at the item just then.
+ * Removes the trailing spaces that memcached may leave when decr shortens a number. It leaves them
+ * if no other client is using the item at that moment.
  */
 export function withoutPadding(answer: string): string {
   return answer

@@ -10,7 +10,7 @@ export interface MemcachedNode extends RunningNode {
   readonly memcachedPort: number;
 }
 
-/** Starts a node that memcached clients can reach; it ends with the test. */
+/** Starts a node with a memcached listener. It is stopped when the test finishes. */
 export async function startMemcachedNode(
   flags: readonly string[] = [],
   options: NodeOptions = {},
@@ -23,7 +23,7 @@ export async function startMemcachedNode(
   return Object.assign(node, { memcachedPort });
 }
 
-/** A connection over which bytes go, one character each. */
+/** A connection that sends and receives text, one character per byte. */
 export class LineClient {
   readonly #socket: Socket;
   #received = "";
@@ -52,17 +52,14 @@ export class LineClient {
     this.#socket.write(Buffer.from(text, "latin1"));
   }
 
-  /**
-   * Sends requests and takes what comes back, up to the answer to the "mn" that is sent behind
-   * them.
-   */
+  /** Sends requests followed by "mn", and returns everything received before the reply to "mn". */
   async ask(text: string): Promise<string> {
     this.write(`${text}mn\r\n`);
     const answer = await this.until((got) => got.endsWith("MN\r\n"));
     return answer.slice(0, -4);
   }
 
-  /** Takes what has come when `enough` says so, or the connection is closed. */
+  /** Returns the received text once `enough` returns true or the connection closes. */
   async until(enough: (got: string) => boolean): Promise<string> {
     const deadline = Date.now() + TIMEOUT_MS;
     while (!enough(this.#received) && !this.#closed) {
@@ -86,7 +83,7 @@ export class LineClient {
     this.#socket.end();
   }
 
-  /** Reads nothing any more. */
+  /** Stops reading. */
   pause(): void {
     this.#socket.pause();
   }

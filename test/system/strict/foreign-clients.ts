@@ -11,7 +11,10 @@ export interface Address {
 
 const ignore = () => {};
 
-/** By name: connects to members, and returns what counts up. */
+/**
+ * For each client library, a function that connects to the members and returns an increment
+ * function.
+ */
 const CLIENTS: Readonly<
   Record<string, (nodes: readonly Address[]) => Promise<() => Promise<number>>>
 > = {
@@ -50,7 +53,7 @@ const CLIENTS: Readonly<
   },
 };
 
-/** They count until end(). */
+/** Clients that increment their keys until end() is called. */
 export class CountingClients {
   readonly #counted: Record<string, number> = {};
   #isOver = false;
@@ -74,12 +77,12 @@ export class CountingClients {
       } catch {
         // The command was in flight when the leader died.
       }
-      // The members need the processor, too.
+      // Leave some CPU time for the members.
       await new Promise((resolve) => setTimeout(resolve, 5));
     }
   }
 
-  /** Resolves when all have gone on counting. */
+  /** Resolves when all clients have made further progress. */
   async goOn(): Promise<void> {
     const before = { ...this.#counted };
     await until(

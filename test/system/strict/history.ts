@@ -22,7 +22,7 @@ const get = (key: string): Request =>
 const del = (key: string): Request =>
   request(["DEL", key], (state) => ({ state: "", answer: state === "" ? ":0" : ":1" }));
 
-/** By key: requests, given a value that nobody else writes. */
+/** For each key, a function that builds requests from a unique value. */
 const REQUESTS: Readonly<Record<string, (value: string) => readonly Request[]>> = {
   register: (value) => [
     get("register"),
@@ -50,7 +50,7 @@ export class History {
   readonly #operations = new Map(Object.keys(REQUESTS).map((key) => [key, [] as Operation[]]));
   #isOver = false;
   #values = 0;
-  /** Answers that were no refusal. */
+  /** The number of replies that were not refusals. */
   answered = 0;
 
   constructor(ports: readonly number[]) {
@@ -76,7 +76,7 @@ export class History {
       try {
         const port = this.#ports[turn % this.#ports.length]!;
         client ??= await RawClient.connect({ host: "127.0.0.1", port, noDelay: true });
-        // Now and then another member.
+        // Switch to another member from time to time.
         const count = 1 + (turn % 20);
         for (let left = count; left > 0 && !this.#isOver; left--) await this.#operate(client);
         client.close();
@@ -101,7 +101,8 @@ export class History {
     try {
       const [reply] = await client.send([call.words]);
       const answer = reply!.trimEnd();
-      // It surely has not taken effect; had it, its value would be one that nobody wrote.
+      // The command certainly had no effect. If it did, the checker would see a value that nobody
+      // wrote.
       if (answer.includes("was not run") || (isRead && answer.startsWith("-"))) return;
       if (answer.startsWith("-UNKNOWN ")) {
         operations.push({ call, begin, answered: undefined });

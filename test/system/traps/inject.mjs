@@ -18,7 +18,7 @@ Object.defineProperty(WebAssembly.Instance.prototype, "exports", {
         if (injection.shouldTrap(name, args, kernel)) kernel.entryLength(OUT_OF_BOUNDS, 64);
         return call(...args);
       };
-    // Lua's module imports the functions for nested commands, and needs them as they are.
+    // The Lua module imports the functions for nested commands, and needs the originals.
     const isInjected = (name, member) =>
       typeof member === "function" && !/^(nested|ranLength)/.test(name);
     return Object.fromEntries(
@@ -30,7 +30,7 @@ Object.defineProperty(WebAssembly.Instance.prototype, "exports", {
   },
 });
 
-/** Where the input of an export begins and ends. */
+/** Returns the start and end of the input for each export. */
 const INPUT = {
   feed: (_context, _connection, at, length) => [at, at + length],
   hostFind: (_database, at, length) => [at, at + length],

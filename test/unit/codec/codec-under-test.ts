@@ -7,7 +7,7 @@ import { loadModule } from "../../../src/runtime/node/wasm-file.ts";
 
 export const codec = loadCodec();
 
-/** The bare exports of a new instance of codec.wasm. */
+/** Returns the raw exports of a new instance of codec.wasm. */
 export function bareExports<Exports>(): Exports & {
   memory: WebAssembly.Memory;
   reserve(bytes: number): number;
@@ -25,7 +25,7 @@ export function placeAtEnd(memory: WebAssembly.Memory, bytes: Uint8Array): numbe
   return pointer;
 }
 
-/** The code of the error that `call` throws, or "none". */
+/** Returns the code of the error that `call` throws, or "none". */
 export function codeOf(call: () => unknown): string {
   try {
     call();

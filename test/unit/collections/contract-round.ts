@@ -13,7 +13,7 @@ export interface Made {
   readonly result: { readonly version: number };
 }
 
-/** Makes up to `most` changes; all of them have been called when this returns. */
+/** Starts up to `most` changes. All calls have been made when this returns. */
 export function makeChanges(
   contract: AnyContract,
   random: Random,
@@ -27,9 +27,9 @@ export function makeChanges(
   return Promise.all(made);
 }
 
-/** Each was answered as the plain structure answers it, in the order of their versions. */
+/** Checks that each change, in version order, got the same answer as on the model. */
 export function expectAnswers(made: readonly Made[], model: unknown): void {
-  // One entry has commands of one node, in the order of their calls.
+  // A log entry holds the commands of one node, in call order.
   const inOrder = made.filter(({ step }) => !step.isEmpty);
   inOrder.sort((a, b) => a.result.version - b.result.version);
   for (const { step, result } of inOrder) {
@@ -38,7 +38,7 @@ export function expectAnswers(made: readonly Made[], model: unknown): void {
   }
 }
 
-/** A node has what the plain structure has. */
+/** Checks that a node has the same contents as the model. */
 export async function expectContent(
   contract: AnyContract,
   reader: AnyCollection,

@@ -13,16 +13,13 @@ import type { Random } from "../../fuzz/random.ts";
 
 export type AnyCollection = Collection<CollectionMachine, unknown>;
 
-/**
- * A change that is made in a collection, and what the plain structure has to answer when it is made
- * there.
- */
+/** A change to a collection, and the same change on the model, which gives the expected answer. */
 export interface Step<Writer, Model> {
   readonly name: string;
-  /** Whether there is nothing to be done, and so no entry in the log. */
+  /** True if the change does nothing, and therefore creates no log entry. */
   readonly isEmpty: boolean;
   readonly run: (writer: Writer) => Promise<{ readonly version: number }>;
-  /** Returns all of the result but its version. */
+  /** Returns the expected result without its version. */
   readonly expect: (model: Model) => object;
 }
 
@@ -44,7 +41,7 @@ function put(box: Box, value: number | undefined): object {
   return {};
 }
 
-/** Few of them, so that many are equal. */
+/** Use few values, so that many are equal. */
 const drawValue = (random: Random) => random.below(4);
 const drawOptional = (random: Random) => (random.oneIn(3) ? undefined : drawValue(random));
 const drawKey = (random: Random) => random.pick(["", "a", "aa", "b", "é"]);

@@ -22,8 +22,8 @@ interface Entry {
 export class TestGroup {
   readonly log: Entry[] = [];
   /**
-   * Whether a node answers a command rightly and does not keep what it has done: no node does,
-   * unless a test wants it to.
+   * Returns true if a node should answer a command correctly but discard its effect. Only set by
+   * negative controls.
    */
   readonly forgets: () => boolean;
   readonly identities = new Map<string, MachineIdentity>();
@@ -33,7 +33,7 @@ export class TestGroup {
     this.forgets = forgets;
   }
 
-  /** A node that does the log from its beginning, or takes the states of another one over. */
+  /** Adds a node that replays the log from the start, or copies the state of `from`. */
   join(from?: TestNode): TestNode {
     const node = new TestNode(this);
     if (from !== undefined) node.takeOver(from);
@@ -55,9 +55,9 @@ export class TestNode implements CollectionHost, MachineHost {
   readonly #machines = new Map<string, TestMachine>();
   version = 0;
   isOnline = true;
-  /** Does nothing of the log until resume(). */
+  /** While true, the node applies no log entries. resume() clears it. */
   #isPaused = false;
-  /** The group does the next command, and this node never hears of it. */
+  /** If true, the group applies the next command, but this node never gets the answer. */
   losesNextAnswer = false;
   #waiting: (() => void)[] = [];
 
@@ -101,7 +101,7 @@ export class TestNode implements CollectionHost, MachineHost {
     this.#tell({ type: "closed" });
   }
 
-  /** As a member does that is too far behind. */
+  /** Copies the state of another node, as a member does that lags too far. */
   takeOver(other: TestNode): void {
     if (other.version < this.version) return;
     for (const { kind, identity, machine, answers } of other.#machines.values()) {

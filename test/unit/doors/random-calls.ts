@@ -10,8 +10,8 @@ import type {
 } from "../../../src/client/node-client.ts";
 
 /**
- * Of the node that they are sent to: some calls go beyond its limits, and none waits in vain for a
- * connection.
+ * The settings of the node under test. Some calls exceed its limits, and no call times out waiting
+ * for a connection.
  */
 export const SETTINGS = {
   maxBulkBytes: 1024 * 1024,
@@ -116,8 +116,8 @@ const IMPOSSIBLE: Readonly<Record<string, Call>> = {
 const CALLS: Readonly<Record<string, Call>> = { ...GOOD, ...IMPOSSIBLE };
 
 /**
- * Names of calls, how long it takes from one to the next, in ms (most come in the same turn), and
- * whether the connection is lost then.
+ * Generates call names, the delay between calls in ms (most are in the same turn), and whether the
+ * connection is lost at that point.
  */
 export const callSequence = fc.array(
   fc.record({
@@ -131,7 +131,7 @@ export const callSequence = fc.array(
   { minLength: 1, maxLength: 40 },
 );
 
-/** Makes a call; what its caller is told, and what it has to be. */
+/** Makes a call, and returns the actual and the expected result. */
 export function makeCall(client: NodeClient, name: string, id: number) {
   const { make, told } = CALLS[name]!;
   const heard = make(client, id).then(textOf, textOfError);

@@ -24,7 +24,7 @@ export interface ChannelOptions {
   readonly ring?: SnapshotRing;
 }
 
-/** A world in which nothing waits but for time: streams are read by many promises. */
+/** A world that settles all promises, because reading a stream takes long promise chains. */
 class PatientWorld extends TestWorld {
   protected override settle(): Promise<void> {
     return new Promise((resolve) => setImmediate(resolve));
@@ -38,7 +38,7 @@ export class Channels {
   /** Codes of the warnings that channels have logged. */
   readonly warned: string[] = [];
 
-  /** A channel of a host that listens at PORT, started. */
+  /** Starts a channel that listens on `host` at PORT. */
   async open(host: string, store: EmbeddedStore, options: ChannelOptions = {}) {
     const settings: Settings = new NodeSettings(options.settings ?? {});
     const snapshot = new TableSnapshot({
@@ -68,14 +68,14 @@ export class Channels {
     return channel;
   }
 
-  /** Waits for an outcome while time passes. */
+  /** Advances the time and returns the result or error of a promise. */
   async settled<T>(promise: Promise<T>, milliseconds = 1000): Promise<T | { code: string }> {
     const outcome = promise.catch((error: { code: string }) => error);
     await this.world.advance(milliseconds);
     return await outcome;
   }
 
-  /** Sends bytes as a stranger, ends its half, and returns what the channel has said. */
+  /** Sends bytes as an unknown peer, ends as `how` says, and returns the channel's response. */
   async say(
     host: string,
     bytes: Uint8Array,
@@ -95,7 +95,7 @@ export class Channels {
   }
 }
 
-/** Starts a stream; what it has received so far, as text. */
+/** Starts a stream. Returns a function that returns the text received so far. */
 export function listen(stream: MemoryStream): () => string {
   let text = "";
   stream.start({

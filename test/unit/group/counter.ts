@@ -7,7 +7,7 @@ import type { Machine, MachineKind } from "../../../src/group/machine.ts";
 
 export class Counter implements Machine {
   sum = 0;
-  /** All that was added, in order. */
+  /** All numbers that were added, in order. */
   added: number[] = [];
   changedAt = 0;
 

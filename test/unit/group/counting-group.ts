@@ -7,7 +7,7 @@ import {
 } from "../../../src/sim/group/group-world.ts";
 import { COUNTER, type Counter, sumOf } from "./counter.ts";
 
-/** A group that is online everywhere and has one machine, a counter. */
+/** Starts a group with one counter, and waits until it is online on all nodes. */
 export async function begin(options: Partial<GroupWorldOptions> = {}): Promise<GroupWorld> {
   const group = new GroupWorld({ seed: "count", nodes: 3, kinds: [COUNTER], ...options });
   await group.start();
@@ -17,7 +17,7 @@ export async function begin(options: Partial<GroupWorldOptions> = {}): Promise<G
 
 export const machinesOf = (node: GroupNode): GroupMachines => new GroupMachines(node.group!);
 
-/** Lets time pass until a promise is settled. */
+/** Advances the time until a promise has settled. */
 export async function done<T>({ world }: GroupWorld, promise: Promise<T>): Promise<T> {
   let isDone = false;
   const settled = promise.finally(() => {

@@ -25,9 +25,9 @@ export interface TestNodeOptions {
   readonly limits?: Partial<LinkLimits>;
   readonly cluster?: string;
   readonly crypto?: LinkHubOptions["crypto"];
-  /** How far its wall clock is ahead of that of the world, in ms. */
+  /** The offset of the node's wall clock from the world's, in ms. */
   readonly skewMs?: number;
-  /** Serves peers of version 1, and uses them. */
+  /** If true, the node accepts and uses version 1 peers. */
   readonly dnode?: boolean;
 }
 
@@ -38,7 +38,7 @@ const SERVED: LinkHubOptions["dnode"] = {
   maxConnections: () => 8,
 };
 
-/** A node whose ring is this class. */
+/** A node in which this class stands in for the ring. */
 export class TestNode implements LinkEvents {
   readonly hub: LinkHub;
   readonly link: number;
@@ -46,11 +46,11 @@ export class TestNode implements LinkEvents {
   /** The warnings that the node has logged. */
   readonly warnings: string[] = [];
   readonly openedSessions: LinkSession[] = [];
-  /** "link reason" of every session that ended. */
+  /** The link and reason of every session that ended, as "link reason". */
   readonly ends: string[] = [];
-  /** Links of the peers that it has taken for Dynomite nodes. */
+  /** The links of the peers that were detected as Dynomite nodes. */
   readonly takenForC: number[] = [];
-  /** Frames that came, the link's own left out, by session. */
+  /** The frames received in each session, except the link's own control frames. */
   readonly frames = new Map<LinkSession, Uint8Array[]>();
   readonly #splitters = new Map<LinkSession, FrameSplitter>();
   readonly #cluster: string;
@@ -107,7 +107,7 @@ export class TestNode implements LinkEvents {
     };
   }
 
-  /** Listens, and keeps sessions with `peers`. */
+  /** Listens, and maintains sessions with `peers`. */
   async run(...peers: readonly TestNode[]): Promise<void> {
     await this.hub.listen(this.address);
     this.hub.setPeers(peers.map(({ link, address }) => ({ link, address })));
@@ -156,7 +156,7 @@ export class TestNode implements LinkEvents {
   }
 }
 
-/** A world with a network and nodes 0 … that know one another. */
+/** Starts a world with a network and nodes, numbered from 0, that know each other. */
 export async function startNodes(
   options: readonly TestNodeOptions[],
   seed = 1,

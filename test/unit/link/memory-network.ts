@@ -8,7 +8,7 @@ import type { PeerAddress, Transport } from "../../../src/transport/transport.ts
 
 /** Wall clock when a test begins, in ms. */
 export const START_MS = 1_700_000_000_000;
-/** How long bytes are on their way, in ms. */
+/** The network latency, in ms. */
 export const LATENCY_MS = 1;
 
 interface Task {
@@ -17,7 +17,7 @@ interface Task {
   readonly run: () => void;
 }
 
-/** Time and chance of a test. */
+/** The clock and random source of a test. */
 export class TestWorld implements Runtime {
   #elapsed = 0;
   #tasks: Task[] = [];
@@ -54,7 +54,7 @@ export class TestWorld implements Runtime {
     return Math.floor((((t ^ (t >>> 14)) >>> 0) / 2 ** 32) * limit);
   }
 
-  /** Lets time pass; tasks run in their order, and promises settle after each. */
+  /** Advances the time. Tasks run in order, and promises settle after each task. */
   async advance(milliseconds: number): Promise<void> {
     const end = this.#elapsed + milliseconds;
     await this.settle();
@@ -78,7 +78,7 @@ export class TestWorld implements Runtime {
     for (let i = 0; i < 10; i++) await Promise.resolve();
   }
 
-  /** Timers that are armed. */
+  /** The number of pending timers. */
   get armed(): number {
     return this.#tasks.length;
   }
@@ -99,11 +99,11 @@ export type NetworkWorld = Runtime & Pick<TestWorld, "below">;
 /** All streams of a test. */
 export class MemoryNetwork {
   readonly world: NetworkWorld;
-  /** Longest piece in which bytes arrive; they are cut at random. */
+  /** The maximum size of a delivered piece. Data is split at random. */
   maxPiece = Number.POSITIVE_INFINITY;
-  /** Every connection that was made, oldest first: the dialler's end and the acceptor's. */
+  /** Both ends of every connection that was made, oldest first. */
   readonly connections: { readonly dialler: MemoryStream; readonly acceptor: MemoryStream }[] = [];
-  /** Times and addresses of all dials. */
+  /** The time and address of every connection attempt. */
   readonly dials: { readonly at: number; readonly address: string }[] = [];
   /** Addresses that cannot be reached. */
   readonly unreachable = new Set<string>();
@@ -114,7 +114,7 @@ export class MemoryNetwork {
     this.world = world;
   }
 
-  /** The transport of a machine. */
+  /** Returns the transport of a host. */
   transport(host: string): Transport {
     return {
       dial: (address) => this.#dial(host, address),
@@ -130,7 +130,7 @@ export class MemoryNetwork {
     };
   }
 
-  /** Makes a connection between two tests' ends without a hub. */
+  /** Creates a connected pair of streams without a hub. */
   pair(from = "a:1", to = "b:2"): { dialler: MemoryStream; acceptor: MemoryStream } {
     const dialler = new MemoryStream(this, from, to);
     const acceptor = new MemoryStream(this, to, from);
@@ -141,7 +141,7 @@ export class MemoryNetwork {
     return connection;
   }
 
-  /** Connects to a listener as some stranger. */
+  /** Connects to a listener as an unknown peer. */
   connectTo(address: PeerAddress, from = "stranger"): MemoryStream {
     const name = `${address.host}:${address.port}`;
     const { dialler, acceptor } = this.pair(`${from}:${this.#nextPort++}`, name);
@@ -172,7 +172,7 @@ export class MemoryStream implements ByteStream {
   readonly written: Uint8Array[] = [];
   /** While true, this end's data and its end-of-stream are not delivered. */
   isStalled = false;
-  /** Changes what this end sends. */
+  /** Alters the data that this end sends. */
   tamper: (bytes: Uint8Array) => Uint8Array = (bytes) => bytes;
   readonly #network: MemoryNetwork;
   #handler: StreamHandler | undefined;
@@ -229,13 +229,13 @@ export class MemoryStream implements ByteStream {
     if (!this.isStalled) this.#network.world.after(LATENCY_MS, () => this.peer.reset());
   }
 
-  /** The connection breaks under this end. */
+  /** Breaks the connection at this end. */
   reset(): void {
     if (this.#isClosed) return;
     this.#close(new Error("connection reset"));
   }
 
-  /** Lets go on what was stalled. */
+  /** Resumes delivery after a stall. */
   unstall(): void {
     this.isStalled = false;
     this.flushSoon();
@@ -250,7 +250,7 @@ export class MemoryStream implements ByteStream {
     const { maxPiece, world } = this.#network;
     while (this.#queue.length > 0) {
       if (this.isStalled || peer.#isClosed || peer.#isPaused || peer.#handler === undefined) return;
-      // Its own task comes when it is due.
+      // The data has its own task, which runs when it is due.
       if (this.#queue[0]!.due > world.monotonic()) return;
       const { bytes, due } = this.#queue.shift()!;
       const most = maxPiece === Number.POSITIVE_INFINITY ? maxPiece : 1 + world.below(maxPiece);
@@ -258,7 +258,7 @@ export class MemoryStream implements ByteStream {
       if (length < bytes.length) this.#queue.unshift({ bytes: bytes.subarray(length), due });
       const piece = bytes.slice(0, length);
       peer.#handler.received(piece);
-      // They were there until received() returned.
+      // The bytes are valid only until received() returns.
       piece.fill(0xee);
       if (this.#queue.length === 0) this.#handler?.drained();
     }

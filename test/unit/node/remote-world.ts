@@ -14,16 +14,16 @@ import { Observers } from "../../../src/group/observers/observers.ts";
 import type { GroupNode, GroupWorld } from "../../../src/sim/group/group-world.ts";
 import type { SimProcess } from "../../../src/sim/process.ts";
 
-/** How long what is sent is under way, in ms. */
+/** The network latency, in ms. */
 const WAY_MS = 5;
 
-/** A program that is no member. */
+/** An application that is not a member. */
 export class RemoteProgram {
   readonly group: RemoteGroup;
   readonly process: SimProcess;
-  /** Types of all that members have told it. */
+  /** The types of all messages received from members. */
   readonly told: FeedMessage["type"][] = [];
-  /** Whether it takes what is sent. */
+  /** If false, the application does not read incoming messages. */
   isReading = true;
   /** The member that it connects to next. */
   member: GroupNode;
@@ -46,13 +46,13 @@ export class RemoteProgram {
     });
   }
 
-  /** Takes what it did not while it was not reading. */
+  /** Resumes reading. */
   readOn(): void {
     this.isReading = true;
     this.#connection?.drained();
   }
 
-  /** Loses its connection, with what is under way. */
+  /** Drops the connection, including the messages in flight. */
   cut(): void {
     this.#connection?.lose();
   }
@@ -88,7 +88,7 @@ class TestConnection {
       this.#carry(process, this.#toMember, () => this.#run(words.slice(2)));
   }
 
-  /** Does `task` at the other end, behind all that was sent there before. */
+  /** Runs `task` at the other end, after everything that was sent there earlier. */
   #carry(to: SimProcess, way: (() => void)[], task: () => void): void {
     way.push(task);
     to.after(WAY_MS, () => {

@@ -12,7 +12,7 @@ import { Group, type GroupOptions, type Member, text } from "./group.ts";
 const FOUNDERS = ["a", "b", "c"];
 const ALL = [...FOUNDERS, "d", "e"];
 
-/** How often each thing happens in a thousand steps. */
+/** The frequency of each event per thousand steps. */
 const USUAL = {
   deliver: 300,
   handle: 450,
@@ -70,10 +70,11 @@ class Chaos {
     this.#random = new Random(seed);
     const configuration = { voters: FOUNDERS, outgoing: [], learners: [] };
     const limits = { electionTicks: 5, maxAppendBytes: 200, maxAppendsInFlight: 3 };
-    // In every fourth, nothing is kept: who died would be another member.
+    // Every fourth history has no persistence, so a member that died could only return as a new
+    // member.
     const isVolatile = seed % 4 === 0;
     this.#group = new Group({ raft: Class, configuration, limits, seed, isVolatile });
-    // In every other history the members stay the same, and more happens to each.
+    // Every second history has a fixed membership, so that each member sees more events.
     const isFixed = seed % 2 === 0;
     if (!isFixed) for (const id of ALL.slice(FOUNDERS.length)) this.#group.add(id);
     const { deliver, handle, tick, start, ...others } = USUAL;
@@ -97,7 +98,7 @@ class Chaos {
     return { ...this.#met, elections: terms, committed };
   }
 
-  /** Something happens; the member that it happened to. */
+  /** Runs one random event, and returns the member that it affected. */
   #step(member: Member): Member | undefined {
     const { raft, isUp } = member;
     const what = this.#draw();
@@ -121,7 +122,7 @@ class Chaos {
     return member;
   }
 
-  /** All that it asks for, or a part: it may die behind each. */
+  /** Processes all or part of a member's Ready. The member may crash after any part. */
   #handle(member: Member): void {
     const isWhole = !this.#random.oneIn(4);
     while (this.#group.handle(member) && isWhole);
@@ -143,7 +144,7 @@ class Chaos {
     return this.#group.member(message.to);
   }
 
-  /** Most often the oldest. */
+  /** Picks a message, usually the oldest. */
   get #someMessage(): number {
     return this.#random.oneIn(4) ? this.#random.below(this.#group.network.length) : 0;
   }

@@ -24,33 +24,33 @@ export interface Member {
   readonly id: NodeId;
   raft: Raft;
   disk: Disk;
-  /** All that its state consists of. */
+  /** The member's entire state. */
   applied: Entry[];
   isUp: boolean;
   /** The remaining work of the last Ready. */
   work: (() => void)[];
-  /** Reads that it was told of, by their number, and what was applied then at least. */
+  /** The confirmed reads by ID, each with the minimum applied index at that time. */
   readonly reads: Map<number, number>;
 }
 
 export interface GroupOptions {
-  /** The class, so that altered ones can be looked at too. */
+  /** The Raft class, so that mutants can be tested too. */
   readonly raft: new (
     options: RaftOptions,
   ) => Raft;
   readonly configuration: Configuration;
   readonly limits?: Partial<RaftLimits>;
   readonly seed?: number;
-  /** Nobody starts again then. */
+  /** If true, members have no persistence and never restart. */
   readonly isVolatile?: boolean;
   readonly lease?: RaftOptions["lease"];
 }
 
 export class Group {
   readonly members = new Map<NodeId, Member>();
-  /** Messages under way, the oldest first. */
+  /** The messages in flight, oldest first. */
   network: Message[] = [];
-  /** The states that snapshots stand for, by index: what is committed there is the same for all. */
+  /** The state for each snapshot index. Committed state is the same on all members. */
   readonly #states = new Map<LogIndex, readonly Entry[]>();
   readonly #options: GroupOptions;
   #starts = 0;
@@ -60,7 +60,7 @@ export class Group {
     for (const id of membersOf(options.configuration)) this.add(id);
   }
 
-  /** A member that knows of nobody but the founders. */
+  /** Adds a member that knows only the founding members. */
   add(id: NodeId): Member {
     const disk: Disk = {
       state: { term: 0, vote: undefined, committed: 0 },
@@ -94,8 +94,8 @@ export class Group {
   }
 
   /**
-   * Does the next part of what a member asks for; whether there was any. It may die between two
-   * parts.
+   * Processes the next part of a member's Ready, and returns false if there was none. The member
+   * may crash between parts.
    */
   handle(member: Member): boolean {
     if (member.work.length === 0) {
@@ -113,7 +113,7 @@ export class Group {
     return true;
   }
 
-  /** Does all that any member asks for. */
+  /** Processes the pending work of all members. */
   handleAll(): void {
     for (const member of this.up) while (this.handle(member));
   }
@@ -124,7 +124,7 @@ export class Group {
     member.raft.step(message);
   }
 
-  /** Delivers all messages, and those that come of them, until there are none. */
+  /** Delivers all messages, including the resulting ones, until none are left. */
   settle(isCut: (message: Message) => boolean = () => false): void {
     for (;;) {
       this.handleAll();
@@ -134,7 +134,7 @@ export class Group {
     }
   }
 
-  /** Time passes for a member until it leads, or nobody listens to it. */
+  /** Starts an election on a member, and delivers the resulting messages. */
   elect(id: NodeId): void {
     this.member(id).raft.campaign();
     this.settle();
@@ -153,7 +153,9 @@ export class Group {
     member.reads.clear();
   }
 
-  /** Keeps the state as it is, for members that lack what is gone from the log then. */
+  /**
+   * Snapshots a member's state, for members that need entries which are then removed from the log.
+   */
   takeSnapshot(member: Member, trailing: number): void {
     const last = member.applied.at(-1);
     if (last === undefined || last.index <= member.raft.log.start.index) return;
@@ -177,7 +179,7 @@ export class Group {
     disk.state = state;
     if (snapshot !== undefined) {
       disk.snapshot = snapshot;
-      // The state itself comes by another way; here it is there at once.
+      // In production the state is transferred separately. Here it is available immediately.
       disk.applied = this.#states.get(snapshot.at.index)!;
       disk.entries = [];
     }
@@ -195,7 +197,7 @@ export class Group {
 
 export const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 
-/** The commands that a member has applied. */
+/** Returns the commands that a member has applied. */
 export function commandsOf({ applied }: Member): readonly string[] {
   return applied.flatMap((entry) =>
     entry.kind === "command" ? new TextDecoder().decode(entry.command) : [],

@@ -40,7 +40,7 @@ export function tombstone(key: string, stamp: bigint, facts: RecordFacts = {}): 
   return write(key, "", stamp, { ...facts, flags: (facts.flags ?? 0) | FRAME_FLAG.tombstone });
 }
 
-/** A DEL whose coordinator saw a record of this stamp and node. */
+/** Builds a DEL whose coordinator saw a record with the given stamp and node. */
 export function deletion(
   key: string,
   stamp: bigint,
@@ -54,7 +54,7 @@ export function deletion(
   return write(key, text, stamp, { ...facts, flags: (facts.flags ?? 0) | FRAME_FLAG.tombstone });
 }
 
-/** A WRITE's bytes as those of a NEWER. */
+/** Converts a WRITE frame to a NEWER frame. */
 export function newer(frame: Uint8Array): Uint8Array {
   const copy = frame.slice();
   copy[4] = FRAME.newer;
@@ -107,7 +107,7 @@ export function prior(stamp: bigint, node: number, alive: boolean): Uint8Array {
   return frame;
 }
 
-/** A frame of another type, with a body. */
+/** Builds a frame of any other type with a body. */
 export function other(type: number, body = ""): Uint8Array {
   const frame = newFrame(8 + body.length, type);
   frame.set(fromLatin1(body), 8);

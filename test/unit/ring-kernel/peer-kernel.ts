@@ -16,11 +16,11 @@ export function stampAt(ms: number, counter = 0): bigint {
 
 /** The result of feeding bytes to a link. */
 export interface Fed {
-  /** PEER_STATUS at the end: done, broken or noMemory. */
+  /** The final PEER_STATUS: done, broken or noMemory. */
   readonly status: number;
-  /** Bytes that are not done. */
+  /** The number of unconsumed bytes. */
   readonly left: number;
-  /** Bytes that the frame in progress needs at least. */
+  /** The minimum number of bytes that the incomplete frame needs. */
   readonly wanted: number;
 }
 
@@ -32,7 +32,7 @@ export interface HeldRecord {
   readonly value: string;
 }
 
-/** The sets of a ring's tables: each takes an equal part of the tokens of `murmur`. */
+/** A replica set in the ring tables. Each set covers an equal share of the `murmur` tokens. */
 export interface TestSet {
   readonly self: boolean;
   readonly locals: readonly number[];
@@ -44,9 +44,9 @@ export class PeerKernel {
   readonly memory: KernelMemory;
   readonly context: number;
   readonly #scratch: number;
-  /** Frames that the host was handed. */
+  /** The frames that were passed to the host. */
   readonly hosted: Uint8Array[] = [];
-  /** Links whose outboxes were full, in order; each was sealed and taken. */
+  /** The links whose outboxes became full, in order. Each outbox was sealed and drained. */
   readonly fullLinks: number[] = [];
   readonly #sent = new Map<number, Uint8Array[]>();
   /** The host's frame handler. By default it acknowledges requests. */
@@ -95,12 +95,12 @@ export class PeerKernel {
     this.kernel.ringInstall(address);
   }
 
-  /** Which of the sets has a key. */
+  /** Returns the index of a key's replica set. */
   setOf(key: string): number {
     return this.at(key, (pointer, length) => this.kernel.ringRoute(pointer, length));
   }
 
-  /** Feeds bytes of whole or cut frames. What lies behind them in the input depends on `poison`. */
+  /** Feeds complete or partial frames. `poison` selects the bytes that follow them in the input. */
   feed(link: number, bytes: Uint8Array, poison = 0): Fed {
     const { kernel, memory, context } = this;
     const input = kernel.inputReserve(context, bytes.length) >>> 0;
@@ -126,7 +126,9 @@ export class PeerKernel {
     return { status, left, wanted: this.#field(CONTEXT.wanted) };
   }
 
-  /** Feeds bytes that end where a chunk ends: the rest is kept and fed again with the next. */
+  /**
+   * Feeds bytes in chunks that end at `cuts`. Unconsumed bytes are fed again with the next chunk.
+   */
   feedCut(link: number, bytes: Uint8Array, cuts: readonly number[]): Fed {
     let kept = new Uint8Array(0);
     let fed: Fed = { status: PEER_STATUS.done, left: 0, wanted: 0 };
@@ -141,7 +143,7 @@ export class PeerKernel {
     return fed;
   }
 
-  /** Seals the outbox of a link and takes what is in it, and what was flushed before. */
+  /** Seals a link's outbox and returns its contents, including what was flushed earlier. */
   take(link: number): Uint8Array {
     this.#flush(link);
     const bytes = concat(this.#sent.get(link) ?? []);
@@ -149,7 +151,7 @@ export class PeerKernel {
     return bytes;
   }
 
-  /** The same as frames. */
+  /** Like take(), but returns parsed frames. */
   frames(link: number): PeerFrame[] {
     const read = readPeerFrames(this.take(link));
     if (read.status !== "complete") throw new Error(`the outbox is ${read.status}`);
@@ -164,7 +166,7 @@ export class PeerKernel {
     this.kernel.linkFlushed(link);
   }
 
-  /** A word of a link. */
+  /** Reads one word of a link's state. */
   link(link: number, word: number): number {
     return this.memory.words[(this.kernel.linkAddress(link) >>> 2) + word]!;
   }
@@ -173,14 +175,14 @@ export class PeerKernel {
     return this.memory.words[(this.context >>> 2) + index]!;
   }
 
-  /** Calls with bytes where they lie in linear memory. */
+  /** Copies bytes into linear memory and passes their address and length to `call`. */
   at<T>(data: string | Uint8Array, call: (pointer: number, length: number) => T, offset = 0): T {
     const bytes = typeof data === "string" ? Buffer.from(data, "latin1") : data;
     this.memory.bytes.set(bytes, this.#scratch + offset);
     return call(this.#scratch + offset, bytes.length);
   }
 
-  /** Applies a record as the host does; an APPLIED code. */
+  /** Applies a record as the host does, and returns an APPLIED code. */
   apply(
     key: string,
     value: string,
@@ -208,7 +210,7 @@ export class PeerKernel {
     );
   }
 
-  /** The value that a reader finds. */
+  /** Returns the value that a read would find. */
   get(key: string, database = 0): string | undefined {
     const entry = this.at(key, (at, length) => this.kernel.hostFind(database, at, length, 0)) >>> 0;
     return entry === 0 ? undefined : this.#record(entry).value;
@@ -235,7 +237,7 @@ export class PeerKernel {
     };
   }
 
-  /** Puts an object of the host at a key, with a stamp. */
+  /** Stores a host object at a key, with a stamp. */
   object(key: string, handle: number, stamp: bigint, node = 1, database = 0): void {
     this.at(key, (at, length) =>
       this.kernel.hostInstall(
@@ -248,10 +250,10 @@ export class PeerKernel {
   }
 }
 
-/** Bytes behind an input that no frame may depend on. */
+/** The number of poison bytes after an input. No frame may depend on them. */
 const POISON_BYTES = 64;
 
-/** The flag of a record that is an object, and of a tombstone. */
+/** The record flags for objects, tombstones and tagged values. */
 export const OBJECT = 0x10;
 export const TOMBSTONE = 0x20;
 export const TAGGED = 0x80;

@@ -10,12 +10,12 @@ export function three(options: Partial<WiredOptions> = {}) {
   return { ring, a: ring.node(0), b: ring.node(1), c: ring.node(2) };
 }
 
-/** Writes at one node alone, as if the others had not heard of it yet. */
+/** Writes to one node only, as if the write had not reached the others yet. */
 export function alone(node: WiredNode, ...words: (string | number)[]): void {
   node.outsider().call(...words);
 }
 
-/** Values of a key at all nodes, which must hold the same stamp too. */
+/** Returns the value of a key, and checks that all nodes have the same stamp for it. */
 export function agreed(nodes: readonly WiredNode[], key: string): string | undefined {
   const stamps = new Set(nodes.map((node) => node.stamp(key)));
   expect(stamps.size, `stamps of ${key}`).toBe(1);

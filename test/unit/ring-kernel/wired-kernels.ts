@@ -29,36 +29,38 @@ import { type Argument, encodeRequest } from "../store/harness.ts";
 import type { RandomSource } from "../store/random-source.ts";
 import { openStore, START_MS } from "../store/store-under-test.ts";
 
-/** Levels by number. */
+/** The consistency levels, by number. */
 export const ONE = 0;
 export const QUORUM = 1;
 export const SAFE = 2;
 export const EACH = 3;
 
 export interface WiredOptions {
-  /** Nodes, numbered from 0. */
+  /** The number of nodes. They are numbered from 0. */
   readonly nodes: number;
   /**
-   * By range of the tokens (as many equal parts as there are sets): the replicas in their fixed
-   * order. All nodes by default.
+   * The replicas of each token range, in their fixed order. The ranges are equal in size. Defaults
+   * to all nodes.
    */
   readonly sets?: readonly (readonly number[])[];
-  /** By range: nodes that take writes beside the replicas, of the same datacenter. */
+  /**
+   * For each range, nodes of the same datacenter that receive writes in addition to the replicas.
+   */
   readonly beside?: readonly (readonly number[])[];
   /**
-   * Datacenter of each node, by number; all in 0 by default. The first member of a set in each
-   * other one is its link there.
+   * The datacenter number of each node (default 0). The first member of a set in each remote
+   * datacenter is the link to that datacenter.
    */
   readonly datacenters?: readonly number[];
   readonly hashTag?: string;
   readonly requestTimeoutMs?: number;
   readonly maxPending?: number;
   readonly maxLinkPending?: number;
-  /** Cuts and delays what is sent; without it everything arrives whole. */
+  /** Splits and delays data at random. Without it, data arrives in one piece. */
   readonly random?: RandomSource;
 }
 
-/** A frame that is kept for a member: assembly/kernel/ring/links/hints.ts. */
+/** A frame that is stored for a member. See assembly/kernel/ring/links/hints.ts. */
 export interface Hint {
   readonly link: number;
   readonly interval: number;
@@ -71,10 +73,10 @@ export class WiredKernels {
   /** The bytes in flight, by sender and receiver. */
   readonly #wires: Uint8Array[][][];
   readonly #cut = new Set<string>();
-  /** Nodes that do nothing. */
+  /** The nodes that are paused. */
   readonly stopped = new Set<number>();
   now = START_MS;
-  /** Of the deadlines, in ms. */
+  /** The clock for deadlines, in ms. */
   clock = 1000;
 
   constructor(options: WiredOptions) {
@@ -97,7 +99,7 @@ export class WiredKernels {
     this.node(b).linkUp(a);
   }
 
-  /** Cuts the link between two nodes; what is on its way is lost. */
+  /** Cuts the link between two nodes. Data in flight is lost. */
   cut(a: number, b: number): void {
     this.#cut.add(wireName(a, b));
     this.#wires[a]![b]! = [];
@@ -110,14 +112,13 @@ export class WiredKernels {
     if (!this.#cut.has(wireName(from, to))) this.#wires[from]![to]!.push(bytes);
   }
 
-  /** Bytes on their way. */
+  /** Returns the number of bytes in flight. */
   inFlight(from: number, to: number): number {
     return this.#wires[from]![to]!.reduce((sum, bytes) => sum + bytes.length, 0);
   }
 
   /**
-   * Delivers what is on its way from one node to another, at most `limit` bytes of it. Whether
-   * there was anything.
+   * Delivers up to `limit` bytes from one node to another. Returns false if nothing was delivered.
    */
   deliver(from: number, to: number, limit = Number.MAX_SAFE_INTEGER): boolean {
     const wire = this.#wires[from]![to]!;
@@ -130,7 +131,7 @@ export class WiredKernels {
     return true;
   }
 
-  /** One random step: a node ends its turn, or something arrives. */
+  /** Runs one random step: a node ends its turn, or data is delivered. */
   step(random: RandomSource): void {
     const from = random.below(this.nodes.length);
     const to = random.below(this.nodes.length);
@@ -143,7 +144,7 @@ export class WiredKernels {
     }
   }
 
-  /** Ends turns and delivers until nothing moves any more. */
+  /** Ends turns and delivers data until the ring is idle. */
   settle(): void {
     for (let round = 0; round < 1000; round++) {
       let moved = false;
@@ -156,7 +157,7 @@ export class WiredKernels {
     throw new Error("the nodes do not come to rest");
   }
 
-  /** Lets time pass on all nodes. */
+  /** Advances the time on all nodes. */
   pass(milliseconds: number): void {
     this.now += milliseconds;
     this.clock += milliseconds;
@@ -178,13 +179,13 @@ export class WiredNode {
   readonly quorums: HostQuorums;
   readonly clients = new Map<number, WiredClient>();
   readonly #linksUp = new Set<number>();
-  /** LINK_FLAG bits of links as the host finds them. */
+  /** The LINK_FLAG bits that the host has determined for each link. */
   readonly found = new Map<number, number>();
-  /** Requests that the kernel wants to have run again. */
+  /** The requests that the kernel has asked to retry. */
   readonly retries: Retry[] = [];
-  /** Frames that the host was handed. */
+  /** The frames that were passed to the host. */
   readonly hosted: { readonly link: number; readonly frame: Uint8Array }[] = [];
-  /** Times that an outbox was full within a run. */
+  /** How often an outbox became full during a run. */
   fullOutboxes = 0;
   /** The hints stored for unavailable members. */
   #hints: Hint[] = [];
@@ -224,7 +225,7 @@ export class WiredNode {
     this.setTime();
   }
 
-  /** A client, with its levels. */
+  /** Creates a client with the given consistency levels. */
   client(read: number, write = read, protocol: 2 | 3 = 2): WiredClient {
     const connection = this.store.kernel.connectionOpen() >>> 0;
     this.store.kernel.connectionLevels(connection, read, write);
@@ -234,7 +235,7 @@ export class WiredNode {
     return client;
   }
 
-  /** A client of this node alone, whatever the ring does. */
+  /** Creates a client that uses only this node and bypasses the ring. */
   outsider(): WiredClient {
     return this.client(255);
   }
@@ -305,7 +306,7 @@ export class WiredNode {
     return hints;
   }
 
-  /** The oldest stamp that a peer was not sent, undefined for none. */
+  /** Returns the oldest stamp that was not sent to a peer, or undefined if there is none. */
   missed(link: number): bigint | undefined {
     const { kernel, memory } = this.store;
     const at = kernel.linkAddress(link) + LINK.missed * 4;
@@ -320,7 +321,7 @@ export class WiredNode {
     return this.store.kernel.ringCounter(RING_COUNTER[name]);
   }
 
-  /** The value that is here, undefined for none. */
+  /** Returns the local value of a key, or undefined. */
   value(key: string, database = 0): string | undefined {
     const { pointer, length } = this.store.place(fromLatin1(key));
     const entry = this.store.kernel.hostFind(database, pointer, length, 0) >>> 0;
@@ -330,7 +331,7 @@ export class WiredNode {
     return latin1(bytes, start, data.getUint32(entry + 28, true));
   }
 
-  /** Stamp and node of what is here, tombstones too; "" for nothing. */
+  /** Returns the stamp and node of the local record or tombstone, or "" if there is none. */
   stamp(key: string, database = 0): string {
     const { pointer, length } = this.store.place(fromLatin1(key));
     const entry = this.store.kernel.hostPeek(database, pointer, length) >>> 0;
@@ -388,7 +389,7 @@ export class WiredNode {
 }
 
 /**
- * A client of one node. Host commands are answered with their own words behind "host:", but for
+ * A client of one node. Host commands are answered with "host:" and their own words, except for
  * those in `later`.
  */
 export class WiredClient implements FeedClient {
@@ -399,7 +400,7 @@ export class WiredClient implements FeedClient {
   readonly #node: WiredNode;
   #received = "";
   #unread = Buffer.alloc(0);
-  /** Commands that the host was handed. */
+  /** The commands that were passed to the host. */
   readonly hosted: string[] = [];
 
   constructor(node: WiredNode, connection: number, protocol: 2 | 3) {
@@ -413,12 +414,12 @@ export class WiredClient implements FeedClient {
     return this.write(encodeRequest(words));
   }
 
-  /** Goes to another database, as the host does it for SELECT. */
+  /** Selects a database, as the host does for SELECT. */
   select(database: number): void {
     this.#node.store.memory.words[(this.kernelConnection >>> 2) + 1] = database;
   }
 
-  /** Sends bytes of requests, one character per byte, cut anywhere. */
+  /** Sends request bytes, one character per byte. They may end anywhere. */
   write(text: string): this {
     this.#unread = Buffer.concat([this.#unread, Buffer.from(text, "latin1")]);
     const { consumed } = this.#node.feed(this, this.#unread);
@@ -426,7 +427,7 @@ export class WiredClient implements FeedClient {
     return this;
   }
 
-  /** Replies that have come and were not taken, in order. */
+  /** Returns the unread replies, in order. */
   replies(): Decoded[] {
     const replies: Decoded[] = [];
     let at = 0;
@@ -443,7 +444,7 @@ export class WiredClient implements FeedClient {
     return replies;
   }
 
-  /** Whether a part of a reply has come. */
+  /** True if part of a reply has arrived. */
   get hasHalfReply(): boolean {
     return this.#received !== "";
   }
@@ -457,8 +458,7 @@ export class WiredClient implements FeedClient {
     this.#received += latin1(bytes);
   }
 
-  // ---- FeedClient
-  // ----------------------------------------------------------------------------------------------------
+  // ---- FeedClient ----
 
   mayReplyMuch(): boolean {
     return false;
@@ -481,8 +481,8 @@ export class WiredClient implements FeedClient {
 }
 
 /**
- * The error of a write or read that too few replicas answered; `asked`: they had been sent
- * something.
+ * Builds the error for a request that too few replicas answered. `asked` is true if requests had
+ * been sent to them.
  */
 export function noQuorum(
   needed: number,

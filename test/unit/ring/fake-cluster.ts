@@ -50,13 +50,13 @@ export class FakeCluster {
   readonly runtime = new TestRuntime();
   readonly nodes: readonly FakeNode[];
   readonly requestTimeoutMs: number;
-  /** Pairs of indexes without a link, "low-high". */
+  /** The pairs of member indexes that have no link, as "low-high". */
   readonly #cut = new Set<string>();
   /** The fault to inject into the next host request. */
   accident: "none" | "lost-before" | "lost-after" | "silent" = "none";
   /** Indexes of members whose answers to data frames are lost. */
   readonly mute = new Set<number>();
-  /** Data frames that were delivered. */
+  /** The number of data frames delivered. */
   delivered = 0;
 
   constructor(options: FakeClusterOptions = {}) {
@@ -91,7 +91,7 @@ export class FakeCluster {
     this.#cut.delete(pair(one, other));
   }
 
-  /** Cuts a member off from everybody. */
+  /** Cuts all links of a member. */
   stop(index: number): void {
     for (const { self } of this.nodes) if (self.index !== index) this.cut(index, self.index);
   }
@@ -100,13 +100,13 @@ export class FakeCluster {
     return one === other || !this.#cut.has(pair(one, other));
   }
 
-  /** The node that runs what depends on what is at a key. */
+  /** Returns the executor of a key, which runs the commands that depend on its old value. */
   executorOf(key: string): FakeNode {
     const [first] = this.nodes[0]!.replicasOf(fromLatin1(key)).local;
     return this.node(first!.index);
   }
 
-  /** A key of which `index` is the executor, if it begins with `prefix`. */
+  /** Returns a key that starts with `prefix` and whose executor is member `index`. */
   keyOf(index: number, prefix = "key"): string {
     for (let i = 0; ; i++) {
       if (this.executorOf(`${prefix}${i}`).self.index === index) return `${prefix}${i}`;
@@ -129,7 +129,7 @@ export class FakeNode implements RingPort {
   readonly commands: RingCommands;
   isFenced = false;
   forgotten = 0n;
-  /** The others have not heard yet that it answers reads. */
+  /** If true, the other members have not yet learned that this one serves reads. */
   seemsFenced = false;
   refusal: string | undefined = undefined;
   isStarting = false;
@@ -138,14 +138,14 @@ export class FakeNode implements RingPort {
   readonly #cluster: FakeCluster;
   readonly #placement: Placement;
   readonly #handlers = new Map<number, RequestHandler>();
-  /** Requests of other nodes that were served. */
+  /** The number of requests served for other nodes. */
   served = 0;
   /** The deadlines of the quorum operations that this node began. */
   readonly deadlines: (number | undefined)[] = [];
-  /** How long a quorum operation takes, and a request of the host, in ms. */
+  /** The duration of a quorum operation and of a host request, in ms. */
   quorumMs = 0;
   requestMs = 0;
-  /** How much time each request of the host to another node was given, in ms. */
+  /** The timeout of each host request to another node, in ms. */
   readonly timeouts: number[] = [];
 
   constructor(cluster: FakeCluster, placement: Placement) {
@@ -175,7 +175,7 @@ export class FakeNode implements RingPort {
     return decodeReply(await this.raw(level, ...words));
   }
 
-  /** The reply as it is, one character per byte. */
+  /** Returns the raw reply, one character per byte. */
   async raw(level: ConsistencyLevel, ...words: readonly string[]): Promise<string> {
     const args = words.map(fromLatin1);
     const name = words[0] === "object" ? `object|${words[1]}` : words[0]!;
@@ -184,7 +184,7 @@ export class FakeNode implements RingPort {
     return latin1(reply);
   }
 
-  /** Writes to this node alone, as the kernel does where no frame has left yet. */
+  /** Writes to this node only, as the kernel does before any frame has been sent. */
   writeAlone(key: string, value: string): void {
     this.store.setNow(this.#cluster.runtime.now());
     this.store.databases[0]!.set(this.store.place(fromLatin1(key)), fromLatin1(value));
@@ -381,7 +381,7 @@ export function clientAt(level: ConsistencyLevel): ClientOptions {
   return { database: 0, protocol: 2, noTouch: false, readLevel: level, writeLevel: level };
 }
 
-/** The time that the cluster begins with, in ms since the epoch. */
+/** The cluster's initial time, in ms since the epoch. */
 export const BEGINNING_MS = START_MS;
 
 const pair = (one: number, other: number): string =>

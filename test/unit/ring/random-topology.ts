@@ -36,7 +36,7 @@ export function randomSeeds(random: RandomSource, hash: HashName): string[] {
   return seeds;
 }
 
-/** The cluster of these seeds as the node of one of them sees it. */
+/** Returns the topology as the node with seed index `at` sees it. */
 export function seenBy(seeds: readonly string[], at: number, shape: ClusterShape): Topology {
   const [host, port, rack, datacenter, tokens] = seeds[at]!.split(":") as [
     ...[string, string, string, string, string],
@@ -59,7 +59,7 @@ export function randomShape(random: RandomSource): ClusterShape & { readonly has
   };
 }
 
-/** A key, often with the bytes of tags in it. */
+/** Returns a random key, which often contains hash tag characters. */
 export function randomKey(random: RandomSource): Uint8Array {
   return Uint8Array.from({ length: 1 + random.below(24) }, () =>
     random.chance(0.2) ? random.pick([..."{}|<>"]).charCodeAt(0) : random.below(256),

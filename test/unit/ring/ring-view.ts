@@ -61,7 +61,7 @@ export class RingViewUnderTest implements RingView {
     dropped: { full: 0, expired: 0, forgotten: 0, disk: 0, left: 0 },
   };
   readonly linkCounters = newLinkCounters();
-  /** By name, and position among several of it. */
+  /** The counters, by name and by index within that name. */
   readonly counters = new Map<string, number>();
   readonly quorumReads = new Histogram();
 

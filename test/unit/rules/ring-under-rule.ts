@@ -14,7 +14,9 @@ import { settle } from "../sim/settle.ts";
 
 const platform = platformUnderTest();
 
-/** How long anything may take: links that come back, copies, deadlines. Of the virtual time. */
+/**
+ * The timeout in virtual time for anything that a test waits for: reconnects, copies and deadlines.
+ */
 const TIMEOUT_MS = 60_000;
 const CLIENT_HOST = "10.9.9.9";
 
@@ -53,17 +55,14 @@ export class RuleRing {
     });
   }
 
-  /**
-   * A ring whose nodes run, and need not have met: three racks at DC_QUORUM unless `facts` say
-   * otherwise.
-   */
+  /** Starts a ring without waiting for its links. Defaults to three racks at DC_QUORUM. */
   static begin(facts: Partial<ClusterFacts> = {}, seed = "rules"): RuleRing {
     const ring = new RuleRing(facts, seed);
     ring.cluster.startAll();
     return ring;
   }
 
-  /** begin(), and all nodes have met. */
+  /** Like begin(), but waits until all nodes are linked. */
   static async whole(facts: Partial<ClusterFacts> = {}, seed = "rules"): Promise<RuleRing> {
     const ring = RuleRing.begin(facts, seed);
     await ring.isWhole();
@@ -82,7 +81,7 @@ export class RuleRing {
     return this.cluster.nodes[index]!;
   }
 
-  /** Lets nothing through between a node and all others; returns what ends that. */
+  /** Partitions a node from all others. Returns a function that heals the partition. */
   isolate(index: number): () => void {
     const { host } = this.node(index);
     const others = this.cluster.nodes.map((node) => node.host).filter((other) => other !== host);
@@ -93,14 +92,14 @@ export class RuleRing {
     };
   }
 
-  /** Waits until a node has noticed that it reaches so many others. */
+  /** Waits until a node sees exactly `count` peers as linked. */
   async reaches(index: number, count: number): Promise<void> {
     const peers = () => this.node(index).served?.node.ring?.peers;
     const linked = () => peers()?.filter(({ session }) => session !== undefined);
     await this.until(() => linked()?.length === count);
   }
 
-  /** A client of a node, at a level where one is named. */
+  /** Connects a client to a node, optionally with a consistency level. */
   async client(index: number, level?: ConsistencyLevel): Promise<RuleClient> {
     const name = `client${this.#clients++}`;
     const process = this.world.process(name);
@@ -116,7 +115,7 @@ export class RuleRing {
     return client!;
   }
 
-  /** The reply of a node to one command. */
+  /** Sends one command to a node and returns the reply. */
   async ask(index: number, ...command: string[]): Promise<Told> {
     return (await this.client(index)).ask(...command);
   }
@@ -140,7 +139,7 @@ export class RuleRing {
     );
   }
 
-  /** Waits until all nodes hold the same of a key, and returns that. */
+  /** Waits until all nodes have the same record for a key, and returns it. */
   async agreed(key: string): Promise<string | undefined> {
     await this.until(() => new Set(this.held(key)).size === 1);
     return this.held(key)[0];
@@ -156,10 +155,10 @@ export class RuleRing {
   }
 }
 
-/** A reply as a test reads it: strings of every kind as text, errors with a "-" in front. */
+/** A decoded reply. All strings are text, and errors start with "-". */
 export type Told = string | number | null | readonly Told[];
 
-/** A connection to the door of a node, whose replies come in the order of its commands. */
+/** A client connection to a node. Replies arrive in command order. */
 export class RuleClient {
   readonly #ring: RuleRing;
   readonly #stream: ByteStream;
@@ -183,7 +182,7 @@ export class RuleClient {
     return this.#replies.length;
   }
 
-  /** Sends a command without waiting; its number. */
+  /** Sends a command without waiting, and returns its number. */
   send(...command: string[]): number {
     this.#stream.write(codec.writeRequest(command));
     return this.#asked++;

@@ -57,7 +57,7 @@ async function start(
 
 const ringOf = (node: SimNode) => node.served!.node.ring!;
 
-/** Returns the amount of hints that `node` holds for `away`. */
+/** Returns the number of hints that `node` holds for `away`. */
 function waitingAt(node: SimNode, away: SimNode): number {
   const { topology, hints } = ringOf(node);
   const member = topology.members.find(({ address }) => address.host === away.host)!;

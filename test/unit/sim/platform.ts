@@ -5,7 +5,7 @@ import type { SimPlatform } from "../../../src/sim/cluster.ts";
 import type { KernelExports } from "../../../src/store/kernel/kernel.ts";
 import { openKernel } from "../store/store-under-test.ts";
 
-/** A platform whose kernels are used again. */
+/** Returns a platform that reuses its kernels. */
 export function platformUnderTest(): SimPlatform {
   const kernels: KernelExports[] = [];
   return {

@@ -13,8 +13,8 @@ import { settle } from "./settle.ts";
 const platform = platformUnderTest();
 const PATH = { ...CALM_PATH, latencyMs: 2, jitterMs: 20 };
 /**
- * How long anything is on its way from one node to another at most, or nearly so, in ms: jitter is
- * a mean.
+ * A practical upper bound for the latency between nodes, in ms. The jitter is a mean, so there is
+ * no strict bound.
  */
 const ON_ITS_WAY_MS = 10 * PATH.jitterMs;
 
@@ -29,7 +29,7 @@ const TWO_RACKS_OF_TWO: readonly NodePlace[] = ["1", "2"].flatMap((rack) =>
   })),
 );
 
-/** A cluster whose nodes have just got ready, each by itself. */
+/** Starts a cluster and waits until each node has just become ready. */
 async function ready(seed: string, shape: readonly NodePlace[]) {
   const world = new World({ seed, settle });
   const network = new Network(world, { path: () => PATH });
@@ -37,7 +37,7 @@ async function ready(seed: string, shape: readonly NodePlace[]) {
     places: shape,
     settings: { readConsistency: "dc_quorum", writeConsistency: "dc_quorum" },
   });
-  // Where they were started at one moment, all of them would have the same to tell in their hellos.
+  // Stagger the starts. Otherwise all nodes would send the same state in their hellos.
   for (const node of cluster.nodes) {
     node.start();
     await world.advance(world.random.fork(node.host).below(300));

@@ -1,13 +1,13 @@
 /** Decodes replies to plain values, for tests that inspect one reply at a time. */
 
-/** An error of the server; everything else is a plain value. */
+/** An error reply. All other replies are plain values. */
 export interface DecodedError {
   readonly error: string;
 }
 
 /**
- * Strings are one character per byte; a simple string looks like a bulk string, a map like an array
- * of its pairs.
+ * A decoded reply. Strings have one character per byte, simple strings look like bulk strings, and
+ * a map is an array of its pairs.
  */
 export type Decoded = string | number | bigint | boolean | null | DecodedError | readonly Decoded[];
 
@@ -18,7 +18,7 @@ export function decodeReply(text: string): Decoded {
   return value;
 }
 
-/** Thrown where a reply goes on behind the text, unless what is missing is the end of a string. */
+/** Thrown if a reply continues beyond the text, unless only the end of a string is missing. */
 export class HalfReply extends Error {}
 
 /** Reads the reply at `start`; `end` is where the next one begins. */

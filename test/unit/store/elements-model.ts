@@ -12,7 +12,10 @@ const text = (random: RandomSource, most: number) =>
     ? "x".repeat(random.below(40_000)) + random.below(1000)
     : `${"abcdefghijkl".slice(0, random.below(12))}${random.below(most)}`;
 
-/** Random commands leave in the kernel what they leave in plain objects. */
+/**
+ * Defines tests that apply random commands to the kernel and to plain objects, and compare the
+ * results.
+ */
 export function compareWithModels(seeds: readonly number[]): void {
   describe("hashes", () => {
     test.each(seeds)("as a Map, seed %i", (seed) => {

@@ -1,4 +1,4 @@
-// Runs the tests of many-at-once.test.ts more broadly.
+// Runs the tests of many-at-once.test.ts with more seeds.
 
 import { describe, it } from "vitest";
 import { checkLists, checkSets, checkSortedSets, checkStreams } from "./many-at-once.ts";

@@ -8,7 +8,7 @@ import { RandomSource } from "./random-source.ts";
 
 type Work = ReturnType<Harness["begin"]>;
 
-/** Readers in steps, and what each of them must tell. */
+/** Incremental readers, each with its expected result. */
 class Readers {
   readonly #harness: Harness;
   readonly #under: { readonly work: Work; readonly told: readonly string[] }[] = [];
@@ -21,7 +21,7 @@ class Readers {
     if (told.length > 5000) this.#under.push({ work: this.#harness.begin(...command), told });
   }
 
-  /** Does some steps, or all. */
+  /** Runs the given number of steps, or all of them. */
   goOn(steps = Number.POSITIVE_INFINITY): void {
     for (let i = this.#under.length - 1; i >= 0; i--) {
       const { work, told } = this.#under[i]!;

@@ -10,7 +10,7 @@ const put = (key: Uint8Array, ...value: number[]): Change => ({
 });
 const ALL = [bytes(0), bytes(0xff)] as const;
 
-/** `open`: gives an empty one to each test; it closes what it has opened. */
+/** `open` returns an empty Persistence for each test, and is responsible for closing it. */
 export function persistenceContract(name: string, open: () => Promise<Persistence>): void {
   describe(name, () => {
     const scanned = async (kept: Persistence, from = ALL[0], to = ALL[1]) =>

@@ -8,12 +8,12 @@ export class RandomSource {
     this.#state = seed >>> 0;
   }
 
-  /** A number from 0 to `bound` - 1. */
+  /** Returns an integer from 0 to `bound` - 1. */
   below(bound: number): number {
     return Math.floor(this.fraction() * bound);
   }
 
-  /** Whether something that happens with this probability happens. */
+  /** Returns true with the given probability. */
   chance(probability: number): boolean {
     return this.fraction() < probability;
   }
@@ -22,7 +22,7 @@ export class RandomSource {
     return values[this.below(values.length)]!;
   }
 
-  /** A number from 0 up to, but without, 1. */
+  /** Returns a number from 0 up to, but not including, 1. */
   fraction(): number {
     this.#state = (this.#state + 0x6d2b79f5) >>> 0;
     let t = this.#state;

@@ -3,7 +3,7 @@
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
 import { recordFrames } from "../../../src/store/replication/apply.ts";
 
-/** The WRITE frame of all that is known of a key, a tombstone too; undefined for nothing. */
+/** Returns the WRITE frame with a key's full record or tombstone, or undefined if there is none. */
 export function recordFrame(
   store: EmbeddedStore,
   database: number,

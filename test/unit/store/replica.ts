@@ -6,11 +6,11 @@ import { type Applied, applyFrame, recordStamp } from "../../../src/store/replic
 import { effectFrame, recordEffects } from "../../../src/store/replication/effect.ts";
 import { type Argument, Harness } from "./harness.ts";
 
-/** One replica: every command runs on the host, and its effects come out as frames. */
+/** A replica that runs every command on the host and returns its effects as frames. */
 export class Replica {
   readonly harness: Harness;
 
-  /** `node`: its index in stamps. */
+  /** `node` is the replica's index in stamps. */
   constructor(node: number) {
     this.harness = new Harness({ runBy: "host", tombstones: true });
     this.harness.store.kernel.setNodeIndex(node);
@@ -33,7 +33,7 @@ export class Replica {
     return outcome;
   }
 
-  /** All that the replica knows of a key: equal texts, equal states. */
+  /** Returns the replica's full state of a key as text. Equal texts mean equal states. */
   state(key: string, database = 0): string {
     const bytes = fromLatin1(key);
     const content = this.content(key, database);

@@ -3,7 +3,7 @@ import { loadModule, readModule } from "../../../src/runtime/node/wasm-file.ts";
 import { EmbeddedStore, type EmbeddedStoreOptions } from "../../../src/store/embedded-store.ts";
 import type { KernelExports } from "../../../src/store/kernel/kernel.ts";
 
-/** The time that a store under test begins with, in ms since the epoch. */
+/** The initial time of a store under test, in ms since the epoch. */
 export const START_MS = 1_700_000_000_000;
 
 /** The secret of the table's hash in tests: bytes 0 to 15. */

@@ -11,16 +11,16 @@ import { type EmbeddedStore, OutOfMemory } from "../../../src/store/embedded-sto
 /** The model's record of an entry. */
 interface ModelEntry {
   length: number;
-  /** Where in the pattern the value begins. */
+  /** The offset in the pattern at which the value starts. */
   seed: number;
-  /** Zeros that extend() has put behind the pattern. */
+  /** The number of zeros that extend() has appended after the pattern. */
   zeros: number;
   /** In ms since the epoch, 0 for never. */
   expiry: number;
   stamp: bigint;
 }
 
-/** Slots of the index in a page. */
+/** The number of index slots per page. */
 const SEGMENT_SLOTS = 8192;
 const PATTERN_BYTES = 64 * 1024;
 const SEEDS = 4096;
@@ -38,7 +38,7 @@ export class TableModel {
     this.#entries = store.databases.map(() => new Map());
   }
 
-  /** Keys of a database, those whose time has come included. */
+  /** Returns the keys of a database, including expired ones. */
   keys(database: number): Iterable<string> {
     return this.#entries[database]!.keys();
   }
@@ -51,7 +51,9 @@ export class TableModel {
     return this.#live(database, key) !== undefined;
   }
 
-  /** Writes a value of `length` bytes; at the ceiling nothing may have changed. */
+  /**
+   * Writes a value of `length` bytes. A write that is refused at the ceiling must change nothing.
+   */
   write(database: number, key: string, length: number, seed: number, expiry = 0): Outcome {
     const table = this.store.databases[database]!;
     const at = this.#place(key);
@@ -147,7 +149,7 @@ export class TableModel {
     this.#entries[database]!.clear();
   }
 
-  /** Forgets what eviction has taken; returns how many entries that were. */
+  /** Removes evicted entries from the model, and returns their number. */
   noteEvicted(): number {
     let evicted = 0;
     for (const [database, entries] of this.#entries.entries()) {
@@ -160,10 +162,13 @@ export class TableModel {
     return evicted;
   }
 
-  /** Removes what has expired from both, frees what was flushed, and compares all of both. */
+  /**
+   * Removes expired entries from the store and the model, frees flushed data, and compares
+   * everything.
+   */
   verify(): void {
     while (this.store.free());
-    // Twice all slots: the sweep may be anywhere when it begins.
+    // Sweep all slots twice, because the sweep can start at any position.
     this.store.kernel.tick(2 * SEGMENT_SLOTS * this.store.counter("tablePages"), 0);
     this.store.releaseObjects();
     let liveBytes = 0;

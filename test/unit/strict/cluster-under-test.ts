@@ -41,7 +41,7 @@ export const proposalOf = (words: readonly Argument[], isRead = false): Proposal
 
 /** One node, across its restarts. */
 export class Seat {
-  /** Apply at the next start. */
+  /** Options that take effect at the next start. */
   options: { maxLogVersion?: number; acceptsLoss?: boolean } = {};
   /** Warnings and errors. */
   readonly logged: string[] = [];
@@ -98,7 +98,7 @@ export class Seat {
     return this.member;
   }
 
-  /** The reply to a read of this member's own data. */
+  /** Returns the reply to a read of this member's local data. */
   holds(...words: readonly Argument[]): string {
     expect(this.machine.isSettled).toBe(true);
     let reply = "";
@@ -113,7 +113,7 @@ export interface ClusterOptions {
   readonly nodes?: number;
   readonly durable?: boolean;
   readonly maxLogBytes?: number;
-  /** Of each node at its first start. */
+  /** The version of each node at its first start. */
   readonly versions?: readonly number[];
 }
 
@@ -179,7 +179,10 @@ export class Cluster {
     return this.group.world.advance(ms);
   }
 
-  /** Sends a unit to a member. Time passes only when the returned function waits for the reply. */
+  /**
+   * Sends a proposal to a member. Time advances only while the returned function waits for the
+   * reply.
+   */
   send(seat: Seat, proposal: Proposal): () => Promise<string> {
     const reply = Promise.resolve(seat.proposals.perform(proposal));
     return async () => plain(Buffer.from(await this.settle(reply)).toString("latin1"));
@@ -189,7 +192,7 @@ export class Cluster {
     return this.send(seat, proposalOf(words))();
   }
 
-  /** Lets time pass until a promise is settled. */
+  /** Advances the time until a promise has settled. */
   async settle<Result>(promise: Promise<Result>): Promise<Result> {
     let isSettled = false;
     const done = () => {

@@ -24,9 +24,9 @@ export const proposalOf = (line: string, isRead = true): Proposal => {
   return { ...UNIT, isRead, bytes };
 };
 
-/** A machine, and what it is asked to do. */
+/** A state machine with methods that apply commands to it. */
 export class Member {
-  /** When an entry happens, in ms. */
+  /** Returns the time of an entry, in ms. */
   timeOf = (index: number): number => 1000 + index;
   readonly machine = new StrictMachine({
     makeKernel: loadTypes,
@@ -43,12 +43,14 @@ export class Member {
     return this;
   }
 
-  /** The replies to commands that are the next entry. */
+  /** Applies commands as the next entry, and returns their replies. */
   run(...lines: readonly string[]): string {
     return new TextDecoder().decode(this.#apply(lines.map((line) => proposalOf(line, false))).all);
   }
 
-  /** The replies that each of several clients gets, whose units are the next entry. */
+  /**
+   * Applies the proposals of several clients as the next entry, and returns each client's replies.
+   */
   runTogether(proposals: readonly Proposal[]): string[] {
     const replies: string[] = [];
     const answer = (bytes: Uint8Array) => void replies.push(new TextDecoder().decode(bytes));
@@ -56,7 +58,7 @@ export class Member {
     return replies;
   }
 
-  /** Applies a unit as the next entry. `asker`: left out where another member has sent it. */
+  /** Applies a proposal as the next entry. Omit `requester` for a proposal from another member. */
   applyUnit(proposal: Proposal, requester?: Requester): void {
     this.#apply([proposal], requester !== undefined).deliver(
       requester === undefined ? [] : [requester],

@@ -42,7 +42,7 @@ export class KeyedModel {
     }
   }
 
-  /** As contentOf() of a machine. */
+  /** Returns the contents in the same form as contentOf() for a state machine. */
   content() {
     const names = [...this.entries.keys()].sort();
     return names.map((name) => {
@@ -58,7 +58,7 @@ export class KeyedModel {
   }
 }
 
-/** Names in the order of JavaScript strings are keys in the order of their bytes. */
+/** Converts a key to a string that sorts in the same order as the key's bytes. */
 function nameOf(key: Uint8Array): string {
   return String.fromCharCode(...key);
 }

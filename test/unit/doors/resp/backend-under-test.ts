@@ -31,20 +31,20 @@ interface Served {
   isTrusted: boolean;
   database: number;
   protocol: number;
-  /** Replies of a transaction that has begun. */
+  /** The queued commands of an open transaction. */
   queued: string[][] | undefined;
-  /** It waits in a command: those behind it wait too. */
+  /** True while the connection is in a blocking command. Later commands wait too. */
   isBlocked: boolean;
   waiting: string[][];
 }
 
-/** Speaks enough RESP for tests. What it is sent is noted with the connection that it came by. */
+/** A server that speaks enough RESP for tests. It records each command with its connection. */
 export class MemoryServer {
   readonly data = new Map<string, string>();
   readonly seen: { readonly connection: number; readonly words: string[] }[] = [];
   readonly connections = new Set<Served>();
   password = "";
-  /** Replies in place of the ones that it would give, by the command's name. */
+  /** Replies that override the normal ones, by command name. */
   readonly replies = new Map<string, string>();
   readonly #network: MemoryNetwork;
   #nextId = 1;
@@ -54,7 +54,7 @@ export class MemoryServer {
     void network.transport("server").listen(SERVER, (stream) => this.#take(stream as MemoryStream));
   }
 
-  /** Nobody listens any more, and every connection breaks; or it is there again. */
+  /** If set to true, stops listening and breaks all connections. If set to false, listens again. */
   set isDown(isDown: boolean) {
     const { unreachable } = this.#network;
     if (isDown) unreachable.add("server:6379");
@@ -62,7 +62,7 @@ export class MemoryServer {
     if (isDown) for (const { stream } of this.connections) stream.destroy();
   }
 
-  /** Nothing that it says arrives while this is set. */
+  /** While true, none of the server's replies are delivered. */
   set isStalled(isStalled: boolean) {
     for (const { stream } of this.connections) {
       if (isStalled) stream.isStalled = true;
@@ -70,7 +70,7 @@ export class MemoryServer {
     }
   }
 
-  /** The commands that came, without those that open a connection. */
+  /** The commands received, except those that set up a connection. */
   get commands(): string[] {
     return this.seen
       .map(({ words }) => words.join(" "))
@@ -105,12 +105,12 @@ export class MemoryServer {
     });
   }
 
-  /** Sends bytes over a connection, by its number. */
+  /** Sends bytes on the connection with the given ID. */
   say(id: number, text: string): void {
     for (const served of this.connections) if (served.id === id) served.stream.write(bytesOf(text));
   }
 
-  /** Answers the command that a connection waits in. */
+  /** Answers the blocking command of a connection. */
   unblock(id: number, reply: string): void {
     this.say(id, reply);
     for (const served of this.connections) {
@@ -209,7 +209,7 @@ export interface BackendNodeOptions {
   readonly prepare?: (server: MemoryServer) => void;
 }
 
-/** A node before a MemoryServer. */
+/** A node with a MemoryServer as its backend. */
 export class BackendNode {
   readonly world = new TestWorld();
   readonly network = new MemoryNetwork(this.world);
@@ -281,7 +281,7 @@ export class BackendNode {
     return new BackendClient(this.world, dialler);
   }
 
-  /** The value of a line of INFO backend. */
+  /** Returns the value of a field of INFO backend. */
   async info(name: string): Promise<string | undefined> {
     const client = this.connect();
     const text = await client.ask("INFO backend");
@@ -290,7 +290,7 @@ export class BackendNode {
   }
 }
 
-/** A client: what it has been sent, as text. */
+/** A client that collects its replies as text. */
 export class BackendClient implements StreamHandler {
   readonly stream: MemoryStream;
   text = "";
@@ -325,7 +325,7 @@ export class BackendClient implements StreamHandler {
     this.stream.write(bytesOf(text));
   }
 
-  /** Sends commands, lets some time pass, and returns what has come since. */
+  /** Sends commands, advances the time, and returns the replies. */
   async ask(...commands: string[]): Promise<string> {
     this.text = "";
     this.send(...commands);

@@ -17,7 +17,7 @@ import { type Decoded, readReply } from "../../store/decode-reply.ts";
 import { type Argument, encodeRequest } from "../../store/harness.ts";
 import { openKernel, START_MS } from "../../store/store-under-test.ts";
 
-/** A world whose time passes when a test says so. */
+/** A runtime with a manual clock. */
 export class TestRuntime implements Runtime {
   #elapsed = 0;
   #timers: { at: number; every: number; task: () => void }[] = [];
@@ -44,7 +44,7 @@ export class TestRuntime implements Runtime {
     queueMicrotask(task);
   }
 
-  /** Lets time pass; tasks run in their order, and promises settle after each. */
+  /** Advances the time. Tasks run in order, and promises settle after each task. */
   async advance(milliseconds: number): Promise<void> {
     const end = this.#elapsed + milliseconds;
     for (;;) {
@@ -62,7 +62,7 @@ export class TestRuntime implements Runtime {
   }
 
   /**
-   * Lets time pass in which this process stands still: what was due comes once, when it goes on.
+   * Advances the time as if the process were paused. Each overdue timer fires once when it resumes.
    */
   async standStill(milliseconds: number): Promise<void> {
     this.#elapsed += milliseconds;
@@ -80,19 +80,19 @@ export class TestRuntime implements Runtime {
   }
 }
 
-/** Resolves when every promise that can settle now has. */
+/** Resolves when all promises that can settle now have settled. */
 export async function settle(): Promise<void> {
   for (let i = 0; i < 20; i++) await Promise.resolve();
 }
 
-/** A node, and clients of it. */
+/** A node with its clients. */
 export class TestNode {
   readonly runtime = new TestRuntime();
   readonly served: ServedNode;
   /** How often a client asked the node to shut down. */
   shutdowns = 0;
   readonly warnings: string[] = [];
-  /** Processor time in seconds, as the process would tell it. */
+  /** The CPU time in seconds, as the process would report it. */
   cpuSeconds = () => ({ user: 1.5, system: 0.25 });
   #accept: (stream: ByteStream) => void = () => {};
   #nextPort = 50_000;
@@ -142,7 +142,7 @@ export class TestNode {
     return client;
   }
 
-  /** Takes a client in that comes over a stream of another kind. */
+  /** Accepts a client on a different kind of stream. */
   accept(stream: ByteStream): void {
     this.#accept(stream);
   }
@@ -150,12 +150,12 @@ export class TestNode {
 
 const POISON = 0xff;
 
-/** One client; it is its own stream. */
+/** A client, which also acts as its own stream. */
 export class TestClient implements ByteStream {
   readonly remoteAddress: string;
   readonly localAddress = "127.0.0.1:8102";
   bufferedBytes = 0;
-  /** Whether the client takes what it is sent; if not, that waits in bufferedBytes. */
+  /** If false, the client does not read, and replies accumulate in bufferedBytes. */
   isReading = true;
   /** Whether the node has closed the connection. */
   closed = false;
@@ -166,13 +166,13 @@ export class TestClient implements ByteStream {
     this.remoteAddress = remoteAddress;
   }
 
-  /** Sends a command and returns its reply, which must come at once, as plain values. */
+  /** Sends a command and returns its decoded reply, which must arrive immediately. */
   run(...words: readonly Argument[]): Decoded {
     this.send(words);
     return this.read();
   }
 
-  /** Sends a command and returns the bytes that came, one character per byte. */
+  /** Sends a command and returns the received bytes, one character per byte. */
   raw(...words: readonly Argument[]): string {
     this.send(words);
     return this.take();
@@ -186,36 +186,36 @@ export class TestClient implements ByteStream {
   sendBytes(text: string): void {
     const bytes = fromLatin1(text);
     this.#handler?.received(bytes);
-    // They were there until received() returned.
+    // The bytes are valid only until received() returns.
     bytes.fill(POISON);
   }
 
-  /** The next reply that has come. */
+  /** Returns the next reply. */
   read(): Decoded {
     const { value, end } = readReply(this.#received, 0);
     this.#received = this.#received.slice(end);
     return value;
   }
 
-  /** All bytes that have come and were not read. */
+  /** Returns all unread bytes. */
   take(): string {
     const bytes = this.#received;
     this.#received = "";
     return bytes;
   }
 
-  /** Takes all that was sent. */
+  /** Drains the buffered bytes. */
   takeAll(): void {
     this.bufferedBytes = 0;
     this.#handler?.drained();
   }
 
-  /** Says that it sends nothing more. */
+  /** Signals the end of the client's input. */
   endInput(): void {
     this.#handler?.ended();
   }
 
-  /** Hangs up. */
+  /** Closes the connection. */
   hangUp(): void {
     this.destroy();
   }
@@ -223,7 +223,7 @@ export class TestClient implements ByteStream {
   start(handler: StreamHandler): void {
     this.#handler = handler;
   }
-  /** How often the node has written to it. */
+  /** The number of writes from the node to this client. */
   writes = 0;
   write(bytes: Uint8Array): void {
     this.writes++;
@@ -248,5 +248,5 @@ export class TestClient implements ByteStream {
   }
 }
 
-/** An error reply as read() gives it. */
+/** Builds an error reply in the form that read() returns. */
 export const failed = (error: string) => ({ error });

@@ -5,9 +5,9 @@ import { exportJWK, generateKeyPair, type JWK, type JWTPayload, SignJWT } from "
 export const SECRET = "a-secret-of-at-least-32-characters";
 
 export interface Issuer {
-  /** The public part of its key, or the key itself where there is only one. */
+  /** The public key, or the secret for a symmetric algorithm. */
   readonly jwk: JWK;
-  /** Signs claims as they are; `head` changes what the head says. */
+  /** Signs the claims unchanged. `head` overrides fields of the JWT header. */
   sign(claims: JWTPayload, head?: { alg?: string; kid?: string }): Promise<string>;
 }
 

@@ -26,7 +26,7 @@ interface Letter {
   readonly from: number;
   readonly kind: number;
   readonly body: Uint8Array;
-  /** Undefined: nobody waits for an answer. */
+  /** Undefined if the sender expects no answer. */
   readonly answered?: ((body: Uint8Array) => void) | undefined;
   readonly failed?: ((error: RingletError) => void) | undefined;
 }
@@ -34,14 +34,14 @@ interface Letter {
 const SETTINGS = new Settings({});
 const PAGE_BYTES = 256 * 1024;
 const QUIET = { debug() {}, info() {}, warn() {}, error() {} };
-/** One way of a link at most, in ms. */
+/** The maximum one-way latency of a link, in ms. */
 const MOST_LATE_MS = 2;
 
 export class KeeperMember {
   readonly index: number;
   readonly keeper: TopologyKeeper;
   readonly store: EmbeddedStore;
-  /** Bytes that it has sent about the topology, and messages. */
+  /** The number of bytes and messages sent about the topology. */
   sentBytes = 0;
   sent = 0;
   readonly #world: Keepers;
@@ -118,7 +118,7 @@ export class KeeperMember {
       requiresAuth: () => false,
       held: () => ({ keys: 0, bytes: 0, share: 1 }),
       left() {},
-      // As Installation does it, but for what needs clients, hints or disks.
+      // Works like Installation, without the parts that need clients, hints or disks.
       install: (next: TopologyDocument, before: TopologyDocument) => {
         foreign.dropAll();
         Object.assign(ring, this.#viewOf(next));
@@ -134,7 +134,7 @@ export class KeeperMember {
     if (document.version > 0) copies.begin(0);
   }
 
-  /** Holds a record from now on, as if a client had written it. */
+  /** Stores a record as if a client had written it. */
   hold(key: Uint8Array, value: Uint8Array, stamp: bigint): void {
     const frame = { database: 0, flags: 0, stamp, expiry: 0n, node: 0, key, value };
     this.#pages.applyRow(concat([encodeWrite(frame)]));
@@ -152,14 +152,14 @@ export class KeeperMember {
     this.keeper.messenger.others.heard(other.#session, progress);
   }
 
-  /** Opens a link with another member, after a while. */
+  /** Opens a link with another member after a delay. */
   link(other: KeeperMember): void {
     const world = this.#world;
     world.after(world.random.between(1, 20), () => {
       if (world.members.get(other.index) !== other) return;
       const isKnown = this.#peers.of(other.index) !== undefined;
       if (!isKnown || other.#peers.of(this.index) === undefined) {
-        // The other one has not heard of the new member yet.
+        // The other member does not know the new member yet.
         this.link(other);
         return;
       }
@@ -173,13 +173,13 @@ export class KeeperMember {
     });
   }
 
-  /** A link is lost. */
+  /** Handles the loss of a link. */
   loses(index: number): void {
     const peer = this.#peers.of(index);
     if (peer !== undefined) this.#peers.closed(peer, "the connection was reset", 0);
   }
 
-  /** All that is on its way arrives at once, in the order in which it was sent. */
+  /** Delivers all messages in flight, in the order in which they were sent. */
   #receive(): void {
     const letters = this.#letters;
     this.#letters = [];

@@ -25,19 +25,21 @@ const GRAIN_MS = 0.25;
 const TICK_MS = 100;
 
 export class Keepers {
-  /** Those whose processes run. */
+  /** The running members. */
   readonly members = new Map<number, KeeperMember>();
   readonly random = new Random("keepers");
-  /** When each version was known first, and by the last of those that were there, in ms. */
+  /**
+   * For each version, the times at which the first and the last running member learned it, in ms.
+   */
   readonly spread = new Map<number, { readonly from: number; to: number; count: number }>();
-  /** Links that members have closed because of the topology. */
+  /** The number of links that members have closed because of the topology. */
   closed = 0;
   readonly #queue = new EventQueue<Event>();
   readonly #views = new Map<number, Placement>();
   #sequence = 0;
   nowMs = 0;
 
-  /** So many members in three racks, each rack's keys evenly shared, all linked with each other. */
+  /** Creates `count` fully linked members in three racks, with evenly spaced tokens. */
   constructor(count: number) {
     const inRack = Math.ceil(count / 3);
     const seeds = Array.from({ length: count }, (_, i) => {
@@ -52,14 +54,14 @@ export class Keepers {
     for (const one of all) for (const other of all) if (one !== other) one.meets(other);
   }
 
-  /** The process of a new member starts, and links with all others. */
+  /** Starts a new member and links it with all others. */
   start({ document, self }: { document: TopologyDocument; self: number }): KeeperMember {
     const member = this.#begin(document, self);
     for (const other of this.members.values()) if (other !== member) member.link(other);
     return member;
   }
 
-  /** The process of a member ends, and its links with it. */
+  /** Stops a member and closes its links. */
   stop(index: number): void {
     this.members.delete(index);
     for (const other of this.members.values()) {
@@ -90,7 +92,7 @@ export class Keepers {
     };
   }
 
-  /** Lets time pass until something holds; throws when it does not in so many ms. */
+  /** Advances the time until a condition holds. Throws after `ms` milliseconds. */
   async until(isDone: () => boolean, ms: number): Promise<void> {
     const end = this.nowMs + ms;
     await settle();
@@ -128,7 +130,7 @@ export class Keepers {
     else Object.assign(known, { to: nowMs, count: known.count + 1 });
   }
 
-  /** A session with a member, as others see it. */
+  /** Creates a session with a member, as the other members see it. */
   sessionWith(link: number, state: Readonly<Record<string, unknown>>): LinkSession {
     const session = {
       link,

@@ -9,8 +9,8 @@ export class HistoryBuilder {
   readonly operations: Operation[] = [];
 
   /**
-   * An operation from one time to another; without a reply, it was given up. DC_QUORUM in dc1 where
-   * not said otherwise.
+   * Adds an operation with its start and end times. Without a reply, it counts as abandoned.
+   * Defaults to DC_QUORUM in dc1.
    */
   add(
     command: string,

@@ -1,4 +1,6 @@
-/** What commands must keep doing at log version 1, so that old entries have their old effects. */
+/**
+ * Tests that commands behave as before at log version 1, so that old entries keep their effects.
+ */
 import { expect, it } from "vitest";
 import { LOG_VERSION } from "../../../../src/base/log-version.ts";
 import { Harness } from "../harness.ts";

@@ -62,7 +62,7 @@ export class PersistedStore {
     return this.#isAlive;
   }
 
-  /** Ends the process where it is. */
+  /** Kills the process. */
   kill(): void {
     this.#isAlive = false;
   }
@@ -72,7 +72,7 @@ export class PersistedStore {
     await this.#until(this.table.begin());
   }
 
-  /** Ends the process in good order. */
+  /** Shuts the process down gracefully. */
   async close(): Promise<void> {
     await this.#until(this.table.close());
     this.kill();
@@ -87,7 +87,7 @@ export class PersistedStore {
     await done;
   }
 
-  /** All that clients can see, as text. */
+  /** Returns all client-visible data as text. */
   content(): string {
     const { store } = this.harness;
     const lines: string[] = [];
