@@ -12,9 +12,12 @@ import type { Way } from "./shared-commands.ts";
 export interface ConnectionsParts {
   /**
    * Opens a connection. `introduce` performs the handshake and must be called before anything else
-   * is sent.
+   * is sent. `isMain` is true for the shared connection of commands without options.
    */
-  readonly connect: (introduce: (opened: FreshConnection) => void) => NodeConnection;
+  readonly connect: (
+    introduce: (opened: FreshConnection) => void,
+    isMain: boolean,
+  ) => NodeConnection;
   /** The connection name, sent with CLIENT SETNAME. */
   readonly name: string;
   /** Returns the password, or an empty string if there is none. */
@@ -42,7 +45,7 @@ export class ClientConnections {
     const name = nameOf(kind);
     const open = this.#shared.get(name);
     if (open !== undefined && !open.isClosed) return open;
-    const opened = this.open(kind);
+    const opened = this.open(kind, name === nameOf({}));
     this.#shared.set(name, opened);
     return opened;
   }
@@ -66,14 +69,10 @@ export class ClientConnections {
     // The reply to PING arrives after the replies that other callers are waiting for.
     const free = () => {
       release();
-      if (this.#parted.delete(parted) && !this.#isPooled(parted)) parted.hangUp();
+      if (this.#parted.delete(parted) && !this.#lent.has(parted)) parted.hangUp();
     };
     parted.send(["PING"], free, free);
     return parted;
-  }
-
-  #isPooled(connection: NodeConnection): boolean {
-    return this.#lent.has(connection) || [...this.#idle.values()].includes(connection);
   }
 
   /** Returns a connection for the caller's exclusive use until giveBack(). */
@@ -87,19 +86,19 @@ export class ClientConnections {
   }
 
   /**
-   * Releases a connection. If its command was not answered (`isFree` is false), the connection is
-   * closed, which also cancels the command on the node.
+   * Releases a connection. Unless it can be reused, the connection is closed, which also cancels an
+   * unanswered command on the node.
    */
-  giveBack(lent: NodeConnection, kind: Kind, isFree: boolean): void {
+  giveBack(lent: NodeConnection, kind: Kind, isReusable: boolean): void {
     const name = nameOf(kind);
     if (!this.#lent.delete(lent)) return;
-    if (isFree && !this.#idle.has(name)) this.#idle.set(name, lent);
+    if (isReusable && !this.#idle.has(name)) this.#idle.set(name, lent);
     else if (!this.#parted.has(lent)) lent.hangUp();
   }
 
   /** Opens a connection outside the pool. The caller must close it. */
-  open(kind: Kind): NodeConnection {
-    return this.#parts.connect((opened) => this.#introduce(opened, kind));
+  open(kind: Kind, isMain = false): NodeConnection {
+    return this.#parts.connect((opened) => this.#introduce(opened, kind), isMain);
   }
 
   close(): void {

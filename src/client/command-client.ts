@@ -135,7 +135,9 @@ export class CommandClient {
       const end = (isAnswered: boolean) => {
         timer?.cancel();
         signal?.removeEventListener("abort", abort);
-        if (way !== "shared") this.connections.giveBack(connection, callOptions, isAnswered);
+        // A formerly shared connection is not reused, because collections may still depend on it.
+        const isReusable = isAnswered && way === "own";
+        if (way !== "shared") this.connections.giveBack(connection, callOptions, isReusable);
       };
       const stop = (error: RingletError) => {
         reject(error);

@@ -49,12 +49,17 @@ export function wayOf(command: readonly CommandArgument[]): Way {
     );
   }
   if (ABOUT_WRITES.has(name)) return "parted";
-  if (!MAYBE_BLOCKING.has(name)) return BLOCKING.has(name) ? "own" : "shared";
+  return mayBlock(name, command) ? "own" : "shared";
+}
+
+/** Returns true if a command may block its connection. `name` is its name in lower case. */
+export function mayBlock(name: string, command: readonly CommandArgument[]): boolean {
+  if (!MAYBE_BLOCKING.has(name)) return BLOCKING.has(name) || ABOUT_WRITES.has(name);
   // The BLOCK option comes before STREAMS.
   const words = command.slice(1, MOST_BEFORE_STREAMS).map(wordOf);
   const streams = words.indexOf("streams");
   const options = words.slice(0, streams === -1 ? words.length : streams);
-  return options.includes("block") ? "own" : "shared";
+  return options.includes("block");
 }
 
 /** The maximum number of words in XREADGROUP up to STREAMS. */

@@ -17,9 +17,18 @@ const TRANSIENT_CODES: ReadonlySet<string> = new Set(["CLOSED", "DIAL_FAILED", "
  */
 export const isRefusal = ({ code }: RingletError): boolean => !TRANSIENT_CODES.has(code);
 
-/** Errors of a node that is starting, stopping, full, busy or without a quorum. */
-const TEMPORARY_CODE = /^(?:LOADING|TRYAGAIN|BUSY|OOM|NO_QUORUM)$/;
-const TEMPORARY_TEXT = /^ERR (?:max number of clients|the node is shutting down)/;
+/**
+ * Errors of a node that is starting, stopping, full, busy or without a quorum. DONE means that a
+ * strict member lost a reply while it was catching up.
+ */
+const TEMPORARY_CODE =
+  /^(?:LOADING|TRYAGAIN|BUSY|OOM|MISCONF|NO_QUORUM|CLUSTERDOWN|MASTERDOWN|OUTCOME_UNKNOWN|DONE)$/;
+/**
+ * Temporary errors with the code ERR. A ring reports unavailable replicas and backends with the
+ * prefixes of Dynomite. A request that a Dynomite node does not support is a permanent error.
+ */
+const TEMPORARY_TEXT =
+  /^ERR (?:max number of clients|the node is shutting down|Peer:|Storage:|Dynomite: (?!a Dynomite node))/;
 
 /** Returns true if an error will recur however long the client waits, as a wrong password does. */
 export const isPermanent = (error: RingletError): boolean =>

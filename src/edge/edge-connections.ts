@@ -22,7 +22,10 @@ export interface EdgeConnectionsParts {
   readonly onWake: (woken: () => void) => () => void;
 }
 
-/** Receives state changes of the main connection, which is the first one opened. */
+/**
+ * Receives state changes of the main connection, which commands without options share. The client
+ * replaces this connection when WAIT takes it over, so the main connection is never blocked.
+ */
 export interface MainConnectionHandler {
   online(connection: NodeConnection): void;
   offline(reason: RingletError): void;
@@ -64,7 +67,7 @@ export class EdgeConnections {
     return this.#parts.addresses[this.#next]!;
   }
 
-  open(introduce: (opened: FreshConnection) => void): NodeConnection {
+  open(introduce: (opened: FreshConnection) => void, isMain: boolean): NodeConnection {
     const { runtime, codec } = this.#parts;
     const connection: ResumedConnection = new ResumedConnection({
       runtime,
@@ -72,10 +75,13 @@ export class EdgeConnections {
       introduce,
       dial: () => this.#dial(),
       changed: (reason) => this.#changed(connection, reason),
+      timedOut: () => {
+        if (connection === this.#main) this.#dropBlocked();
+      },
     });
     for (const other of this.#open) if (other.isClosed) this.#open.delete(other);
     this.#open.add(connection);
-    this.#main ??= connection;
+    if (isMain) this.#main = connection;
     return connection;
   }
 
@@ -98,8 +104,14 @@ export class EdgeConnections {
 
   #changed(connection: ResumedConnection, reason: RingletError | undefined): void {
     if (connection !== this.#main) return;
+    if (reason?.code.startsWith("DIAL_")) this.#dropBlocked();
     if (reason === undefined) this.#handler?.online(connection);
     else this.#handler?.offline(reason);
+  }
+
+  /** Drops the blocked connections, which rely on the main connection to detect a lost member. */
+  #dropBlocked(): void {
+    for (const connection of this.#open) connection.dropIfBlocked();
   }
 
   #look(): void {

@@ -33,7 +33,7 @@ export interface EdgeNodeParts extends EdgeConnectionsParts {
 export class EdgeNode extends NodeClient {
   readonly #connections: EdgeConnections;
   readonly #runtime: EdgeNodeParts["runtime"];
-  readonly #members = new MembersView();
+  readonly #members: MembersView;
   readonly #listeners = new Set<EdgeStateListener>();
   #state: EdgeState = "offline";
 
@@ -44,6 +44,7 @@ export class EdgeNode extends NodeClient {
     super({ runtime, password, connect, name: "edge" });
     this.#connections = connections;
     this.#runtime = runtime;
+    this.#members = new MembersView(runtime);
     connections.onMain({
       online: (connection) => this.#members.follow(connection, () => this.#become("online")),
       offline: (reason) => this.#become("offline", reason),

@@ -111,7 +111,7 @@ export class FollowedKeys implements Disposable {
 
   /**
    * True if the copy matches the member, apart from changes in transit. False before `ready`
-   * resolves and while the node is offline.
+   * resolves, while the node is offline, and while the member cannot serve reads.
    */
   get isFresh(): boolean {
     return this.#isWhole && this.#changes.isConnected && this.#parts.isOnline();
@@ -161,6 +161,7 @@ export class FollowedKeys implements Disposable {
         const key = UTF8.decode(change.key);
         const value =
           change.kind === "set" ? (change.value ?? (await this.#readOne(key))) : undefined;
+        this.#isWhole = true;
         this.#put(key, value);
       }
     }
@@ -168,9 +169,25 @@ export class FollowedKeys implements Disposable {
     throw new RingletError("CLOSED", "the keys are no longer followed");
   }
 
+  /** Reads all selected keys. Throws FOLLOWED_TOO_MUCH at the first page that exceeds the limit. */
   async #readAll(): Promise<Map<string, Uint8Array>> {
     const { prefix = [], keys = [] } = this.#options;
-    const names = new Set(keys);
+    const held = new Map<string, Uint8Array>();
+    let bytes = 0;
+    const load = async (names: readonly string[]) => {
+      const missing = [...new Set(names)].filter((name) => !held.has(name));
+      for (let at = 0; at < missing.length; at += PAGE_KEYS) {
+        const some = missing.slice(at, at + PAGE_KEYS);
+        const values = (await this.#execute("MGET", ...some)) as readonly Reply[];
+        for (const [i, value] of values.entries()) {
+          if (!(value instanceof Uint8Array)) continue;
+          held.set(some[i]!, value);
+          bytes += some[i]!.length + value.length;
+        }
+        this.#checkSize(bytes);
+      }
+    };
+    await load(keys);
     for (const each of typeof prefix === "string" ? [prefix] : prefix) {
       const pattern = `${each.replace(/[\\*?[\]]/g, "\\$&")}*`;
       let cursor: Reply = "0";
@@ -184,20 +201,16 @@ export class FollowedKeys implements Disposable {
           PAGE_KEYS,
         );
         const [next, found] = page as readonly [Reply, readonly Reply[]];
-        for (const key of found) names.add(textOf(key));
+        await load(found.map(textOf));
         cursor = next;
       } while (textOf(cursor) !== "0");
     }
-    const held = new Map<string, Uint8Array>();
-    const all = [...names];
-    for (let at = 0; at < all.length; at += PAGE_KEYS) {
-      const some = all.slice(at, at + PAGE_KEYS);
-      const values = (await this.#execute("MGET", ...some)) as readonly Reply[];
-      for (const [i, value] of values.entries()) {
-        if (value instanceof Uint8Array) held.set(some[i]!, value);
-      }
-    }
     return held;
+  }
+
+  #checkSize(bytes: number): void {
+    const { maxBytes = MAX_BYTES } = this.#options;
+    if (bytes > maxBytes) throw tooMuch(maxBytes);
   }
 
   /** Reads a key whose change event did not include the value. */
@@ -219,6 +232,7 @@ export class FollowedKeys implements Disposable {
       } catch (error) {
         const isFatal = !(error instanceof RingletError) || isPermanent(error);
         if (isFatal || this.#signal.aborted) throw error;
+        this.#isWhole = false;
         await new Promise<void>((resolve) => this.#parts.runtime.after(RETRY_MS, resolve));
       }
     }
@@ -233,8 +247,8 @@ export class FollowedKeys implements Disposable {
     if (value !== undefined) {
       this.#bytes += key.length + value.length;
       this.#values.set(key, value);
-      const { maxBytes = MAX_BYTES } = this.#options;
-      if (this.#bytes > maxBytes) throw tooMuch(maxBytes);
+      // A reload has already checked its total, and old values that remain must not count.
+      if (this.#isWhole) this.#checkSize(this.#bytes);
     }
     callEach(this.#listeners, { key, value });
   }

@@ -1,8 +1,10 @@
 /** An edge node's view of the cluster members. The connected member pushes each change. */
 import { callEach } from "../base/call-each.ts";
 import { parseHostPort } from "../base/host-port.ts";
+import type { Runtime, Timer } from "../base/runtime.ts";
 import type { NodeConnection } from "../client/node-client.ts";
-import { plainReply, type Reply } from "../client/plain-reply.ts";
+import { plainReply, type Reply, replyError } from "../client/plain-reply.ts";
+import { isPermanent } from "../client/stream-client.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import type { MemberEvent } from "../ring/peers/peers.ts";
 import type { MemberView } from "../ring/report/view.ts";
@@ -24,10 +26,21 @@ export interface EdgeMemberEvent {
   readonly member: EdgeMemberView["member"];
 }
 
+/** The delay before the member list is requested again after a temporary error, in ms. */
+const RETRY_MS = 1000;
+
 export class MembersView {
+  readonly #runtime: Pick<Runtime, "after">;
+  /** The connection that delivers the member events. */
+  #connection: NodeConnection | undefined;
+  #retry: Timer | undefined;
   /** Members by index. */
   #members: ReadonlyMap<number, EdgeMemberView> = new Map();
   readonly #listeners = new Set<(event: EdgeMemberEvent) => void>();
+
+  constructor(runtime: Pick<Runtime, "after">) {
+    this.#runtime = runtime;
+  }
 
   /** All members, ordered by index. Empty before the first connection and on a standalone node. */
   get all(): readonly EdgeMemberView[] {
@@ -40,10 +53,21 @@ export class MembersView {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Subscribes to member events on an open connection. Calls `known` once the list has arrived. */
+  /**
+   * Subscribes to member events on an open connection, instead of the previous connection. Calls
+   * `known` once the member has replied.
+   */
   follow(connection: NodeConnection, known: () => void): void {
-    connection.listen(MEMBERS_TOPIC, { pushed: (items) => this.#pushed(items), ended: () => {} });
+    const ended = () => this.#retry?.cancel();
+    ended();
+    this.#connection?.listen(MEMBERS_TOPIC, undefined);
+    this.#connection = connection;
+    connection.listen(MEMBERS_TOPIC, { pushed: (items) => this.#pushed(items), ended });
     const answered = (value: RespValue) => {
+      if (connection !== this.#connection) return;
+      if (value.type === "error" && !isPermanent(replyError(value.text))) {
+        this.#retry = this.#runtime.after(RETRY_MS, () => this.follow(connection, known));
+      }
       // A node that cannot list the members replies with an error.
       if (value.type === "array") this.#replace(value.items.map(readMember));
       known();

@@ -1,7 +1,8 @@
 // Classifies the commands of an edge node by whether they can be retried after a disconnect.
 
 import { READ_COMMANDS } from "../base/generated/commands.ts";
-import type { Waiter } from "../client/pipelined-client.ts";
+import type { CommandArgument, Waiter } from "../client/pipelined-client.ts";
+import { mayBlock } from "../client/shared-commands.ts";
 
 /**
  * How a command is handled if the connection is lost before its reply arrives.
@@ -19,6 +20,8 @@ export class EdgeRequest {
   /** The encoded command. It is encoded up front because the caller may modify the arguments. */
   readonly bytes: Uint8Array;
   readonly kind: RequestKind;
+  /** True if the member may delay the reply, and all later replies, for any length of time. */
+  readonly mayBlock: boolean;
   readonly answered: Waiter["answered"];
   readonly failed: Waiter["failed"];
   readonly long: Waiter["long"];
@@ -30,10 +33,16 @@ export class EdgeRequest {
   /** The sequence number by which the member deduplicates a write. */
   number: number | undefined;
 
-  /** `name` is the command name, in any letter case. */
-  constructor(name: string, bytes: Uint8Array, waiter: Waiter, deadline: number) {
+  constructor(
+    command: readonly CommandArgument[],
+    bytes: Uint8Array,
+    waiter: Waiter,
+    deadline: number,
+  ) {
+    const name = String(command[0]).toLowerCase();
     this.bytes = bytes;
-    this.kind = kindOf(name.toLowerCase());
+    this.kind = kindOf(name);
+    this.mayBlock = mayBlock(name, command);
     this.answered = waiter.answered;
     this.failed = waiter.failed;
     this.long = waiter.long;

@@ -13,6 +13,7 @@ import type {
   PushListener,
 } from "../client/pipelined-client.ts";
 import { confirmationsOf } from "../client/pipelined-client.ts";
+import { replyError } from "../client/plain-reply.ts";
 import { ANY_NODE } from "../client/request-limits.ts";
 import { isPermanent, StreamClient } from "../client/stream-client.ts";
 import type { ClientCodec } from "../codec/client-codec.ts";
@@ -34,6 +35,8 @@ export interface ResumedConnectionParts {
    * Called with undefined when connected, or with the reason after a disconnect or failed attempt.
    */
   readonly changed: (reason: RingletError | undefined) => void;
+  /** Called when the member has not answered a ping or a handshake in time. */
+  readonly timedOut: () => void;
 }
 
 /** The reconnect backoff, in ms: the upper bound of the first delay, and of all delays. */
@@ -45,6 +48,11 @@ const STABLE_AFTER_MS = 5000;
  * time that a write may wait for a quorum.
  */
 export const PING_TIMEOUT_MS = 7000;
+/**
+ * The maximum number of pings after a blocking command. A member stops reading from a blocked
+ * client after 64 KiB, and would then not notice that the client has cancelled the command.
+ */
+const MAX_BLOCKED_PINGS = 4000;
 /** The timeout for connecting and completing the handshake, in ms. */
 const OPEN_TIMEOUT_MS = 15_000;
 /** How long a command without `timeoutMs` waits for a connection, in ms. */
@@ -67,18 +75,27 @@ export class ResumedConnection implements NodeConnection {
    * writes.
    */
   #series: string | undefined;
+  /**
+   * The progress of RINGLET RESUME on the current stream. After a temporary error it is "failed",
+   * and the next write triggers another attempt.
+   */
+  #resumption: "pending" | "failed" | "done" = "pending";
   readonly #listeners = new Map<string, PushListener>();
   #client: StreamClient | undefined;
   /** When the connection became usable, in ms of Runtime.monotonic(). Undefined while offline. */
   #onlineSince: number | undefined;
   #redial: Timer | undefined;
   #ping: Timer | undefined;
+  /** The number of unanswered pings that follow a blocking command. */
+  #blockedPings = 0;
   #isClosed = false;
   #isHeld = false;
 
   constructor(parts: ResumedConnectionParts) {
     this.#parts = parts;
-    this.#dial();
+    // The handshake can fail synchronously, so wait until the caller has stored this connection and
+    // queued its first command.
+    void Promise.resolve().then(() => this.#dial());
   }
 
   get isClosed(): boolean {
@@ -106,7 +123,7 @@ export class ResumedConnection implements NodeConnection {
     }
     const waitLimitMs = hasTimeout ? Number.POSITIVE_INFINITY : OFFLINE_TIMEOUT_MS;
     const deadline = this.#parts.runtime.monotonic() + waitLimitMs;
-    const request = new EdgeRequest(String(command[0]), written, waiter, deadline);
+    const request = new EdgeRequest(command, written, waiter, deadline);
     const bytes = this.#waitingBytes + written.length;
     const isFull = this.#waiting.size === MAX_WAITING.commands || bytes > MAX_WAITING.bytes;
     if (isFull && this.#waiting.size !== 0) {
@@ -160,6 +177,7 @@ export class ResumedConnection implements NodeConnection {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#redial?.cancel();
+    this.#endPing();
     this.#client?.hangUp();
     for (const request of [...this.#waiting]) this.#give(request, error);
     this.#endListeners(error);
@@ -168,20 +186,41 @@ export class ResumedConnection implements NodeConnection {
   /**
    * Checks the connection now: pings the member if online, or reconnects without waiting for the
    * backoff.
+   *
+   * A ping that follows a blocking command has no timeout, because the member answers it only after
+   * that command. The ping keeps proxies from closing the stream, and lets TCP detect a lost peer.
    */
   probe(): void {
     if (this.#isClosed) return;
     if (this.#redial !== undefined) this.#dial();
     const client = this.#client;
     if (this.#onlineSince === undefined || this.#ping !== undefined || client === undefined) return;
+    if (this.#isBlocked) {
+      if (this.#blockedPings === MAX_BLOCKED_PINGS) return;
+      this.#blockedPings++;
+      const ended = () => this.#blockedPings--;
+      client.send(["PING"], ended, ended);
+      return;
+    }
     this.#expectAnswer(client, PING_TIMEOUT_MS);
     client.send(["PING"], () => this.#endPing(), ignored);
   }
 
+  /** Reconnects if a blocking command prevents this connection from checking the member itself. */
+  dropIfBlocked(): void {
+    if (this.#isBlocked) this.#client?.fail(notResponding());
+  }
+
+  /** True if a blocking command is in flight on the current stream. */
+  get #isBlocked(): boolean {
+    return [...this.#waiting].some((request) => request.mayBlock && !this.#unsent.has(request));
+  }
+
   #expectAnswer(client: StreamClient, timeoutMs: number): void {
-    this.#ping = this.#parts.runtime.after(timeoutMs, () =>
-      client.fail(new RingletError("CLOSED", "the member is not responding")),
-    );
+    this.#ping = this.#parts.runtime.after(timeoutMs, () => {
+      client.fail(notResponding());
+      this.#parts.timedOut();
+    });
   }
 
   #endPing(): void {
@@ -190,6 +229,7 @@ export class ResumedConnection implements NodeConnection {
   }
 
   #dial(): void {
+    if (this.#isClosed) return;
     this.#redial?.cancel();
     this.#redial = undefined;
     const { codec, dial, introduce } = this.#parts;
@@ -197,32 +237,51 @@ export class ResumedConnection implements NodeConnection {
     this.#client = client;
     this.#expectAnswer(client, OPEN_TIMEOUT_MS);
     introduce(client);
+    this.#resume(client);
+  }
+
+  #resume(client: StreamClient): void {
+    this.#resumption = "pending";
     const names = this.#series === undefined ? [] : [this.#series];
     client.send(["RINGLET", "RESUME", ...names], (value) => this.#resumed(client, value), ignored);
   }
 
   /** Handles the reply to RINGLET RESUME. */
   #resumed(client: StreamClient, value: RespValue): void {
-    this.#endPing();
-    // A member that does not deduplicate writes replies with an error.
-    const series = value.type === "bulk" ? UTF8.decode(value.bytes) : undefined;
-    if (series !== this.#series) {
-      for (const request of [...this.#waiting]) {
-        if (request.number !== undefined) this.#give(request, otherRun());
-      }
+    const resent = [...this.#waiting].filter(({ number }) => number !== undefined);
+    const isTemporary = value.type === "error" && !isPermanent(replyError(value.text));
+    if (isTemporary && resent.length !== 0) {
+      // These writes need the series, and later commands must not overtake them.
+      client.fail(new RingletError("CLOSED", `the member is not available: ${value.text}`));
+      return;
     }
+    // A member that does not deduplicate writes replies with a permanent error.
+    const series = value.type === "bulk" ? UTF8.decode(value.bytes) : undefined;
+    if (series !== this.#series) for (const request of resent) this.#give(request, otherRun());
     this.#series = series;
-    this.#onlineSince = this.#parts.runtime.monotonic();
-    for (const [topic, listener] of this.#listeners) client.listen(topic, listener);
-    this.#parts.changed(undefined);
-    this.#sendAll();
+    this.#resumption = isTemporary ? "failed" : "done";
+    const isHandshake = this.#onlineSince === undefined;
+    if (isHandshake) {
+      this.#endPing();
+      this.#onlineSince = this.#parts.runtime.monotonic();
+      for (const [topic, listener] of this.#listeners) client.listen(topic, listener);
+    }
+    // Without a series, the queued writes are sent unnumbered. Some, such as PUBLISH and SCRIPT
+    // KILL, work during an outage, and the others get the member's error.
+    this.#sendAll(true);
+    if (isHandshake) this.#parts.changed(undefined);
   }
 
-  #sendAll(): void {
+  /** Sends the queued requests in order. `isAfterResume` prevents another RINGLET RESUME. */
+  #sendAll(isAfterResume = false): void {
     if (this.#onlineSince === undefined || this.#isHeld) return;
     for (const request of this.#unsent) {
-      const isNumbered = request.kind === "write" && this.#series !== undefined;
-      if (isNumbered) {
+      const isWrite = request.kind === "write";
+      if (isWrite && this.#resumption !== "done" && !isAfterResume) {
+        if (this.#resumption === "failed") this.#resume(this.#client!);
+        return;
+      }
+      if (isWrite && this.#series !== undefined) {
         if (this.#numbered.size === MAX_SERIES_WRITES) return;
         this.#numbered.add(request);
         request.number ??= ++this.#lastNumber;
@@ -309,6 +368,9 @@ function cannotWait({ kind, wasSent, number, deadline }: EdgeRequest, now: numbe
 
 const closed = (): RingletError =>
   new RingletError("CLOSED", "the node is closed; no further commands are sent");
+
+const notResponding = (): RingletError =>
+  new RingletError("CLOSED", "the member is not responding");
 
 const otherRun = (): RingletError =>
   new RingletError(
