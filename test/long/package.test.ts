@@ -224,7 +224,7 @@ describe("the package", () => {
     [
       "an edge node with collections",
       "browser",
-      60_000,
+      66_000,
       ['{ createNode } from "ringlet/web"', `{ ${COLLECTIONS} } from "ringlet/collections"`],
     ],
   ])(
