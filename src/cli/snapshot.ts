@@ -219,7 +219,12 @@ async function importAof(
     throw error;
   });
   // A backend may have commands that Ringlet does not. The node checks that before it runs any.
-  if (replayed === undefined) return send(oneStream(source.parts[0]!.file), options, parts);
+  if (replayed === undefined) {
+    const { requireSafeUnchanged } = await import("./aof/unchanged-file.ts");
+    const { file } = source.parts[0]!;
+    requireSafeUnchanged(file, Date.now());
+    return send(oneStream(file), options, parts);
+  }
   try {
     const commands = oneStream(replayed.file);
     await requireFit(commands, options, parts);

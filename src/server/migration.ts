@@ -9,7 +9,8 @@ import { StreamClient } from "../client/stream-client.ts";
 import type { ClientCodec } from "../codec/client-codec.ts";
 import type { RequestArgument } from "../codec/request-writer.ts";
 import type { RespValue } from "../codec/resp-value.ts";
-import { errorOf, numberOf } from "../entropy/commands/reply-values.ts";
+import { errorOf, integerOf, numberOf } from "../entropy/commands/reply-values.ts";
+import { cappedExpiry } from "../store/far-expiry.ts";
 import type { Transport } from "../transport/transport.ts";
 
 export interface Migration {
@@ -29,7 +30,7 @@ export interface Migration {
 export type Migrate = (migration: Migration) => Promise<string>;
 
 export interface MigrationParts {
-  readonly runtime: Pick<Runtime, "after">;
+  readonly runtime: Pick<Runtime, "after" | "now">;
   readonly codec: ClientCodec;
   readonly dial: Transport["dial"];
   /** Opens a client connection to this node. */
@@ -69,7 +70,7 @@ export async function migrate(parts: MigrationParts, migration: Migration): Prom
     required(await target.ask("SELECT", toDatabase));
     let refusal: string | undefined;
     for (let at = 0; at < found.length; at += BATCH_KEYS) {
-      const error = await moveSome(own, target, found.slice(at, at + BATCH_KEYS), migration);
+      const error = await moveSome(parts, own, target, found.slice(at, at + BATCH_KEYS), migration);
       refusal ??= error;
     }
     return refusal === undefined ? "OK" : targetError(refusal);
@@ -90,6 +91,7 @@ const targetError = (text: string) => `ERR Target instance replied with error: $
  * Moves a batch of keys. Resolves to the first error, if any. A rejected key stays on this node.
  */
 async function moveSome(
+  parts: MigrationParts,
   own: Requester,
   target: Requester,
   keys: readonly Uint8Array[],
@@ -99,7 +101,7 @@ async function moveSome(
   // Each key needs its own transaction, because keys in a ring have different owners.
   await Promise.all(
     keys.map(async (key) => {
-      const error = await own.exclusive(() => moveKey(own, target, key, copies, replaces));
+      const error = await own.exclusive(() => moveKey(parts, own, target, key, copies, replaces));
       refusal ??= error;
     }),
   );
@@ -107,6 +109,7 @@ async function moveSome(
 }
 
 async function moveKey(
+  { runtime }: MigrationParts,
   own: Requester,
   target: Requester,
   key: Uint8Array,
@@ -121,9 +124,9 @@ async function moveKey(
       await own.ask("UNWATCH");
       return undefined;
     }
-    const left = Math.max(0, numberOf(ttl));
+    const [time, ...form] = expiryArguments(integerOf(ttl), runtime.now());
     const options = replaces || round > 0 ? ["REPLACE"] : [];
-    const error = errorOf(await target.ask("RESTORE", key, left, value.bytes, ...options));
+    const error = errorOf(await target.ask("RESTORE", key, time, value.bytes, ...form, ...options));
     if (error !== undefined || copies) {
       if (!copies) await own.ask("UNWATCH");
       return error;
@@ -134,6 +137,16 @@ async function moveKey(
     if (outcome.type === "array") return undefined;
   }
   return `${JSON.stringify(new TextDecoder().decode(key))} kept changing during the transfer: it now exists on both the target and this node`;
+}
+
+/**
+ * Returns the time for RESTORE, followed by its option if it needs one. A time to live is
+ * independent of the target's clock, but near the maximum it overflows when the target adds it to
+ * the current time, and Redis then drops the key.
+ */
+function expiryArguments(ttl: bigint, now: number): [time: string, ...options: string[]] {
+  if (ttl <= Number.MAX_SAFE_INTEGER) return [String(ttl < 0n ? 0n : ttl)];
+  return [String(cappedExpiry(BigInt(Math.floor(now)) + ttl)), "ABSTTL"];
 }
 
 /** Sends commands over one connection, with a timeout. */

@@ -8,7 +8,8 @@ const [NEAR, FAR, FARTHER, FARTHEST] = [2n ** 45n, 2n ** 50n, 2n ** 52n, 2n ** 5
 const FAR_FROM = NEAR + ((FAR - NEAR) >> 4n);
 const FARTHER_FROM = FAR_FROM + ((FARTHER - FAR) >> 5n);
 const FARTHEST_FROM = FARTHER_FROM + ((FARTHEST - FARTHER) >> 7n);
-const MAX_MS = 2n ** 63n - 1n;
+/** The latest expiry that a key can have, in ms since the epoch. */
+export const MAX_KEY_EXPIRY = 2n ** 63n - 1n;
 
 /** What an entry holds for a time in ms since the epoch. */
 export function storedExpiry(ms: bigint): number {
@@ -27,5 +28,7 @@ export function expiryTime(stored: number): bigint {
   if (value < FARTHER_FROM) return FAR + ((value - FAR_FROM) << 5n);
   if (value < FARTHEST_FROM) return FARTHER + ((value - FARTHER_FROM) << 7n);
   const time = FARTHEST + ((value - FARTHEST_FROM) << 18n);
-  return time < MAX_MS ? time : MAX_MS;
+  return cappedExpiry(time);
 }
+
+export const cappedExpiry = (ms: bigint): bigint => (ms < MAX_KEY_EXPIRY ? ms : MAX_KEY_EXPIRY);

@@ -191,7 +191,7 @@ function failure(command: Command, offset: number, reason: string): RdbError {
 }
 
 /** Returns the name and the first argument of a command, for a message. */
-function shown([name, first]: Command): string {
+export function shown([name, first]: Command): string {
   const text = latin1(name!.subarray(0, 64))
     .toUpperCase()
     .replace(/[^!-~]/g, "?");

@@ -13,7 +13,8 @@ type Rewrite = (command: Command) => readonly Command[] | undefined;
 const MAX_KEYWORD_BYTES = 16;
 const SET_CONDITIONS: ReadonlySet<string> = new Set(["ifeq", "ifne", "ifdeq", "ifdne"]);
 
-function keyword(command: Command, index: number): string {
+/** Returns an argument in lower case, or "" if it is missing or too long for a keyword. */
+export function keyword(command: Command, index: number): string {
   const argument = command[index];
   if (argument === undefined || argument.length > MAX_KEYWORD_BYTES) return "";
   return latin1(argument).toLowerCase();

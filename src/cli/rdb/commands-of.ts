@@ -4,6 +4,7 @@
 import { fromLatin1 } from "../../base/latin1.ts";
 import { expiring, word, words } from "../../entropy/commands/command-words.ts";
 import type { Command } from "../../entropy/commands/read-commands.ts";
+import { MAX_EXPIRY_MS } from "../../store/commands/parse.ts";
 import { scoreText } from "../../store/commands/score-text.ts";
 import { sealPayload } from "../../store/rdb/payload.ts";
 import type { RdbInput } from "../../store/rdb/rdb-input.ts";
@@ -38,7 +39,8 @@ export function weightOf(command: Command): number {
 }
 
 /** Returns whether an expiry, which is 0 for never, has passed at the time `now`. */
-export const hasPassed = (expiry: number, now: number): boolean => expiry !== 0 && expiry <= now;
+export const hasPassed = (expiry: number | bigint, now: number): boolean =>
+  Number(expiry) !== 0 && expiry <= now;
 
 /**
  * Reads the value of a key from `input`, which reads `file`. Keys and hash fields that have expired
@@ -62,7 +64,7 @@ function* commandsOfValue(
 ): Generator<Command, void, void> {
   if (kind === "string") {
     const value = input.string();
-    yield expiry === 0 ? [SET, key, value] : words(["SET", key, value, "PXAT", String(expiry)]);
+    yield expiry === 0n ? [SET, key, value] : words(["SET", key, value, "PXAT", String(expiry)]);
     return;
   }
   if (kind === "stream") {
@@ -82,7 +84,7 @@ function* commandsOfValue(
   for (const { items, scores, expiries } of readElements(input, type)) {
     for (let at = 0; at < items.length; at += step) {
       const name = items[at]!;
-      const fieldExpiry = expiries?.[at / 2] ?? 0;
+      const fieldExpiry = Math.min(expiries?.[at / 2] ?? 0, MAX_EXPIRY_MS);
       if (hasPassed(fieldExpiry, now)) continue;
       const added = name.length + (kind === "hash" ? items[at + 1]!.length : 0);
       if (command.length >= MOST_ITEMS || (bytes > 0 && bytes + added > MOST_BYTES)) {

@@ -7,6 +7,7 @@ import { KnownKeys } from "../../entropy/commands/known-keys.ts";
 import {
   bytesOf,
   errorOf,
+  integerOf,
   itemsOf,
   numberOf,
   textOf,
@@ -29,7 +30,9 @@ const SCAN_COUNT = 500;
  */
 const AT_ONCE_BYTES = 4 * 1024 * 1024;
 const MOST_AT_ONCE = 512;
-const GONE = -2;
+const GONE = -2n;
+/** Matches the errors of a backend before Redis 7, of a ring, and of a runtime without Lua. */
+const NO_FUNCTIONS = /^ERR (unknown command|a ring runs no functions|this node runs no scripts)/;
 /** The last RDB version that both Redis and Valkey load. */
 const LAST_SHARED_VERSION = 11;
 
@@ -92,17 +95,19 @@ class Export {
   }
 
   async run(): Promise<number> {
-    const functions = await this.#node.ask("FUNCTION", "DUMP");
+    const functions = await this.#node.allowing(NO_FUNCTIONS, "FUNCTION", "DUMP");
     if (functions.type === "bulk") {
       const { body } = this.#open(functions.bytes);
       if (body.length > 0) this.#writer.parts(body, FUNCTIONS_VERSION);
     }
     for (const database of await this.#databases()) {
-      await this.#asked("SELECT", database);
+      await this.#node.require("SELECT", database);
       // SCAN may return a key twice, and a server refuses to load a file with duplicate keys.
       const known = new KnownKeys(Math.floor(Math.random() * 2 ** 32));
       for (let cursor = "0"; ; ) {
-        const [next, found] = itemsOf(await this.#asked("SCAN", cursor, "COUNT", SCAN_COUNT));
+        const [next, found] = itemsOf(
+          await this.#node.require("SCAN", cursor, "COUNT", SCAN_COUNT),
+        );
         const keys = itemsOf(found)
           .map(bytesOf)
           .filter((key) => known.add(database, key));
@@ -120,29 +125,33 @@ class Export {
 
   async #databases(): Promise<number[]> {
     const found = new Set<number>();
-    const info = textOf(await this.#node.ask("INFO", "keyspace"));
-    for (const [, number] of info.matchAll(/^db(\d+):/gm)) found.add(Number(number));
-    for (let database = 0; database < DATABASES; database++) {
-      if (errorOf(await this.#node.ask("SELECT", database)) !== undefined) break;
+    const info = await this.#node.probe("INFO", "keyspace");
+    for (const [, number] of textOf(info).matchAll(/^db(\d+):/gm)) found.add(Number(number));
+    // If INFO is disabled or forbidden, only SELECT can find the last database.
+    const end = errorOf(info) === undefined ? DATABASES : Number.POSITIVE_INFINITY;
+    for (let database = 0; database < end && (await this.#node.trySelect(database)); database++) {
       // In a ring, other members may have keys in a database that is empty on this member.
-      if (numberOf(await this.#asked("DBSIZE")) > 0) found.add(database);
+      if (numberOf(await this.#node.require("DBSIZE")) > 0) found.add(database);
     }
     return [...found].sort((one, other) => one - other);
   }
 
   async #take(database: number, keys: readonly Uint8Array[]): Promise<void> {
     const replies = await Promise.all(
-      keys.flatMap((key) => [this.#asked("DUMP", key), this.#asked("PEXPIRETIME", key)]),
+      keys.flatMap((key) => [
+        this.#node.require("DUMP", key),
+        this.#node.require("PEXPIRETIME", key),
+      ]),
     );
     let bytes = 0;
     for (const [at, key] of keys.entries()) {
       const value = replies[2 * at]!;
-      const expiry = numberOf(replies[2 * at + 1]);
+      const expiry = integerOf(replies[2 * at + 1]);
       if (value.type !== "bulk" || expiry === GONE) continue;
       bytes += value.bytes.length;
       const dumped = this.#open(value.bytes);
       const saved = this.#target === undefined ? dumped : forServer(this.#target, key, dumped);
-      this.#writer.key(database, key, Math.max(0, expiry), saved);
+      this.#writer.key(database, key, expiry < 0n ? 0n : expiry, saved);
       this.#keys++;
     }
     const fitting = Math.floor((keys.length * AT_ONCE_BYTES) / Math.max(1, bytes));
@@ -159,15 +168,5 @@ class Export {
       );
     }
     return payload;
-  }
-
-  async #asked(...command: (string | number | Uint8Array)[]) {
-    const reply = await this.#node.ask(...command);
-    const error = errorOf(reply);
-    if (error === undefined) return reply;
-    throw new RdbError(
-      "RDB_REFUSED",
-      `the node refused to return its data: ${error}; nothing was written`,
-    );
   }
 }

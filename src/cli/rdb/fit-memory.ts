@@ -55,9 +55,9 @@ async function measureGrowth(
   const [full, ring] = [new Scale(false, now), new Scale(true, now)];
   const ringDatabases = new Set<number>();
   for (const database of contents.databases.keys()) {
-    await node.ask("SELECT", database);
+    await node.require("SELECT", database);
     // Only ring databases have no lists.
-    if (errorOf(await node.ask("LLEN", PROBE_KEY)) !== undefined) ringDatabases.add(database);
+    if (errorOf(await node.probe("LLEN", PROBE_KEY)) !== undefined) ringDatabases.add(database);
   }
   const input = file.input();
   for (const part of readFile(input)) {
@@ -92,7 +92,7 @@ async function memoryOf(node: NodeConnection): Promise<MemoryState> {
 /** Returns the share of a ring's keys that a member of the smallest rack stores. */
 async function shareOfMember(node: NodeConnection): Promise<number> {
   const racks = new Map<string, number>();
-  for (const member of itemsOf(await node.ask("RINGLET", "MEMBERS"))) {
+  for (const member of itemsOf(await node.probe("RINGLET", "MEMBERS"))) {
     const fields = itemsOf(member).map(textOf);
     const rack = ["datacenter", "rack"].map((name) => fields[fields.indexOf(name) + 1]).join("/");
     racks.set(rack, (racks.get(rack) ?? 0) + 1);
@@ -138,8 +138,8 @@ class Growth {
     const usages = await Promise.all(
       batch.map(async ({ database, key }, index) => {
         const isOther = database !== batch[index - 1]?.database;
-        const selected = isOther ? this.#node.ask("SELECT", database) : undefined;
-        const [, usage] = await Promise.all([selected, this.#node.ask("MEMORY", "USAGE", key)]);
+        const selected = isOther ? this.#node.require("SELECT", database) : undefined;
+        const [, usage] = await Promise.all([selected, this.#node.probe("MEMORY", "USAGE", key)]);
         return numberOf(usage);
       }),
     );

@@ -32,13 +32,13 @@ export async function requireFit(node: NodeConnection, contents: RdbContents): P
     throw moduleKeysRefusal(modules.map(([name, keys]) => `${keys} of ${name}`).join(", "));
   }
   for (const [database, features] of contents.databases) {
-    const refusal = errorOf(await node.ask("SELECT", database));
+    const refusal = errorOf(await node.probe("SELECT", database));
     if (refusal !== undefined) {
       throw misfit(`it has keys in database ${database}, and the node says: ${refusal}`);
     }
     for (const [feature, key] of features) {
       const probe = PROBES[feature];
-      const reason = probe && errorOf(await node.ask(...probe));
+      const reason = probe && errorOf(await node.probe(...probe));
       if (!reason) continue;
       throw misfit(`database ${database} cannot store the key ${shownKey(key)}: ${reason}`);
     }
@@ -57,7 +57,7 @@ export async function requireFit(node: NodeConnection, contents: RdbContents): P
 /** Returns the newest encoding of streams that the node reads in all databases with streams. */
 export async function newestStreamType(node: NodeConnection): Promise<number> {
   // If only some databases are strict, the first one that has streams stands for all of them.
-  for (let database = 0; errorOf(await node.ask("SELECT", database)) === undefined; database++) {
+  for (let database = 0; await node.trySelect(database); database++) {
     if ((await streamRefusal(node, TYPE.stream2)) !== undefined) continue;
     for (const type of [TYPE.stream5, TYPE.stream3]) {
       if ((await streamRefusal(node, type)) === undefined) return type;
@@ -76,7 +76,7 @@ async function streamRefusal(node: NodeConnection, type: number): Promise<string
   const empty = { length: 0, added: 0, firstId: zero, lastId: zero, maxDeletedId: zero };
   writeRest(output, type, { ...empty, groups: [] });
   const payload = sealPayload(output, versionOf(type));
-  return errorOf(await node.ask("RESTORE", PROBE_KEY, 1, payload, "ABSTTL"));
+  return errorOf(await node.probe("RESTORE", PROBE_KEY, 1, payload, "ABSTTL"));
 }
 
 async function requireLength(node: NodeConnection, { longest }: RdbContents): Promise<void> {
@@ -87,7 +87,7 @@ async function requireLength(node: NodeConnection, { longest }: RdbContents): Pr
     ["max-frame", key.length + COMMAND_MARGIN_BYTES],
   ] as const) {
     if (setting === "max-frame" && (await node.info("ring")).get("ring_enabled") !== "1") continue;
-    const [, value] = itemsOf(await node.ask("CONFIG", "GET", setting));
+    const [, value] = itemsOf(await node.probe("CONFIG", "GET", setting));
     const limit = Number(textOf(value));
     if (!(limit > 0) || bytes + margin <= limit) continue;
     throw misfit(

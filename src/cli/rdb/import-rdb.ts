@@ -110,11 +110,11 @@ async function importChecked(
   const { file, contents, now } = checked;
   await requireFit(node, contents);
   await requireMemory(node, file, contents, now);
-  await node.ask("SELECT", 0);
-  if (!skipsFunctions) await loadFunctions(node, contents.functions);
+  await node.require("SELECT", 0);
   const evictedBefore = await evictedKeys(node);
+  if (!skipsFunctions) await loadFunctions(node, contents.functions);
   await writeKeys(checked, node);
-  const evicted = (await evictedKeys(node)) - evictedBefore;
+  const evicted = (await evictedKeys(node).catch(uncheckedImport)) - evictedBefore;
   if (evicted > 0) {
     throw new RdbError(
       "RDB_BROKE_OFF",
@@ -127,10 +127,18 @@ async function importChecked(
 const evictedKeys = async (node: NodeConnection): Promise<number> =>
   Number((await node.info("stats")).get("evicted_keys") ?? 0);
 
+function uncheckedImport(cause: unknown): never {
+  throw new RdbError(
+    "RDB_BROKE_OFF",
+    "all keys were written, but the node then became unavailable, so it is unknown whether it evicted any. It is safe to import the file again",
+    { cause },
+  );
+}
+
 /** Loads all libraries or none. */
 async function loadFunctions(node: NodeConnection, codes: readonly Uint8Array[]): Promise<void> {
   if (codes.length === 0) return;
-  const refusal = errorOf(await node.ask("FUNCTION", "RESTORE", dumpFunctions(codes), "REPLACE"));
+  const refusal = errorOf(await node.probe("FUNCTION", "RESTORE", dumpFunctions(codes), "REPLACE"));
   if (refusal === undefined) return;
   throw misfit(
     `it has functions, and the node says: ${refusal.replace(/\.$/, "")}. To import only the keys, add --skip-functions`,

@@ -63,10 +63,10 @@ export class RdbWriter {
   }
 
   /** Appends a key. `expiry` is in ms since the epoch, or 0 for no expiry. */
-  key(database: number, key: Uint8Array, expiry: number, { body, version }: OpenPayload): void {
+  key(database: number, key: Uint8Array, expiry: bigint, { body, version }: OpenPayload): void {
     if (database !== this.#database) this.#output.u8(PART.database).length(database);
     this.#database = database;
-    if (expiry !== 0) this.#output.u8(PART.expiryMs).u64(BigInt(expiry));
+    if (expiry !== 0n) this.#output.u8(PART.expiryMs).u64(expiry);
     this.#output.u8(body[0]!).string(key);
     this.parts(body.subarray(1), version);
   }

@@ -74,7 +74,9 @@ export async function checkDatabases(
   runner: CommandRunner,
   databases: ReadonlySet<number>,
 ): Promise<void> {
-  for (const database of databases) {
+  if (databases.size === 0) return;
+  // The commands start in database 0.
+  for (const database of [...databases, 0]) {
     const error = errorOf(await runner.ask(["SELECT", database]));
     if (error !== undefined) {
       throw new EntropyError(
@@ -83,7 +85,6 @@ export async function checkDatabases(
       );
     }
   }
-  if (databases.size > 0) await runner.ask(["SELECT", 0]);
 }
 
 /** A batch of commands, and the number of them that count as records. */

@@ -10,7 +10,7 @@ export const words = (all: Words): Command =>
   all.map((one) => (typeof one === "string" ? word(one) : one));
 
 /** Returns the PEXPIREAT command for an expiry in ms since the epoch, or no command for 0. */
-export const expiring = (key: Uint8Array, expiry: number): Command[] =>
-  expiry === 0 ? [] : [words(["PEXPIREAT", key, String(expiry)])];
+export const expiring = (key: Uint8Array, expiry: bigint): Command[] =>
+  expiry === 0n ? [] : [words(["PEXPIREAT", key, String(expiry)])];
 
 export const selecting = (database: number): Command => words(["SELECT", String(database)]);

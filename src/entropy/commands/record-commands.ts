@@ -4,6 +4,7 @@
 import { fromLatin1 } from "../../base/latin1.ts";
 import { sameBytes } from "../../base/same-bytes.ts";
 import { decodeWrite, FRAME, FRAME_FLAG, frameHead, type WriteFrame } from "../../link/frame.ts";
+import { expiryTime } from "../../store/far-expiry.ts";
 import { TAG_BYTES } from "../../store/kernel/kernel.ts";
 import { decodeHashState } from "../../store/objects/hash-state.ts";
 import { hasElements } from "../../store/replication/element-frames.ts";
@@ -49,7 +50,7 @@ export class RecordTranslator {
     if (expiry !== 0n && Number(expiry) <= this.#now()) return undefined;
     const isTagged = (flags & FRAME_FLAG.tagged) !== 0;
     const bytes = isTagged ? value.subarray(0, value.length - TAG_BYTES) : value;
-    const commands = [[SET, key, bytes], ...expiring(key, Number(expiry))];
+    const commands = [[SET, key, bytes], ...expiring(key, expiryTime(Number(expiry)))];
     return { database, commands, continues: false };
   }
 
@@ -59,11 +60,11 @@ export class RecordTranslator {
     const { type, items, expiring: fields } = readElements(frame, write);
     if (type === "stream") {
       const made = commandsOfStream(key, streamOfElements(items));
-      const commands = [[DEL, key], ...made, ...expiring(key, Number(expiry))];
+      const commands = [[DEL, key], ...made, ...expiring(key, expiryTime(Number(expiry)))];
       return { database, commands, continues: false };
     }
     const commands = [
-      ...commandsOfItems(type, key, items, Number(expiry)),
+      ...commandsOfItems(type, key, items, expiryTime(Number(expiry))),
       ...fields.map(([field, at]) => words(["HPEXPIREAT", key, String(at), "FIELDS", "1", field])),
     ];
     return { database, commands, continues: false };
@@ -88,7 +89,7 @@ export class RecordTranslator {
     if (hset.length === 0) return undefined;
     const continues = this.#last?.database === database && sameBytes(this.#last.key, key);
     this.#last = { database, key: key.slice() };
-    const expires = expiring(key, hasExpired ? 0 : expiry);
+    const expires = expiring(key, hasExpired ? 0n : expiryTime(expiry));
     return {
       database,
       commands: [...(continues ? [] : [[DEL, key]]), ...hset, ...expires],

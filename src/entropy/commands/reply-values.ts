@@ -12,6 +12,11 @@ export function numberOf(value: RespValue | undefined): number {
   return value?.type === "integer" ? Number(value.value) : 0;
 }
 
+/** Like numberOf(), but exact for all 64 bits. */
+export function integerOf(value: RespValue | undefined): bigint {
+  return value?.type === "integer" ? BigInt(value.value) : 0n;
+}
+
 /** Returns a string decoded as UTF-8, or "" for any other reply. */
 export function textOf(value: RespValue | undefined): string {
   if (value === undefined) return "";

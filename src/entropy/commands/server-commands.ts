@@ -9,13 +9,14 @@ import type { Backend } from "../../store/backend/backend.ts";
 import { collect } from "../../store/backend/collect.ts";
 import type { BackendConnection } from "../../store/backend/connection.ts";
 import { BackendError } from "../../store/backend/failure.ts";
+import { cappedExpiry } from "../../store/far-expiry.ts";
 import { EntropyError } from "../entropy-error.ts";
 import { inStreams, type Unit } from "../in-streams.ts";
 import type { StreamBytes, StreamSource } from "../snapshot.ts";
 import type { Staging } from "../staged-bytes.ts";
 import { words } from "./command-words.ts";
 import type { Command } from "./read-commands.ts";
-import { bytesOf, errorOf, itemsOf, numberOf, textOf } from "./reply-values.ts";
+import { bytesOf, errorOf, integerOf, itemsOf, numberOf, textOf } from "./reply-values.ts";
 import { CommandUnits } from "./table-commands.ts";
 import { commandsOfValue, readingOf } from "./value-commands.ts";
 
@@ -156,17 +157,17 @@ class Reading {
       ...group.flatMap(({ key, type }) => [["PTTL", key], readingOf(type, key)]),
       ["EXEC"],
     ]);
-    const now = this.#runtime.now();
+    const now = BigInt(Math.floor(this.#runtime.now()));
     const items = itemsOf(replies.at(-1));
     for (const [i, { key, type }] of group.entries()) {
-      const left = numberOf(items[2 * i]);
+      const left = integerOf(items[2 * i]);
       const value = items[2 * i + 1]!;
       if (errorOf(value) !== undefined) {
         changed.push(key);
         continue;
       }
       if (left === GONE) continue;
-      const commands = commandsOfValue(type, key, value, left < 0 ? 0 : now + left);
+      const commands = commandsOfValue(type, key, value, left < 0n ? 0n : cappedExpiry(now + left));
       if (commands.length === 0) continue;
       yield type === "hash" ? [...commands, ...(await this.#fieldExpiries(key, value))] : commands;
     }
@@ -182,8 +183,8 @@ class Reading {
     const fields = itemsOf(hash).flatMap((item, i) => (i % 2 === 0 ? [bytesOf(item)] : []));
     const [times] = await this.#ask([["HPEXPIRETIME", key, "FIELDS", fields.length, ...fields]]);
     return itemsOf(times).flatMap((time, i) => {
-      const expiry = numberOf(time);
-      if (expiry <= 0) return [];
+      const expiry = integerOf(time);
+      if (expiry <= 0n) return [];
       return [words(["HPEXPIREAT", key, String(expiry), "FIELDS", "1", fields[i]!])];
     });
   }
@@ -196,7 +197,7 @@ class Reading {
 }
 
 /** The reply of PTTL for a missing key. */
-const GONE = -2;
+const GONE = -2n;
 
 /** Splits keys into groups of about VALUES_BYTES. */
 function* groupsOf(keys: readonly FoundKey[]): Generator<readonly FoundKey[]> {

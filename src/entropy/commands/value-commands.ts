@@ -41,7 +41,7 @@ export function commandsOfValue(
   type: string,
   key: Uint8Array,
   value: RespValue,
-  expiry: number,
+  expiry: bigint,
 ): readonly Command[] {
   const collection = COLLECTIONS[type];
   if (collection === undefined && type !== "stream") {
@@ -67,7 +67,7 @@ export function commandsOfItems(
   type: string,
   key: Uint8Array,
   items: readonly Uint8Array[],
-  expiry: number,
+  expiry: bigint,
 ): readonly Command[] {
   if (items.length === 0) return [];
   const { write, step } = COLLECTIONS[type]!;

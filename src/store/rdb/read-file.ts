@@ -4,6 +4,7 @@
 //   (value-types.ts), behind which come key and value; in the end, from version 5 on, the checksum of all before it, u64, or 0
 
 import { latin1 } from "../../base/latin1.ts";
+import { MAX_KEY_EXPIRY } from "../far-expiry.ts";
 import { broken, RdbError } from "./rdb-error.ts";
 import type { RdbInput } from "./rdb-input.ts";
 import { FIRST_OF_VALKEY, kindOf, TYPE, type ValueKind } from "./value-types.ts";
@@ -40,7 +41,7 @@ export type FilePart =
       readonly database: number;
       readonly key: Uint8Array;
       /** In ms since the epoch, 0 for never. */
-      readonly expiry: number;
+      readonly expiry: bigint;
       readonly type: number;
       readonly kind: ValueKind;
     }
@@ -69,7 +70,7 @@ export function* readFile(input: RdbInput): Generator<FilePart, FileEnd, void> {
   const version = versionIn(input.take(Math.min(9, input.left)));
   if (version === undefined) throw broken("it does not start with an RDB header");
   let database = 0;
-  let expiry = 0;
+  let expiry = 0n;
   let isOfAof = false;
   for (;;) {
     const part = input.u8();
@@ -78,10 +79,12 @@ export function* readFile(input: RdbInput): Generator<FilePart, FileEnd, void> {
         database = input.length();
         break;
       case PART.expiryMs:
-        expiry = Number(input.view(8).getBigInt64(0, true));
+        expiry = input.view(8).getBigInt64(0, true);
+        // Exports of older releases contain the maximum expiry rounded up to 2^63, which overflows.
+        if (expiry === -(2n ** 63n)) expiry = MAX_KEY_EXPIRY;
         break;
       case PART.expirySeconds:
-        expiry = input.view(4).getInt32(0, true) * 1000;
+        expiry = BigInt(input.view(4).getInt32(0, true) * 1000);
         break;
       case PART.sizes:
         pass(input, 2);
@@ -146,7 +149,7 @@ export function* readFile(input: RdbInput): Generator<FilePart, FileEnd, void> {
             kind: kindOfKey(part, version, key),
           };
         }
-        expiry = 0;
+        expiry = 0n;
       }
     }
   }

@@ -21,8 +21,9 @@ export interface Endpoint {
 }
 
 /** Opens a client that is closed when the test ends. Integers stay exact as strings. */
-export function connect(port: number): Endpoint {
+export function connect(port: number, password?: string): Endpoint {
   const client = new Redis(port, HOST, {
+    ...(password === undefined ? {} : { password }),
     stringNumbers: true,
     enableReadyCheck: false,
     maxRetriesPerRequest: null,
@@ -67,12 +68,15 @@ export async function startStandalone(options: CreateNodeOptions = {}): Promise<
   const node = await createNode({ listen: `${HOST}:0`, ...options });
   onTestFinished(() => node.close());
   await node.ready();
-  return connect(node.address.port);
+  return connect(node.address.port, options.password);
 }
 
 /** Runs `ringlet snapshot` in this process. Resolves to its summary line, or rejects. */
-export function runSnapshot(...args: string[]): Promise<string> {
-  const invocation: Invocation = readInvocation(["snapshot", ...args], {});
+export const runSnapshot = (...args: string[]): Promise<string> => runSnapshotWith({}, ...args);
+
+/** Like runSnapshot(), with environment variables. */
+export function runSnapshotWith(env: Record<string, string>, ...args: string[]): Promise<string> {
+  const invocation: Invocation = readInvocation(["snapshot", ...args], env);
   if (invocation.command !== "snapshot") throw new Error("not a snapshot command");
   return snapshot(invocation.options);
 }
