@@ -31,8 +31,12 @@ const SCAN_COUNT = 500;
 const AT_ONCE_BYTES = 4 * 1024 * 1024;
 const MOST_AT_ONCE = 512;
 const GONE = -2n;
-/** Matches the errors of a backend before Redis 7, of a ring, and of a runtime without Lua. */
-const NO_FUNCTIONS = /^ERR (unknown command|a ring runs no functions|this node runs no scripts)/;
+/**
+ * Matches the errors of a backend before Redis 7, of a ring, of a runtime without Lua, and of a
+ * ticket that may only read keys.
+ */
+const NO_FUNCTIONS =
+  /^NOPERM |^ERR (unknown command|a ring runs no functions|this node runs no scripts)/;
 /** The last RDB version that both Redis and Valkey load. */
 const LAST_SHARED_VERSION = 11;
 
@@ -54,8 +58,9 @@ export async function exportRdb(
 ): Promise<string> {
   const connection = await NodeConnection.open(node, codec, password);
   try {
-    const { keys, size, version } = await saveKeys(connection, path, target);
-    const line = `exported ${keys} ${keys === 1 ? "key" : "keys"} from ${connection.at} to ${path} (${size} bytes)`;
+    const { keys, size, version, lacksFunctions } = await saveKeys(connection, path, target);
+    const omitted = lacksFunctions ? ", without functions: FUNCTION DUMP is not permitted" : "";
+    const line = `exported ${keys} ${keys === 1 ? "key" : "keys"} from ${connection.at} to ${path} (${size} bytes)${omitted}`;
     if (target !== undefined || version <= LAST_SHARED_VERSION) return line;
     return version >= FIRST_OF_VALKEY
       ? `${line}; only Valkey 9 and later load it: for Redis, export with --target redis`
@@ -70,18 +75,31 @@ export async function saveKeys(
   node: NodeConnection,
   path: string,
   target: ExportTarget | undefined,
-): Promise<{ readonly keys: number; readonly size: number; readonly version: number }> {
+): Promise<{
+  readonly keys: number;
+  readonly size: number;
+  readonly version: number;
+  readonly lacksFunctions: boolean;
+}> {
   const writer = new RdbWriter(path);
   try {
-    const keys = await new Export(node, writer, target).run();
+    const running = new Export(node, writer, target);
+    const keys = await running.run();
     writer.finish();
-    return { keys, size: writer.size, version: writer.version };
+    return {
+      keys,
+      size: writer.size,
+      version: writer.version,
+      lacksFunctions: running.lacksFunctions,
+    };
   } finally {
     writer.abandon();
   }
 }
 
 class Export {
+  /** True if the client may not read the functions, so the file has none. */
+  lacksFunctions = false;
   readonly #node: NodeConnection;
   readonly #writer: RdbWriter;
   readonly #target: ExportTarget | undefined;
@@ -96,6 +114,7 @@ class Export {
 
   async run(): Promise<number> {
     const functions = await this.#node.allowing(NO_FUNCTIONS, "FUNCTION", "DUMP");
+    this.lacksFunctions = errorOf(functions)?.startsWith("NOPERM") === true;
     if (functions.type === "bulk") {
       const { body } = this.#open(functions.bytes);
       if (body.length > 0) this.#writer.parts(body, FUNCTIONS_VERSION);

@@ -68,9 +68,17 @@ describe("an error reply", () => {
     expect(imported).toMatch(/RDB_REFUSED.*BUSY/);
   });
 
-  it.for(["function", "select"])("NOPERM for %s fails an export", async (name, context) => {
+  it("NOPERM for FUNCTION is reported, and the keys are exported", async (context) => {
     const backend = await startRedis(context);
-    await runLines(backend, "SELECT 1", "SET a 1", `ACL SETUSER default -${name} -info`);
+    await runLines(backend, "SET a 1", "ACL SETUSER default -function -info");
+    expect(await exportFrom(backend, fileOf("dump.rdb", ""))).toMatch(
+      /^exported 1 key .*without functions: FUNCTION DUMP is not permitted/,
+    );
+  });
+
+  it("NOPERM for SELECT fails an export", async (context) => {
+    const backend = await startRedis(context);
+    await runLines(backend, "SELECT 1", "SET a 1", "ACL SETUSER default -select -info");
     const backup = fileOf("dump.rdb", "previous");
     await expect(exportFrom(backend, backup)).rejects.toThrow(/RDB_REFUSED.*NOPERM/);
     expect(readFileSync(backup, "latin1")).toBe("previous");
