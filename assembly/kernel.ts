@@ -14,7 +14,7 @@ import { floorsInit } from "./kernel/table/floors";
 import { gravesInit } from "./kernel/table/graves";
 import { objectsInit } from "./kernel/types/objects";
 import { pagesInit } from "./kernel/memory/pages";
-import { randomSeed } from "./kernel/random";
+import { randomInit } from "./kernel/random";
 import { countersInit } from "./kernel/ring/coordinate/counters";
 import { ringCountersInit } from "./kernel/ring/counters";
 import { limitsInit } from "./kernel/ring/limits";
@@ -173,7 +173,7 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, tombstones
   ringInit();
   resetClock();
   siphashSeed(seedLow, seedHigh);
-  randomSeed(seedLow ^ seedHigh);
+  randomInit(seedLow ^ seedHigh);
   setNow(0);
 }
 

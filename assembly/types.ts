@@ -17,7 +17,7 @@ import { hits, misses } from "./kernel/table/lookups";
 import { floorsInit } from "./kernel/table/floors";
 import { gravesInit } from "./kernel/table/graves";
 import { pagesInit } from "./kernel/memory/pages";
-import { randomSeed } from "./kernel/random";
+import { randomInit } from "./kernel/random";
 import { limitsInit } from "./kernel/ring/limits";
 import { roomInit, usedBytes } from "./kernel/table/room";
 import { siphashSeed } from "./kernel/records/key-hash";
@@ -30,7 +30,7 @@ import { observersInit } from "./kernel/table/observers";
 import { watchedInit } from "./kernel/table/watched";
 import { expiredFields, expiredFieldsInit } from "./kernel/table/expired-fields";
 import { fieldEventsInit } from "./kernel/table/field-events";
-import { setIntegerOrder } from "./kernel/types/integer-order";
+import { NO_LOG, setLogVersion } from "./kernel/log-version";
 import { goneInit } from "./kernel/types/gone-members";
 import { setMaxBulkBytes } from "./codec/resp-request";
 
@@ -62,10 +62,10 @@ export { fieldExpire, fieldExpiry } from "./kernel/types/fields";
 export { contentDigest, contentPlan, contentWorkLeft } from "./kernel/types/content-digest";
 export { createStream as streamMake, putEntry as streamPut, rankOfName as streamRank, removeFrom as streamRemove } from "./kernel/types/streams";
 export { fieldEventsEnable, fieldEventsLength, fieldEventsTake } from "./kernel/table/field-events";
-export { setIntegerOrder } from "./kernel/types/integer-order";
+export { setLogVersion } from "./kernel/log-version";
 export { setPacked } from "./kernel/types/encoding";
 export { nestedGet, nestedPut, nestedRun, ranLarge, ranLargeLength, ranLength, runFor, unreadKind, unreadNumber } from "./kernel/run";
-export { randomSeed, randomState } from "./kernel/random";
+export { randomSeed, randomState, replicatedRandomBelow } from "./kernel/random";
 export { leastLikedRecord } from "./kernel/table/policies";
 export { holdExpiry, setEvicting } from "./kernel/table/entries";
 export { tableDeepen } from "./kernel/table/table-grow";
@@ -127,7 +127,7 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, _: u32): v
   gravesInit();
   expiredFieldsInit();
   fieldEventsInit();
-  setIntegerOrder(1);
+  setLogVersion(NO_LOG);
   goneInit();
   entriesInit();
   blocksInit();
@@ -141,7 +141,7 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, _: u32): v
   limitsInit();
   resetClock();
   siphashSeed(seedLow, seedHigh);
-  randomSeed(seedLow ^ seedHigh);
+  randomInit(seedLow ^ seedHigh);
   setNow(0);
 }
 

@@ -8,7 +8,7 @@ export const LOG_VERSION = {
   initial: 1,
   /**
    * Scripts are deterministic and their work is bounded, small integer sets are sorted, and
-   * cursors fit into Lua's numbers.
+   * cursors fit into Lua's numbers. Reads and the sizes of replies do not affect what pops do.
    */
   deterministicScripts: 2,
 } as const;

@@ -306,7 +306,8 @@ export class LuaRunner {
    * this, so that later random numbers match.
    */
   drawSeed(): number {
-    return this.#parts.store.randomBelow(MAX_SEED);
+    const { store } = this.#parts;
+    return (store.types?.replicatedRandomBelow(MAX_SEED) ?? store.randomBelow(MAX_SEED)) >>> 0;
   }
 
   /** Clears the recorded writes, in case the next script fails before it starts. */

@@ -169,7 +169,7 @@ export class EmbeddedStore implements Table {
 
   set logVersion(version: number) {
     this.#logVersion = version;
-    this.types?.setIntegerOrder(version >= LOG_VERSION.deterministicScripts ? 1 : 0);
+    this.types?.setLogVersion(version);
   }
 
   /** Who leads clients through this store; of a member of a ring, see joinRing(). */

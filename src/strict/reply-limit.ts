@@ -7,7 +7,7 @@ import type { CommandRow } from "../engine/command-table.ts";
 import { runsScripts } from "../store/commands/command.ts";
 import { replyTooLong } from "../store/reply.ts";
 
-/** Commands that draw many random numbers, on which the later writes of an entry depend. */
+/** Commands that draw many random numbers, on which later writes depend in log version 1. */
 const DRAWS_MANY: ReadonlySet<string> = new Set(["hrandfield", "srandmember", "zrandmember"]);
 
 /**

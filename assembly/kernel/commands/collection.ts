@@ -171,6 +171,12 @@ export function replyValue(at: u32, length: u32): i32 {
   return LARGE;
 }
 
+/**
+ * The host can pop more than this many members by moving them aside and replying in steps. Equal to
+ * FEW_POPPED in src/store/commands/long-pop.ts.
+ */
+export const MOST_POPPED: u32 = 1000;
+
 /** Whether an item of so many bytes fits, and beside it what has no length: heads and numbers. */
 // @ts-ignore: decorator
 @inline

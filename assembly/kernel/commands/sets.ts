@@ -2,15 +2,16 @@
 
 import { nameAt, nameLength, openEach, openElement } from "../collections/element";
 import { SET } from "../collections/kinds";
+import { INITIAL_LOG, logVersion } from "../log-version";
 import { parsedInteger, parseInteger } from "../number";
-import { random } from "../random";
+import { randomSeed, randomState, replicatedRandom } from "../random";
 import { outNext, replyArray, replyInteger, replyNull, replySet, SYNTAX_ERROR } from "../reply";
 import { flags, removeKey, setFlags, settle, size } from "../types/collection";
 import { drawElement } from "../types/draw";
 import { longestPacked, mostPacked, NUMBERS, PACKED, SPREAD } from "../types/encoding";
 import { keepIntegerOrder, sortedElement, sortIntegers } from "../types/integer-order";
 import { find, put, PUT_NEW, PUT_NOTHING, remove } from "../types/named";
-import { createFor, hasRoomFor, NOTHING, openKey, openToRead, OTHER, outOfMemory, removeNames, replyIsThere, replyItem, replySize, roomToAdd, tooLong } from "./collection";
+import { createFor, hasRoomFor, MOST_POPPED, NOTHING, openKey, openToRead, OTHER, outOfMemory, removeNames, replyIsThere, replyItem, replySize, roomToAdd, tooLong } from "./collection";
 import { answer, argument, argumentLength, DONE, HOST, readInteger, refuse } from "./command";
 import { NAMES, replyElements } from "./elements";
 
@@ -97,9 +98,6 @@ function replyMembers(start: u32, count: u32): i32 {
   return DONE;
 }
 
-/** Members that SPOP draws one by one. */
-const MOST_DRAWN: i64 = 1000;
-
 export function commandSpop(argv: u32, argc: u32, hash: u32): i32 {
   let wanted: i64 = 1;
   if (argc > 3) {
@@ -124,14 +122,16 @@ export function commandSpop(argv: u32, argc: u32, hash: u32): i32 {
     if (outcome == DONE) removeKey();
     return outcome;
   }
-  // So many are moved aside, and told in steps.
-  if (wanted > MOST_DRAWN) return HOST;
+  if (wanted > <i64>MOST_POPPED) return HOST;
   if (argc == 3) replySet(<u32>wanted);
   const first = outNext;
+  const seed = randomState();
   for (let left = <u32>wanted; left != 0; left--) {
-    openElement(drawElement(random()), false);
+    openElement(drawElement(replicatedRandom()), false);
     if (!replyItem(nameAt, nameLength)) {
       takeBack(first);
+      // The retry must draw the same members, because other replicas may need no retry.
+      if (logVersion != INITIAL_LOG) randomSeed(seed);
       return tooLong(start);
     }
     remove(nameAt, nameLength);

@@ -5,6 +5,7 @@ import { nameAt, nameLength, openElement, valueAt, valueLength } from "../collec
 import { SORTED_SET } from "../collections/kinds";
 import { BEFORE, BEHIND, openedKey, readScore, scoreKey, sought } from "../collections/order";
 import { NO_DECIMAL, parsedDecimal, parseDecimal, READ_AS_BOUND, UNREAD } from "../decimal";
+import { INITIAL_LOG, logVersion } from "../log-version";
 import { compareBytes } from "../memory/bytes";
 import { parsedInteger } from "../number";
 import { NOT_AN_INTEGER, outNext, replyArray, replyDouble, resp3, SYNTAX_ERROR } from "../reply";
@@ -12,7 +13,7 @@ import { removeKey, settle, size } from "../types/collection";
 import { removeMany } from "../types/ranges";
 import { rankOfSought, removeRank } from "../types/sorted";
 import { walkBack, walkFrom, walkOn } from "../types/walk";
-import { NOTHING, openKey, openToRead, OTHER, replyItem, tooLong } from "./collection";
+import { MOST_POPPED, NOTHING, openKey, openToRead, OTHER, replyItem, tooLong } from "./collection";
 import { answer, argument, argumentLength, DONE, HOST, readInteger, refuse, word, wordAt } from "./command";
 import { BACKWARDS, NAMES, NESTED, replyElements, SCORES } from "./elements";
 
@@ -304,6 +305,9 @@ function popMembers(argv: u32, argc: u32, hash: u32, highest: bool): i32 {
   if (found == OTHER) return DONE;
   const all = size0(found);
   const count = <u64>wanted < all ? <u32>wanted : all;
+  // The host generates other stamps than the code below. In a strict database, the choice must not
+  // depend on the size of the reply: a script may use RESP3, but its writes are replayed in RESP2.
+  if (count > MOST_POPPED && logVersion > INITIAL_LOG) return HOST;
   const start = outNext;
   const isNested = argc == 3 && resp3;
   replyArray(isNested ? count : count << 1);

@@ -4,6 +4,7 @@
 import { nameAt, nameLength, openEach } from "../collections/element";
 import { SET } from "../collections/kinds";
 import { LEAF_HEADER, slotShift } from "../collections/leaf";
+import { INITIAL_LOG, logVersion } from "../log-version";
 import { parsedInteger, parseInteger } from "../number";
 import { flags, isLarge, kind, root, size } from "./collection";
 import { NUMBERS } from "./encoding";
@@ -23,13 +24,6 @@ let order: u32 = 0;
 const MAX_DIGIT_BITS: u32 = 8;
 /** A u16 for each value of a digit. */
 const buckets: u32 = <u32>memory.data(2 << MAX_DIGIT_BITS, 2);
-
-let isEnabled: bool = true;
-
-/** Turns sorting on or off. It is off at log version 1 of strict databases. */
-export function setIntegerOrder(enabled: u32): void {
-  isEnabled = enabled != 0;
-}
 
 /** Sorts the open collection for sortedElement(). Returns false if its stored order applies. */
 export function sortIntegers(): bool {
@@ -59,7 +53,7 @@ export function keepIntegerOrder(): void {
 
 /** Sorts the first `count` members. Returns false if their stored order applies. */
 function sortFirst(count: u32): bool {
-  if (!isEnabled || count > MAX_SORTED) return false;
+  if (logVersion == INITIAL_LOG || count > MAX_SORTED) return false;
   let isAscending = true;
   let lowest = i64.MAX_VALUE;
   let highest = i64.MIN_VALUE;

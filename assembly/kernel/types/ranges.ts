@@ -9,7 +9,7 @@ import { mark } from "../collections/readers";
 import { freeTree, ROOT_BYTES, TREE_AT } from "../collections/shape";
 import { orderLeaf, placeOfHash, seekEnd, seekHash, seekRank } from "../collections/tree";
 import { changesOn } from "../disk/changes";
-import { random } from "../random";
+import { replicatedRandom } from "../random";
 import { keyHash } from "../records/key-hash";
 import { FLAG_OBJECT, recordValue } from "../records/record";
 import { entryWrite } from "../table/entries";
@@ -82,7 +82,7 @@ export function collectionTakeOut(rank: u32, count: u32, key: u32, length: u32):
  * depend on the draw and the members alone, as those of drawElement() do.
  */
 function drawRange(count: u32, out: u32): bool {
-  const draw = random();
+  const draw = replicatedRandom();
   seekHash(tree, draw);
   orderLeaf(tree, SET);
   const all = size();

@@ -5,14 +5,18 @@
 export interface TypesKernelExports {
   /** 1: nothing expires until it is called with 0. */
   setLoading(loading: number): void;
-  /** Begins random numbers anew: what is drawn from then on depends on `seed` alone. */
+  /** Selects the rules that commands follow, one of LOG_VERSION. */
+  setLogVersion(version: number): void;
+  /** Seeds the replicated generator, on which writes depend (assembly/kernel/random.ts). */
   randomSeed(seed: bigint): void;
+  /** Returns the seed with which the replicated generator continues from its current state. */
+  randomState(): bigint;
+  /** Returns a number from 0 to `bound` - 1 from the replicated generator. */
+  replicatedRandomBelow(bound: number): number;
   /** Until it is called with 0, keys that are removed are counted and told as evicted. */
   setEvicting(evicting: number): void;
   /** The entry that a policy (POLICIES) would evict next, by samples; 0: it may evict none. */
   leastLikedRecord(policy: number): number;
-  /** The seed that has the numbers go on from here. */
-  randomState(): bigint;
   /** Has the next stamp follow this one, as on the node that the table comes from. */
   followStamp(stamp: bigint): void;
   /**
@@ -55,8 +59,6 @@ export interface TypesKernelExports {
    * is read in ascending order.
    */
   collectionRead(rank: number, count: number, to: number, room: number, inOrder: number): number;
-  /** Turns the ascending order of intsets on (1) or off (0). */
-  setIntegerOrder(enabled: number): void;
   /** Members of the open sorted set with lower scores. */
   collectionBelow(score: number): number;
   /**

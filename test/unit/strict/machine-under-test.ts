@@ -8,6 +8,7 @@ import { tableDigest } from "../../../src/store/replication/table-digest.ts";
 import {
   BatchWriter,
   encodeBegin,
+  encodeVersion,
   type Proposal,
   placeBatch,
   SECRET_BYTES,
@@ -43,6 +44,14 @@ export class Member {
     return this;
   }
 
+  /** Applies a version entry. */
+  switchTo(version: number): this {
+    const index = this.machine.index + 1;
+    const entry = encodeVersion(this.timeOf(index), { index: 0, digest: 0 }, version);
+    this.machine.apply(entry, index, { repliesTo: () => undefined });
+    return this;
+  }
+
   /** Applies commands as the next entry, and returns their replies. */
   run(...lines: readonly string[]): string {
     return new TextDecoder().decode(this.#apply(lines.map((line) => proposalOf(line, false))).all);
@@ -56,6 +65,11 @@ export class Member {
     const answer = (bytes: Uint8Array) => void replies.push(new TextDecoder().decode(bytes));
     this.#apply(proposals).deliver(proposals.map(() => ({ writes: true, answer, fail: () => {} })));
     return replies;
+  }
+
+  /** Applies the proposals of another member's clients as the next entry. */
+  follow(proposals: readonly Proposal[]): void {
+    this.#apply(proposals, false);
   }
 
   /** Applies a proposal as the next entry. Omit `requester` for a proposal from another member. */

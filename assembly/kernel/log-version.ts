@@ -1,0 +1,12 @@
+// The log version of strict databases (src/base/log-version.ts), for the rules that depend on it.
+
+/** The entries of this version must retain the effect that they had when they were written. */
+export const INITIAL_LOG: u32 = 1;
+/** The table is not part of a strict database. It follows the latest rules. */
+export const NO_LOG: u32 = 0;
+
+export let logVersion: u32 = NO_LOG;
+
+export function setLogVersion(version: u32): void {
+  logVersion = version;
+}
