@@ -266,18 +266,19 @@ export class Scripts implements ScriptRunner {
    * finishes.
    */
   #suspended({ args, store }: Call, job: Job): LongWork {
-    const { nextTurn } = this.#parts;
+    const { nextTurn, ofLog } = this.#parts;
     const lua = this.lua;
     const command = args.copy();
     const { now } = store;
     const begin = () => {
       this.#running = { name: job.name, isFunction: job.way === WAY.function, command };
-      store.hold(true);
+      // A strict database holds changes and blocked clients itself, beyond the end of the script.
+      if (ofLog === undefined) store.hold(true);
       for (const listener of this.#onBusy) listener(true);
     };
     const end = () => {
       this.#running = undefined;
-      store.hold(false);
+      if (ofLog === undefined) store.hold(false);
       for (const listener of this.#onBusy) listener(false);
     };
     begin();

@@ -258,8 +258,6 @@ export class ProposalRunner {
         if (reply.length > this.#leftBytes) {
           reply = TEXT.encode(`-${this.#textOf(tooLong(this.#leftBytes), unfinished.name)}\r\n`);
         }
-        // A script that was suspended has released the table.
-        this.#store.hold(true);
         this.#store.afterCommand();
         if (this.#isHeard && reply[0] === MINUS) this.onError(reply, unfinished.name);
         countTaken(memory.words, fields, reply.length);

@@ -100,6 +100,32 @@ describe("an endless script", () => {
     expect(valuesOf(cluster)).toEqual(["$-1", "$-1", "$-1"]);
     expect(runner.member.takenStates).toBe(1);
   });
+
+  it("sends no discarded write to the change stream of a runner that was cut off", async () => {
+    const cluster = await Cluster.start();
+    const { leader: runner, followers } = cluster;
+    let streamed = "";
+    runner.machine.store!.changes.follow({
+      later: (task) => void runner.node.process!.after(0, task),
+      changed: (frames) => {
+        streamed += Buffer.from(frames).toString("latin1");
+      },
+      missed: () => {},
+    });
+    await cluster.run(runner, "EVAL", "redis.call('SET', 'k', 'final') for n = 1, 2e7 do end", "0");
+    await cluster.ready();
+    expect(streamed).toContain("final");
+    const reply = cluster.send(followers[0]!, script(WRITES_FOR_EVER));
+    await cluster.until(() => followers.every(isBusy));
+    cluster.group.partition(
+      [runner.node],
+      followers.map(({ node }) => node),
+    );
+    expect(await reply()).toMatch(/nothing was written/);
+    cluster.group.heal();
+    await cluster.ready();
+    expect(streamed).not.toContain("begun");
+  });
 });
 
 describe("a long script", () => {
