@@ -10,6 +10,7 @@ export const KERNEL_ORDER: FolderOrder = {
   entries: [
     // Feature flags, memory, time and random numbers.
     "features.ts",
+    "log-version.ts",
     "intact.ts",
     "memory",
     "clock.ts",
