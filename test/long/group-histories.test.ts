@@ -51,7 +51,7 @@ const BROKEN: Record<string, Change & { readonly seed: string; readonly changes?
   "a state comes without its sessions": {
     seed: "1",
     file: "group/state.ts",
-    from: "state.#sessions = Sessions.decode(new FieldReader(head.bytes()), MAX_SESSIONS);",
+    from: "state.#sessions = DedupTable.decode(new FieldReader(head.bytes()), MAX_SESSIONS);",
     to: "head.bytes();",
   },
   "a key is added to a map that has it": {

@@ -157,7 +157,7 @@ async function tellsOf({ members }: RedisRing, code: string): Promise<void> {
   expect(await other.status("/readyz")).toBe(200);
   const { stdout } = await run("node", ["bin/ringlet.mjs", "status", "--stats", other.statsUrl]);
   const text = stdout.replaceAll(/\s+/g, " ");
-  expect(text).toMatch(/1 of 3 servers? refuses commands\./);
+  expect(text).toMatch(/1 of 3 backends is refusing commands\./);
   expect(text).toMatch(told);
 }
 
