@@ -96,7 +96,7 @@ it("members are given up by name, a datacenter comes and goes, and a change says
   await told(/copying/, "member", "status");
   await dying.kill();
   await told(
-    /copying\)\. It waits for [\d.:]+, which is down: start it again, or call .* with ringlet member cancel/,
+    /copying\)\. It waits for [\d.:]+, which is down: start it again, or cancel the change with ringlet member cancel/,
     ...["member", "status"],
   );
   await told(/called off: .* joins rack r1/, "member", "cancel");
